@@ -149,7 +149,9 @@ func printReport(w io.Writer, r *record.Report, report *runReport, allFiles bool
 	printGaps(b, r)
 	printUndone(b, r.Undone, r.Hosts != nil && r.Check, allFiles)
 	if r.UndoResult() == "" {
-		printFindings(b, "FAILED", r.Wrong, someHosts)
+		failures, handled := r.Failures()
+		printFindings(b, "FAILED", failures, someHosts)
+		printFindings(b, "RESCUED OR IGNORED", handled, someHosts)
 	}
 	printLockouts(b, r)
 	printFindings(b, "CHANGED", r.Changed, someHosts)

@@ -21,7 +21,7 @@ func printGroupedReport(p *cli.Session, r *record.Report) error {
 	printUndone(b, r.Undone, r.Hosts != nil && r.Check, p.Display.Verbosity > 0)
 	isUndo := r.UndoResult() != ""
 	if !isUndo {
-		failures, handled := splitHandled(r)
+		failures, handled := r.Failures()
 		printFindings(b, "RESCUED OR IGNORED", handled, hostRanges)
 		printFindings(b, "FAILED", failures, hostRanges)
 	}
@@ -34,32 +34,6 @@ func printGroupedReport(p *cli.Session, r *record.Report) error {
 }
 
 func hostRanges(hosts []string) string { return record.Cell(hostrange.Join(hosts)) }
-
-// splitHandled separates the errors that failed a host from those after which it continued.
-func splitHandled(r *record.Report) (failures, handled []*record.Finding) {
-	continued := map[string]bool{}
-	for _, h := range r.Recaps() {
-		continued[h.Host] = h.Failed == 0 && h.Unreachable == 0
-	}
-	for _, f := range r.Wrong {
-		failure, other := *f, *f
-		failure.Hosts, other.Hosts = nil, nil
-		for _, host := range f.Hosts {
-			if continued[host] || f.Rescued[host] {
-				other.Hosts = append(other.Hosts, host)
-			} else {
-				failure.Hosts = append(failure.Hosts, host)
-			}
-		}
-		if len(failure.Hosts) > 0 {
-			failures = append(failures, &failure)
-		}
-		if len(other.Hosts) > 0 {
-			handled = append(handled, &other)
-		}
-	}
-	return failures, handled
-}
 
 // printGroupedRecap prints one row for the hosts that have equal numbers.
 func printGroupedRecap(b *strings.Builder, recaps []*record.HostRecap) {

@@ -60,7 +60,8 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 		if outcome == "drifted" {
 			findings = append(findings, n.drift(ctx, run)...)
 		} else if outcome != "changed" {
-			findings = append(findings, r.Wrong...)
+			failures, _ := r.Failures()
+			findings = append(findings, failures...)
 		}
 		if cause := line(r.Cause()); cause != "" && (o.Slices == nil || !slices.Contains(lines, cause)) {
 			lines = append(lines, cause)

@@ -168,6 +168,14 @@ func TestEachOutcomeChangeNotifiesOnce(t *testing.T) {
 }
 
 // TestSilencedFindingsDoNotNotify: silenced findings cause no notification.
+func TestFailureOmitsRescuedErrors(t *testing.T) {
+	f := newFixture(t)
+	f.run(map[string]sample.Outcome{"web1": failed["web1"], "web2": {Is: record.Failed, Message: "busy", Rescued: true}}, "{}")
+	if got := strings.Join(f.look(), ""); !strings.Contains(got, "web1: no space") || strings.Contains(got, "web2") {
+		t.Errorf("expected only the failure of web1, got %q", got)
+	}
+}
+
 func TestSilencedFindingsDoNotNotify(t *testing.T) {
 	f := newFixture(t)
 	f.now = time.Now()

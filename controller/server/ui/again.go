@@ -121,7 +121,8 @@ func (p *jobPages) expect(ctx context.Context, job string, hosts []string, varia
 	if !looked {
 		return nil, nil
 	}
-	for _, f := range slices.Concat(report.Wrong, report.Changed) {
+	failures, _ := report.Failures()
+	for _, f := range slices.Concat(failures, report.Changed) {
 		some := *f
 		if hosts != nil {
 			some.Hosts = slices.DeleteFunc(slices.Clone(f.Hosts), func(h string) bool { return !wanted[h] })

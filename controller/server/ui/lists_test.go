@@ -62,3 +62,12 @@ func TestSearchShowsFindingsOfChecksAsWouldChange(t *testing.T) {
 	}}}})
 	s.expect("/search?q=configure", "Would change")
 }
+
+func TestRunSeparatesTheRescuedHostsOfAFailure(t *testing.T) {
+	s := newSite(t)
+	const id = "20260101-000000-00000001"
+	s.add(sample.Run{ID: id, Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{{Name: "Try", On: func(host string) sample.Outcome {
+		return sample.Outcome{Is: record.Failed, Message: "busy", Rescued: host == "web2"}
+	}}}})
+	s.expect("/runs/"+id, "Rescued failures")
+}

@@ -60,14 +60,9 @@ func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
 			tab.Bar = runBar(head.Counts, head.Check)
 		}
 		rescues := runlog.RescuesOf(report)
-		var failures, rescued []*record.Finding
-		for _, f := range report.Wrong {
-			if f.State == record.StateFailed && !slices.ContainsFunc(f.Hosts, func(h string) bool { return !rescues[runlog.Failure{Task: f.Number, Host: h}] }) {
-				rescued = append(rescued, f)
-			} else {
-				failures = append(failures, f)
-			}
-		}
+		failures, rescued := report.SplitErrors(func(f *record.Finding, host string) bool {
+			return f.Rescued[host] || rescues[runlog.Failure{Task: f.Number, Host: host}]
+		})
 		tab.Failures, tab.Rescued = listFindings(failures), listFindings(rescued)
 		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
 		tab.Grid = newTaskGrid(report, rescues)

@@ -79,6 +79,7 @@ type Outcome struct {
 	Input   string // see events.Outcome
 	By      *events.Cause
 	Offline bool // see events.Counts
+	Rescued bool // of a failure
 }
 
 // ActiveRun is a run in progress.
@@ -264,6 +265,11 @@ func (g *ActiveRun) outcome(host string, o Outcome, took time.Duration) *events.
 	switch o.Is {
 	case record.Failed:
 		out.Status = events.Failed
+		if o.Rescued {
+			out.Rescued = true
+			count.Rescued++
+			break
+		}
 		count.Failed++
 		g.gone[host] = true
 	case record.Unreachable:
