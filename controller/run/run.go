@@ -250,7 +250,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: journal.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID(), Masker: p.Masker},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,
-		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger,
+		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger, Playbooks: q.Playbooks,
 	}
 	converge, _ := p.Getenv(jobenv.Converge)
 	opt.GuardRunOnce = converge == jobenv.ConvergeGuard || (rollsBack(p) && q.Plan == nil)

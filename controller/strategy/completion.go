@@ -28,12 +28,25 @@ func (c completion) batchEnded(b *batch, code int) {
 // rendered, since that could run lookups.
 func (r *Runner) skipPlays(plays []*playbook.Play) {
 	for _, p := range plays {
-		r.opt.Store.Inventory(func(inv *inventory.Inventory) {
-			for _, h := range inv.Peek(playbook.TextList(p.Keywords.Value(playbook.Hosts))...) {
-				r.completion[h.Name] = false
-			}
-		})
+		r.skipHosts(playbook.TextList(p.Keywords.Value(playbook.Hosts)))
 	}
+}
+
+// skipPlaybooks is skipPlays for the playbooks from an index on.
+func (r *Runner) skipPlaybooks(first int) {
+	for i := first; i < len(r.opt.Playbooks); i++ {
+		for _, patterns := range r.opt.Loader.PeekHosts(r.opt.Playbooks[i]) {
+			r.skipHosts(patterns)
+		}
+	}
+}
+
+func (r *Runner) skipHosts(patterns []string) {
+	r.opt.Store.Inventory(func(inv *inventory.Inventory) {
+		for _, h := range inv.Peek(patterns...) {
+			r.completion[h.Name] = false
+		}
+	})
 }
 
 // countUnfinished sets Stats.Unfinished.

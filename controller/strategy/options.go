@@ -48,6 +48,9 @@ type Options struct {
 	// May be nil.
 	StrategyBase func(name string) string
 
+	// Playbooks are the paths of those that Run loads. An ad hoc task has none.
+	Playbooks []string
+
 	// Batches, unless nil, are the hosts of each batch of every play, in place of those of serial.
 	// A batch runs even if all hosts of the one before have failed.
 	Batches [][]string

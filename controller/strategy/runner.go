@@ -79,13 +79,16 @@ func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, 
 	for i := range n {
 		book, err := load(i)
 		if err != nil {
+			r.skipPlaybooks(i)
 			return 0, err
 		}
 		if code, err = r.playbook(ctx, book, i == n-1); err != nil {
+			r.skipPlaybooks(i + 1)
 			return code, err
 		}
 		if code != CodeOK {
 			if i < n-1 {
+				r.skipPlaybooks(i + 1)
 				r.stats.Aborted = true
 				r.tasks.Collector().Stop()
 			}

@@ -77,7 +77,10 @@ func TestSummaryCountsEachHostOnce(t *testing.T) {
 	t.Parallel()
 	l := summaryProject(t)
 	const rescue = "{block: [" + failOnWeb2 + "], rescue: [debug: {}]}"
+	l.File("later.yml", "[{hosts: 'web1,web3'}, {import_playbook: last.yml}]")
+	l.File("last.yml", "[{hosts: [web4]}]")
 	for _, c := range []struct{ plays, args, want string }{
+		{"{hosts: 'web1,web2', tasks: [" + failOnWeb2 + "]}", "later.yml", "Stopped early. 4 hosts: 2 not run, 1 incomplete, 1 failed."},
 		{"{hosts: all, serial: 1, tasks: [" + failOnWeb2 + "]}", "", "not run  web[3:5]\nStopped early. 5 hosts: 1 ok, 3 not run, 1 failed."},
 		{"{hosts: all, any_errors_fatal: true, tasks: [" + failOnWeb2 + ", debug: {}]}", "", "incomplete  web1, web[3:5]\n5 hosts: 4 incomplete, 1 failed."},
 		{"{hosts: all, serial: 3, max_fail_percentage: 1, tasks: [" + failOnWeb2 + ", debug: {}]}", "", "5 hosts: 2 not run, 2 incomplete, 1 failed."},
@@ -95,6 +98,14 @@ func TestSummaryCountsEachHostOnce(t *testing.T) {
 		wantEnding(t, c.plays, onTerminal(l, "exec ./volant playbook site.yml "+c.args), c.want+"\n")
 		wantEnding(t, "the record of "+c.plays, onTerminal(l, "./volant runs show last"), c.want+"\n")
 	}
+}
+
+func TestPipedReportSeparatesRescuedErrors(t *testing.T) {
+	t.Parallel()
+	l := summaryProject(t)
+	l.File("site.yml", "- {hosts: web2, tasks: [{block: [{name: Try, fail: {}}], rescue: [{name: Break, fail: {}}]}]}")
+	out := onTerminal(l, "./volant playbook site.yml >output; ./volant runs show last | cat")
+	l.Want(out, 0, 0, "\nFAILED\n  Break on web2", "\nRESCUED OR IGNORED\n  Try on web2")
 }
 
 func TestProgressCountsQueuedHostsAndAnInterruptKeepsResults(t *testing.T) {
