@@ -145,25 +145,39 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	return f, err
 }
 
+// fleetRows are the rows that a run replaces together. If they were read at different times, a host
+// could be missing from both results and inSync, or be in both.
+type fleetRows struct {
+	snapshot
+	inSync      map[int64][]int64
+	hosts       map[int64]string
+	withoutJobs []int64
+	memberships []store.Membership
+}
+
+func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (err error) {
+	if r.results, r.findings, err = resultsWithFindings(ctx, db, store.HostJobQuery{OutOfSync: true}); err != nil {
+		return err
+	}
+	if r.jobs, err = db.IndexedJobs(ctx, 0); err != nil {
+		return err
+	}
+	if r.inSync, err = db.HostsInSync(ctx); err != nil {
+		return err
+	}
+	if r.hosts, err = db.HostNames(ctx, group); err != nil {
+		return err
+	}
+	if r.withoutJobs, err = db.HostsWithoutJobs(ctx); err != nil {
+		return err
+	}
+	r.memberships, err = db.Memberships(ctx)
+	return err
+}
+
 func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
-	s, err := h.snapshot(ctx, store.HostJobQuery{OutOfSync: true})
-	if err != nil {
-		return nil, err
-	}
-	inSync, err := h.db.HostsInSync(ctx)
-	if err != nil {
-		return nil, err
-	}
-	hosts, err := h.db.HostNames(ctx, group)
-	if err != nil {
-		return nil, err
-	}
-	withoutJobs, err := h.db.HostsWithoutJobs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	memberships, err := h.db.Memberships(ctx)
-	if err != nil {
+	var rows fleetRows
+	if err := h.db.View(ctx, func(db store.Reader) error { return rows.read(ctx, db, group) }); err != nil {
 		return nil, err
 	}
 	convergences, err := h.Convergences(ctx, "", "", "")
@@ -173,7 +187,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if convergences, err = h.withUnselected(ctx, convergences, "", "", ""); err != nil {
 		return nil, err
 	}
-	f := summarize(s, newOverlay(convergences, hosts, s.jobs, group == ""), inSync, hosts, withoutJobs, memberships)
+	f := summarize(rows.snapshot, newOverlay(convergences, rows.hosts, rows.jobs, group == ""), rows.inSync, rows.hosts, rows.withoutJobs, rows.memberships)
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
 	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
 	if group == "" {

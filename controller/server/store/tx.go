@@ -46,6 +46,21 @@ func (d *DB) UpdateUnlocked(ctx context.Context, do func(*Tx) error) error {
 	return d.transact(ctx, d.pg.unlocked, do)
 }
 
+// View calls do with a Reader whose queries all see the same state of the database, and only what
+// the caller may view. It holds a connection, so do must not query d itself or do slow work.
+func (d *DB) View(ctx context.Context, do func(Reader) error) error {
+	options, schema := &sql.TxOptions{ReadOnly: true}, "main."
+	if d.pg != nil {
+		options.Isolation, schema = sql.LevelRepeatableRead, ""
+	}
+	tx, err := d.read.BeginTx(ctx, options)
+	if err != nil {
+		return d.noteDamage(fmt.Errorf("reading the database: %w", err))
+	}
+	defer tx.Rollback() //nolint:errcheck // only read
+	return do(Reader{restricting{tx, schema}, d})
+}
+
 func (d *DB) transact(ctx context.Context, pool *sql.DB, do func(*Tx) error) error {
 	tx, err := pool.BeginTx(ctx, nil)
 	if err != nil {

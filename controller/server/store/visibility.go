@@ -14,12 +14,12 @@ import (
 // table with data of projects that it names is shadowed by a common table expression of the same
 // name, so queries need no conditions of their own. For a caller who sees everything, they run unchanged.
 //
-// Transactions see all rows, because a write must not depend on who causes it.
+// Write transactions see all rows, because a write must not depend on who causes it.
 
 // restricting is the queryer of DB.
 type restricting struct {
-	pool   *sql.DB
-	schema string // the prefix by which a common table expression reaches the table that it shadows
+	pool   queryer // or a transaction of View
+	schema string  // the prefix by which a common table expression reaches the table that it shadows
 }
 
 // QueryContext implements queryer.
