@@ -142,11 +142,11 @@ func (p *progress) tick() {
 		p.hide()
 		return
 	}
-	text := p.text
-	if p.fixed {
-		text = p.fixedText
+	if p.fixed { // names are printed as in the output around the line, and cut by characters
+		p.show(fmt.Sprintf("%.*s", p.width, p.masker.Mask(p.fixedText(took))))
+	} else {
+		p.show(events.FitWidth(record.Cell(p.masker.Mask(p.text(took))), p.width))
 	}
-	p.show(events.FitWidth(record.Cell(p.masker.Mask(text(took))), p.width))
 	p.shown = true
 }
 
