@@ -62,7 +62,7 @@ func TestEveryAlertHasASeverityARunbookSectionAndATest(t *testing.T) {
 		if !slices.Contains([]string{"critical", "warning", "info"}, severity) || r.Annotations["summary"] == "" {
 			t.Errorf("%s: expected a severity and a summary, got %+v", r.Alert, r)
 		}
-		if link := r.Annotations["runbook_url"]; !strings.HasSuffix(link, "/html/reference/runbook.html#"+strings.ToLower(r.Alert)) {
+		if link := r.Annotations["runbook_url"]; !strings.HasSuffix(link, "/html/reference/runbook.html{{ end }}#"+strings.ToLower(r.Alert)) {
 			t.Errorf("%s: expected a link to its section of the runbook, got %q", r.Alert, link)
 		}
 		if !strings.Contains(runbook, "\n### "+r.Alert+"\n\n`"+severity+"`") {

@@ -104,6 +104,7 @@ func served(t *testing.T) string {
 	s.Request("page", 200, 3*time.Millisecond)
 	s.Request(KindLive, 200, time.Hour)
 	s.Received()
+	s.SetRunbook("https://volant.example/manual/reference/runbook.html")
 	s.Alerts("requested", 1)
 	s.Converged(7*time.Second, true)
 	var b strings.Builder

@@ -19,6 +19,7 @@ type Server struct {
 	received prometheus.Counter
 	alerts   *prometheus.CounterVec
 	refused  prometheus.Counter
+	runbook  *prometheus.GaugeVec
 
 	converged *prometheus.HistogramVec
 
@@ -44,14 +45,20 @@ func NewServer(version string) *Server {
 		refused: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "volant_server_alert_webhooks_refused_total", Help: "Notifications from Alertmanager that had a token and got a 4xx status.",
 		}),
+		runbook: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "volant_server_runbook_info", Help: "Address of the runbook in the server's manual; the value is 1.",
+		}, []string{"url"}),
 	}
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_server_info", Help: "Version of the server; the value is 1."}, []string{"version"})
 	info.WithLabelValues(version).Set(1)
-	s.registry.MustRegister(s.requests, s.seconds, s.received, s.alerts, s.refused, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.registry.MustRegister(s.requests, s.seconds, s.received, s.alerts, s.refused, s.runbook, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.Watch = newWatch(s.registry)
 	s.converged = newConvergenceSeconds(s.registry)
 	return s
 }
+
+// SetRunbook publishes the address to which the alert rules link.
+func (s *Server) SetRunbook(url string) { s.runbook.WithLabelValues(url).Set(1) }
 
 // KindLive is of requests that stay open until something changes.
 const KindLive = "live"

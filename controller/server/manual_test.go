@@ -61,3 +61,14 @@ func TestManualIsServedInASandbox(t *testing.T) {
 		}
 	}
 }
+
+func TestMetricsHaveTheRunbookOfAnInstalledManual(t *testing.T) {
+	for dir, want := range map[string]bool{writeManual(t, t.TempDir()+"/html"): true, t.TempDir(): false} {
+		o := options(t)
+		o.ManualDirs = []string{dir}
+		_, text := get(t, serving(t, o)+"/metrics")
+		if got := strings.Contains(text, `/manual/reference/runbook.html"} 1`); got != want {
+			t.Errorf("expected the presence of the runbook's address to be %t, got %t", want, got)
+		}
+	}
+}

@@ -175,6 +175,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	p.Register(mux)
 	api.Register(mux, api.Options{Reload: s.reloadStatus, Services: s.services, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath(), CountAlerts: s.metrics.Alerts})
 	mux.Handle("GET /manual/", docsite.Handler(o.ManualDirs))
+	if docsite.Find(o.ManualDirs) != "" {
+		s.metrics.SetRunbook(s.services.Address + docsite.Path + "reference/runbook.html")
+	}
 	mux.HandleFunc("GET /healthz", s.serveHealth)
 	mux.HandleFunc("GET /metrics", s.serveMetrics)
 	s.handler = compressed(mounted(o.Settings.BasePath(), s.withMetrics(withSecurityHeaders(s.withRecovery(s.forwarded(s.access.Guard(mux)))))))

@@ -110,7 +110,7 @@ func TestInstall(t *testing.T) {
 	for _, site := range []string{"", built} {
 		harness.Must(t, []string{"SITE=" + site}, script, filepath.Join(bin, "volant"), prefix, "/usr/local/")
 		alerts := readFile(t, prefix, "share/doc/volant/examples/volant-alerts.yml")
-		links := regexp.MustCompile(`runbook_url: file://([^#]+)`).FindAllSubmatch(alerts, -1)
+		links := regexp.MustCompile(`runbook_url: .*file://([^{]+)`).FindAllSubmatch(alerts, -1)
 		if len(links) == 0 {
 			t.Error("expected links to the runbook in the alert rules")
 		}

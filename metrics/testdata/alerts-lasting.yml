@@ -9,6 +9,7 @@ tests:
       - {series: 'volant_server_info{job="ansible",instance="a",team="ops",version="1"}', values: 1 stale _x240 1}
       - {series: 'up{job="ansible",instance="b"}', values: 1x242}
       - {series: 'volant_server_info{job="ansible",instance="b",version="1"}', values: 1x242}
+      - {series: 'volant_server_runbook_info{instance="b",url="https://volant.example/manual/reference/runbook.html"}', values: 1x242}
     alert_rule_test:
       - eval_time: 10d
         alertname: VolantServerGone
@@ -16,7 +17,7 @@ tests:
           - exp_labels: {severity: critical, job: ansible, instance: a, team: ops}
             exp_annotations:
               summary: The server on a is down. Its scheduled jobs are not running.
-              runbook_url: file:///usr/share/doc/volant/html/reference/runbook.html#volantservergone
+              runbook_url: https://volant.example/manual/reference/runbook.html#volantservergone
     promql_expr_test:
       - {eval_time: 241h, expr: &hours 'sum by (alertname) (count_over_time(ALERTS{alertstate="firing"}[30d]))', exp_samples: [{labels: '{alertname="VolantServerGone"}', value: 240}]}
       - {eval_time: 242h, expr: ALERTS, exp_samples: []}

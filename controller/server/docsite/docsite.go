@@ -37,14 +37,22 @@ func Dirs(program string) []string {
 	return []string{filepath.Join(bin, "../share/doc/volant/html"), filepath.Join(bin, "../dist/html")}
 }
 
+// Find returns the first of dirs that has a site, or "".
+func Find(dirs []string) string {
+	for _, dir := range dirs {
+		if _, err := os.Stat(filepath.Join(dir, "search", "search_index.json")); err == nil {
+			return dir
+		}
+	}
+	return ""
+}
+
 // Handler serves the first of dirs that has a site at the time of the request.
 func Handler(dirs []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for _, dir := range dirs {
-			if _, err := os.Stat(filepath.Join(dir, "search", "search_index.json")); err == nil {
-				serveFile(w, r, dir)
-				return
-			}
+		if dir := Find(dirs); dir != "" {
+			serveFile(w, r, dir)
+			return
 		}
 		http.Error(w, notInstalled, http.StatusNotFound)
 	})
