@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"volant/controller/server/client"
 	"volant/internal/atomicfile"
@@ -22,6 +23,21 @@ const maxLogins = 1 << 20 // bytes
 type Logins struct {
 	Default string            `json:"default,omitempty"`
 	Tokens  map[string]string `json:"tokens"` // by URL
+	// Created has the URLs whose tokens volant login has created. Pasted ones may have other uses.
+	Created []string `json:"created,omitempty"`
+}
+
+// Remove forgets the login for a URL. It returns the token if volant login has created it.
+func (l *Logins) Remove(address string) (created string) {
+	if i := slices.Index(l.Created, address); i >= 0 {
+		created = l.Tokens[address]
+		l.Created = slices.Delete(l.Created, i, i+1)
+	}
+	delete(l.Tokens, address)
+	if l.Default == address { // another server must not get the next command unasked
+		l.Default = ""
+	}
+	return created
 }
 
 // loginsPath returns the file of the logins, or "" without a home directory. No setting moves it,

@@ -268,6 +268,7 @@ func TestAPITokenGrantsNoAccess(t *testing.T) {
 		ben.call(403, "GET "+path, "")
 	}
 	ben.call(404, "DELETE /account/tokens/1", "")
+	ben.call(422, "DELETE /account/current-token", "")
 	ben.call(204, "DELETE "+ben.call(201, "POST /account/tokens", `{"name": "x", "scope": "read"}`).header.Get("Location"), "")
 	ben.call(204, "PUT /account/password", `{"current_password": "four green kettles", "new_password": "five red kettles"}`)
 	s.token.call(204, "POST /users/ben/remove", "")

@@ -47,7 +47,7 @@ var LogoutCommand = &cli.Command{
 	Run: logoutMain,
 	Page: manual.Page{
 		Summary: "remove a saved server and its token",
-		Text:    []string{"Removes the token from this machine. It stays valid until it expires or you delete it on your account page."},
+		Text:    []string{"Revokes a token that volant login created. A pasted token stays valid."},
 		Files:   loginFiles, Exit: cli.PlainExit,
 		Examples: []manual.Item{{Term: "volant logout", Text: "log out of the default server"}},
 		See:      []string{"volant login"},
@@ -112,9 +112,18 @@ func loginMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	previous := logins.Remove(c.URL)
 	logins.Default, logins.Tokens[c.URL] = c.URL, c.Token
+	if opt.User != nil || previous == c.Token {
+		logins.Created = append(logins.Created, c.URL)
+	}
 	if err := p.SaveLogins(logins); err != nil {
 		return err
+	}
+	if previous != "" && previous != c.Token {
+		if err := revoke(ctx, c.URL, previous); err != nil {
+			fmt.Fprintln(p.Stderr, "Warning: the previous login is replaced, but", err)
+		}
 	}
 	_, err = fmt.Fprintf(p.Stdout, "Logged in to %s as %s.\n", c.URL, me)
 	return err
@@ -153,7 +162,7 @@ func tokenForPassword(ctx context.Context, p *cli.Process, c *client.Client, use
 	return c.CreateToken(ctx, user, password, client.NewToken{Name: name, Scope: string(model.ScopeAdmin)})
 }
 
-func logoutMain(_ context.Context, p *cli.Process, args []string) error {
+func logoutMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		URL *string `arg:"" optional:"" help:"The address of the server. Default: that of the latest login."`
 	}
@@ -171,13 +180,25 @@ func logoutMain(_ context.Context, p *cli.Process, args []string) error {
 	case logins.Tokens[address] == "":
 		return cli.UsageError("specify one of the saved servers: %s", strings.Join(slices.Sorted(maps.Keys(logins.Tokens)), ", "))
 	}
-	delete(logins.Tokens, address)
-	if logins.Default == address { // another server must not get the next command unasked
-		logins.Default = ""
-	}
+	created := logins.Remove(address)
 	if err := p.SaveLogins(logins); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(p.Stdout, "Logged out. To revoke the token too, delete it at %s/account#tokens\n", address)
+	if created == "" {
+		_, err = fmt.Fprintf(p.Stdout, "Logged out. To revoke the token too, delete it at %s/account#tokens\n", address)
+		return err
+	}
+	if err := revoke(ctx, address, created); err != nil {
+		return fmt.Errorf("the login is removed from this machine, but %w", err)
+	}
+	_, err = fmt.Fprintln(p.Stdout, "Logged out. The server no longer accepts the token.")
 	return err
+}
+
+func revoke(ctx context.Context, address, token string) error {
+	c := &client.Client{Server: record.Server{URL: address}, Token: token}
+	if err := c.RevokeToken(ctx); err != nil {
+		return fmt.Errorf("its token was not revoked (%w); delete it at %s/account#tokens", err, address)
+	}
+	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
 )
 
 func TestSavedTokenIsPrivateAndReachesOnlyItsServer(t *testing.T) {
@@ -55,6 +57,21 @@ func TestLoginRequiresHTTPSForOtherMachines(t *testing.T) {
 	} {
 		if _, err := opt.server(); (err == nil) != want {
 			t.Errorf("%+v: expected acceptance to be %t, got %v", opt, want, err)
+		}
+	}
+}
+
+func TestLogoutReportsATokenThatStaysValid(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	defer proxy.Close()
+	p := newProcess(t, LogoutCommand, io.Discard)
+	p.Home = t.TempDir()
+	if err := p.SaveLogins(&cli.Logins{Default: proxy.URL, Tokens: map[string]string{proxy.URL: "volant_A"}, Created: []string{proxy.URL}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"was not revoked", "not logged in"} {
+		if err := LogoutCommand.Run(t.Context(), p, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("expected an error with %q, got %v", want, err)
 		}
 	}
 }

@@ -115,6 +115,9 @@ func (v *v2) tokens() {
 		}
 		return v.Access.RemoveToken(ctx, in.ID)
 	})
+	act(v, op("DELETE /account/current-token", "delete-current-token", "Delete the token that makes this request (scope admin only)"), func(ctx context.Context, _ *struct{}) error {
+		return v.Access.RemoveCurrentToken(ctx)
+	})
 	create(v, http.StatusCreated, op("POST /account/tokens", "create-token", "Create a token (session only)"), func(ctx context.Context, in *struct{ Body NewToken }) (Token, string, error) {
 		secret, err := v.Access.NewToken(ctx, in.Body.Name, in.Body.Scope, in.Body.Project, *cmp.Or(in.Body.Days, new(auth.TokenDays)))
 		if err != nil {

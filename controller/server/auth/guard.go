@@ -56,6 +56,7 @@ var rules = []rule{
 	{"/api/v2/account/password", model.Member, model.Member, tokensNever},
 	{"/api/v2/account/sessions", model.Member, model.Member, tokensNever},
 	{"/api/v2/account/tokens", model.Member, model.Member, tokensNever},
+	{"/api/v2/account/current-token", model.Member, model.Member, tokensWrite},
 	{"/api/v2/account", model.Member, model.Member, tokensRead},
 	{"/api/v2/enrolled-hosts", model.Administrator, model.Administrator, tokensWrite},
 	{"/api/v2/enrollments", model.Administrator, model.Administrator, tokensWrite},

@@ -49,6 +49,8 @@ type site struct {
 	history *runindex.History
 	hosts   *relay.Hosts
 	handler http.Handler
+	mux     *http.ServeMux
+	realAPI bool // mux has the API
 	url     string
 }
 
@@ -95,8 +97,9 @@ func newSite(t *testing.T, o auth.Options) *site {
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
+	s.mux = mux
 	s.handler = s.access.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasPrefix(r.URL.Path, "/api/") {
+		if s.realAPI || !strings.HasPrefix(r.URL.Path, "/api/") {
 			mux.ServeHTTP(w, r)
 			return
 		}

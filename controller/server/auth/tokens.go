@@ -125,3 +125,20 @@ func (a *Access) RemoveToken(ctx context.Context, id int64) error {
 		return errors.Join(tx.DeleteToken(ctx, id), tx.RevokeOrphanedEnrollments(ctx), Audit(ctx, tx, "token removed", t.Name, "of "+t.User))
 	})
 }
+
+// RemoveCurrentToken is RemoveToken for the token of the request.
+func (a *Access) RemoveCurrentToken(ctx context.Context) error {
+	u := From(ctx)
+	if u == nil || u.Scope != model.ScopeAdmin {
+		return inputErrorf("This requires a token with the scope admin.")
+	}
+	tokens, err := a.DB.UserTokens(ctx, u.ID)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(tokens, func(t model.Token) bool { return t.Name == u.Token })
+	if i < 0 {
+		return tokenNotFound
+	}
+	return a.RemoveToken(ctx, tokens[i].ID)
+}

@@ -30,6 +30,29 @@ func (c *Client) CreateToken(ctx context.Context, user, password string, t NewTo
 	return created.Secret, err
 }
 
+// RevokeToken deletes Token on the server. It also succeeds if the server already rejects it.
+func (c *Client) RevokeToken(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	req, err := c.Server.Request(ctx, http.MethodDelete, v2+"account/current-token", "application/json", nil)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+c.Token)
+	resp, err := withoutRedirects.Do(req)
+	if err != nil {
+		return fmt.Errorf("calling the server: %w", err)
+	}
+	defer resp.Body.Close() //nolint:errcheck // not read
+
+	// A proxy's 401 says nothing about the token.
+	rejected := resp.StatusCode == http.StatusUnauthorized && resp.Header.Get("WWW-Authenticate") == `Bearer realm="volant"`
+	if resp.StatusCode != http.StatusNoContent && !rejected {
+		return fmt.Errorf("the server responded with status %d", resp.StatusCode)
+	}
+	return nil
+}
+
 // logIn submits the login form, and returns the cookies of the session.
 func (c *Client) logIn(ctx context.Context, user, password string) ([]*http.Cookie, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -46,7 +69,7 @@ func (c *Client) logIn(ctx context.Context, user, password string) ([]*http.Cook
 	defer resp.Body.Close() //nolint:errcheck // not read
 	switch {
 	case resp.StatusCode == http.StatusUnprocessableEntity:
-		return nil, errors.New("the login was refused: the name or password is wrong, the account has no role, or there were too many attempts")
+		return nil, errors.New("the login was refused: the name or password is wrong, the account has no role, or there were too many attempts. With single sign-on, omit --user and paste a token")
 	case resp.StatusCode != http.StatusSeeOther || len(resp.Cookies()) == 0:
 		return nil, fmt.Errorf("%s/login responded with status %d instead of a session; use the URL of the server, without the path of a page", c.URL, resp.StatusCode)
 	}
