@@ -92,6 +92,7 @@ var commands = map[string]*cli.Command{
 	"compare":       playbookcmd.CompareCommand,
 	"bench":         benchcmd.Command,
 	"manual":        helpcmd.ManualCommand,
+	"names":         helpcmd.NamesCommand,
 	"scan":          servecmd.ScanCommand,
 	"pool":          {Run: poolMain, Hidden: true},    // by runs only
 	"worker":        {Run: workerMain, Hidden: true},  // by the local session only

@@ -100,8 +100,20 @@ const bashHosts = `_volant_hosts() {
 }
 `
 
+// bashNames completes a name from a server, and fails if none belongs at the cursor.
+const bashNames = `_volant_names() {
+	local names name
+	[ "${COMP_WORDS[0]##*/}" = volant ] || return 1
+	names=$("${COMP_WORDS[0]/#\~/$HOME}" names "${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}" "${1//\\/}" 2> /dev/null) || return 1
+	COMPREPLY=()
+	while read -r name; do
+		[ -z "$name" ] || COMPREPLY+=("$name")
+	done <<< "$names"
+}
+`
+
 func bashCompletion(w io.Writer, list []*manual.Command) {
-	fmt.Fprint(w, bashHosts, `_volant() {
+	fmt.Fprint(w, bashHosts, bashNames, `_volant() {
 	local cur=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command=${COMP_WORDS[0]##*/}
 	local options="" valued="" children="" hosts="" i
 	[ "$previous" = "=" ] && previous=${COMP_WORDS[COMP_CWORD - 2]}
@@ -141,6 +153,7 @@ func bashCompletion(w io.Writer, list []*manual.Command) {
 	for ((i = 1; i < COMP_CWORD; i++)); do # one of them is enough
 		[[ " $children " = *" ${COMP_WORDS[i]} "* ]] && children=""
 	done
+	[[ " $valued " = *" --on "* && $cur != -* ]] && _volant_names "$cur" && return
 	case $previous,$cur in
 	-l,* | --limit,* | --host,*) COMPREPLY=($(compgen -W "$(_volant_hosts)" -- "$cur")) ;;
 	*,-*) COMPREPLY=($(compgen -W "$options" -- "$cur")) ;;
@@ -163,6 +176,7 @@ complete -o filenames -F _volant volant %s
 
 // fishHosts is bashHosts for fish.
 const fishHosts = `function __volant_hosts
+	__volant_names; and return
 	set -l inventory
 	set -l words (commandline -opc)
 	for i in (seq 2 (count $words))
@@ -177,8 +191,18 @@ const fishHosts = `function __volant_hosts
 end
 `
 
+// fishNames is bashNames for fish.
+const fishNames = `function __volant_names
+	set -l words (commandline -opc)
+	set -l current (commandline -ct)
+	test (count $words) -gt 1; or return 1
+	volant names $words[2..-1] (string split -m 1 = -- "$current") 2>/dev/null
+end
+complete -c volant -a '(__volant_names)'
+`
+
 func fishCompletion(w io.Writer, list []*manual.Command) {
-	fmt.Fprint(w, fishHosts)
+	fmt.Fprint(w, fishNames, fishHosts)
 	quote := func(s string) string { return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s) + "'" }
 	for _, c := range list {
 		name := strings.TrimPrefix(c.Name, "volant ")
@@ -224,6 +248,8 @@ func fishOptions(w io.Writer, where string, c *manual.Command, quote func(string
 			}
 			if strings.Contains(o.Spelling, "--limit=") {
 				line = append(line, "-x -a '(__volant_hosts)'")
+			} else if option, _, _ := strings.Cut(strings.TrimSpace(o.Spelling), "="); takes && optionCollections[option] != "" {
+				line = append(line, "-r -a '(__volant_names)'")
 			} else if takes {
 				line = append(line, "-r")
 			}
