@@ -3,8 +3,6 @@ package change
 import (
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -12,6 +10,7 @@ import (
 	"volant/controller/config"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/timespan"
 )
 
 // maxListed bounds the tracked directories and the recipients, which every sub-task carries.
@@ -30,7 +29,7 @@ func ReadSettings(c *config.Config) (*Settings, error) {
 	s := &Settings{}
 	var ok bool
 	text := c.String("VOLANT_UNDO_MAX_AGE")
-	if s.MaxAge, ok = parseAge(text); !ok {
+	if s.MaxAge, ok = timespan.Parse(text); !ok {
 		return nil, invalid("undo_max_age is %q. It must be a duration from 1s to 3650d, such as 14d or 36h.", text)
 	}
 	text = c.String("VOLANT_UNDO_MAX_SIZE")
@@ -65,18 +64,6 @@ func ReadSettings(c *config.Config) (*Settings, error) {
 
 func invalid(format string, args ...any) error {
 	return usererr.New(usererr.Options, value.Pos{}, format, args...)
-}
-
-// parseAge reads days such as 14d, or a duration. A bare number is refused: it could mean days or seconds.
-func parseAge(text string) (time.Duration, bool) {
-	const day = 24 * time.Hour
-	d, err := time.ParseDuration(text)
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		var n uint64
-		n, err = strconv.ParseUint(days, 10, 16)
-		d = time.Duration(n) * day
-	}
-	return d, err == nil && d >= time.Second && d <= 3650*day
 }
 
 // SaveLimit returns wire.UndoRequest.SaveLimit for an undo with this configuration.

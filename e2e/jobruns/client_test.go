@@ -9,12 +9,14 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"volant/controller/server/settings"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/testwait"
 )
 
 const clientJobs = `defaults: {inventory: hosts}
 jobs:
-  broken: {playbook: broken.yml}
+  broken: {playbook: broken.yml, prompts: {size: {type: number, default: 1}}}
   slow: {playbook: slow.yml, schedules: [{name: yearly, cron: "0 0 1 7 *", zone: UTC}]}
   unchecked: {playbook: unchecked.yml}
   steps: {steps: [unchecked]}
@@ -28,6 +30,11 @@ func TestServerIsOperatedFromTheCommandLine(t *testing.T) {
 		"broken.yml":    play + "{block: [{name: Try, fail: {msg: busy}}], rescue: [{name: Break, fail: {msg: disk full}}]}\n",
 		"unchecked.yml": play + "{command: touch " + f.project + "/touched, check_mode: false}\n",
 	})
+	repository := gittest.New(t)
+	commitFiles(t, repository, map[string]string{
+		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts}}\n", "hosts": playbooks["hosts"], "site.yml": play + "debug: {}\n",
+	})
+	f.with = func(set *settings.Settings) { set.Projects["shop"] = settings.Project{Git: repository.Dir} }
 	f.start()
 	t.Cleanup(func() { f.stop() })
 	if f.database != "" { // for volant serve admin
@@ -61,9 +68,13 @@ func TestServerIsOperatedFromTheCommandLine(t *testing.T) {
 				}
 				ts.Setenv(args[0], found[1])
 			},
-			// await PATH TEXT waits until the API's answer has a text.
+			// await PATH TEXT waits until the API's answer has a text. /PATH is a page.
 			"await": func(ts *testscript.TestScript, _ bool, args []string) {
-				if !testwait.Poll(testwait.Timeout, func() bool { return strings.Contains(ana.Get(api+args[0]).Body, args[1]) }) {
+				address := api + args[0]
+				if strings.HasPrefix(args[0], "/") {
+					address = f.address + args[0]
+				}
+				if !testwait.Poll(testwait.Timeout, func() bool { return strings.Contains(ana.Get(address).Body, args[1]) }) {
 					ts.Fatalf("expected %s to have %q", args[0], args[1])
 				}
 			},

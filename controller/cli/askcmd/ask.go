@@ -21,6 +21,7 @@ import (
 type askOptions struct {
 	cli.VerbosityOptions
 	cli.LockOptions
+	serverOptions
 	Inventory          []string `short:"i" sep:"none" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
 	Limit              string   `short:"l" help:"Query only the hosts that match this pattern or @FILE."`
 	Hosts              bool     `help:"Print only the matching hosts, one per line, for use with --limit @FILE."`
@@ -57,12 +58,25 @@ func askMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	j.Printable(opt.JSON)
 	begun := time.Now()
-	answers, err := askHosts(ctx, j, &opt, q)
+	query := askInventory
+	if opt.On != nil || opt.Job != nil {
+		query = askServer
+	}
+	result, matching, err := query(ctx, j, &opt, q)
 	if err != nil {
 		return err
 	}
-	listed = len(answers.Matching()) > 0
-	return answered(j, &opt, q, answers, time.Since(begun))
+	listed = len(matching) > 0
+	return answered(j, &opt, result, matching, time.Since(begun))
+}
+
+// askInventory returns the result of the local inventory's hosts, and those that match.
+func askInventory(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Question) (*ask.Result, []string, error) {
+	answers, err := askHosts(ctx, p, opt, q)
+	if err != nil {
+		return nil, nil, err
+	}
+	return answers.Result(q), answers.Matching(), nil
 }
 
 // askHosts sends the question to the hosts.
@@ -105,9 +119,8 @@ func askHosts(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Quest
 }
 
 // answered prints the answers. The exit code says whether all hosts answered.
-func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
-	groups := answers.Groups()
-	matching := answers.Matching()
+func answered(p *cli.Session, opt *askOptions, result *ask.Result, matching []string, took time.Duration) error {
+	groups := result.Answers
 	without := 0
 	for _, g := range groups {
 		if g.Error != "" {
@@ -116,7 +129,7 @@ func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Ans
 	}
 	switch {
 	case opt.JSON:
-		if err := p.PrintJSON(answers.Result(q)); err != nil {
+		if err := p.PrintJSON(result); err != nil {
 			return err
 		}
 	case opt.Hosts:
@@ -124,11 +137,11 @@ func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Ans
 			fmt.Fprintln(p.Stdout, h)
 		}
 		if without > 0 {
-			fmt.Fprintf(p.Stderr, "%d of %s returned no result\n", without, plural.Count(len(answers.List), "host"))
+			fmt.Fprintf(p.Stderr, "%d of %s returned no result\n", without, plural.Count(result.Asked, "host"))
 		}
 	default:
 		printAnswers(p, opt, groups)
-		fmt.Fprintf(p.Stdout, "\n%d of %s match (%.1f s)\n", len(matching), plural.Count(len(answers.List), "host"), took.Seconds())
+		fmt.Fprintf(p.Stdout, "\n%d of %s match (%.1f s)\n", len(matching), plural.Count(result.Asked, "host"), took.Seconds())
 	}
 	if without > 0 {
 		return &cli.Exit{Code: run.CodeParser} // as for unreachable hosts

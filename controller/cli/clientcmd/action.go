@@ -46,8 +46,8 @@ func (o *actionOptions) start(p *cli.Process, all any, args []string) (*remote, 
 // isSegment reports whether a name, once escaped, selects one item of a collection.
 func isSegment(name string) bool { return name != "" && name != "." && name != ".." }
 
-// jobPath returns the path of PROJECT/JOB in the API.
-func jobPath(name string) (string, error) {
+// JobPath returns the path of PROJECT/JOB in the API.
+func JobPath(name string) (string, error) {
 	project, job, _ := strings.Cut(name, "/")
 	if !isSegment(project) || !isSegment(job) {
 		return "", cli.UsageError("specify the job as PROJECT/JOB, such as infra/site")
@@ -88,6 +88,9 @@ type input struct {
 	Check   bool      `json:"check,omitempty"`
 	On      string    `json:"on,omitempty"`
 	Expires time.Time `json:"expires_at,omitzero"`
+
+	Force   bool              `json:"force,omitempty"`
+	Prompts map[string]string `json:"answers,omitempty"`
 }
 
 // act calls an operation that has no result, and prints a confirmation.

@@ -13,6 +13,7 @@ import (
 	"volant/controller/cli"
 	"volant/internal/hostrange"
 	"volant/internal/manual"
+	"volant/internal/timespan"
 )
 
 // FindingsCommand is volant findings.
@@ -23,8 +24,8 @@ var FindingsCommand = &cli.Command{
 		Text:    []string{"A finding is a failure or a difference, with the hosts on which it is the same. " + tokenText},
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: "on json job group host status silenced", Summary: "list findings, the most severe first (the default)"},
-			{Name: "show", Args: "ID", Options: "on json", Summary: "show the error or diff of an open finding"},
-			{Name: "remediate", Args: "ID", Options: "on json host check reason", Summary: "request the finding's job on its hosts", Text: "The whole job runs, including pending changes; preview it with --check. Prints the request, and does not wait for it."},
+			{Name: "show", Args: "ID", Options: "on json", Summary: "show the error or diff of a finding"},
+			{Name: "remediate", Args: "ID", Options: "on json host check extra-vars ignore-windows reason", Summary: "request the finding's job on its hosts", Text: "The whole job runs, including pending changes; preview it with --check. Prints the request, and does not wait for it."},
 			{Name: "acknowledge", Args: "ID", Options: "on json host reason", Summary: "show others that you handle a finding"},
 			{Name: "silence", Args: "ID", Options: "on json host reason for", Summary: "suppress the alerts of a finding for a time", Text: "Requires --for and --reason."},
 			{Name: "unmark", Args: "MARK", Options: "on json", Summary: "end an acknowledgment or a silence", Text: "MARK is the number in that column of the list."},
@@ -32,7 +33,7 @@ var FindingsCommand = &cli.Command{
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
 		Examples: []manual.Item{
 			{Term: "volant findings --status drifted", Text: "list the drift"},
-			{Term: "volant findings silence 3fa9c2d17b40e865 --for 48h --reason 'disk on order'", Text: "silence a finding for two days"},
+			{Term: "volant findings silence 3fa9c2d17b40e865 --for 2d --reason 'disk on order'", Text: "silence a finding for two days"},
 		},
 		See: []string{"volant hosts", "volant status"},
 	},
@@ -85,11 +86,12 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 		actionOptions
 		hostSelection
 		reasonOption
-		Group    *string       `placeholder:"GROUP" help:"List only the findings of this inventory group."`
-		Status   *string       `placeholder:"STATUS" help:"List only findings with this status, such as failed or drifted."`
-		Silenced bool          `help:"List the silenced findings instead of the open ones."`
-		For      time.Duration `placeholder:"DURATION" help:"The length of the silence, such as 90m or 48h."`
-		Check    bool          `short:"C" help:"Run in check mode."`
+		RequestOptions
+		Group    *string `placeholder:"GROUP" help:"List only the findings of this inventory group."`
+		Status   *string `placeholder:"STATUS" help:"List only findings with this status, such as failed or drifted."`
+		Silenced bool    `help:"List the silenced findings instead of the open ones."`
+		For      string  `placeholder:"DURATION" help:"The length of the silence, such as 90m or 2d."`
+		Check    bool    `short:"C" help:"Run in check mode."`
 	}
 	r, err := opt.start(p, &opt, args)
 	if err != nil {
@@ -102,14 +104,18 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 	case "show":
 		return printResult(ctx, r, http.MethodGet, path, nil, r.showFinding)
 	case "remediate":
+		if err := opt.addTo(ctx, r, path, &in); err != nil {
+			return err
+		}
 		return r.submit(ctx, path+"/remediate", in)
 	case "acknowledge":
 		return printResult(ctx, r, http.MethodPost, path+"/acknowledge", in, showMark)
 	case "silence":
-		if opt.For <= 0 || opt.Reason == "" {
-			return cli.UsageError("a silence requires --reason and a positive --for, such as --for 48h")
+		length, valid := timespan.Parse(opt.For)
+		if !valid || opt.Reason == "" {
+			return cli.UsageError("a silence requires --reason and a positive --for, such as --for 90m or --for 2d")
 		}
-		in.Expires = time.Now().Add(opt.For)
+		in.Expires = time.Now().Add(length)
 		return printResult(ctx, r, http.MethodPost, path+"/silence", in, showMark)
 	case "unmark":
 		if path, err = numberedPath("marks", opt.Name); err != nil {

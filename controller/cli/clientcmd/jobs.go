@@ -96,7 +96,7 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 		})
 	}
 
-	path, err := jobPath(opt.Name)
+	path, err := JobPath(opt.Name)
 	if err != nil {
 		return err
 	}
@@ -106,10 +106,7 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 	case "confirm":
 		return r.act(ctx, http.MethodPost, path+"/release/confirm", input{Reason: opt.Reason}, "The release of "+opt.Name+" is confirmed.")
 	case "convergence", "remediations":
-		if err := r.Get(ctx, path, nil); err != nil { // a misspelled job would have an empty list
-			return err
-		}
-		return listAll(ctx, r, opt.Action, url.Values{"job": {opt.Name}}, "HOST\tSTATUS\tREASON", automation.row)
+		return r.listAutomation(ctx, opt.Action, opt.Name, path)
 	}
 	part, name, err := opt.part()
 	if err != nil {
@@ -117,6 +114,28 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	done := map[string]string{"pause": "paused", "resume": "resumed"}[opt.Action]
 	return r.act(ctx, http.MethodPost, path+part+"/"+opt.Action, input{Reason: opt.Reason}, fmt.Sprintf("%s: %s is %s.", opt.Name, name, done))
+}
+
+// listAutomation prints the collection convergence or remediations of a job, or why it is empty.
+func (r *remote) listAutomation(ctx context.Context, collection, name, path string) error {
+	var j struct{ Converge, Remediate *struct{} }
+	if err := r.Get(ctx, path, &j); err != nil {
+		return err
+	}
+	items, err := r.newest(ctx, collection, url.Values{"job": {name}}, 0)
+	switch {
+	case err != nil:
+		return err
+	case r.json || len(items) > 0:
+		return printList(r, items, "HOST\tSTATUS\tREASON", automation.row)
+	case collection == "convergence" && j.Converge == nil:
+		return r.printLines("Convergence is off for " + name + ". To turn it on, set converge in volant.yml.")
+	case collection == "convergence":
+		return r.printLines("No host of " + name + " has a convergence status yet.")
+	case j.Remediate == nil:
+		return r.printLines("Automatic remediation is off for " + name + ". To turn it on, set remediate in volant.yml.")
+	}
+	return r.printLines("No remediation of " + name + " is pending or stopped.")
 }
 
 // part returns what to pause or resume: its path below that of the job, and its name.

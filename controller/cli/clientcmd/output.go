@@ -44,7 +44,7 @@ func (r *remote) warnOfUnknownNames(ctx context.Context, query url.Values) {
 	warn := func(filter string) {
 		fmt.Fprintf(r.Stderr, "Warning: the %s %q was not found on the server.\n", filter, query.Get(filter))
 	}
-	if path, err := jobPath(query.Get("job")); err == nil && r.Get(ctx, path, nil) != nil {
+	if path, err := JobPath(query.Get("job")); err == nil && r.Get(ctx, path, nil) != nil {
 		warn("job")
 	}
 	for _, filter := range []string{"project", "host"} {

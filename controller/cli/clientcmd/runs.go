@@ -28,6 +28,7 @@ type ServerRuns struct {
 	FromRecord func(*cli.Session, *client.Client, string) error
 
 	// These apply to rerun.
+	RequestOptions
 	Failed, Check bool
 	Reason        string
 }
@@ -111,7 +112,10 @@ func (s *ServerRuns) Do(ctx context.Context, p *cli.Process) error {
 	case "cancel":
 		return r.act(ctx, http.MethodPost, path+"/cancel", nil, "Run "+id+" is being canceled.")
 	case "rerun":
-		in := input{Check: s.Check, Reason: s.Reason}
+		in := input{Check: s.Check, Reason: s.Reason, Hosts: s.Filters["host"]}
+		if err := s.addTo(ctx, r, path, &in); err != nil {
+			return err
+		}
 		if s.Failed {
 			in.On = "failed_or_unreachable"
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
+	"volant/controller/record"
 	"volant/controller/server/client"
 	"volant/controller/server/model"
 )
@@ -31,6 +32,10 @@ func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Re
 	}
 	if o := r.Spec.Options; o.Plan != nil && o.Parent == nil {
 		p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(o.Plan.Run))
+	}
+	mayAddOutput := p.grouped || p.addsSummary()
+	if commit := r.Spec.Content.Commit; commit != "" && r.Spec.Options.Parent == nil && mayAddOutput {
+		p.printStatus("Commit: %.12s", record.Cell(commit))
 	}
 	if r.Pipeline != "" {
 		return p.showPipeline(ctx, c, r.ID)

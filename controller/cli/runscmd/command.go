@@ -30,7 +30,7 @@ var Command = &cli.Command{
 			{Name: "host", Args: "HOST", Options: filters, Summary: "show each playbook's latest result on a host", Text: "Also shows when that result first occurred."},
 			{Name: "events", Args: "RUN", Options: "format", Summary: "print a run's machine-readable events", Text: runText},
 			{Name: "cancel", Args: "RUN", Options: "on json", Summary: "interrupt a run of a server", Text: "Requires --on and the whole run ID."},
-			{Name: "rerun", Args: "RUN", Options: "on failed check reason json", Summary: "request a run of a server again", Text: "Requires --on and the whole run ID. --failed selects its failed and unreachable hosts. Prints the request, and does not wait for it."},
+			{Name: "rerun", Args: "RUN", Options: "on failed host check extra-vars ignore-windows reason json", Summary: "request a run of a server again", Text: "Requires --on and the whole run ID. --failed selects its failed and unreachable hosts. Prints the request, and does not wait for it."},
 			{Name: "rm", Args: "RUN...", Options: "remove", Summary: "delete runs", Text: runText},
 			{Name: "export", Args: "RUN FILE", Summary: "write a run to a file, for another machine", Text: runText},
 			{Name: "import", Args: "FILE...", Summary: "add runs that were exported"},

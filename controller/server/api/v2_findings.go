@@ -135,8 +135,8 @@ func (v *v2) findings() {
 				return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
 			}), nil
 		})
-	respond(v, op("GET /findings/{id}", "get-finding", "Get an open finding"), func(ctx context.Context, in *ByID[string]) (out Finding, err error) {
-		f, err := v.History.Finding(ctx, in.ID)
+	respond(v, op("GET /findings/{id}", "get-finding", "Get an open or silenced finding"), func(ctx context.Context, in *ByID[string]) (out Finding, err error) {
+		f, err := v.History.AnyFinding(ctx, in.ID)
 		if err != nil {
 			return out, err
 		}

@@ -83,6 +83,15 @@ type HostReply struct {
 	Matches bool         `json:"matches"`
 	Error   string       `json:"error,omitempty"`
 	Hosts   List[string] `json:"hosts"`
+	Details any          `json:"details,omitempty" doc:"The updates and services, as volant ask --json prints them"`
+}
+
+func replyOf(g *ask.Group) HostReply {
+	reply := HostReply{Text: g.Text, Matches: g.Matches, Error: g.Error, Hosts: g.Hosts}
+	if g.Details != nil {
+		reply.Details = g.Details
+	}
+	return reply
 }
 
 func (s Submission) options() model.Options {
@@ -134,7 +143,7 @@ func (v *v2) launches() {
 		if err != nil {
 			return nil, err
 		}
-		return &Answers{r.Question, r.Asked, r.Matching, each(r.Answers, func(g *ask.Group) HostReply { return HostReply{g.Text, g.Matches, g.Error, g.Hosts} })}, nil
+		return &Answers{r.Question, r.Asked, r.Matching, each(r.Answers, replyOf)}, nil
 	})
 }
 

@@ -92,6 +92,7 @@ type Request struct {
 
 	Pipeline string `json:"pipeline"` // its status, once a pipeline has started
 	Spec     struct {
+		Content struct{ Commit string }
 		Options struct {
 			Plan   *struct{ Run string }
 			Parent *struct{}

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -19,11 +20,20 @@ func (f *Finding) ID() string {
 
 // Finding returns the open finding with an ID, or a model.NotFoundError.
 func (h *History) Finding(ctx context.Context, id string) (*Finding, error) {
+	f, err := h.AnyFinding(ctx, id)
+	if err == nil && f.Mark != nil && !f.Mark.Until.IsZero() {
+		return nil, model.NotFoundError(fmt.Sprintf("The finding is silenced. End mark %d first.", f.Mark.ID))
+	}
+	return f, err
+}
+
+// AnyFinding is Finding, but returns the first silenced part of a finding that has no open one.
+func (h *History) AnyFinding(ctx context.Context, id string) (*Finding, error) {
 	fleet, err := h.Fleet(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range fleet.Findings {
+	for _, f := range slices.Concat(fleet.Findings, fleet.Silenced) {
 		if f.ID() == id {
 			return f, nil
 		}
