@@ -8,7 +8,6 @@ import (
 
 	"volant/controller/ask"
 	"volant/controller/cli"
-	"volant/controller/cli/clientcmd"
 )
 
 // serverTimeout is longer than the minute for which a server waits for its hosts.
@@ -27,7 +26,7 @@ func askServer(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Ques
 	if err := p.AllowOnly("on job hosts json verbose", "with --on"); err != nil {
 		return nil, nil, err
 	}
-	path, err := clientcmd.JobPath(*opt.Job)
+	path, err := cli.JobPath(*opt.Job)
 	if err != nil {
 		return nil, nil, err
 	}

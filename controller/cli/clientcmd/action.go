@@ -8,11 +8,9 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
 )
 
 // actionOptions are those of every command whose actions take at most one argument.
@@ -36,23 +34,11 @@ func (o *actionOptions) start(p *cli.Process, all any, args []string) (*remote, 
 	if err != nil {
 		return nil, err
 	}
-	if len(names) > 0 && !isSegment(names[0]) {
+	if len(names) > 0 && !cli.IsSegment(names[0]) {
 		return nil, cli.UsageError("%q is not a valid argument of %s %s", names[0], p.Name, action)
 	}
 	o.Action = action
 	return o.connect(p)
-}
-
-// isSegment reports whether a name, once escaped, selects one item of a collection.
-func isSegment(name string) bool { return name != "" && name != "." && name != ".." }
-
-// JobPath returns the path of PROJECT/JOB in the API.
-func JobPath(name string) (string, error) {
-	project, job, _ := strings.Cut(name, "/")
-	if !isSegment(project) || !isSegment(job) {
-		return "", cli.UsageError("specify the job as PROJECT/JOB, such as infra/site")
-	}
-	return client.JobPath(project, job), nil
 }
 
 // numberedPath returns the path of an item whose ID is a number.

@@ -96,7 +96,7 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 		})
 	}
 
-	path, err := JobPath(opt.Name)
+	path, err := cli.JobPath(opt.Name)
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (r *remote) listAutomation(ctx context.Context, collection, name, path stri
 // part returns what to pause or resume: its path below that of the job, and its name.
 func (o *jobsOptions) part() (path, name string, err error) {
 	switch {
-	case o.Host != nil && (!o.Remediation || !isSegment(*o.Host)):
+	case o.Host != nil && (!o.Remediation || !cli.IsSegment(*o.Host)):
 		return "", "", cli.UsageError("--host requires --remediation and the name of a host")
 	case o.Host != nil:
 		return "/remediation/hosts/" + url.PathEscape(*o.Host), "remediation on " + *o.Host, nil
@@ -151,7 +151,7 @@ func (o *jobsOptions) part() (path, name string, err error) {
 		return "/convergence", "convergence", nil
 	case o.Schedule != nil && o.Action == "resume" && o.Reason != "":
 		return "", "", cli.UsageError("--reason does not apply when a schedule is resumed")
-	case isSegment(valueOf(o.Schedule)):
+	case cli.IsSegment(valueOf(o.Schedule)):
 		return "/schedules/" + url.PathEscape(*o.Schedule), "the schedule " + *o.Schedule, nil
 	case o.Action == "pause":
 		return "", "", cli.UsageError("specify --schedule ID; to pause all runs, use volant pause")

@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/internal/hostrange"
 )
@@ -44,11 +45,11 @@ func (r *remote) warnOfUnknownNames(ctx context.Context, query url.Values) {
 	warn := func(filter string) {
 		fmt.Fprintf(r.Stderr, "Warning: the %s %q was not found on the server.\n", filter, query.Get(filter))
 	}
-	if path, err := JobPath(query.Get("job")); err == nil && r.Get(ctx, path, nil) != nil {
+	if path, err := cli.JobPath(query.Get("job")); err == nil && r.Get(ctx, path, nil) != nil {
 		warn("job")
 	}
 	for _, filter := range []string{"project", "host"} {
-		if name := query.Get(filter); isSegment(name) && r.Get(ctx, filter+"s/"+url.PathEscape(name), nil) != nil {
+		if name := query.Get(filter); cli.IsSegment(name) && r.Get(ctx, filter+"s/"+url.PathEscape(name), nil) != nil {
 			warn(filter)
 		}
 	}

@@ -41,7 +41,7 @@ func revisionsMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := cli.Parse(p, &opt, "", args); err != nil {
 		return err
 	}
-	path, err := JobPath(opt.Job)
+	path, err := cli.JobPath(opt.Job)
 	if err != nil {
 		return err
 	}

@@ -127,7 +127,7 @@ func (s *ServerRuns) Do(ctx context.Context, p *cli.Process) error {
 // resolve returns the ID of the run.
 func (s *ServerRuns) resolve(ctx context.Context, r *remote) (string, error) {
 	switch {
-	case !isSegment(s.Run):
+	case !cli.IsSegment(s.Run):
 		return "", cli.UsageError("specify the ID of a run")
 	case s.Run != "last":
 		return s.Run, nil

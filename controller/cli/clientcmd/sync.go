@@ -41,7 +41,7 @@ func syncMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := cli.Parse(p, &opt, "", args); err != nil {
 		return err
 	}
-	if !isSegment(opt.Project) {
+	if !cli.IsSegment(opt.Project) {
 		return cli.UsageError("specify the name of a project")
 	}
 	r, err := opt.connect(p)

@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"volant/controller/cli"
-	"volant/controller/cli/clientcmd"
 	"volant/controller/inventory"
 	"volant/controller/server/client"
 	"volant/controller/server/jobs"
@@ -62,7 +61,7 @@ func (p *runner) playbookLaunch(ctx context.Context, c *client.Client, opt *play
 	if err := p.launchOptions(ctx, c, l, opt); err != nil {
 		return nil, err
 	}
-	return l, clientcmd.SetPrompts(ctx, p.Session, c, l, opt.ExtraVars)
+	return l, cli.SetPrompts(ctx, p.Session, c, l, opt.ExtraVars)
 }
 
 // adhocLaunch returns the request that an adhoc command line stands for.
