@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,15 +15,6 @@ import (
 
 // runStopsWithin is how long an undo waits for the sub-tasks of its run.
 const runStopsWithin = 2 * time.Minute
-
-// How long a canceled sub-task may go on changing packages, and how often it is examined.
-const (
-	packagesFinishWithin = time.Hour
-	packagesPollEvery    = 200 * time.Millisecond
-)
-
-// packageModules may change packages without a process that proc.Process.ManagesPackages knows.
-var packageModules = []string{"apt", "dnf", "dnf5", "yum"}
 
 // stopRun ends the sub-tasks that a killed controller has left running, before their run is undone.
 // It lets those that change packages finish.
@@ -76,14 +66,7 @@ func (j *job) stop() {
 		return
 	}
 
-	deadline := time.Now().Add(packagesFinishWithin)
-	for j.changesPackages() && time.Now().Before(deadline) {
-		select {
-		case <-j.done:
-			return
-		case <-time.After(packagesPollEvery):
-		}
-	}
+	proc.AwaitPackages(j.changesPackages, j.done)
 }
 
 // stopAll stops sub-tasks, none of which waits for another.
@@ -96,13 +79,5 @@ func stopAll(jobs []*job) {
 }
 
 func (j *job) changesPackages() bool {
-	if slices.Contains(packageModules, j.module[strings.LastIndexByte(j.module, '.')+1:]) {
-		return true
-	}
-
-	group := int(j.group.Load())
-	members := proc.Family(proc.Processes(), func(p proc.Process) bool {
-		return group > 0 && (p.Group == group || p.PID == group) // on a shared terminal it leads no group
-	})
-	return slices.ContainsFunc(members, proc.Process.ManagesPackages)
+	return proc.ChangesPackages(j.module, int(j.group.Load()))
 }

@@ -93,6 +93,16 @@ func TestJob(t *testing.T) {
 			t.Errorf("took %s", took)
 		}
 	})
+	t.Run("over time, lets a package manager finish", func(t *testing.T) {
+		dpkg := filepath.Join(t.TempDir(), "dpkg")
+		must(t, os.Symlink("/bin/sh", dpkg))
+		script := `"$0" -c 'sleep 4; : >"$0.finished"'; sleep 300`
+		task := rig.task(t, "command", "", value.DictOf("argv", value.ListOf("sh", "-c", script, dpkg)))
+		d := jobEnd(t, startTestJob(t, rig, task, t.TempDir(), 3))
+		if _, err := os.Stat(dpkg + ".finished"); err != nil || d.Lookup("msg") != "Timeout exceeded" {
+			t.Errorf("expected dpkg to finish and the rest to be stopped, got %v and %s", err, value.Repr(d))
+		}
+	})
 	t.Run("fails", func(t *testing.T) {
 		d := jobEnd(t, startTestJob(t, rig, rig.task(t, "command", "", value.DictOf("argv", value.ListOf("false"))), t.TempDir(), 300))
 		if rc, _ := d.Lookup("rc").(int64); rc != 1 || !d.Bool("failed") {

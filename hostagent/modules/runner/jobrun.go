@@ -16,6 +16,7 @@ import (
 
 	"volant/hostagent/home"
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/proc"
 	"volant/hostagent/subtask"
 	"volant/hostagent/undo/observe"
 	"volant/internal/py/value"
@@ -157,8 +158,14 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error
 		err error
 	}
 	late := time.Now().Add(time.Duration(s.Seconds) * time.Second)
-	limit, cancel := context.WithDeadline(ctx, late)
+	limit, cancel := context.WithCancel(ctx)
 	defer cancel()
+	changesPackages := func() bool { return !t.Check && group.Load() != 0 && proc.ChangesPackages(t.Module, int(group.Load())) }
+	expiry := time.AfterFunc(time.Until(late), func() { // ends with limit
+		proc.AwaitPackages(changesPackages, limit.Done())
+		cancel()
+	})
+	defer expiry.Stop()
 	ended := make(chan end, 1)
 	go func() { // ends with the module; one that hangs ends with this process
 		out, err := r.Run(limit, henv, t)
