@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"volant/internal/lazyregexp"
 	"volant/internal/suggest"
 )
 
@@ -266,9 +267,14 @@ var unitStates = []string{"active", "inactive", "failed", "activating", "deactiv
 // fileKinds are what a file can be.
 var fileKinds = []string{"file", "directory", "link", "empty"}
 
+// version matches a version of a package or the kernel. One of rpm that starts with a letter needs
+// its epoch.
+var version = lazyregexp.New(`^[0-9][\w.+:~^-]*$`)
+
 // check rejects meaningless comparisons.
 func (t *Term) check(words int) error {
 	order := strings.ContainsAny(t.Op, "<>")
+	comparesVersions := (t.Kind == "package" || t.Kind == "kernel") && t.Op != "contains"
 	switch {
 	case t.Kind == "unit" && order:
 		return fmt.Errorf("a unit cannot be compared by age or version: expected is or is not")
@@ -284,6 +290,10 @@ func (t *Term) check(words int) error {
 		return fmt.Errorf("invalid file type %s: expected %s", short(t.Value), strings.Join(fileKinds, ", "))
 	case (t.Kind == "package" || t.Kind == "kernel") && words > 1:
 		return fmt.Errorf("invalid version %s: expected a single word", short(t.Value))
+	case comparesVersions && !version.MatchString(t.Value):
+		return fmt.Errorf("invalid version %s: expected one that starts with a digit, such as 3.0.16 or 1:9.2p1-2", short(t.Value))
+	case t.Kind == "fact" && order && !strings.ContainsAny(t.Value, "0123456789"):
+		return fmt.Errorf("invalid value %s: expected a number or a version", short(t.Value))
 	}
 	return nil
 }

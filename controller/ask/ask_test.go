@@ -42,6 +42,12 @@ func TestParseReturnsTermsOrError(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "must start with a package name",
 		"openssl olde than 3":           "expected older than",
+		"x older than banana":           "starts with a digit",
+		"x at least v3":                 "starts with a digit",
+		"x is 3.*":                      "starts with a digit",
+		"nginx is not running":          "starts with a digit",
+		"runs kernel banana":            "starts with a digit",
+		"fact memtotal_mb < banana":     "a number or a version",
 		"openssl older than":            "must be followed by a value",
 		"openssl older than 3 0":        "expected a single word",
 		"openssl and":                   "must start with a package name",
