@@ -160,6 +160,8 @@ func start(argv []string) int {
 	// from here has the signal's default again.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	p := &cli.Process{App: newApp(), Stdin: os.Stdin, Getenv: os.LookupEnv, SharedCores: true, TTY: cli.OpenTTY}
+	p.OverLimit = make(chan os.Signal, 1)
+	signal.Notify(p.OverLimit, jobenv.OverLimitSignal)
 	p.UseFiles(os.Stdout, os.Stderr, cancel)
 	p.Dir, _ = os.Getwd()
 	p.Home = homeDir()

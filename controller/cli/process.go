@@ -50,6 +50,8 @@ type Process struct {
 	display  *events.Display
 	Observer Observer     // nil for commands that run no tasks
 	Lease    *lease.Lease // of a run that one of several servers started
+	// OverLimit receives jobenv.OverLimitSignal. It may be nil.
+	OverLimit chan os.Signal
 	// ExitCode, unless nil, converts the exit code after the observer has seen it.
 	ExitCode func(code int) int
 	// TTY opens the terminal that the process belongs to; nil for none.
@@ -62,10 +64,14 @@ type Process struct {
 	warnedSettings []string // the warnings about unknown settings that were shown
 }
 
+var errOverLimit = errors.New("the server stopped the run, because it exceeded the timeout or stop_above of its job")
+
 // Finish shows the error that ended a command, tells the observer, and returns the exit code.
 func (p *Process) Finish(ctx context.Context, err error) int {
 	if err != nil && p.Lease.Lost() {
 		err = &Exit{Code: run.CodeInterrupted, Err: lease.ErrLost}
+	} else if errors.Is(err, context.Canceled) && len(p.OverLimit) > 0 {
+		err = &Exit{Code: run.CodeInterrupted, Err: errOverLimit}
 	}
 	code := p.ShowResult(ctx, err)
 	if p.Observer != nil {

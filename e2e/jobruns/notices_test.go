@@ -65,8 +65,11 @@ func TestWebhookReportsFailures(t *testing.T) {
 	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
-	run("endless")
+	at = run("endless")
 	wait("infra/endless failed: The server ended it: it exceeded the timeout of 1s.")
+	if _, page := f.get("ana", at); strings.Contains(page, "User interrupted") || !strings.Contains(page, "exceeded the timeout") {
+		t.Errorf("expected the page to name the timeout and no user:\n%s", page)
+	}
 	if _, page := f.get("ana", "/notices"); strings.Count(page, "to ops by webhook") != 3 || !strings.Contains(page, "infra/site has recovered") {
 		t.Errorf("the page:\n%s", page)
 	}

@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/internal/jobenv"
 )
 
 // System starts, finds, waits for and interrupts the processes of runs and listings.
@@ -68,11 +69,18 @@ func (e Linux) Await(q *model.Request) bool {
 
 // Interrupt implements System.
 func (e Linux) Interrupt(q *model.Request, child *os.Process) error {
+	if q.Cause == model.CauseStopped {
+		_ = e.signal(q, child, jobenv.OverLimitSignal) // it only selects the message
+	}
+	return e.signal(q, child, syscall.SIGINT)
+}
+
+func (e Linux) signal(q *model.Request, child *os.Process, s syscall.Signal) error {
 	switch {
 	case child != nil:
-		err := child.Signal(os.Interrupt)
+		err := child.Signal(s)
 		if errors.Is(err, os.ErrPermission) { // it belongs to the project's user
-			return e.Projects.Signal(q.Project, child.Pid, syscall.SIGINT)
+			return e.Projects.Signal(q.Project, child.Pid, s)
 		}
 		return err
 	case q.Run == "":
@@ -82,7 +90,7 @@ func (e Linux) Interrupt(q *model.Request, child *os.Process) error {
 	if err != nil {
 		return err
 	}
-	return e.Projects.Signal(q.Project, pid, syscall.SIGINT)
+	return e.Projects.Signal(q.Project, pid, s)
 }
 
 // processOf returns the process of a run that an earlier server started.
