@@ -30,7 +30,7 @@ func writeTree(t *testing.T, files map[string]string) string {
 
 func TestCheckWarnsAboutSplitJobs(t *testing.T) {
 	dir := writeTree(t, map[string]string{
-		"volant.yml": "defaults: {playbook: site.yml, inventory: inv/hosts}\njobs:\n  whole: {}\n  sliced: {slices: 2}\n",
+		"volant.yml": "defaults: {playbook: site.yml, inventory: inv/hosts}\njobs:\n  whole: {}\n  sliced: {slices: 2}\n  waves: {rollout: {waves: [1, 100%]}}\n",
 		"site.yml": `- hosts: all
   serial: 2
   roles: [web]
@@ -50,6 +50,9 @@ func TestCheckWarnsAboutSplitJobs(t *testing.T) {
 		"roles/web/templates/unused.j2": "{{ hostvars }}\n",
 	})
 	out, code := called(t, "serve", "check", dir)
+	if strings.Contains(out, "job waves: serial") || !strings.Contains(out, "job waves: run_once") {
+		t.Errorf("expected a rollout to get a warning about run_once, but none about serial:\n%s", out)
+	}
 	var got []string
 	for line := range strings.Lines(strings.ReplaceAll(out, dir+"/", "")) {
 		if place, text, ok := strings.Cut(line, ": warning: job sliced: "); ok {
@@ -61,7 +64,7 @@ func TestCheckWarnsAboutSplitJobs(t *testing.T) {
 		"roles/web/templates/b.j2:2:4 hostvars", "site.yml:5:28 run_once", "site.yml:7:24 hostvars",
 	}
 	if diff := cmp.Diff(want, got); code != 0 || diff != "" || strings.Contains(out, "whole") {
-		t.Errorf("exit code %d, want 0 and warnings only for the sliced job (-want +got):\n%s\n%s", code, diff, out)
+		t.Errorf("exit code %d, want 0 and no warnings for the whole job (-want +got):\n%s\n%s", code, diff, out)
 	}
 }
 

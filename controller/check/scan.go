@@ -64,6 +64,9 @@ func publicRemarks(full, public []jobs.Remark, hidden string) []jobs.Remark {
 func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *jobs.ScanResult {
 	c := &checker{Project: p, dir: dir, seen: map[string]bool{}, hasAllVariables: true, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
 	s := &scanner{c: c, texts: splitTexts}
+	if scan.Sequential {
+		s.texts.serial = ""
+	}
 	if scan.Converge != nil {
 		s.texts = convergeTexts
 		if scan.Converge.RunOnce {

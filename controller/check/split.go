@@ -25,7 +25,7 @@ type hazardTexts struct{ serial, runOnce, hostvars, playHosts string }
 
 var (
 	splitTexts = hazardTexts{
-		serial:   "serial forms its batches within each wave or slice",
+		serial:   "serial forms its batches within each slice, and slices run side by side",
 		runOnce:  "run_once runs once in each wave or slice; with a plan, it makes changes only on the planned host",
 		hostvars: "hostvars lacks the facts and results of hosts in other waves or slices",
 	}
@@ -39,7 +39,7 @@ var (
 
 // splitPlay reports a play that behaves differently if its hosts are divided among runs.
 func (s *scanner) splitPlay(p *playbook.Play) {
-	if p.Keywords.Has(playbook.Serial) {
+	if p.Keywords.Has(playbook.Serial) && s.texts.serial != "" {
 		s.add(&s.result.Split, s.texts.serial, p.Keywords.PosOf(playbook.Serial))
 	}
 }

@@ -21,6 +21,8 @@ type Scan struct {
 	// Split asks for ScanResult.Split. It covers the variables of Inventories too.
 	Split       bool     `json:",omitempty"`
 	Inventories []string `json:",omitempty"`
+	// Sequential says that the runs follow each other, so that no batch of serial grows.
+	Sequential bool `json:",omitempty"`
 	// Converge makes ScanResult.Split about convergence runs, instead of waves and slices.
 	Converge *model.Converge `json:",omitempty"`
 }
@@ -32,6 +34,7 @@ func (j *Job) Scan() Scan {
 		s.Playbooks = append(s.Playbooks, p.Value)
 	}
 	if s.Split = j.Split(); s.Split {
+		s.Sequential = j.Slices <= 1
 		for _, p := range j.Inventory {
 			s.Inventories = append(s.Inventories, p.Value)
 		}
