@@ -1,12 +1,14 @@
 # Installs updates with apt or dnf, restarts outdated services or reboots, and fails if a unit is
-# failed, keeps restarting or has stopped afterward. It runs under Volant and ansible-core. Set
-# these variables in the inventory or with -e:
+# failed, keeps restarting or has stopped afterward. It also fails if a hold, pin or exclude blocks a
+# security update or a named one. It runs under Volant and ansible-core. Set these variables in the
+# inventory or with -e:
 #
 #   patch_packages       a list of names: update only these packages (default: all)
 #   patch_security_only  update only packages that have a security update (default: false)
 #   patch_reboot         reboot if that is required (default: true)
 #   patch_no_restart     a list of shell patterns of units not to restart (default: see below)
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
+#   patch_ignore_held    a list of names of packages whose updates may be blocked
 #   patch_serial         the sizes of the batches; only with -e (default: one host, then 25%)
 - name: Patch
   hosts: all
@@ -19,6 +21,12 @@
     uses_apt: "{{ ansible_facts.pkg_mgr == 'apt' }}"
     no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
+    ignored_packages: "{{ patch_ignore_held | default([]) }}"
+    lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}"
+    held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
+    held_fixes: "{{ lists | regex_findall('security (.+)') | intersect(held) }}"
+    withheld: "{{ (held if names and not security_only | bool else held_fixes) | intersect(names or held) }}"
+    unfinished: "{{ lists | regex_findall('unfinished (.+)') }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
     reboot_reasons: "{{ found | select('match', 'reboot ') | map('replace', 'reboot ', '', 1) | list }}"
@@ -34,12 +42,12 @@
       ansible.builtin.assert:
         that:
           - ansible_facts.pkg_mgr in ['apt', 'dnf', 'dnf5']
-          - names is not string and no_restart is not string and ignored_units is not string
+          - names is not string and no_restart is not string and ignored_units is not string and ignored_packages is not string
           - switches | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0
           - patch_packages is undefined or names | length > 0
         fail_msg: >-
           This playbook requires apt or dnf. patch_security_only and patch_reboot must be true or false,
-          patch_no_restart and patch_ignore_failed lists, and patch_packages a list that is not empty.
+          patch_no_restart, patch_ignore_failed and patch_ignore_held lists, and patch_packages a list that is not empty.
         quiet: true
       vars:
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
@@ -76,7 +84,6 @@
     # The dnf module succeeds without a repository that has skip_if_unavailable.
     - name: Refresh the package lists of dnf
       ansible.builtin.command: dnf -qy --refresh --setopt=*.skip_if_unavailable=False makecache
-      register: dnf_refresh  # a plan runs only registered commands
       changed_when: false
       check_mode: false
       when: not uses_apt | bool
@@ -87,18 +94,14 @@
         # Fails for a package that is neither installed nor available.
         set -f
         for name in $NAMES; do
-          case $MANAGER in
-            apt) apt-cache show "$name" ;;
-            *) rpm -q --whatprovides "$name" || dnf -qC list "$name" ;;
-          esac >/dev/null || { echo "No package matches $name" >&2; exit 1; }
+          apt-cache show "$name" >/dev/null || { echo "No package matches $name" >&2; exit 1; }
         done
       environment:
-        MANAGER: "{{ ansible_facts.pkg_mgr }}"
-        NAMES: "{{ names | reject('match', '@') | join(' ') }}"  # dnf checks its groups
+        NAMES: "{{ names | join(' ') }}"
       register: known_names
       changed_when: false
       check_mode: false
-      when: names | length > 0 and (security_only | bool or not uses_apt | bool)
+      when: uses_apt | bool and security_only | bool and names | length > 0
 
     - name: Install all updates with apt
       ansible.builtin.apt:
@@ -141,24 +144,77 @@
       register: named_apt
       when: uses_apt | bool and not security_only | bool and names | length > 0
 
-    # Without advisories, as on CentOS Stream, dnf finds no security update and reports success.
-    - name: Look for the advisories of dnf
+    - name: Find what apt has left out
       ansible.builtin.shell: |
-        # Prints "missing" if the repositories of the distribution have updates but no advisories.
+        # Prints "held NAME" for a blocked update, also "security NAME", and "unfinished NAME".
         export LC_ALL=C
-        repos=$(dnf -q repoquery --qf='--repo=%{repoid}\n' rpm glibc kernel) || exit
-        if dnf -q $repos updateinfo list --all | grep -qE '/Sec\.| (security|bugfix|enhancement) '; then exit 0; fi
-        dnf -q $repos check-update >/dev/null
-        case $? in 0) ;; 100) echo missing ;; *) exit 1 ;; esac
-      register: advisories
+        LISTS=$(apt-get indextargets --format '$(DESCRIPTION)|$(SUITE)|$(CODENAME)|$(LABEL)|' | grep -iE '[-|]security\|' | cut -d '|' -f 1)
+        simulation=$(apt-get --simulate --with-new-pkgs -o APT::Get::Always-Include-Phased-Updates=true upgrade) || exit
+        POSSIBLE=$(printf '%s\n' "$simulation" | awk '$1 == "Inst" { printf " %s ", $2 }')
+        export LISTS POSSIBLE
+        states=$(dpkg-query -W -f '${db:Status-Status} ${binary:Package}\n') || exit
+        printf '%s\n' "$states" | awk '/^(half-|unpacked)/ { print "unfinished", $2 }'
+        printf '%s\n' "$states" | awk '$1 == "installed" { print $2 }' | xargs apt-cache policy | awk '
+          /^[^ ]/ { name = $1; sub(/:$/, "", name); newer = security = 0 }
+          $1 == "Candidate:" { candidate = $2 }
+          $1 == "***" && newer && !index(ENVIRON["POSSIBLE"], " " name " ") {
+            pinned = $3 > 990
+            if (security || pinned || candidate "" != $2 "") print "held", name
+            if (security) print "security", name
+          }
+          NF > 2 && sub(/^ +-?[0-9]+ /, "") { newer = 1; if (index(ENVIRON["LISTS"], $0)) security = 1 }'
+      register: apt_lists
       changed_when: false
       check_mode: false
-      when: not uses_apt | bool and security_only | bool
+      when: uses_apt | bool
+
+    # This uses a copy of the cache, because a plan does not refresh that of the host.
+    - name: Examine the package lists of dnf
+      ansible.builtin.shell: |
+        # Checks the names, and prints "held NAME", "security NAME" and "no advisories".
+        export LC_ALL=C
+        case $MANAGER in
+          dnf5) own=/var/cache/libdnf5 unlocked='--setopt=disable_excludes=*' ;;
+          *) own=/var/cache/dnf unlocked='--disableexcludes=all --disableplugin=versionlock' ;;
+        esac
+        copy=$(mktemp -d -p /var/tmp) || exit
+        trap 'rm -rf "$copy"' EXIT
+        cd "$own" 2>/dev/null && cp -a --parents ./*/repodata ./*/solv ./*.solv* "$copy" 2>/dev/null
+        set -f
+        query() { dnf -qy --setopt=cachedir="$copy" --setopt=system_cachedir="$copy" --setopt=logdir="$copy" "$@"; }
+        upgrades() { query repoquery --upgrades --qf='%{name}\n' "$@"; }
+        possible=$(upgrades --refresh '--setopt=*.skip_if_unavailable=False') || exit
+
+        for name in $NAMES; do
+          { rpm -q --whatprovides "$name" || query list "$name"; } >/dev/null || { echo "No package matches $name" >&2; exit 1; }
+        done
+
+        all=$(upgrades $unlocked) || exit
+        if held=$(printf '%s\n' $all | grep . | grep -vxF "$possible"); then
+          fixes=$(upgrades $unlocked --security $held) || exit
+          printf 'held %s\n' $held
+          for name in $fixes; do echo "security $name"; done
+        fi
+
+        # Without advisories, as on CentOS Stream, dnf finds no security update and reports success.
+        [ "$SECURITY_ONLY" = yes ] || exit 0
+        repos=$(query repoquery --qf='--repo=%{repoid}\n' rpm glibc kernel) || exit
+        if query $repos updateinfo list --all | grep -qE '/Sec\.| (security|bugfix|enhancement) '; then exit 0; fi
+        query $repos check-update >/dev/null
+        case $? in 0) ;; 100) echo no advisories ;; *) exit 1 ;; esac
+      environment:
+        MANAGER: "{{ ansible_facts.pkg_mgr }}"
+        NAMES: "{{ names | reject('match', '@') | join(' ') }}"  # dnf checks its groups
+        SECURITY_ONLY: "{{ 'yes' if security_only | bool else 'no' }}"
+      register: dnf_lists
+      changed_when: false
+      check_mode: false
+      when: not uses_apt | bool
 
     - name: Check that dnf can identify security updates
       ansible.builtin.fail:
         msg: dnf has no security advisories for this distribution. Run without patch_security_only.
-      when: "'missing' in advisories.stdout_lines | default([])"
+      when: "'no advisories' in dnf_lists.stdout_lines | default([])"
 
     - name: Install updates with dnf
       ansible.builtin.dnf:
@@ -308,3 +364,17 @@
         fail_msg: "Failed or restarting: {{ failing | sort | join(', ') or 'none' }}. Stopped: {{ stopped | sort | join(', ') or 'none' }}."
         quiet: true
       when: not ansible_check_mode and units_after.stdout is defined
+
+    - name: Report the blocked updates
+      ansible.builtin.debug:
+        msg: "Held, pinned, excluded or kept back: {{ held | sort | join(', ') }}"
+      when: held | length > 0
+
+    - name: Verify that no required update is left out
+      ansible.builtin.assert:
+        that: (withheld + unfinished) | length == 0
+        fail_msg: >-
+          Blocked, and not in patch_ignore_held: {{ withheld | sort | join(', ') or 'none' }}.
+          Partly installed: {{ unfinished | sort | join(', ') or 'none' }}.
+        quiet: true
+      when: not ansible_check_mode

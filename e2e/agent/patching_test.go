@@ -47,11 +47,12 @@ func (h patchedHost) wantUpdates(want, truth string, listsHeld bool) {
 	}
 }
 
-func (h patchedHost) patch(code int, want string, args ...string) {
+func (h patchedHost) patch(code int, want string, args ...string) string {
 	h.T.Helper()
 	playbook := filepath.Join(harness.Root(h.T), "contrib", "patch.yml")
 	out, got := h.Run(3*time.Minute, "volant", append([]string{"playbook", "-i", h.Inventory(), playbook}, args...)...)
 	h.Want(out, got, code, want)
+	return out
 }
 
 // wantInterruptToFinishInstallation interrupts a run while the script of a package is running.
@@ -99,6 +100,28 @@ func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repositor
 	h.MustExec("h1", "systemctl stop crashes; systemctl reset-failed crashes; true")
 }
 
+// wantContinueToFinishInstallation applies a plan of two upgrades, one of whose scripts fails until
+// the host is repaired.
+func (h patchedHost) wantContinueToFinishInstallation(repository *harness.Repository) {
+	h.T.Helper()
+	repository.Publish(harness.Package{Name: "late", Version: "2", Script: "test -e /run/repaired"}, harness.Package{Name: "slow", Version: "2"})
+	site := h.File("continue.yml", `[{hosts: all, gather_facts: false, become: true, handlers: [{name: h, command: touch /run/notified}],
+  tasks: [{apt: {name: [late, slow], state: latest, only_upgrade: true, update_cache: true}, notify: h}]}]`)
+	volant := func(code int, want string, args ...string) {
+		h.T.Helper()
+		out, got := h.Run(3*time.Minute, "volant", args...)
+		h.Want(out, got, code, want)
+	}
+
+	volant(0, "1 -> 2", "plan", "-i", h.Inventory(), site, "--out", site+".plan")
+	volant(2, "error processing package late", "apply", site+".plan")
+	h.MustExec("h1", "touch /run/repaired")
+	volant(0, "changed=2", "apply", site+".plan", "--continue")
+	if got := h.MustExec("h1", "rm /run/notified && dpkg-query -W -f '${Status} ${Version}' late"); got != "install ok installed 2" {
+		h.T.Errorf("expected the installation to finish, got %q", got)
+	}
+}
+
 // files describes the state of the package managers. It leaves out the ctime, which changes when
 // dnf caches the checksum of a list in an extended attribute.
 func (h patchedHost) files() string {
@@ -139,13 +162,16 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.wantUpdates("daemon (all) 1 -> 2\nfixed (all) 1 -> 3, security\nheld (all) 1 -> 2, held\nkept (all) 1 -> 2, kept back\npinned (all) 1 -> 2, pinned",
 		`apt list --upgradable 2>/dev/null | awk -F '[/ ]' '/upgradable/ { print $1, $3 }'`, true)
 
+	h.MustExec("h1", "apt-mark hold fixed")
+	h.patch(2, "not in patch_ignore_held: fixed. ", "-e", "patch_security_only=true")
+	h.MustExec("h1", "apt-mark unhold fixed")
 	h.patch(0, "changed=1 ", "-e", "patch_security_only=true")
 	h.ask("updates and not security updates", 0, "yes", "2 updates: daemon, kept (kept back)")
 	h.MustExec("h1", "apt-get -qq install daemon")
 	h.ask("outdated services", 0, "yes", "1 outdated service: daemon")
 	h.patch(0, "changed=1 ")
 	h.ask("outdated services", 0, "no outdated services")
-	h.patch(0, "changed=0 ")
+	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
 
 	h.wantBrokenServicesToFailPatch(repository)
 	h.patch(2, "daemon.service. Stopped: exits.service.") // a second attempt does not excuse them
@@ -153,6 +179,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.patch(2, "must be true or false", "-e", "patch_security_only=ture")
 	h.wantInterruptToFinishInstallation(repository)
 	h.wantTimeoutToSparePackageManager(repository)
+	h.wantContinueToFinishInstallation(repository)
 
 	h.MustExec("h1", "apt-get -qq update; sed -i 's,DIRECT,http://127.0.0.1:1,' /etc/apt/apt.conf.d/99test; apt-get -qq -o Acquire::Retries=0 update")
 	h.ask("security updates", 4, "the last refresh of the package lists failed")
@@ -184,8 +211,13 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	repository.Publish(harness.Package{Name: "fixed", Version: "1"}, harness.Package{Name: "held", Version: "1"})
 	h.MustExec("h1", "dnf -qy install fixed held && echo excludepkgs=held >>/etc/dnf/dnf.conf")
 	playbook := filepath.Join(harness.Root(t), "contrib", "patch.yml")
+	const listCache = `find /var/cache/dnf -printf '%p %T@\n' | sort`
+	cache := h.MustExec("h1", listCache)
 	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), playbook, "-e", "patch_security_only=true")
 	h.Want(out, code, 2, "no security advisories")
+	if after := h.MustExec("h1", listCache); after != cache {
+		t.Errorf("expected the plan to leave dnf's cache, got\n%s\ninstead of\n%s", after, cache)
+	}
 	repository.Publish(
 		harness.Package{Name: "fixed", Version: "2", Security: true}, harness.Package{Name: "fixed", Version: "3"},
 		harness.Package{Name: "held", Version: "2"},
@@ -199,7 +231,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	want := "fixed (noarch) 1-1 -> 3-1, security since 2024-01-01\nheld (noarch) 1-1 -> 2-1, held\nlab-tool (noarch) 1.0-1 -> 2.0-1"
 	h.wantUpdates(want, `dnf -qC check-update | awk 'NF { sub(/.noarch/, ""); print $1, $2 }'`, false)
 
-	h.patch(0, "changed=1 ", "-e", "patch_security_only=true")
+	h.Want(h.patch(0, "changed=1 ", "-e", "patch_security_only=true"), 0, 0, `kept back: held"`)
 	if got := h.MustExec("h1", "rpm -q fixed lab-tool"); strings.Contains(got, "fixed-1-1") || !strings.Contains(got, "lab-tool-1.0") {
 		t.Errorf("expected only the security update to be installed, got %s", got)
 	}

@@ -97,7 +97,27 @@ func writes(line string) bool {
 	if m := innerShell.FindStringSubmatch(line); m != nil && writes(m[1]+m[2]) {
 		return true
 	}
-	return slices.ContainsFunc(split(line), writer.MatchString)
+	return slices.ContainsFunc(split(withoutScratch(line)), writer.MatchString)
+}
+
+var (
+	// scratchDirectory matches the lines that create a temporary directory and remove it on exit.
+	scratchDirectory = lazyregexp.New(`(?m)^(\w+)=\$\(mktemp -d[\w /-]*\) \|\| exit\ntrap 'rm -rf "\$(\w+)"' EXIT$`)
+	copyToVariable   = lazyregexp.New(`\bcp( -a| --parents| [\w./*][\w./*-]*)+ "\$(\w+)"( 2>/dev/null)?\n`)
+)
+
+// withoutScratch removes the commands that create such a directory, or copy files into it.
+func withoutScratch(script string) string {
+	m := scratchDirectory.FindStringSubmatch(script)
+	if m == nil || m[1] != m[2] || strings.Count(script, m[1]+"=") > 1 {
+		return script
+	}
+	for _, c := range copyToVariable.FindAllStringSubmatch(script, -1) {
+		if c[2] == m[1] {
+			script = strings.Replace(script, c[0], "true\n", 1)
+		}
+	}
+	return strings.Replace(script, m[0], "", 1)
 }
 
 // onlyReads reports whether a command line consists of commands that are known to change nothing.

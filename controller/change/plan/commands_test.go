@@ -73,3 +73,18 @@ func TestOnlyWholeHostNamesAreReplaced(t *testing.T) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 }
+
+func TestScratchDirectoryIsNoWrite(t *testing.T) {
+	const create, remove = "d=$(mktemp -d) || exit\n", `trap 'rm -rf "$d"' EXIT` + "\n"
+	for script, want := range map[string]bool{
+		create + remove + `cp -a /etc/a "$d"`:      false,
+		create + `cp -a /etc/a "$d"`:               true,
+		create + remove + `cp -a /etc/a "$other"`:  true,
+		create + remove + `cp -t /etc "$d"`:        true,
+		create + remove + `d=/etc; cp /tmp/a "$d"`: true,
+	} {
+		if got := writes(script + "\n"); got != want {
+			t.Errorf("expected writes(%q) to be %t", script, want)
+		}
+	}
+}

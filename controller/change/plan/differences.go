@@ -15,6 +15,8 @@ type difference struct {
 	detail     string // it follows the text
 	// explained says that changes of the plan that are already made could be the cause.
 	explained bool
+	// partlyMade says that the task needs only some of its planned packages.
+	partlyMade bool
 }
 
 const (
@@ -178,7 +180,8 @@ func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
 		case p.Class != b.Class && p.ReadsOnly && b.ReadsOnly:
 			sameRead = p
 		case p.Class == b.Class && p.Versions == b.Versions && p.Packages != b.Packages:
-			match, d = p, difference{text: otherEffect, detail: otherPackages(p, b), explained: true}
+			detail, fewer := otherPackages(p, b)
+			match, d = p, difference{text: otherEffect, detail: detail, explained: true, partlyMade: fewer}
 		case p.Class != b.Class || p.Effect != b.Effect || p.State != b.State:
 			match, d = p, difference{text: otherEffect, explained: true}
 		case p.Count != b.Count:
@@ -199,6 +202,7 @@ func (h *Hold) unexplained(host string, found []difference, partial bool) []diff
 	waves, started := h.selected != nil, false
 	for _, d := range found {
 		started = started || d.explained && d.text != otherEffect && (partial || waves && h.shared[d.task])
+		started = started || (partial && d.partlyMade)
 	}
 	for _, bindings := range h.bindings[host] {
 		started = started || (partial && slices.ContainsFunc(bindings, (*Binding).leavesNoSign))

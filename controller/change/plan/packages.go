@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/lang/playbook"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -30,8 +31,19 @@ func (it *Item) refreshes() bool {
 	return it.managesPackages() && slices.ContainsFunc([]string{"update_cache", "update-cache", "cache_valid_time"}, it.enabled)
 }
 
+// makecacheCommand matches a whole command that only refreshes the lists of dnf.
+var makecacheCommand = lazyregexp.New(`^(dnf|yum)( -[\w*.=-]+)* makecache( -[\w*.=-]+)*$`)
+
+// isRefreshCommand reports whether the item is such a command, with changed_when: false.
+func (it *Item) isRefreshCommand() bool {
+	return it.short() == "command" && it.Args != nil && it.silenced() && makecacheCommand.MatchString(it.commandLine())
+}
+
 // onlyRefreshes reports whether the item does nothing but refresh or clean the cache of a package manager.
 func (it *Item) onlyRefreshes() bool {
+	if it.isRefreshCommand() {
+		return true
+	}
 	if !it.managesPackages() || it.state() == "fixed" {
 		return false
 	}

@@ -59,7 +59,7 @@ func (l *packageLists) note(it *Item, changes bool) {
 	if commands[module] && it.Args != nil {
 		line = it.commandLine()
 	}
-	l.refreshed = l.refreshed || it.refreshes() || (changes && refreshCommand.MatchString(line))
+	l.refreshed = l.refreshed || it.refreshes() || it.isRefreshCommand() || (changes && refreshCommand.MatchString(line))
 	if !changes || l.sourcesChanged {
 		return
 	}
@@ -177,16 +177,17 @@ func (h *Hold) Packages(it *Item) PlannedPackages {
 	return PlannedPackages{Fixed: !open}
 }
 
-// otherPackages says how the packages of a binding differ from the planned ones.
-func otherPackages(planned, now *Binding) string {
+// otherPackages says how the packages of a binding differ from the planned ones, and whether all
+// of them are planned.
+func otherPackages(planned, now *Binding) (detail string, fewer bool) {
 	before, _ := transaction.Parse(planned.Packages) // both are validated
 	after, _ := transaction.Parse(now.Packages)
 	for _, c := range after {
 		if !slices.Contains(before, c) {
-			return " (not planned: " + c.Name + " " + versionsText(c) + ")"
+			return " (not planned: " + c.Name + " " + versionsText(c) + ")", false
 		}
 	}
-	return " (not needed: " + transaction.List(slices.DeleteFunc(before, func(c transaction.Change) bool { return slices.Contains(after, c) })) + ")"
+	return " (not needed: " + transaction.List(slices.DeleteFunc(before, func(c transaction.Change) bool { return slices.Contains(after, c) })) + ")", true
 }
 
 // Hide masks the secrets in a message of a host.
@@ -216,9 +217,27 @@ func (p *Plan) Downloads() []string {
 // Packages returns the changes of packages with fixed versions by host, in the order of the tasks.
 // A host whose tasks of apt or dnf fix none has an empty list. Delegated tasks are left out.
 func (r *Report) Packages() map[string][]transaction.Change {
+	return r.packagesOf(func(Entry) bool { return true })
+}
+
+// CertainPackages is Packages without the tasks that apply may skip.
+func (r *Report) CertainPackages() map[string][]transaction.Change {
+	return r.packagesOf(func(e Entry) bool { return e.Class == ClassChange })
+}
+
+// ChangesPackages reports whether Packages has a task that is expected to have work.
+func (r *Report) ChangesPackages() bool {
+	hasWork := func(e Entry) bool {
+		isEmpty := e.Observed.Versions == VersionsFixed && e.Observed.PackageVersions == ""
+		return !e.Precaution && !isEmpty
+	}
+	return len(r.packagesOf(hasWork)) > 0
+}
+
+func (r *Report) packagesOf(selects func(Entry) bool) map[string][]transaction.Change {
 	packages := map[string][]transaction.Change{}
 	for _, e := range r.Entries {
-		if e.Observed.Versions == "" || e.Delegate != "" {
+		if e.Observed.Versions == "" || e.Delegate != "" || !selects(e) {
 			continue
 		}
 		changes, _ := transaction.Parse(e.Observed.PackageVersions) // a damaged list counts as unknown

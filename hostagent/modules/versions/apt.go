@@ -22,7 +22,8 @@ import (
 // apt configures the module's processes through APT_CONFIG.
 type apt struct {
 	*task
-	architecture string // of dpkg
+	architecture string    // of dpkg
+	unconfigured installed // unpacked, but their scripts have failed or not run
 }
 
 // aptitudeVersions has aptitude print the same lines as apt-get in a simulation.
@@ -130,10 +131,44 @@ func (a *apt) restrict(ctx context.Context, t *wire.Task, changes []transaction.
 	return t, out, err
 }
 
+// install first configures the allowed packages that an earlier attempt has left unconfigured. The
+// task itself may skip them, or not report them as a change.
+func (a *apt) install(ctx context.Context, t *wire.Task) (*wire.Outcome, error) {
+	unfinished := slices.DeleteFunc(a.toDownload(), func(c transaction.Change) bool { return !a.unconfigured.has(c) })
+	if len(unfinished) == 0 {
+		return a.task.install(ctx, t)
+	}
+
+	out, err := a.configurePending(ctx, t)
+	if err == nil && succeeded(out) {
+		err = a.verify(ctx, out, unfinished)
+	}
+	if err != nil || !succeeded(out) {
+		return out, err
+	}
+	if a.before, err = a.installed(ctx); err != nil {
+		return nil, err
+	}
+	if out, err = a.task.install(ctx, t); err == nil && succeeded(out) {
+		out.Result.Set("changed", true)
+	}
+	return out, err
+}
+
+// configurePending runs an upgrade to which no package is available, with the task's options.
+func (a *apt) configurePending(ctx context.Context, t *wire.Task) (*wire.Outcome, error) {
+	upgrade := replaced(t, value.DictOf("upgrade", "safe", "force_apt_get", true), "dpkg_options", "policy_rc_d", "lock_timeout")
+	upgrade, out, err := a.restrict(ctx, upgrade, nil)
+	if err != nil || !succeeded(out) {
+		return out, err
+	}
+	return a.Run(ctx, upgrade)
+}
+
 // dropUninstalled removes the names that only_upgrade skips. Without the lists, the module would
 // not know them and fail.
 func (a *apt) dropUninstalled(t *wire.Task) {
-	if !a.args.Enabled("only_upgrade") || len(a.args.Names()) == 0 {
+	if args := (transaction.Arguments{Dict: t.Args.Dict}); !args.Enabled("only_upgrade") || len(args.Names()) == 0 {
 		return
 	}
 	names := value.ListOf()
@@ -181,14 +216,22 @@ func (a *apt) installed(ctx context.Context) (installed, error) {
 		return nil, err
 	}
 	a.architecture = strings.TrimSpace(out)
+	a.unconfigured = installed{}
 	return a.listInstalled(ctx, func(words []string) (name, version string) {
-		if len(words) != 4 || (words[0] != "installed" && !strings.HasPrefix(words[0], "triggers-")) {
+		if len(words) != 4 {
 			return "", ""
 		}
-		if words[2] == a.architecture || words[2] == "all" {
-			return words[1], words[3]
+		name, version = words[1], words[3]
+		if words[2] != a.architecture && words[2] != "all" {
+			name += ":" + words[2]
 		}
-		return words[1] + ":" + words[2], words[3]
+		switch words[0] {
+		case "installed", "triggers-awaited", "triggers-pending":
+			return name, version
+		case "unpacked", "half-configured":
+			a.unconfigured[name] = []string{version}
+		}
+		return "", ""
 	}, "dpkg-query", "--show", `--showformat=${db:Status-Status} ${Package} ${Architecture} ${Version}\n`)
 }
 

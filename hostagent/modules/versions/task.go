@@ -49,6 +49,8 @@ type manager interface {
 	// restrict downloads packages, and returns a sub-task to which no others are available, and the
 	// outcome of its simulation. The error is an *unavailableError if the download fails.
 	restrict(ctx context.Context, t *wire.Task, packages []transaction.Change) (*wire.Task, *wire.Outcome, error)
+	// install is the step Install.
+	install(ctx context.Context, t *wire.Task) (*wire.Outcome, error)
 	// changes returns what a result of check mode announces.
 	changes(result *value.Dict) []transaction.Change
 	installed(ctx context.Context) (installed, error)
@@ -122,7 +124,7 @@ func (x *task) run(ctx context.Context, t *wire.Task) (_ *wire.Outcome, err erro
 		return refreshed, err
 	}
 	t = without(t, transaction.RefreshArguments...)
-	step := x.install
+	step := x.manager.install
 	if x.Step == transaction.Resolve {
 		step = x.resolve
 	}
@@ -197,6 +199,18 @@ func without(t *wire.Task, names ...string) *wire.Task {
 	for _, name := range names {
 		other.Args.Delete(name)
 	}
+	return &other
+}
+
+// replaced returns a copy of a sub-task with other arguments, to which it adds some of its own.
+func replaced(t *wire.Task, args *value.Dict, kept ...string) *wire.Task {
+	for _, key := range kept {
+		if v, ok := t.Args.Get(key); ok {
+			args.Set(key, v)
+		}
+	}
+	other := *t
+	other.Args.Dict = args
 	return &other
 }
 
