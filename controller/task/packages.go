@@ -64,12 +64,15 @@ func (p *packageTask) run(ctx context.Context) (actions.Result, error) {
 		return nil, err
 	}
 
+	outlastsStore := p.job && h.keywords.poll == 0
 	switch {
+	case p.forbidsUpgrades() && (p.agent.platform == "" || outlastsStore):
+		return p.skipUpgrade("those of an old agent or with poll: 0 are unknown"), nil
 	case p.agent.platform == "":
 		return p.runWithOldAgent(ctx, planned)
 	case p.request.Task.Check:
 		return p.check(ctx, planned)
-	case p.job && h.keywords.poll == 0: // it would outlast its store
+	case outlastsStore:
 		h.warn(events.Warning{Msg: "The versions of the packages are not fixed, because the task has poll: 0."})
 		return p.sendPlain(ctx)
 	case !planned.Fixed:
@@ -169,6 +172,9 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 		r.Step, r.Changes = transaction.Install, planned.Changes
 		r.ReportKept = p.shared.Versions != nil && !p.shared.Versions.Has(p.key())
 	}
+	if r.Step == transaction.Preview && p.forbidsUpgrades() {
+		r.Prefer = p.shareable(p.shared.Versions.Get(p.key()))
+	}
 	release, err := p.shared.admitDownload(ctx, r)
 	if err != nil {
 		return nil, err
@@ -188,6 +194,13 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 	}
 	if answer.Unavailable != "" {
 		return res, nil
+	}
+	if untested := p.forbiddenUpgrades(answer.Changes, r.Prefer); len(untested) > 0 && r.Step == transaction.Preview {
+		if p.reduceToMissing(answer.Changes) {
+			return p.check(ctx, planned)
+		}
+		res, answer.Changes = p.skipUpgrade(transaction.List(untested)), nil
+		res.Delete("skipped") // apply runs the task with no package available
 	}
 	h.try.Packages = &plan.PackageTrial{Resolved: true, Changes: answer.Changes}
 	if r.Step == transaction.Install && p.shared.Versions != nil {
@@ -240,9 +253,10 @@ func (p *packageTask) resolve(ctx context.Context) (actions.Result, *transaction
 			return res, answer, err
 		}
 		if untested := p.forbiddenUpgrades(answer.Changes, prefer); len(untested) > 0 {
-			msg := "The task did not run, because a rollback does not install untested versions: " + transaction.List(untested) + "."
-			p.host.warn(events.Warning{Msg: msg})
-			return value.DictOf("changed", false, "skipped", true, "msg", msg), nil, nil
+			if p.reduceToMissing(answer.Changes) {
+				continue
+			}
+			return p.skipUpgrade(transaction.List(untested)), nil, nil
 		}
 		conflicts := set.Fix(key, p.shareable(answer.Changes), p.shareable(answer.Kept))
 		switch {
@@ -253,19 +267,10 @@ func (p *packageTask) resolve(ctx context.Context) (actions.Result, *transaction
 		case p.shared.Handover.Lenient:
 			p.host.warn(events.Warning{Msg: "This new host gets other versions, because it cannot get those of the release: " + transaction.List(conflicts) + "."})
 			return res, answer, nil
+		case p.shared.Handover.NewHosts:
+			return nil, nil, actions.Fail("No package was changed, because this new host cannot get the versions of the release: %s. "+
+				"Run the job to release the current ones. To let new hosts take untested versions, first set converge.untested_packages.", transaction.List(conflicts))
 		}
 		return nil, nil, actions.Fail("No package was changed, because the host cannot get the versions that the other hosts have: %s.", transaction.List(conflicts))
 	}
-}
-
-// forbiddenUpgrades returns the changes that versions.Handover.NoUpgrades rules out.
-func (p *packageTask) forbiddenUpgrades(changes, known []transaction.Change) []transaction.Change {
-	if !p.shared.Handover.NoUpgrades || !p.args.Upgrades() {
-		return nil
-	}
-	return slices.DeleteFunc(p.shareable(changes), func(c transaction.Change) bool {
-		isKnown := slices.ContainsFunc(known, func(k transaction.Change) bool { return k.Name == c.Name && k.New == c.New })
-		isRequired := c.Old == "" && p.args.State() == "latest" && !slices.Contains(p.args.Names(), "*")
-		return c.New == "" || isKnown || isRequired
-	})
 }

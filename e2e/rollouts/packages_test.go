@@ -38,8 +38,10 @@ const patchPlaybook = `- hosts: all
 const extraPlaybook = `- hosts: all
   gather_facts: false
   become: true
+  remote_user: deploy
   tasks:
     - MODULE: {name: extra, state: latest, update_cache: true}
+    - copy: {content: released, dest: /etc/extra.conf}
 `
 
 const awaitContinue = "touch /run/waiting; until [ -e /run/continue ]; do sleep 0.2; done"
@@ -73,7 +75,8 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	for _, host := range []string{"h1", "h2"} {
 		l.MustExec(host, "rm -f /etc/apt/sources.list /var/lib/apt/lists/*_*; echo '"+demoUnit+"' >/etc/systemd/system/demo.service")
 	}
-	repository.Publish(demo("2", "0"), harness.Package{Name: "extra", Version: "1"})
+	repository.Publish(demo("2", "0"), harness.Package{Name: "extra", Version: "1", Script: "systemctl start crashes || true"})
+	l.MustExec("h2", `printf '[Service]\nExecStart=/bin/false\n' >/etc/systemd/system/crashes.service`)
 	s := &site{t: t, git: gittest.New(t)}
 	s.commit(map[string]string{
 		"hosts":      read(t, l.Inventory()),
@@ -97,8 +100,14 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	}
 	const leftovers = "ls /var/cache/volant-packages /run/systemd/transient 2>/dev/null | grep -c -- '-[0-9]*-[0-9a-f]\\{8\\}'"
 
-	// The mirror moves on between the waves.
+	// The mirror moves on between the waves. A service crashes on h2, which no task notices.
 	path := s.rollOut("first")
+	stops := func(state model.PipelineState, text string) {
+		t.Helper()
+		if _, body := s.await(path, state); !strings.Contains(body, text) {
+			t.Errorf("expected %s, got %s", text, body)
+		}
+	}
 	s.awaitCanary(path, model.StageRunning)
 	l.Within("h1", "cat /etc/demo.sh", "exit 0", 2*time.Minute) // a pause would hold a queued run
 	s.control(path, "pause")
@@ -109,6 +118,9 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	repository.Publish(demo("3", "1"), harness.Package{Name: "extra", Version: "2"})
 	repository.Delete("demo", "2")
 	l.MustExec("h2", refresh+" && touch /run/continue")
+	s.control(path, "resume")
+	stops(model.PipelinePaused, "on h2 since the wave began: crashes.service")
+	l.MustExec("h2", "systemctl reset-failed")
 	s.control(path, "resume")
 	s.await(path, model.PipelineSucceeded)
 	for _, host := range []string{"h1", "h2"} {
@@ -127,13 +139,9 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	l.Eventually("h1", leftovers, "0")
 	l.Eventually("h2", leftovers, "0")
 
-	// A gate does not count after the canary was repaired with another version.
-	stops := func(state model.PipelineState, text string) {
-		t.Helper()
-		if _, body := s.await(path, state); !strings.Contains(body, text) {
-			t.Errorf("expected %s, got %s", text, body)
-		}
-	}
+	// A gate does not count after the canary was repaired with another version. Only the play says
+	// how to log in.
+	s.commit(map[string]string{"hosts": strings.Replace(read(t, l.Inventory()), "ansible_user=deploy", "", 1), "ansible.cfg": "[defaults]\nremote_user = nobody\n"})
 	gatedJob := func(onFailure string) string { return strings.Replace(jobs("1s"), "undo", onFailure, 1) }
 	s.commit(map[string]string{"volant.yml": gatedJob("halt"), "site.yml": strings.ReplaceAll(extraPlaybook, "MODULE", module)})
 	broken.Store(true)
@@ -141,10 +149,13 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	released := s.git.Git("rev-parse", "HEAD")
 	stops(model.PipelineHalted, "error rate")
 	l.MustExec("h1", "apt-get install -y --allow-downgrades extra=1 || dnf downgrade -y extra")
-	broken.Store(false)
-	testwait.Until(t, "the probes succeed", func() bool {
-		return strings.Contains(s.user.Get("http://"+s.prometheus.Address+"/api/v1/query?query=max(probe_error_ratio)").Body, `,"0"]`)
-	})
+	repairProbes := func() {
+		broken.Store(false)
+		testwait.Until(t, "the probes succeed", func() bool {
+			return strings.Contains(s.user.Get("http://"+s.prometheus.Address+"/api/v1/query?query=max(probe_error_ratio)").Body, `,"0"]`)
+		})
+	}
+	repairProbes()
 	s.control(path, "resume")
 	stops(model.PipelinePaused, "h1 no longer has extra")
 	expect("h2", "extra", "1")
@@ -166,8 +177,9 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	stops(model.PipelineFailed, "Packages are not downgraded. Still installed on h1: extra")
 	expect("h1", "extra", "3")
 
-	// A requested rollback warns, and a canceled wave counts the upgrade that it has waited for.
-	l.MustExec("h1", "rm /run/continue")
+	// A requested rollback restores a file, and installs no newer version either.
+	l.MustExec("h1", "rm /etc/extra.conf")
+	repairProbes()
 	var request struct {
 		ID       int64
 		Warnings []string
@@ -179,6 +191,15 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 		t.Errorf("expected a warning about packages, got %+v", request)
 	}
 	path = fmt.Sprint("/api/v2/pipelines/", request.ID)
+	s.await(path, model.PipelineSucceeded)
+	l.MustExec("h1", "test -e /etc/extra.conf")
+	expect("h1", "extra", "3")
+	expect("h2", "extra", "2")
+
+	// A canceled wave counts the upgrade that it has waited for.
+	l.MustExec("h1", "rm /run/continue")
+	s.commit(map[string]string{"hosts": read(t, l.Inventory())})
+	path = s.rollOut("cancel")
 	l.Within("h1", "rm /run/waiting && echo yes", "yes", 2*time.Minute)
 	s.control(path, "cancel")
 	l.MustExec("h1", "sleep 2; touch /run/continue")

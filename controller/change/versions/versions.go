@@ -27,7 +27,9 @@ type Handover struct {
 	Download []string `json:"download,omitempty"`
 	// Known are the versions that earlier runs have fixed.
 	Known []record.Packages `json:"known,omitempty"`
-	// Lenient lets a host that cannot get those have others, with a warning.
+	// NewHosts says that the job has not configured the hosts before.
+	NewHosts bool `json:"new_hosts,omitempty"`
+	// Lenient lets a host that cannot get the known versions have others, with a warning.
 	Lenient bool `json:"lenient,omitempty"`
 	// Lost says that the records with the versions of the release are gone.
 	Lost bool `json:"lost,omitempty"`

@@ -229,6 +229,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 
 // listPlayHosts is --list-hosts.
 func (p *runner) listPlayHosts(ctx context.Context, prepared *run.Prepared, opt *playbookOptions) (err error) {
+	if path, _ := p.Getenv(jobenv.Inspect); path != "" {
+		return p.inspect(ctx, prepared, path)
+	}
 	if _, probes := p.Getenv(jobenv.Probe); probes {
 		err = p.listReachable(ctx, prepared)
 	} else {

@@ -13,6 +13,9 @@ func Compile(l *playbook.Loader, play *playbook.Play, opt Options) (*Plan, error
 	p.head, p.tail = marker(bound, nil, nil), marker(bound, nil, nil)
 	insert(p.head, p.tail)
 	at := p.head
+	if opt.OnlyScript != "" {
+		return p, p.onlyScript(&at)
+	}
 	if opt.OnlyPing {
 		t := p.gatherTask()
 		t.Action, t.Resolved, t.Args = "ping", "ansible.builtin.ping", value.NewDict(0)

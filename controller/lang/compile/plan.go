@@ -37,6 +37,7 @@ type Options struct {
 	Tags, SkipTags []string // no Tags means "all"
 	ForceHandlers  bool     // --force-handlers or the setting
 	OnlyPing       bool     // a play has a ping in place of its tasks
+	OnlyScript     string   // a play has this template of a shell script in place of its tasks
 
 	// Included is called for each inclusion that was loaded. It may be nil.
 	Included func(Inclusion)

@@ -34,6 +34,8 @@ type ConvergeOptions struct {
 	Follow      []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request"`
 	AllowEmpty  []string `json:"allow_empty,omitempty" doc:"The groups that are followed even when they become empty"`
 	After       []string `json:"after,omitempty" doc:"The job key after: the jobs that converge first on each host"`
+
+	UntestedPackages bool `json:"untested_packages,omitempty" doc:"A new host that cannot get the package versions of the release gets the current ones"`
 }
 
 func convergenceOf(c model.Convergence) Convergence {

@@ -23,6 +23,8 @@ func (e *Executor) PassPackageVersions(ctx context.Context, s model.RunSpec, cmd
 	ctx = model.Unrestricted(ctx)
 	var handover *versions.Handover
 	switch o := s.Options; {
+	case o.Rollback != nil && (o.RunsJob() || o.MakesPlan()):
+		handover, err = e.versionsForRollback(ctx, s)
 	case !o.RunsJob():
 	case o.Plan != nil && o.Parent != nil && o.Parent.Kind == model.StageWave:
 		handover, err = e.versionsForWave(ctx, s)
@@ -31,8 +33,7 @@ func (e *Executor) PassPackageVersions(ctx context.Context, s model.RunSpec, cmd
 	case o.Plan == nil && o.Converge != nil:
 		handover, err = e.versionsOfRelease(ctx, o.Converge)
 		if o.Parent != nil && o.Parent.Kind == model.StageRollback { // no gate follows it
-			handover = cmp.Or(handover, &versions.Handover{})
-			handover.NoUpgrades = true
+			handover = withoutUpgrades(handover)
 		}
 	case o.Plan == nil && o.Remediation != nil && o.Remediation.Run != "":
 		handover, err = e.versionsForRepair(ctx, o.Remediation.Run)
@@ -43,6 +44,30 @@ func (e *Executor) PassPackageVersions(ctx context.Context, s model.RunSpec, cmd
 	text, err := json.Marshal(handover)
 	cmd.Env = append(cmd.Env, jobenv.PackageVersions+"="+files.Add(string(text)))
 	return err
+}
+
+// withoutUpgrades sets NoUpgrades. handover may be nil.
+func withoutUpgrades(handover *versions.Handover) *versions.Handover {
+	handover = cmp.Or(handover, &versions.Handover{})
+	handover.NoUpgrades = true
+	return handover
+}
+
+// versionsForRollback limits the plan and the runs of a requested rollback to the versions of the
+// release that it returns to.
+func (e *Executor) versionsForRollback(ctx context.Context, s model.RunSpec) (*versions.Handover, error) {
+	o := s.Options
+	handover, err := e.versionsOfRelease(ctx, &model.ConvergenceRun{Release: o.Rollback.Release})
+	handover = withoutUpgrades(handover)
+	isWave := o.Plan != nil && o.Parent != nil && o.Parent.Kind == model.StageWave
+	if err != nil || !isWave {
+		return handover, err
+	}
+
+	wave, err := e.versionsForWave(ctx, s)
+	wave = withoutUpgrades(wave)
+	wave.Known = slices.Concat(handover.Known, wave.Known)
+	return wave, err
 }
 
 func (e *Executor) versionsForWave(ctx context.Context, s model.RunSpec) (*versions.Handover, error) {
@@ -75,6 +100,13 @@ func (e *Executor) versionsForWave(ctx context.Context, s model.RunSpec) (*versi
 // versionsOfRelease returns nil for a release that has not fixed any version.
 func (e *Executor) versionsOfRelease(ctx context.Context, c *model.ConvergenceRun) (*versions.Handover, error) {
 	q, err := e.DB.Request(ctx, c.Release)
+	if q != nil && q.Options.Rollback != nil {
+		handover, err := e.versionsOfRelease(ctx, &model.ConvergenceRun{Release: q.Options.Rollback.Release, New: c.New})
+		if !c.New { // a new host is set up as under that release
+			handover = withoutUpgrades(handover)
+		}
+		return handover, err
+	}
 	if q == nil || q.Options.Plan == nil {
 		return nil, err
 	}
@@ -91,19 +123,26 @@ func (e *Executor) versionsOfRelease(ctx context.Context, c *model.ConvergenceRu
 	switch {
 	case errors.Is(err, store.ErrUnavailable):
 		return nil, err
-	case len(known) == 0 && (err == nil || c.New):
+	case len(known) == 0 && err == nil:
 		return nil, nil
 	}
-	return &versions.Handover{Known: known, Lenient: c.New, Lost: err != nil}, nil
+	lenient := c.New && q.Converges() && q.Definition.Converge.UntestedPackages
+	return &versions.Handover{Known: known, NewHosts: c.New, Lenient: lenient, Lost: err != nil}, nil
 }
 
 // versionsForRepair returns the versions of the run that a repair repeats, or nil if that has fixed
 // none or its record is gone.
 func (e *Executor) versionsForRepair(ctx context.Context, run string) (*versions.Handover, error) {
+	q, err := e.DB.RequestOfRun(ctx, run)
+	if err != nil {
+		return nil, err
+	}
 	known, err := e.latestVersions(ctx, []string{run})
 	switch {
 	case errors.Is(err, store.ErrUnavailable):
 		return nil, err
+	case q != nil && q.Options.Rollback != nil:
+		return &versions.Handover{Known: known, NoUpgrades: true}, nil
 	case len(known) == 0:
 		return nil, nil
 	}

@@ -21,6 +21,8 @@ type Converge struct {
 	RunOnce     bool     `yaml:"run_once" doc:"Allow tasks with run_once to change something in each convergence run"`
 	Follow      []string `yaml:"follow" doc:"Apply changes of these inputs without a request: inventory, secrets"`
 	AllowEmpty  []string `yaml:"allow_empty" doc:"Groups that are followed even when they become empty, such as one of drained hosts"`
+
+	UntestedPackages bool `yaml:"untested_packages" doc:"A new host that cannot get the package versions of the release gets the current ones"`
 }
 
 // ReadYAML implements yamlfile.Reader.
@@ -73,5 +75,5 @@ func (c Converge) Model() *model.Converge {
 	if !c.On {
 		return nil
 	}
-	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow, AllowEmpty: c.AllowEmpty}
+	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow, AllowEmpty: c.AllowEmpty, UntestedPackages: c.UntestedPackages}
 }

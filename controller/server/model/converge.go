@@ -7,6 +7,8 @@ type Converge struct {
 	RunOnce    bool     `json:"run_once,omitempty" doc:"Tasks with run_once may change something in each convergence run"`
 	Follow     []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request: inventory, secrets"`
 	AllowEmpty []string `json:"allow_empty,omitempty" doc:"The groups that are followed even when they become empty"`
+
+	UntestedPackages bool `json:"untested_packages,omitempty" doc:"A new host that cannot get the package versions of the release gets the current ones"`
 }
 
 // ConvergenceRun makes a request apply the released revision to hosts that lack it.

@@ -6,75 +6,77 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/change"
+	"volant/controller/change/plan"
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/internal/transaction"
 	"volant/wire"
 )
 
-// checkVersions is the gate that a wave with packages has after Resume. If someone has repaired its
-// hosts with other versions, the other gates say nothing about those that later hosts would get. It
-// returns no result if there is nothing to check.
-func (ro *Service) checkVersions(ctx context.Context, q *model.Request, p *model.Pipeline, s model.Stage, hosts []string) []model.GateResult {
-	stoppedSinceRun := len(s.Gates) > 0 || p.LastAction.Time.After(s.Finished)
-	if !stoppedSinceRun {
+// checkPackages is the gate that a wave with packages has after its bake time and after Resume. If
+// its hosts have other versions by then, the other gates say nothing about those that later hosts
+// would get. It never fails, since the cause may be unrelated to the rollout.
+func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model.Pipeline, s model.Stage, hosts []string) []model.GateResult {
+	resumed := len(s.Gates) > 0 || p.LastAction.Time.After(s.Finished)
+	if !resumed && p.Bake == 0 {
 		return nil
 	}
-	expected, err := ro.installedByWaves(ctx, q, p, model.Without(hosts, p.Held))
-	if err == nil && len(expected) == 0 {
+	report, err := ro.Requests.PlanOf(ctx, q)
+	if err == nil && !report.ChangesPackages() {
 		return nil
 	}
 
-	r := model.GateResult{Gate: model.Gate{Name: "package versions"}, Time: ro.Now(), Verdict: model.GatePassed}
+	var expected map[string][]transaction.Change
 	if err == nil {
-		err = ro.requireVersions(ctx, q, expected)
+		expected, err = ro.installedByWaves(ctx, report, p, model.Without(hosts, p.Held))
 	}
+	if err == nil && len(expected) > 0 {
+		err = ro.inspectHosts(ctx, q, expected, s.Started)
+	}
+	r := model.GateResult{Gate: model.Gate{Name: "package versions and services"}, Time: ro.Now(), Verdict: model.GatePassed}
 	if err != nil {
 		r.Verdict, r.Message = model.GateInconclusive, err.Error()
 	}
 	return []model.GateResult{r}
 }
 
-// requireVersions fails unless all hosts confirm that they have their versions.
-func (ro *Service) requireVersions(ctx context.Context, q *model.Request, expected map[string][]transaction.Change) error {
+// inspectHosts fails unless all hosts confirm that they have their versions, and that no service
+// has crashed since a time.
+func (ro *Service) inspectHosts(ctx context.Context, q *model.Request, expected map[string][]transaction.Change, since time.Time) error {
 	spec, project, err := ro.Requests.Listable(ctx, probeOf(q))
 	if err != nil {
 		return err
 	}
-	missing, err := ro.Executor.MissingPackages(ctx, spec, project, ro.Requests.Unseal(q), expected)
+	findings, err := ro.Executor.Inspect(ctx, spec, project, ro.Requests.Unseal(q), expected, since)
 	if err != nil {
-		return fmt.Errorf("listing the installed packages: %w", err)
+		return fmt.Errorf("listing the packages and services: %w", err)
 	}
 
 	var silent []string
 	for _, host := range slices.Sorted(maps.Keys(expected)) {
-		lacks, answered := missing[host]
-		if len(lacks) > 0 {
-			return model.Errorf("%s no longer has %s, so the gates cannot judge what the rollout installs. "+
-				"Cancel the rollout, and request the job again when the packages are fixed.", host, transaction.List(lacks))
-		}
-		if !answered {
+		switch f, answered := findings[host]; {
+		case !answered:
 			silent = append(silent, host)
+		case len(f.Missing) > 0:
+			return model.Errorf("%s no longer has %s, so the gates cannot judge what the rollout installs. "+
+				"Cancel the rollout, and request the job again when the packages are fixed.", host, transaction.List(f.Missing))
+		case len(f.Crashed) > 0:
+			return model.Errorf("Failed or restarted by systemd on %s since the wave began: %.500s. "+
+				"If the packages are not the cause, run systemctl reset-failed there and resume.", host, record.Cell(model.HostList(f.Crashed)))
 		}
 	}
 	if len(silent) > 0 {
-		return model.Errorf("The installed packages of %s could not be listed. Resume tries again, and Skip continues without the gates.", model.HostList(silent))
+		return model.Errorf("The packages and services of %s could not be listed. Resume tries again, and Skip continues without the gates.", model.HostList(silent))
 	}
 	return nil
 }
 
-// installedByWaves returns the versions that a rollout has installed on some hosts. The records of
-// its runs add those that the plan does not have.
-func (ro *Service) installedByWaves(ctx context.Context, q *model.Request, p *model.Pipeline, hosts []string) (map[string][]transaction.Change, error) {
-	report, err := ro.Requests.PlanOf(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	planned := report.Packages()
-	if len(planned) == 0 {
-		return planned, nil
-	}
+// installedByWaves returns the versions that a rollout has installed on those of some hosts that
+// have package tasks. The records of its runs add those that the plan does not have.
+func (ro *Service) installedByWaves(ctx context.Context, report *plan.Report, p *model.Pipeline, hosts []string) (map[string][]transaction.Change, error) {
 	steps := map[string][]change.Step{}
 	runs, _ := appliedWaves(p)
 	for _, run := range runs {
@@ -83,13 +85,14 @@ func (ro *Service) installedByWaves(ctx context.Context, q *model.Request, p *mo
 		}
 	}
 
+	possible, certain := report.Packages(), report.CertainPackages()
 	installed := map[string][]transaction.Change{}
 	for _, host := range hosts {
-		changes, usesPackages := planned[host]
-		if !usesPackages {
+		if _, usesPackages := possible[host]; !usesPackages {
 			continue
 		}
-		for _, c := range netChanges(slices.Concat(changes, recordedPackages(steps[host]))) {
+		installed[host] = nil
+		for _, c := range netChanges(slices.Concat(certain[host], recordedPackages(steps[host]))) {
 			for version := range strings.FieldsSeq(c.New) { // rpm keeps several kernels
 				installed[host] = append(installed[host], transaction.Change{Name: c.Name, New: version})
 			}

@@ -72,6 +72,7 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domai
 	}
 
 	prepared.Unplanned = len(unplanned)
+	prepared.ChangesPackages = report.ChangesPackages()
 	prepared.Held = held
 	prepared.Pending = report.Pending
 	if q.Options.Hosts != nil {
