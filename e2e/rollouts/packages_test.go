@@ -198,7 +198,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 
 	// A canceled wave counts the upgrade that it has waited for.
 	l.MustExec("h1", "rm /run/continue")
-	s.commit(map[string]string{"hosts": read(t, l.Inventory())})
+	s.commit(map[string]string{"hosts": read(t, l.Inventory()), "volant.yml": gatedJob("halt")})
 	path = s.rollOut("cancel")
 	l.Within("h1", "rm /run/waiting && echo yes", "yes", 2*time.Minute)
 	s.control(path, "cancel")
