@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -84,6 +85,40 @@ func TestLogout(t *testing.T) {
 			// The login ends with the run, and so does the agent.
 			l.Eventually("h1", "pgrep -c ^volant-agent || true", "0")
 		})
+	}
+}
+
+// TestOverlappingRuns: with KillUserProcesses, the end of the run that started the agent does not
+// end the task of another run.
+func TestOverlappingRuns(t *testing.T) {
+	l := harness.ParallelHost(t)
+	l.MustExec("h1", strings.Replace(killAtLogout, "UserStopDelaySec=0", "UserStopDelaySec=60", 1))
+	for _, listen := range []string{"", "none"} {
+		// start begins a run, and returns a function that lets its task finish.
+		start := func(name string) (finish func()) {
+			file := "/tmp/" + name + listen
+			var out string
+			var code int
+			var run sync.WaitGroup
+			run.Go(func() { // adhoc has a timeout
+				task := "echo started >>" + file + "; until [ -e " + file + ".end ]; do sleep 0.1; done"
+				out, code = adhoc(l, "-e", "volant_agent_listen="+listen, "-m", "shell", "-a", task)
+			})
+			l.Eventually("h1", "cat "+file, "started")
+			return func() {
+				l.MustExec("h1", "touch "+file+".end")
+				run.Wait()
+				l.Want(out, code, 0)
+				l.Eventually("h1", "grep -c started "+file, "1")
+			}
+		}
+		finishFirst, finishSecond := start("first"), start("second")
+		const newestAgent = "pgrep -n -f 'volant-agent.* [s]erve'"
+		first := hostOutput(t, l, newestAgent)
+		finishFirst()
+		replaced(l, newestAgent, first)
+		finishSecond()
+		loggedOut(l)
 	}
 }
 

@@ -32,6 +32,20 @@ const patience = 2 * time.Second
 // value in a form of our own: equal exactly when type and value are.
 type Properties map[string]string
 
+// Strings returns a property that is an array of strings, or nil.
+func (p Properties) Strings(name string) (list []string) {
+	const lengthSize = 4 // of the array, and of each string
+	rest, ok := strings.CutPrefix(p[name], "as:")
+	if !ok {
+		return nil
+	}
+	for rest = rest[lengthSize:]; rest != ""; {
+		end := lengthSize + int(binary.LittleEndian.Uint32([]byte(rest[:lengthSize])))
+		list, rest = append(list, rest[lengthSize:end]), rest[end:]
+	}
+	return list
+}
+
 // Unit returns the properties of a unit as `systemctl show` has them. It fails when systemd
 // does not answer in time.
 func Unit(name string) (Properties, error) {

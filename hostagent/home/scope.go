@@ -2,12 +2,15 @@ package home
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +21,8 @@ import (
 	"volant/internal/lazyregexp"
 )
 
-// sessionScope is the cgroup of a login session, as systemd names it.
-var sessionScope = lazyregexp.New(`(?m)/session-([^/\n]+)\.scope(/|$)`)
+// sessionScope is the cgroup of a login session, as systemd names it, or that of userScope.
+var sessionScope = lazyregexp.New(`(?m)/(?:volant-agent-\w+-)?session-([^/\n]+)\.scope(/|$)`)
 
 const (
 	// killUserProcessesOn is the value of KillUserProcesses when logind ends a session's
@@ -43,7 +46,41 @@ func (s *Serving) EndsWithSession() bool {
 		return false
 	}
 	p, err := dbus.Logins()
-	return err != nil || p["KillUserProcesses"] == killUserProcessesOn || stopsAtOnce(p)
+	return err != nil || killsAtLogout(p) || stopsAtOnce(p)
+}
+
+// killsAtLogout reports whether logind ends this user's processes with their session.
+func killsAtLogout(logind dbus.Properties) bool {
+	excluded, only := logind.Strings("KillExcludeUsers"), logind.Strings("KillOnlyUsers")
+	if len(excluded) == 0 {
+		excluded = []string{"root"}
+	}
+	if me, err := user.Current(); err == nil {
+		if slices.Contains(excluded, me.Username) {
+			return false
+		}
+		if len(only) > 0 {
+			return slices.Contains(only, me.Username)
+		}
+	}
+	return logind["KillUserProcesses"] == killUserProcessesOn
+}
+
+// userScope returns the command that runs an agent under the user's service manager, or nil unless
+// logind would kill it with this session. There it lasts until the user's last logout, so the end
+// of one run does not kill the tasks of another. The scope is named after this session: when that
+// ends, the remaining controllers log in again, as described for Scope.
+func userScope() []string {
+	session := CurrentScope()
+	if session == nil {
+		return nil
+	}
+	if logind, err := dbus.Logins(); err != nil || !killsAtLogout(logind) {
+		return nil
+	}
+	name := "volant-agent-" + rand.Text()[:8] + "-session-" + filepath.Base(session.File)
+	// With Delegate, the scope continues when the kernel kills a task for lack of memory.
+	return []string{"systemd-run", "--user", "--scope", "--quiet", "--unit=" + name, "--property=Delegate=yes", "--property=TasksMax=infinity", "--"}
 }
 
 // stopsAtOnce reports whether logind stops a user without sessions too soon for a new login.

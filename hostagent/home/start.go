@@ -78,14 +78,24 @@ func (h Home) serveArgs() []string {
 	return args
 }
 
-// start runs `exe serve`, and waits until it reports on a pipe that it listens.
+// start starts exe as an agent without a unit.
 func (h Home) start(ctx context.Context, exe string) error {
+	command := append([]string{exe}, h.serveArgs()...)
+	// The user may have no service manager.
+	if scope := userScope(); scope != nil && launch(ctx, h, append(scope, command...)) == nil {
+		return nil
+	}
+	return launch(ctx, h, command)
+}
+
+// launch runs the command of an agent, and waits until that reports on a pipe that it listens.
+func launch(ctx context.Context, h Home, command []string) error {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return fmt.Errorf("starting the agent: %w", err)
 	}
 	defer r.Close() //nolint:errcheck // nothing was written
-	err = h.detach(exe, append(h.serveArgs(), "--ready-fd", "3"), w)
+	err = h.detach(command[0], append(command[1:], "--ready-fd", "3"), w)
 	_ = w.Close()
 	if err != nil {
 		return fmt.Errorf("starting the agent: %w", err)
