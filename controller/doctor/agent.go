@@ -112,6 +112,8 @@ func (d diagnosis) reboot() Finding {
 		cause, remedy = "The login may not enable lingering", enableLingering
 	case hosttrial.NoUnitGroups:
 		cause, remedy = "The user's service manager lacks groups of the login", "Restart user@UID.service as root."
+	case hosttrial.NoUnitPending:
+		cause, remedy = "The agent started before lingering was enabled", "Run `volant agent upgrade`."
 	case hosttrial.NoUnitHome:
 		cause = "The agent is not in its usual directory"
 	default:

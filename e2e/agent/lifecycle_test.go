@@ -177,6 +177,34 @@ func TestLingering(t *testing.T) {
 	})
 }
 
+// TestLingeringChanges: the agent gets a unit when lingering is enabled, and leaves it when
+// lingering is disabled, because systemd would stop it during a task.
+func TestLingeringChanges(t *testing.T) {
+	l := harness.ParallelHost(t)
+	wantUnit := func(action string, unit any) {
+		t.Helper()
+		if s := agentStates(l, action)[0]; s["state"] != "running" || s["unit"] != unit {
+			t.Fatalf("expected a running agent with the unit %v, got %v", unit, s)
+		}
+	}
+	wantRemedy := func(remedy string) {
+		t.Helper()
+		out, code := volantAgent(l, "doctor")
+		l.Want(out, code, 0, "reboot   limited", remedy)
+	}
+	out, code := adhoc(l, "--become", "-a", "loginctl enable-linger deploy")
+	l.Want(out, code, 0)
+	wantRemedy("volant agent upgrade")
+	wantUnit("upgrade", "user")
+
+	out, code = adhoc(l, "--become", "-a", "loginctl disable-linger deploy")
+	l.Want(out, code, 0)
+	wantRemedy("enable-linger")
+	out, code = adhoc(l, "-a", "cat /proc/self/cgroup")
+	l.Want(out, code, 0, "/session-")
+	wantUnit("status", nil)
+}
+
 // TestDetachedReboot: an agent without a unit is started again over SSH.
 func TestDetachedReboot(t *testing.T) {
 	l := harness.ParallelHost(t)

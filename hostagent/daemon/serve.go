@@ -97,14 +97,14 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		Agent: id.Public(), Listen: opt.Listen, Since: time.Now().UTC().Truncate(time.Second), Unit: opt.Unit, Boot: a.bootID,
 	}
 	s.Exe, _ = proc.Executable()
-	s.Scope, s.Limits = home.CurrentScope(), limits.Current()
+	s.Scope, s.Limits, s.LingeringOff = home.CurrentScope(), limits.Current(), home.LingeringOff()
 	if opt.Unit != "" {
 		if err := h.SystemFiles().ExemptFromNeedrestart(); err != nil {
 			a.log.Warn("needrestart may restart the agent", "err", err)
 		}
 	}
 	g := home.NewGate(h, a.log)
-	g.Scope = s.Scope
+	g.Scope, g.Unit = s.Scope, s.Unit
 	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
 	id.AcceptVouchers(g.Redeem)
 	a.redial = (&callhome.Caller{Home: h, Identity: id}).Redial

@@ -100,7 +100,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	}
 	listen := listenOn(e.Listen, arrivedAt(os.Getenv("SSH_CONNECTION")), s)
 	u := h.unit(e.NoUnit)
-	if u != nil && u.outdated(login) {
+	if u != nil && (u.outdated(login) || u.cannotLinger(ctx)) {
 		if _, err := os.Stat(u.file); err == nil {
 			if err := u.remove(ctx); err != nil {
 				return nil, false, err
@@ -108,6 +108,9 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 			s = h.Serving()
 		}
 		u = nil
+	}
+	if !e.Passive && s.canMoveTo(u) && upgrade.Trial(s) == "" {
+		e.Restart = true
 	}
 	candidate := upgrade.isCandidate(exe)
 	if s != nil && !mustReplace(s, exe, version, key.Public().(ed25519.PublicKey), e, listen) {

@@ -21,6 +21,7 @@ type Forecast struct {
 	// NoLingering and OldGroups say why a user's agent would have no unit, although it could.
 	NoLingering, OldGroups bool
 	EndsWithSession        bool
+	UnitPending            bool // the next enrollment moves the running agent to a unit
 }
 
 // Forecast makes the decisions of Enrol for the setting agent_listen, and changes nothing. It runs
@@ -28,15 +29,18 @@ type Forecast struct {
 func (h Home) Forecast(ctx context.Context, listen string) Forecast {
 	f := Forecast{Serving: h.Serving(), Refusal: ownLoginAllowed(time.Now().Unix() / 86400)}
 	f.Listen = listenOn(listen, arrivedAt(os.Getenv("SSH_CONNECTION")), f.Serving)
-	if s := f.Serving; s != nil {
+	u := h.unit(false)
+	if s := f.Serving; s != nil && !lostLingering(s.Unit) {
 		f.Unit, f.EndsWithSession = s.Unit, s.EndsWithSession()
+		f.NoLingering = u != nil && lostLingering(u.kind) && !u.mayLinger(ctx)
+		f.UnitPending = s.canMoveTo(u) && !u.outdated(SSHLogin())
 		return f
 	}
 	if f.Refusal == nil {
 		f.Refusal = h.checkLog()
 	}
 
-	switch u := h.unit(false); {
+	switch {
 	case u == nil:
 	case u.outdated(SSHLogin()):
 		f.OldGroups = true

@@ -25,6 +25,8 @@ type Gate struct {
 	log  *slog.Logger
 	// Scope is the agent's logind session, if it has one. Set it before the first use.
 	Scope *Scope
+	// Unit is the kind of the agent's systemd unit, if it has one. Set it before the first use.
+	Unit string
 
 	mu        sync.Mutex // guards what follows
 	listStamp fileid.ID  // of the list
@@ -92,6 +94,9 @@ func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
 	}
 	if why == "" && up.IsZero() && g.Scope.needsLogin() {
 		why = "the agent's login session has ended"
+	}
+	if why == "" && lostLingering(g.Unit) {
+		why = "lingering was disabled, so systemd is about to stop the agent"
 	}
 	if why == "" {
 		return nil

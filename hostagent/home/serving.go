@@ -32,6 +32,8 @@ type Serving struct {
 	Boot     string    `json:"boot,omitempty"` // the host's boot ID; empty from earlier releases
 	Scope    *Scope    `json:"scope,omitempty"`
 
+	LingeringOff bool `json:"lingering_off,omitempty"` // when it started
+
 	Limits limits.Limits `json:"limits,omitzero"` // in effect; zero from earlier releases
 }
 

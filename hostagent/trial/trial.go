@@ -56,12 +56,14 @@ func whyNoUnit(f home.Forecast, systemd bool) string {
 		return ""
 	case !systemd:
 		return hosttrial.NoUnitSystemd
-	case f.Serving != nil:
-		return hosttrial.NoUnitRunning
+	case f.UnitPending:
+		return hosttrial.NoUnitPending
 	case f.NoLingering:
 		return hosttrial.NoUnitLinger
 	case f.OldGroups:
 		return hosttrial.NoUnitGroups
+	case f.Serving != nil:
+		return hosttrial.NoUnitRunning
 	}
 	return hosttrial.NoUnitHome
 }

@@ -61,4 +61,5 @@ const (
 	NoUnitLinger  = "no_lingering"
 	NoUnitGroups  = "outdated_groups" // the user's service manager lacks groups of the login
 	NoUnitRunning = "running_without" // an agent is running, and has none
+	NoUnitPending = "pending"         // it gets one at the next enrollment
 )
