@@ -28,9 +28,15 @@ func (u *upgrade) begin(ctx context.Context, p *probed, e Enrolment) bool {
 	return true
 }
 
+// errBadSettings is the cause of a KindStart error if the host cannot use the port or address.
+var errBadSettings = errors.New("the agent's settings are unusable")
+
 // blamesProgram reports whether an installation may have failed because of the new program, and
 // not for lack of space, privileges or a connection.
 func blamesProgram(err error) bool {
+	if errors.Is(err, errBadSettings) {
+		return false
+	}
 	e, ok := errors.AsType[*Error](err)
 	return ok && (e.Kind == KindExec || e.Kind == KindStart || e.Kind == KindUpload || e.Kind == KindTimeout)
 }

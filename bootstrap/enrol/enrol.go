@@ -130,7 +130,9 @@ type Reply struct {
 	Transient bool   `json:"transient,omitempty"`
 	Unit      string `json:"unit,omitempty"`    // what keeps it alive: "system" or "user" unit of systemd, "" nothing
 	Session   bool   `json:"session,omitempty"` // it ends with the SSH session that started it, which therefore has to stay open
-	Error     string `json:"error,omitempty"`   // why it could not be done; everything else is then empty
+	Error     string `json:"error,omitempty"`   // why it could not be done; the fields above are then empty
+	// BadSettings says that Error is due to the request, and that a running agent was left alone.
+	BadSettings bool `json:"bad_settings,omitempty"`
 }
 
 // WriteReply writes r as the agent does: a newline, so that a prompt left by a

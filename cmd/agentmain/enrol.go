@@ -45,7 +45,7 @@ func (c *enrolCmd) Run() error {
 		rep, err = c.enrol(ctx, req)
 	}
 	if err != nil {
-		rep = enrol.Reply{Error: err.Error()}
+		rep = enrol.Reply{Error: err.Error(), BadSettings: errors.Is(err, home.ErrListenSettings)}
 	}
 	return enrol.WriteReply(os.Stdout, rep)
 }

@@ -83,6 +83,18 @@ func upgradeFleet(l *harness.Lab, next nextController) {
 	l.Want(out, code, 0)
 	before := agentStates(l, "status")
 
+	// An unusable setting stops no agent, with or without a new release.
+	for setting, controller := range map[string]*harness.Lab{
+		fmt.Sprint("volant_agent_port=", before[1]["port"]): next.with(l, "none"),
+		"volant_agent_listen=eth0":                          l,
+	} {
+		out, code = volantAgent(controller, "upgrade", "h1", "-e", setting)
+		l.Want(out, code, 2, "cannot listen as configured")
+		if s := agentStates(l, "status", "h1")[0]; s["pid"] != before[0]["pid"] {
+			l.T.Fatalf("expected the agent to keep running after %s, got %v", setting, s)
+		}
+	}
+
 	faulty := next.with(l, "panics-when-ready")
 	for range 2 { // the second run tries no host
 		out, code = faulty.Playbook(pingPlay)

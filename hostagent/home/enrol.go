@@ -99,6 +99,13 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		settings.Limits, e.Restart = *e.Limits, true
 	}
 	listen := listenOn(e.Listen, arrivedAt(os.Getenv("SSH_CONNECTION")), s)
+	candidate := upgrade.isCandidate(exe)
+	if err := checkListen(listen, e.Port, s); err != nil {
+		if serves := s != nil && s.Exe == exe; candidate && !serves {
+			_ = os.Remove(upgrade.candidatePath(exe)) // the next upgrade replaces it otherwise
+		}
+		return nil, false, err
+	}
 	u := h.unit(e.NoUnit)
 	if u != nil && (u.outdated(login) || u.cannotLinger(ctx)) {
 		if _, err := os.Stat(u.file); err == nil {
@@ -112,7 +119,6 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if !e.Passive && s.canMoveTo(u) && upgrade.Trial(s) == "" {
 		e.Restart = true
 	}
-	candidate := upgrade.isCandidate(exe)
 	if s != nil && !mustReplace(s, exe, version, key.Public().(ed25519.PublicKey), e, listen) {
 		if candidate && s.Exe == exe && upgrade.Trial(s) == "" {
 			return s, false, upgrade.startRevertTimer(s)

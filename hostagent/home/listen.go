@@ -64,3 +64,30 @@ func (h Home) SavedPort() int {
 	}
 	return port
 }
+
+// ErrListenSettings is the cause of an enrollment that fails because of its port or address.
+var ErrListenSettings = errors.New("cannot listen as configured")
+
+// checkListen returns an error if no agent could bind the address and port, so that s is not
+// stopped for one that cannot start. s may be nil.
+func checkListen(address string, port int, s *Serving) error {
+	if address == "none" {
+		return nil
+	}
+	ip := net.ParseIP(address)
+	if address != "" && ip == nil {
+		return fmt.Errorf("%w: agent_listen is not an address: %q", ErrListenSettings, address)
+	}
+	if port == 0 || (s != nil && s.Port == port) {
+		return nil
+	}
+	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip, Port: port})
+	if err == nil {
+		return c.Close()
+	}
+	mayBeReleased := s == nil && errors.Is(err, syscall.EADDRINUSE) // by an agent that is exiting
+	if mayBeReleased || errors.Is(err, syscall.EADDRNOTAVAIL) {     // an agent waits for its address
+		return nil
+	}
+	return fmt.Errorf("%w: binding agent_port: %w", ErrListenSettings, err)
+}

@@ -61,6 +61,9 @@ func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Ta
 		s.State, s.Cause = "agentless", err.Error()
 		return nil
 	case err != nil:
+		if w.look(ctx, c, s) != nil { // the attempt may have stopped the agent
+			*s = agentState{Host: s.Host}
+		}
 		return err
 	case info.Trial != "":
 		failure = w.finishUpgrade(ctx, t, info, u)
