@@ -1,6 +1,7 @@
 package reach
 
 import (
+	"context"
 	"strconv"
 
 	"volant/bootstrap/enrol"
@@ -12,6 +13,19 @@ const (
 	minAgentMemory = 32 << 20
 	noLimit        = -1
 )
+
+// limits returns the limits of the host's agent.
+func (h *Host) limits(ctx context.Context) (enrol.Limits, error) {
+	cpus, err := h.agentSetting(ctx, "VOLANT_AGENT_CPUS", "volant_agent_cpus")
+	if err != nil {
+		return enrol.Limits{}, err
+	}
+	memory, err := h.agentSetting(ctx, "VOLANT_AGENT_MEMORY", "volant_agent_memory")
+	if err != nil {
+		return enrol.Limits{}, err
+	}
+	return agentLimits(cpus, memory)
+}
 
 // agentLimits reads the values of agent_cpus and agent_memory.
 func agentLimits(cpus, memory string) (l enrol.Limits, err error) {

@@ -223,20 +223,26 @@ func (h *Host) local(ctx context.Context) (*Target, error) {
 	return &Target{Local: true, Become: b}, nil
 }
 
+// agentSetting returns the first of the host's variables that is set, or else the setting.
+func (h *Host) agentSetting(ctx context.Context, name string, variables ...string) (string, error) {
+	s, err := h.Text(ctx, variables...)
+	if err != nil || s != "" || h.set.Config == nil {
+		return s, err
+	}
+	if v := h.set.Config.Get(name); v != nil {
+		return value.Str(v), nil
+	}
+	return "", nil
+}
+
 // agent fills in which agent is wanted on the host: the configuration's
 // settings, which variables of the host override.
 func (h *Host) agent(ctx context.Context, t *fleet.Target) error {
 	var bad firstError
 	set := func(name string, variables ...string) string {
-		s, err := h.Text(ctx, variables...)
+		s, err := h.agentSetting(ctx, name, variables...)
 		bad.keep(err)
-		if s != "" || h.set.Config == nil {
-			return s
-		}
-		if v := h.set.Config.Get(name); v != nil {
-			return value.Str(v)
-		}
-		return ""
+		return s
 	}
 	switch mode := set("VOLANT_AGENT", "volant_agent"); {
 	case mode == "transient":
@@ -265,7 +271,7 @@ func (h *Host) agent(ctx context.Context, t *fleet.Target) error {
 		bad.keep(invalidSetting(upgrade, "agent_upgrade", "auto or manual"))
 	}
 	var err error
-	t.Enrol.Limits, err = agentLimits(set("VOLANT_AGENT_CPUS", "volant_agent_cpus"), set("VOLANT_AGENT_MEMORY", "volant_agent_memory"))
+	t.Enrol.Limits, err = h.limits(ctx)
 	bad.keep(err)
 	switch way := set("VOLANT_ROUTE", "volant_route", "volant_reach"); way {
 	case "", "direct":

@@ -31,6 +31,9 @@ func (h *Host) relay(ctx context.Context) (*Target, error) {
 		return nil, fmt.Errorf("the connection 'volant.relay' needs volant_relay and volant_agent_key; use the server's inventory of enrolled hosts, which sets both")
 	}
 	t.Fleet.Relay = &fleet.Relay{Socket: socket, Agent: agent}
+	if t.Fleet.Enrol.Limits, err = h.limits(ctx); err != nil {
+		return nil, err
+	}
 	t.Become, err = h.become(ctx, o.User, becomeExtraTimeout)
 	return t, err
 }

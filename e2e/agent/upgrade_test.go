@@ -166,7 +166,7 @@ func upgradeOutbound(l *harness.Lab, next nextController) {
 	l.MustExec("h1", command)
 	l.Eventually("h1", "systemctl is-active volant-agent", "active")
 	upgrade := func(fault string) (string, int) {
-		return throughRelay(next.with(l, fault), data, "agent", "upgrade")
+		return throughRelay(next.with(l, fault), data, "agent", "upgrade", "-e", "volant_agent_cpus=1 volant_agent_memory=64MiB")
 	}
 
 	for _, fault := range []string{"serve-panics", "hangs-when-ready"} {
@@ -178,5 +178,7 @@ func upgradeOutbound(l *harness.Lab, next nextController) {
 	out, code := upgrade("none")
 	l.Want(out, code, 0, nextRelease)
 	wantProgram(l, true)
+	out, code = l.Exec("h1", "/var/lib/volant-agent/bin/volant-agent status")
+	l.Want(out, code, 0, "CPUs 1, memory 64 MiB")
 	l.MustExec("h1", "grep cloud- /etc/needrestart/conf.d/volant-agent.conf && needrestart -l -r l")
 }
