@@ -36,6 +36,8 @@ type Placement struct {
 	NeedsRoot bool `json:"needs_root,omitempty"`
 	// RootCopy says that root has installed the program.
 	RootCopy bool `json:"root_copy,omitempty"`
+	// OtherBuild is the version of an installed agent that is not the controller's.
+	OtherBuild string `json:"other_build,omitempty"`
 }
 
 // Try runs the agent's program where EnsureAgent would install it, and leaves no file. It calls
@@ -52,7 +54,7 @@ func (c *Client) Try(ctx context.Context, bins Binaries, r hosttrial.Request, li
 			return err
 		}
 		needsRoot := p.home == "" && p.writable && p.uid != "0"
-		where = Placement{Home: clip(p.home, 300), Refused: p.reasons(), NeedsRoot: needsRoot, RootCopy: p.linked}
+		where = Placement{Home: clip(p.home, 300), Refused: p.reasons(), NeedsRoot: needsRoot, RootCopy: p.linked, OtherBuild: p.found}
 		bin, err := c.choose(bins, p)
 		if err != nil {
 			return err

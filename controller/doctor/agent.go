@@ -46,6 +46,10 @@ func (d diagnosis) agentDidNotRun() (method, Finding) {
 	if d.Placement.RootCopy {
 		return methodUnknown, verdict(Unknown, "Root has installed another build of the agent's program.").fix(upgradeAsRoot)
 	}
+	if d.Placement.OtherBuild != "" && d.FailureKind == bootstrap.KindDiskFull {
+		return methodUnknown, verdict(Unknown, "Another build of the agent is installed, and there is no room to try or install this one.").
+			because(d.Failure).fix("Free about 30 MB.")
+	}
 	if !d.NoAgentFits {
 		return methodUnknown, verdict(Unknown, "The agent's program could not be tried.").because(d.Failure)
 	}
@@ -67,7 +71,7 @@ func (d diagnosis) agentDidNotRun() (method, Finding) {
 		f = verdict(Slow, "There is no agent for this system.").because(d.Failure)
 	case bootstrap.KindDiskFull:
 		f = verdict(Slow, "There is no room for the agent.").because(cmp.Or(refused, d.Failure)).
-			fix("Free about 20 MB, or set VOLANT_AGENT_HOME on the host.")
+			fix("Free about 30 MB, or set VOLANT_AGENT_HOME on the host.")
 	case bootstrap.KindHome:
 		f = verdict(Slow, "No directory can hold the agent's program.").because(cmp.Or(refused, d.Failure)).
 			fix("Set VOLANT_AGENT_HOME on the host to a directory that allows execution.")
@@ -137,6 +141,9 @@ func (d diagnosis) udp() Finding {
 	remedy := "Set agent_port, and allow that UDP port from the controller."
 	if d.Settings.Port != 0 {
 		remedy = "Allow the UDP port of agent_port from the controller."
+	}
+	if d.Settings.FixedAddress {
+		remedy = "Check that agent_listen is the address at which the controller reaches the host. " + remedy
 	}
 	return verdict(Slow, "A QUIC handshake failed, so runs connect through SSH.").because(d.UDPError).fix(remedy)
 }

@@ -42,6 +42,10 @@ func TestDiagnose(t *testing.T) {
 			o.Settings.Fallback = false
 		}, "agent=unavailable " + noResident},
 		{"broken upload", func(o *Observations) { o.failWith(bootstrap.KindUpload) }, "agent=unknown " + notTried},
+		{"no room next to an older agent", func(o *Observations) {
+			o.failWith(bootstrap.KindDiskFull)
+			o.Placement.OtherBuild = "0.4.0"
+		}, "agent=unknown " + notTried},
 		{"only root can install", func(o *Observations) {
 			o.failWith(bootstrap.KindHome)
 			o.Placement.NeedsRoot, o.Become.HasDirectory = true, true

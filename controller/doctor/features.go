@@ -128,7 +128,7 @@ func (d diagnosis) lockout() Finding {
 	case t.Root == nil:
 		return verdict(Unknown, "Needs root, which was not reached.")
 	case t.Root.ServiceDir == "":
-		return verdict(Unavailable, "Root has no directory for the guard's program.").fix("Allow execution in /usr/local/sbin, and free about 20 MB there.")
+		return verdict(Unavailable, "Root has no directory for the guard's program.").fix("Allow execution in /usr/local/sbin, and free about 30 MB there.")
 	case d.policy() != "":
 		return verdict(Unknown, "Whether "+d.policy()+" lets the guard run cannot be tried in advance.").
 			fix("Run `volant adhoc HOST -m ping --revert-on-lockout 1m`, which fails if the host cannot be armed.")
