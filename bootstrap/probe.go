@@ -31,6 +31,7 @@ type probed struct {
 	linked          bool   // the program there is a link to root's copy
 	staged          bool   // root has the wanted program too, and the home has a link to it
 	writable        bool   // a refused directory could be the home if root had a copy
+	rootFailed      bool   // root could not install that copy
 	freeKiB         int64  // there; -1 unknown
 	installed       bool   // the wanted agent is there and has enrolled this controller
 	installs        bool   // there was none, and the host has installed the one it was sent in the same command

@@ -50,6 +50,7 @@ func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt 
 			return err
 		}
 		p.refused = append(p.refused, "with become: "+clip(err.Error(), 500))
+		p.rootFailed = true
 		failed := p.noHomeError()
 		failed.Err = err
 		return failed
@@ -93,6 +94,9 @@ func (p *probed) noHomeError() *Error {
 		return hostError(KindHome, nil, "Only root can replace the agent's program on this host. Run `volant agent upgrade --become` as a user who can become root.%s", list)
 	case slices.ContainsFunc(p.refused, noRoom):
 		return hostError(KindDiskFull, nil, "Not enough disk space for the agent on this host. Free some space, or set VOLANT_AGENT_HOME on the host to another directory.%s", list)
+	case p.rootFailed:
+		return hostError(KindHome, nil, "No directory on this host is usable for the agent. "+
+			"Correct the error of become, or set VOLANT_AGENT_HOME on the host.%s", list)
 	}
 	return hostError(KindHome, nil, "No directory on this host is usable for the agent. "+
 		"Run `volant agent upgrade --become` once, or set VOLANT_AGENT_HOME on the host.%s", list)

@@ -123,6 +123,14 @@ func upgradeFleet(l *harness.Lab, next nextController) {
 	out, code = working.Playbook(pingPlay)
 	l.Want(out, code, 0)
 	wantUpgraded(l, 3)
+
+	// A program that was truncated, as by a power failure, is reported and replaced.
+	program := fmt.Sprint(before[0]["home"], "/bin/volant-agent")
+	l.MustExec("h1", `p=$(readlink -f `+program+`) && head -c 100000 "$p" >"$p.new" && chmod 755 "$p.new" && mv "$p.new" "$p"`)
+	out, code = volantAgent(working, "status", "h1")
+	l.Want(out, code, 2, "may be damaged")
+	out, code = volantAgent(working, "upgrade", "h1")
+	l.Want(out, code, 0, "running")
 }
 
 // wantProgram checks which release root's unit runs, and that it has no other program.

@@ -403,6 +403,9 @@ func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState
 	if err != nil {
 		return err
 	}
+	if crashed := out.Code != 0 && len(out.Stdout)+len(out.Stderr) == 0; crashed {
+		return fmt.Errorf("%w, and may be damaged; run `volant agent upgrade` to replace it", bootstrap.ErrBlocked)
+	}
 	var said struct {
 		Home    string
 		Serving *struct {
