@@ -75,6 +75,7 @@ func TestFaultyUpgrades(t *testing.T) {
 		l := harness.ProfileLab(t, "ubuntu", 1)
 		upgradeUnit(l, next)
 		upgradeOutbound(l, next)
+		upgradeDuringTask(t, l, next)
 	})
 }
 
@@ -189,4 +190,17 @@ func upgradeOutbound(l *harness.Lab, next nextController) {
 	out, code = l.Exec("h1", "/var/lib/volant-agent/bin/volant-agent status")
 	l.Want(out, code, 0, "CPUs 1, memory 64 MiB")
 	l.MustExec("h1", "grep cloud- /etc/needrestart/conf.d/volant-agent.conf && needrestart -l -r l")
+}
+
+// upgradeDuringTask expects a busy agent to stay if logind would kill it with its session. Without
+// systemd-run, an agent remains in its session, like those of earlier releases.
+func upgradeDuringTask(t *testing.T, l *harness.Lab, next nextController) {
+	l.MustExec("h1", "rm /usr/bin/systemd-run && "+killAtLogout)
+	const play = "- {hosts: all, gather_facts: false, tasks: [{shell: 'echo yes >/tmp/started; " + held + "'}]}\n"
+	l.PlaybookBackground(t, play, func() {
+		l.Eventually("h1", "cat /tmp/started", "yes")
+		out, code := volantAgent(next.with(l, "none"), "upgrade")
+		releaseHeld(l)
+		l.Want(out, code, 2, "would kill a task of another run")
+	}, func(out string, code int) { l.Want(out, code, 0, "failed=0") })
 }

@@ -126,6 +126,10 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return s, false, nil
 	}
 
+	if candidate && !e.Local && s.losesTasksIfReplaced(h) {
+		return nil, false, errors.New("replacing the old agent now would kill a task of another run (KillUserProcesses); wait until that run has ended")
+	}
+
 	settings.Port, settings.Listen = e.Port, listen
 	if err := h.saveListenSettings(settings); err != nil {
 		return nil, false, err

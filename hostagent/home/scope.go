@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/dbus"
+	"volant/hostagent/idle"
 	"volant/internal/inotify"
 	"volant/internal/lazyregexp"
 )
@@ -81,6 +82,21 @@ func userScope() []string {
 	name := "volant-agent-" + rand.Text()[:8] + "-session-" + filepath.Base(session.File)
 	// With Delegate, the scope continues when the kernel kills a task for lack of memory.
 	return []string{"systemd-run", "--user", "--scope", "--quiet", "--unit=" + name, "--property=Delegate=yes", "--property=TasksMax=infinity", "--"}
+}
+
+// losesTasksIfReplaced reports whether the agent has a running sub-task and is outside userScope,
+// as those of earlier releases are, although logind kills its session. A controller that reconnects
+// to the replacement closes that session. s may be nil.
+func (s *Serving) losesTasksIfReplaced(h Home) bool {
+	if s == nil {
+		return false
+	}
+	cgroups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", s.PID)) // it may have exited
+	if !strings.Contains(string(cgroups), "/session-") {
+		return false
+	}
+	logind, err := dbus.Logins()
+	return err == nil && killsAtLogout(logind) && idle.RunsSubtask(string(h))
 }
 
 // stopsAtOnce reports whether logind stops a user without sessions too soon for a new login.

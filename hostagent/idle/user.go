@@ -89,7 +89,12 @@ func busy(p process) bool {
 			return true
 		}
 	}
-	f, err := os.OpenFile(filepath.Join(p.home(), BusyFile), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	return RunsSubtask(p.home())
+}
+
+// RunsSubtask reports whether an agent of the home has locked BusyFile.
+func RunsSubtask(home string) bool {
+	f, err := os.OpenFile(filepath.Join(home, BusyFile), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false
 	}
