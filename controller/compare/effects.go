@@ -36,6 +36,8 @@ type state struct {
 	// included has, by the place of an include and the host, the variables of its tasks that were
 	// not reached.
 	included map[key][]string
+	// testsResult has outlineTask.testsResult by place.
+	testsResult map[string]bool
 
 	currentPlay string
 	playHosts   uncertainty // see play
@@ -64,17 +66,21 @@ type hostState struct {
 	rescue   uncertainty       // about the last failure that a block has rescued
 	notified map[string]bool   // by a task that was compared
 	handling bool              // the last task was a handler
+	// mayLeaveBlock says that one engine may have gone to a rescue section in a real run. It holds
+	// until a task that no block rescues.
+	mayLeaveBlock bool
 }
 
 func newState(in Input) *state {
 	s := &state{
 		dir: in.Dir, cache: in.Cache, sampled: in.Omitted > 0, hosts: map[string]*hostState{}, changed: map[string]bool{}, localNames: map[string]bool{},
-		included: map[key][]string{}, divergent: map[string]map[string]bool{}, setByTasks: map[string]bool{},
+		included: map[key][]string{}, divergent: map[string]map[string]bool{}, setByTasks: map[string]bool{}, testsResult: map[string]bool{},
 	}
 	for _, r := range in.Volant.records {
 		s.host(r.host).hasResults = true
 	}
 	for _, t := range cmp.Or(in.Outline, &Outline{}).tasks {
+		s.testsResult[t.place] = t.testsResult
 		for _, name := range t.maySet {
 			s.setByTasks[name] = true
 		}
@@ -195,6 +201,7 @@ func (s *state) apply(r *record, v *view, o outcome) {
 	s.applyVariables(r, v, o, u)
 	s.replaceCached(r, v)
 	s.applyFlow(r, v, o, u)
+	s.applyBlock(r, v, o, u)
 	h.open = h.open || h.changed || !o.same
 }
 
@@ -352,4 +359,27 @@ func (s *state) applyFlow(r *record, v *view, o outcome, u uncertainty) {
 			s.host(cmp.Or(text(args, "name"), text(args, "hostname"), text(args, "host"))).allTasks = s.groups
 		}
 	}
+}
+
+// applyBlock notes a task in a block with a rescue section that may fail under one engine only.
+// u is the uncertainty about its inputs.
+func (s *state) applyBlock(r *record, v *view, o outcome, u uncertainty) {
+	h := s.host(r.host)
+	switch {
+	case !v.all.Has("rescuable"): // a record of ansible-playbook
+	case !v.all.Bool("rescuable"):
+		h.mayLeaveBlock = h.mayLeaveBlock && v.all.Bool("is_handler") // a block can flush handlers
+	case !v.hasKeyword("ignore_errors"):
+		testsUncertainResult := s.testsResult[r.place] && o.result.level > certain
+		h.mayLeaveBlock = h.mayLeaveBlock || u.level > certain || testsUncertainResult
+	}
+}
+
+// testsResult reports whether changed_when, failed_when or until has an expression.
+func testsResult(kw playbook.Keywords) bool {
+	conditions := slices.Concat(kw.List(playbook.ChangedWhen), kw.List(playbook.FailedWhen), kw.List(playbook.Until))
+	return slices.ContainsFunc(conditions, func(condition any) bool {
+		_, isText := value.Text(condition)
+		return isText
+	})
 }

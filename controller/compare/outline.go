@@ -49,6 +49,8 @@ type outlineTask struct {
 	selected bool
 	// maySet are the variables that it may set, and includes the places of the includes around it.
 	maySet, includes []string
+	// testsResult says that it has a condition on its result, which can make it fail.
+	testsResult bool
 }
 
 // Outline lists the tasks of the playbooks after the run, whose records are in run. l and opt are
@@ -160,6 +162,7 @@ func (o *outliner) visit(step *compile.Step, s scope) {
 	t, use := step.Task, useOf(step.Task)
 	task := o.task(t.Pos, t.Title(t.RawName(), true), actions.Short(t.ActionName()))
 	task.noteVariables(t)
+	task.testsResult = testsResult(step.Keywords)
 	o.beforeStart = o.beforeStart && use != o.play.first
 	switch {
 	case s.leftOut != "":

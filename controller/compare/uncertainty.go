@@ -50,7 +50,7 @@ func (u uncertainty) because(reason string) uncertainty {
 // its variables. own is the uncertainty about its result.
 func (u uncertainty) forReaders(own uncertainty) uncertainty {
 	switch u.reason {
-	case reasonInclude, reasonRescue, reasonHandler, reasonMeta, reasonPlay, reasonInventory:
+	case reasonInclude, reasonRescue, reasonBlock, reasonHandler, reasonMeta, reasonPlay, reasonInventory:
 		u.reason = reasonUnreached
 	case reasonInconclusive:
 		u.reason = reasonDiffers
@@ -114,6 +114,9 @@ func (s *state) inputs(r *record, v *view, own uncertainty) inputs {
 		if loop := include.byStage[evidence.Loop]; loop.level == unknown { // so is the loop variable
 			in.byStage[evidence.Loop] = loop
 		}
+	}
+	if v.all.Bool("rescuable") && h.mayLeaveBlock {
+		in.reached = in.reached.or(uncertainty{outdated, reasonBlock})
 	}
 	if v.all.Bool("in_rescue") {
 		in.reached = in.reached.or(h.rescue)

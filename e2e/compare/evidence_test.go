@@ -92,6 +92,13 @@ const evidencePlaybook = `- hosts: all
       rescue:
         - {name: this rescue section, set_fact: {rescued: true}}
     - {name: reaches other tasks, debug: , when: rescued}
+    - block:
+        - {name: Check mode skips, command: id, failed_when: false}
+        - {name: same, debug: }
+        - {name: Check mode skips, command: id, register: health, failed_when: health.stdout != '' and ONLY}
+        - {name: in place of this task, debug: }
+      rescue:
+        - {name: not reached, debug: }
     - {name: same, meta: flush_handlers}
     - {name: same, meta: clear_host_errors}
     - {name: earlier changes, meta: end_host, when: after.stat.exists}
