@@ -280,7 +280,9 @@ func (c *checker) find(dir string) ([]string, error) {
 		case d.IsDir() || !d.Type().IsRegular() || strings.HasPrefix(name, ".") || name == compare.AcceptFileName:
 			return nil
 		case strings.HasSuffix(name, ".yml") || strings.HasSuffix(name, ".yaml"):
-			if c.isPlaybook(path) && len(out) < maxPlaybooks {
+			if !c.isPlaybook(path) {
+				c.warnMalformedPlaybook(path)
+			} else if len(out) < maxPlaybooks {
 				out = append(out, path)
 			}
 		}
@@ -429,7 +431,7 @@ func (c *checker) problem(err error, pos value.Pos) {
 	text := usererr.Brief(err)
 	var e *usererr.Error
 	if errors.As(err, &e) && e.Help != "" {
-		text += " " + e.Help
+		text = sentence(text) + " " + e.Help
 	}
 	if strings.Contains(text, vault.NoSecrets) {
 		text += cmp.Or(c.vaultHint, " Give the password with --vault-password-file, --vault-id or --ask-vault-password.")

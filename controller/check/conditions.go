@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/actions"
 	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/playbook"
@@ -26,6 +27,7 @@ func (w *watching) conditions(t *playbook.Task, kw playbook.Keywords) {
 	fatal = fatal && w.alwaysRuns(t, kw)
 	for _, k := range []playbook.Keyword{playbook.ChangedWhen, playbook.FailedWhen, playbook.Until} {
 		w.conditionList(k.String(), kw.List(k), kw.PosOf(k), fatal)
+		w.commandOutput(t, k.String(), kw.List(k))
 	}
 	if playbook.Is(t.ActionName(), "assert") {
 		that := []any{t.Args.Lookup("that")}
@@ -55,12 +57,39 @@ func (w *watching) conditionList(keyword string, list []any, pos value.Pos, fata
 	}
 }
 
+// needsBoolean reports whether a condition of another type fails.
+func (w *watching) needsBoolean() bool {
+	return w.c.Config.Behavior.Has(compat.ConditionsNeedBoolean) && w.c.Config.RejectsBrokenConditionals()
+}
+
+// outputTests has, by a key of a command's result, the test that makes a boolean of it.
+var outputTests = map[string]string{
+	"rc": "!= 0", "stdout": "!= ''", "stderr": "!= ''", "stdout_lines": "!= []", "stderr_lines": "!= []",
+}
+
+// commandOutput warns about conditions such as `failed_when: result.stderr`. Check mode does not
+// evaluate them, so volant compare cannot find them.
+func (w *watching) commandOutput(t *playbook.Task, keyword string, conditions []any) {
+	isCommand := slices.Contains([]string{"command", "shell", "raw", "script"}, actions.Short(t.Resolved))
+	if !isCommand || !w.needsBoolean() {
+		return
+	}
+	for _, cond := range conditions {
+		text, _ := value.Text(cond)
+		text = strings.TrimSpace(text)
+		variable, key, _ := strings.Cut(text, ".")
+		if test := outputTests[key]; test != "" && variable == t.Keywords.Text(playbook.Register) {
+			w.c.warn(keyword+": `"+text+"` is never a boolean, so the task fails if this is evaluated. Write `"+text+" "+test+"`."+olderBehavior,
+				value.PosOf(cond))
+		}
+	}
+}
+
 // nonBoolean warns about a condition whose value can come from an operation that never gives a
 // boolean.
 func (w *watching) nonBoolean(keyword string, cond any, pos value.Pos) {
 	t, isText := cond.(*value.Template)
-	needsBoolean := w.c.Config.Behavior.Has(compat.ConditionsNeedBoolean) && w.c.Config.RejectsBrokenConditionals()
-	if !isText || !needsBoolean {
+	if !isText || !w.needsBoolean() {
 		return
 	}
 	source, delimited := strings.CutPrefix(strings.TrimSpace(t.Text), "{{")
@@ -112,12 +141,12 @@ func (w *watching) brokenCondition(keyword string, cond any, err error, pos valu
 		return // Preflight warns about it
 	}
 	if w.c.Config.Behavior.Has(compat.ConditionsNeedBoolean) && acceptedBefore(cond, err) {
-		text += olderBehavior
+		text = sentence(text) + olderBehavior
 	}
 	if fatal {
 		w.c.problem(&usererr.Error{Msg: text, Pos: pos}, pos)
 	} else {
-		w.c.warn(text+" The task fails if this is evaluated.", pos)
+		w.c.warn(sentence(text)+" The task fails if this is evaluated.", pos)
 	}
 }
 

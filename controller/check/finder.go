@@ -7,6 +7,7 @@ import (
 	"volant/controller/check/findings"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
+	"volant/controller/run"
 	"volant/internal/py/value"
 	"volant/internal/suggest"
 )
@@ -19,7 +20,8 @@ type book struct {
 
 func (c *checker) newFinder() *findings.Finder {
 	return findings.New(findings.Project{
-		Engine: c.Engine, Names: c.names, Plugins: c.support,
+		MetaActions: run.MetaActions(),
+		Engine:      c.Engine, Names: c.names, Plugins: c.support,
 		LoadVariables: func(path string) *value.Dict {
 			data, _, _ := c.Files.LoadQuietly(path) // a run reports the error
 			variables, _ := data.(*value.Dict)

@@ -2,6 +2,8 @@ package check
 
 import (
 	"cmp"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -43,8 +45,12 @@ func loadLeniently[T any](c *checker, load func(*playbook.Loader) (T, error)) (T
 	case err != nil && c.Config.Behavior.Has(compat.ConditionsNeedBoolean):
 		older := c.loader.Quiet()
 		older.Behavior = compat.Named("2.18")
-		if _, olderErr := load(older); olderErr == nil {
-			err = &usererr.Error{Msg: usererr.Brief(err) + olderBehavior, Pos: posOf(err)}
+		if _, olderErr := load(older); olderErr != nil {
+			break
+		}
+		// A quiet loader reads no variables, so it avoids their errors under every behavior.
+		if _, quietErr := load(c.loader.Quiet()); quietErr != nil {
+			err = &usererr.Error{Msg: sentence(usererr.Brief(err)) + olderBehavior, Pos: posOf(err)}
 		}
 	case err == nil && c.lenient.passed > before:
 		strict := c.loader.Quiet()
@@ -82,7 +88,7 @@ func (c *checker) finishPlay(p *playbook.Play) error {
 	if c.finishWithoutTemplates(p) != nil {
 		return err
 	}
-	c.warnOf(usererr.Brief(err)+" A run stops at this play.", cmp.Or(posOf(err), p.Pos), usererr.SuggestionOf(err))
+	c.warnOf(sentence(usererr.Brief(err))+" A run stops at this play.", cmp.Or(posOf(err), p.Pos), usererr.SuggestionOf(err))
 	return nil
 }
 
@@ -137,4 +143,52 @@ func (c *checker) skipData(path string) bool {
 	c.warn("This file has no tasks or roles, so it was taken for data. It would not run as a playbook: "+usererr.Brief(err),
 		cmp.Or(posOf(err), value.Pos{File: path, Line: 1, Column: 1}))
 	return true
+}
+
+// warnMalformedPlaybook warns about a file of a directory that has no valid play, but is evidently
+// meant as a playbook. It is no problem, because 0.4.0 passed over it with the exit code 0.
+func (c *checker) warnMalformedPlaybook(path string) {
+	data, _, _ := c.Files.LoadQuietly(path) // isPlaybook decides about invalid YAML
+	var intended bool
+	switch data := data.(type) {
+	case *value.Dict: // a play without its dash
+		intended = data.Has("hosts") && hasTasksOrRoles(data)
+	case *value.List:
+		intended = slices.ContainsFunc(data.Items, func(item any) bool {
+			d, ok := item.(*value.Dict)
+			return ok && c.resemblesPlay(d, filepath.Dir(path))
+		})
+	}
+	if !intended {
+		return
+	}
+	if _, err := c.loader.Quiet().Load(path); err != nil {
+		c.notChecked(sentence(usererr.Brief(err))+" A run fails to load it.", err, value.Pos{File: path, Line: 1, Column: 1})
+	}
+}
+
+// resemblesPlay reports whether a mapping has a misspelled hosts or import_playbook, or names a
+// playbook in dir with the removed keyword include.
+func (c *checker) resemblesPlay(d *value.Dict, dir string) bool {
+	for key := range d.All() {
+		name := strings.TrimPrefix(value.Str(key), "ansible.builtin.")
+		if oneEdit(name, "import_playbook") || (oneEdit(name, "hosts") && hasTasksOrRoles(d)) {
+			return true
+		}
+	}
+	included, _ := value.Text(d.Lookup("include"))
+	path := filepath.Join(dir, included)
+	st, err := os.Stat(path)
+	return err == nil && st.Mode().IsRegular() && c.isPlaybook(path)
+}
+
+func hasTasksOrRoles(d *value.Dict) bool { return d.Has("tasks") || d.Has("roles") }
+
+// sentence ends a message with a period, so that another sentence can follow it.
+func sentence(message string) string {
+	message = strings.TrimSpace(message)
+	if strings.TrimRight(message, ".:?!") != message {
+		return message
+	}
+	return message + "."
 }

@@ -162,9 +162,9 @@ func (w *watching) Unloadable(t *playbook.Task, err error) {
 	if pos.IsZero() {
 		pos = t.Pos
 	}
-	fault := &usererr.Error{Msg: usererr.Brief(err) + ifReached, Pos: pos, Suggestion: usererr.SuggestionOf(err)}
+	fault := &usererr.Error{Msg: sentence(usererr.Brief(err)) + ifReached, Pos: pos, Suggestion: usererr.SuggestionOf(err)}
 	if t.NotRescuable() {
-		fault.Msg = usererr.Brief(err) + " With `rescuable: false`, the run ends if the include is reached."
+		fault.Msg = sentence(usererr.Brief(err)) + " With `rescuable: false`, the run ends if the include is reached."
 	}
 	if t.NotRescuable() && !dependsOnValues(err) && w.alwaysRuns(t, playbook.Effective(t)) {
 		w.c.problem(fault, pos)

@@ -3,6 +3,8 @@ package strategy
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"volant/controller/inventory"
 )
@@ -37,6 +39,9 @@ var metaActions = map[string]metaAction{
 	"end_role":         {perHost: true, whenFalse: "continuing role ROLE for HOST", didIt: "ending role ROLE for HOST", do: endRole},
 	"reset_connection": {perHost: true, ignoresWhen: true, didIt: "reset connection", do: resetConnection},
 }
+
+// MetaActions returns the names that the meta module accepts.
+func MetaActions() []string { return slices.Sorted(maps.Keys(metaActions)) }
 
 func flushHandlers(_ context.Context, m *metaTask) (bool, error) {
 	m.b.resolveNotifications(m.h)

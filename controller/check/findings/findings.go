@@ -41,6 +41,8 @@ type Project struct {
 	Engine  *template.Engine
 	Names   *compile.Catalog
 	Plugins compile.Support
+	// MetaActions are the names that the meta module accepts.
+	MetaActions []string
 	// LoadVariables returns the content of a file of variables, or nil.
 	LoadVariables func(path string) *value.Dict
 	// VariablesUsed is called for the files of variables that must load.
@@ -230,6 +232,8 @@ func (f *Finder) play(ctx context.Context, plan *compile.Plan, roleAlone bool) {
 		s := f.siteOf(ctx, p, st)
 		s.notifications()
 		s.options()
+		s.metaAction()
+		s.textLoop()
 		s.source()
 		s.taskTemplates()
 		s.refusedPaths()

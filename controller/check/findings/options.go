@@ -76,6 +76,9 @@ func (s *site) options() {
 		s.unchecked[whole] = true
 		return
 	}
+	if s.action() == "copy" {
+		s.copySource(given[byName["src"]] || given[byName["content"]])
+	}
 	for i := range options {
 		o := &options[i]
 		switch {

@@ -177,10 +177,23 @@ func (s *site) refusedName(text string, pos value.Pos) bool {
 		return !template.SafeName(part)
 	})
 	if variable == "" || (!isPath && !unsafe) {
+		s.leadingOutput(text, pos)
 		return false
 	}
 	s.refuse(variable, pos)
 	return true
+}
+
+// leadingOutput reports a path whose first component is the output of a remote command. Such output
+// is usually a path itself.
+func (s *site) leadingOutput(text string, pos value.Pos) {
+	first, _, _ := strings.Cut(text, "/")
+	variable, _ := s.hostVariable(first)
+	if s.play.fromHost[variable] && printedVariable.Regexp().FindString(first) == first {
+		s.report(subject{"path", variable, pos}, "",
+			"A run refuses this path unless the host's output is a plain name, because a remote host may not select files on the controller. %s",
+			template.Advice(variable, ""))
+	}
 }
 
 func (s *site) refuse(variable string, pos value.Pos) {

@@ -87,7 +87,11 @@ func checkText(p *cli.Process, r *check.Report) {
 		}
 		fmt.Fprintf(p.Stdout, "%s:\n", title)
 		for _, f := range faults {
-			if f.File != "" {
+			switch {
+			case f.File == "":
+			case f.Line == 0:
+				fmt.Fprintf(p.Stdout, "  %s\n  ", f.File)
+			default:
 				fmt.Fprintf(p.Stdout, "  %s:%d:%d\n  ", f.File, f.Line, f.Column)
 			}
 			fmt.Fprintf(p.Stdout, "  %s\n", f.Text)
