@@ -19,27 +19,27 @@ type login struct {
 	client netip.Addr
 }
 
-// denial returns the option with which sshd's files refuse the login of a request, or "" if there
-// is none or it cannot tell.
-func (h *host) denial(ctx context.Context, r wire.LockoutRequest) string {
+// sshdSettings returns the login of a request, and the settings that sshd would have for it after
+// a restart. Those are empty if they are unknown.
+func (h *host) sshdSettings(ctx context.Context, r wire.LockoutRequest) (login, string) {
 	c := parseConnection(r.Connection)
 	if !c.Client.IsValid() {
-		return ""
+		return login{}, ""
 	}
 	l := login{name: h.nameOf(ctx, r.UID), root: r.UID == 0, client: c.Client}
 	if l.name == "" {
-		return ""
+		return l, ""
 	}
 	if out, err := h.runner(ctx, command{args: []string{"id", "-Gnz", l.name}, within: groupsWithin}); err == nil {
 		l.groups = strings.FieldsFunc(string(out), func(c rune) bool { return c == 0 })
 	}
 
 	match := fmt.Sprintf("user=%s,host=%s,addr=%[2]s,laddr=%s,lport=%d", l.name, c.Client, c.Server, c.Port)
-	settings, _ := h.run(ctx, "", "sshd", "-T", "-C", match) // testSSHD reports it
-	return l.deniedBy(settings)
+	settings, _ := h.run(ctx, "", append([]string{"sshd", "-T", "-C", match}, h.sshdArguments()...)...) // testSSHD reports it
+	return l, settings
 }
 
-// deniedBy is denial for the output of sshd -T.
+// deniedBy returns the option in the output of sshd -T that refuses the login, or "".
 func (l login) deniedBy(settings string) string {
 	values := map[string][]string{}
 	for line := range strings.Lines(settings) {

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/undo/system"
 	"volant/internal/atomicfile"
 	"volant/internal/capped"
 	"volant/internal/rootcopy"
@@ -36,12 +37,14 @@ type host struct {
 	runner func(context.Context, command) ([]byte, error)
 	clock  clock
 	disk   disk
-	// running is runningServices.
-	running func(context.Context) ([]string, error)
+	// running is runningServices, finished is jobFinished, and ports is openPorts.
+	running  func(context.Context) ([]string, error)
+	finished func(ctx context.Context, unit string) bool
+	ports    func() []system.Port
 }
 
 func thisHost() *host {
-	return &host{root: "/", runner: runCommand, clock: systemClock{}, disk: systemDisk{}, running: runningServices}
+	return &host{root: "/", runner: runCommand, clock: systemClock{}, disk: systemDisk{}, running: runningServices, finished: jobFinished, ports: openPorts}
 }
 
 func (h *host) path(names ...string) string { return filepath.Join(h.root, filepath.Join(names...)) }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os/exec"
 	"slices"
 	"strings"
 
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -19,16 +21,31 @@ var sshUnits = []string{"ssh.service", "sshd.service", "ssh.socket", "sshd.socke
 type sshdState struct {
 	Valid   bool `json:"valid,omitempty"`
 	Enabled bool `json:"enabled,omitempty"`
-	Admits  bool `json:"admits,omitempty"` // see denial
+	Admits  bool `json:"admits,omitempty"` // see login.deniedBy
+	// Unit is the digest of its unit files, and Listens has the addresses in its configuration.
+	Unit    string           `json:"unit,omitempty"`
+	Listens []netip.AddrPort `json:"listens,omitempty"`
 }
 
 func (h *host) readSSHD(ctx context.Context, r wire.LockoutRequest) sshdState {
-	return sshdState{Valid: h.testSSHD(ctx) == nil, Enabled: h.sshdEnabled(ctx), Admits: h.denial(ctx, r) == ""}
+	l, settings := h.sshdSettings(ctx, r)
+	return sshdState{
+		Valid: h.testSSHD(ctx) == nil, Enabled: h.sshdEnabled(ctx), Admits: l.deniedBy(settings) == "",
+		Unit: h.readSSHDUnit().digest(), Listens: listenAddresses(settings),
+	}
 }
 
-// testSSHD returns an error unless sshd accepts its configuration and its host keys.
+// testSSHD returns an error unless sshd accepts its configuration, host keys and arguments.
 func (h *host) testSSHD(ctx context.Context) error {
-	_, err := h.run(ctx, "", "sshd", "-t")
+	err := h.testSSHDWith(ctx, nil) // as many units do before they start it
+	if args := h.sshdArguments(); err == nil && len(args) > 0 {
+		return h.testSSHDWith(ctx, args)
+	}
+	return err
+}
+
+func (h *host) testSSHDWith(ctx context.Context, args []string) error {
+	_, err := h.run(ctx, "", append([]string{"sshd", "-t"}, args...)...)
 	if err != nil && strings.Contains(err.Error(), "Missing privilege separation directory") {
 		return nil // sshd checks this last, and its unit makes the directory
 	}
@@ -61,5 +78,48 @@ func (g *guard) checkRestart(ctx context.Context) error {
 	if g.SSHD.Enabled && !g.sshdEnabled(ctx) {
 		return errors.New("its unit is no longer enabled")
 	}
+	if unit := g.readSSHDUnit(); g.SSHD.Unit != "" && unit.name != "" && unit.digest() != g.SSHD.Unit {
+		if err := g.verifyUnit(ctx, unit); err != nil {
+			return fmt.Errorf("its unit is invalid: %w", err)
+		}
+	}
 	return nil
+}
+
+// listenAddresses returns the addresses in the output of sshd -T.
+func listenAddresses(settings string) (list []netip.AddrPort) {
+	for line := range strings.Lines(settings) {
+		words := strings.Fields(line)
+		if len(words) < 2 || !strings.EqualFold(words[0], "listenaddress") {
+			continue
+		}
+		if address, err := netip.ParseAddrPort(words[1]); err == nil {
+			list = append(list, address)
+		}
+	}
+	return list
+}
+
+// checkListening returns an error if the run has changed sshd's addresses so that it could open no
+// port at the address of a login. Another port is accepted if it is free.
+func (g *guard) checkListening(c connection, addresses []netip.AddrPort) error {
+	if len(g.SSHD.Listens) == 0 || len(addresses) == 0 || slices.Equal(addresses, g.SSHD.Listens) {
+		return nil
+	}
+
+	err := fmt.Errorf("ListenAddress or AddressFamily in its configuration excludes %s", c.Server)
+	for _, address := range addresses {
+		wildcard := address.Addr().IsUnspecified() && address.Addr().Is4() == c.Server.Is4()
+		if !wildcard && address.Addr().WithZone("") != c.Server {
+			continue
+		}
+
+		port := address.Port()
+		own := int(port) == c.Port || slices.ContainsFunc(g.SSHD.Listens, func(old netip.AddrPort) bool { return old.Port() == port })
+		if own || !slices.ContainsFunc(g.ports(), func(open system.Port) bool { return !open.UDP && open.Number == port }) {
+			return nil
+		}
+		err = fmt.Errorf("its new port %d is in use", port)
+	}
+	return err
 }

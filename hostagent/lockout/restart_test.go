@@ -3,7 +3,11 @@ package lockout
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +55,55 @@ func TestDisarmRequiresThatSSHDCanStartAgain(t *testing.T) {
 		armed, wantArmed := err == nil, c.refusal != ""
 		if armed != wantArmed || reply.CannotRestart != wantArmed || !strings.Contains(reply.Error, c.refusal) {
 			t.Errorf("%s: armed is %v with the reply %+v, want %v and the refusal %q", c.name, armed, reply, wantArmed, c.refusal)
+		}
+	}
+}
+
+func TestDisarmExaminesTheUnitArgumentsAndAddressesOfSSHD(t *testing.T) {
+	const variables, dropIn = "/etc/default/ssh", "/etc/systemd/system/ssh.service.d/new.conf"
+	const usual = "0.0.0.0:22"
+	for _, c := range []struct{ file, content, listens, analysis, refusal string }{
+		{variables, `OPTS="-o 'Bogus 1'"`, usual, "", "configuration is invalid"},
+		{variables, `OPTS=-o "Bogus 1"`, usual, "", "configuration is invalid"},
+		{variables, "OPTS=-4\n#OPTS=-o 'Bogus 1'", usual, "", ""},
+		{dropIn, "Environment='X=Bogus 1'\nExecStart=\nExecStart=/sbin/sshd \\\n -o ${X}", usual, "", "configuration is invalid"},
+		{dropIn, "ExecStart=\nExecStart=/bin/wrapper 'Bogus 1'", usual, "", ""},
+		{dropIn, "ExecStart=/sbin/sshd", usual, "ssh.service: Service has more than one ExecStart=", "unit is invalid"},
+		{dropIn, "Nice=1", usual, "Failed to initialize manager", ""},
+		{variables, "", usual, "ssh.service: an old problem", ""},
+		{variables, "", "192.0.2.7:22", "", ""},
+		{variables, "", "192.0.2.8:22", "", "excludes 192.0.2.7"},
+		{variables, "", "[::]:22", "", "excludes 192.0.2.7"},
+		{variables, "", "0.0.0.0:2222", "", ""},
+		{variables, "", "0.0.0.0:80", "", "port 80 is in use"},
+	} {
+		f, listens := newFakeHost(t), usual
+		write := func(file, content string) {
+			f.must(os.MkdirAll(filepath.Dir(f.path(file)), 0o755))
+			f.must(os.WriteFile(f.path(file), []byte(content), 0o644))
+		}
+		f.runner = func(ctx context.Context, cmd command) ([]byte, error) {
+			switch {
+			case slices.Contains(cmd.args, "Bogus 1"), cmd.args[0] == "systemd-analyze" && c.analysis != "":
+				return nil, fmt.Errorf("%s: %w: %s", cmd.args, &exec.ExitError{}, c.analysis)
+			case cmd.args[0] == "sshd":
+				return []byte("listenaddress " + listens), nil
+			case slices.Contains(cmd.args, "-nu"):
+				return []byte("deploy"), nil
+			}
+			return f.runProgram(ctx, cmd)
+		}
+		write("/lib/systemd/system/ssh.service", "EnvironmentFile=-"+variables+"\nExecStart=/sbin/sshd -D $OPTS")
+		r := wire.LockoutRequest{Op: wire.LockoutArm, Guard: guardID, Run: "run", Within: duration, Connection: sshConnection}
+		_, err := f.serve(t.Context(), r)
+		f.must(err)
+
+		write(c.file, c.content)
+		listens, r.Op = c.listens, wire.LockoutDisarm
+		reply, err := f.serve(t.Context(), r)
+		f.must(err)
+		if (reply.State == wire.LockoutArmed) != (c.refusal != "") || !strings.Contains(reply.Error, c.refusal) {
+			t.Errorf("%+v: expected the refusal %q, got %+v", c, c.refusal, reply)
 		}
 	}
 }

@@ -76,7 +76,12 @@ func (h *host) refuseDisarm(ctx context.Context, r wire.LockoutRequest) *wire.Lo
 	if !g.SSHD.Admits {
 		return nil
 	}
-	if option := h.denial(ctx, r); option != "" {
+
+	l, settings := h.sshdSettings(ctx, r)
+	if err := g.checkListening(parseConnection(r.Connection), listenAddresses(settings)); err != nil {
+		return &wire.LockoutReply{State: wire.LockoutArmed, Error: err.Error(), CannotRestart: true, Denied: true}
+	}
+	if option := l.deniedBy(settings); option != "" {
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: option + " in its configuration excludes the login", CannotRestart: true, Denied: true}
 	}
 	return nil
@@ -210,6 +215,7 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 		g.SSHD = g.readSSHD(ctx, r)
 	}
 	g.Services, _ = g.running(ctx) // starting the guard fails if systemd does not answer
+	g.Ports = g.ports()
 	paths := g.loginPaths(ctx, r.LoginHome)
 	g.Permissions, _ = inTime(func() []permission { return g.readPermissions(paths) })
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -32,8 +33,21 @@ func runningServices(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
+// jobFinished reports whether a service is not a daemon, and has exited with 0 by itself.
+func jobFinished(ctx context.Context, unit string) bool {
+	ctx, cancel := context.WithTimeout(ctx, commandWithin)
+	defer cancel()
+
+	stops := health.Stops{Touched: func(string) bool { return false }, Read: health.Read, LastJob: system.LastJob}
+	name, isService := strings.CutSuffix(unit, ".service")
+	return isService && stops.Finished(ctx, &health.Expected{ServiceStatus: system.ServiceStatus{Name: name}})
+}
+
+func openPorts() []system.Port { return system.ReadRunning().Ports }
+
 // checkServices adds the services that ran before the run and are down, whether the run or the
-// revert has stopped them.
+// revert has stopped them. One that has finished counts only if a port has closed, since it may
+// have been a server.
 func (g *guard) checkServices(ctx context.Context, o *outcome) {
 	for waited := time.Duration(0); len(g.Services) > 0; waited += time.Second {
 		running, err := g.running(ctx)
@@ -42,7 +56,10 @@ func (g *guard) checkServices(ctx context.Context, o *outcome) {
 			return
 		}
 
-		o.down = slices.DeleteFunc(slices.Clone(g.Services), func(name string) bool { return slices.Contains(running, name) })
+		lostPort := health.LostPort(&system.Running{Ports: g.Ports}, &system.Running{Ports: g.ports()})
+		o.down = slices.DeleteFunc(slices.Clone(g.Services), func(name string) bool {
+			return slices.Contains(running, name) || (!lostPort && g.finished(ctx, name))
+		})
 		if len(o.down) == 0 || waited >= startWithin || g.clock.sleep(ctx, time.Second) != nil {
 			break
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/undo/system"
 )
 
 // Files in a guard's directory, besides those of package gate. Only root can read them, except timerFile.
@@ -52,10 +53,11 @@ type guard struct {
 	Armed int64 `json:"armed,omitempty"`
 	// Confirmed has, by undo store, the time of the last change from before arming. Armed applies to other stores.
 	Confirmed map[string]int64 `json:"confirmed,omitempty"`
-	// Permissions and Services are those from before the run. Guards up to 0.4.0 have none.
-	Permissions []permission `json:"permissions,omitempty"`
-	Services    []string     `json:"services,omitempty"`
-	Connection  connection   `json:"connection,omitzero"`
+	// Permissions, Services and Ports are those from before the run. Guards up to 0.4.0 have none.
+	Permissions []permission  `json:"permissions,omitempty"`
+	Services    []string      `json:"services,omitempty"`
+	Ports       []system.Port `json:"ports,omitempty"`
+	Connection  connection    `json:"connection,omitzero"`
 	// SSHD is from before the run. It is zero unless the host was armed through SSH.
 	SSHD sshdState `json:"sshd,omitzero"`
 	// Server is wire.LockoutRequest.Server.

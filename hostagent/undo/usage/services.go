@@ -19,8 +19,8 @@ const (
 	maxConfigDepth = 4 // of directories, and of files that name each other
 )
 
-// unitDirs are in the order of their precedence.
-var unitDirs = []string{"/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
+// UnitDirs have the system's unit files, in the order of their precedence.
+var UnitDirs = []string{"/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
 
 // launchers run unrelated programs, whose files do not belong together.
 var launchers = []string{"atd", "cron", "crond", "dbus", "getty", "ssh", "sshd", "systemd", "volant"}
@@ -87,7 +87,7 @@ func unitFiles(unit string) []string {
 		names = []string{decide.UnitName(unit) + "@.service", unit}
 	}
 	for _, name := range names {
-		for _, dir := range slices.Backward(unitDirs) {
+		for _, dir := range slices.Backward(UnitDirs) {
 			file := filepath.Join(dir, name)
 			if Stat(file) != nil {
 				files[0] = file
@@ -233,7 +233,7 @@ func RunsServices(ctx context.Context, user string, uid uint32, processes []Proc
 		found = found || names(path)
 		return false
 	})
-	for _, dir := range unitDirs {
+	for _, dir := range UnitDirs {
 		Walk(ctx, dir, 2, maxConfigFiles, func(path string, _ fs.DirEntry) bool {
 			found = found || slices.Contains(UnitUsers(string(Head(path, maxConfigSize))), user)
 			return true
