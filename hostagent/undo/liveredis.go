@@ -12,6 +12,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -60,6 +61,13 @@ func exchange(ctx context.Context, address, request string) string {
 // hasNoKeys reports whether a reply to INFO keyspace is complete and lists no database.
 func hasNoKeys(reply string) bool {
 	return strings.Contains(reply, "# Keyspace") && strings.HasSuffix(reply, "+OK\r\n") && !strings.Contains(reply, "keys=")
+}
+
+// isPendingSnapshot reports whether a running Redis may write its data to a path when it stops,
+// although that file need not exist yet.
+func (p dataSurvey) isPendingSnapshot(path string) bool {
+	savesThere := func(process usage.Process) bool { return isRedis(process.Program) && process.Dir == filepath.Dir(path) }
+	return filepath.Ext(path) == ".rdb" && slices.ContainsFunc(p.processes(), savesThere)
 }
 
 // isEmptySnapshot reports whether a path is the snapshot of a running Redis that has no keys.

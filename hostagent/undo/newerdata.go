@@ -104,6 +104,31 @@ func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
 	}
 }
 
+// addNewerTables keeps a file in which the run changed how MariaDB maps the names of tables to
+// files, if a table was defined since.
+func (p dataSurvey) addNewerTables(ctx context.Context, it *decide.Item, chain []*entry) {
+	if it.Obstacle != nil || filepath.Ext(it.Name) != ".cnf" {
+		return
+	}
+
+	old, _ := p.oldContent(chain)
+	now := readStart(it.Name)
+	mapsNames := func(option string) bool { return strings.ReplaceAll(option, "-", "_") == "lower_case_table_names" }
+	if !slices.ContainsFunc(append(decide.ChangedOptions(old, now), decide.ChangedOptions(now, old)...), mapsNames) {
+		return
+	}
+
+	newer := func(path string, st *unix.Stat_t) bool {
+		return filepath.Ext(path) == ".frm" && st.Mtim.Nano() > it.Time
+	}
+	for _, dir := range dataDirs(p.oldServicesOf(it.Name)) {
+		if found := p.findData(ctx, dir, newer); found != "" {
+			keepForData(it, dir, "with the old settings, its service may not find the newer table in "+found)
+			return
+		}
+	}
+}
+
 // addHiddenFiles keeps a file system mounted or unmounted if reversing that would hide newer files.
 func (p dataSurvey) addHiddenFiles(ctx context.Context) {
 	for it, chain := range p.undecided(wire.ChangeMount) {

@@ -43,6 +43,7 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 			p.addConfiguredData(ctx, it, chain)
 			p.addEnabledData(it, chain)
 			p.addUsedPlugins(ctx, it, chain)
+			p.addNewerTables(ctx, it, chain)
 		}
 	}
 }
@@ -170,7 +171,7 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 			continue
 		}
 		target, _ := usage.Follow(path)
-		if !mayHaveData(target) {
+		if !mayHaveData(target) && !p.isPendingSnapshot(target) {
 			continue
 		}
 
@@ -220,7 +221,7 @@ func (p dataSurvey) namedPaths(file string, content []byte) (paths []string) {
 // losesData reports whether the readers of a file would lose data if it no longer named a place.
 func (p dataSurvey) losesData(ctx context.Context, file string, r relocation) bool {
 	if len(r.from) > 0 {
-		return p.movedData(ctx, r) || p.hasNewerData(ctx, r, p.processes(), nil)
+		return p.isPendingSnapshot(r.to) || p.movedData(ctx, r) || p.hasNewerData(ctx, r, p.processes(), nil)
 	}
 
 	// The file may override a default, or merely name the data of another service, as for a backup.
