@@ -26,7 +26,7 @@ type portSurvey struct {
 // keepConnections keeps the settings whose earlier backend is gone, and the backends that have
 // come into use since the run.
 func (s *services) keepConnections(ctx context.Context) {
-	if s.plan.host.Lockout || s.beforeRun == nil {
+	if s.plan.host.Lockout || s.beforeRun == nil || len(s.list) == 0 { // each rule is about a service
 		return
 	}
 
