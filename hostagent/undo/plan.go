@@ -45,6 +45,7 @@ type plan struct {
 	processes    func() []usage.Process
 	services     func() []*usage.Service
 	surroundings func() *surroundings
+	newFiles     func() map[string][]string // see newFilesByName
 
 	decided   decide.Plan
 	begun     map[int]bool // items of which an entry has been restored
@@ -66,6 +67,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.processes = sync.OnceValue(usage.Processes)
 	p.services = sync.OnceValue(func() []*usage.Service { return p.findServices(ctx) })
 	p.surroundings = sync.OnceValue(func() *surroundings { return p.search(ctx) })
+	p.newFiles = sync.OnceValue(func() map[string][]string { return newFilesByName(p) })
 
 	p.adoptCaches(ctx)
 	p.readPackages(ctx)
@@ -76,6 +78,9 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addLaterRuns(ctx, d, log)
 	p.addOldMentions(ctx)
 	p.addPackageFacts(ctx)
+	if u.h.isUndo() { // after other runs, a service that stays down has to stop the later batches
+		addUninstalledServices(p)
+	}
 	p.addEvidence(ctx)
 	p.addUnproven()
 	p.addLaterNeeds(ctx, d, log)
@@ -112,6 +117,7 @@ func (p *plan) decide(ctx context.Context) {
 		p.decided, more = decide.Decide(&p.host), false
 		for i, action := range p.decided.Items {
 			if action.Verb == decide.Keep && p.readMentions(ctx, i) {
+				addImports(p, &p.host.Items[i])
 				more = true
 			}
 			if action.Verb == decide.Keep && p.host.Items[i].Binds && p.addServices() {

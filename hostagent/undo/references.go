@@ -105,8 +105,9 @@ func (p *plan) installed(name string) bool {
 	return ok && p.host.Items[i].New && !p.host.Items[i].Absent
 }
 
-// addReferences adds the links, mounts and newer configuration files outside the run that refer to
-// files or packages which it added. Like the changes of a later run, they keep what they need.
+// addReferences adds the links, mounts and newer configuration and scripts outside the run that
+// refer to files or packages which it added. Like the changes of a later run, they keep what they
+// need.
 func (p *plan) addReferences() {
 	removes := func(it decide.Item) bool { return p.created(it.Name) || p.installed(it.Name) }
 	if len(p.sim.h.steps) == 0 || !slices.ContainsFunc(p.host.Items, removes) {
@@ -130,6 +131,7 @@ func (p *plan) addReferences() {
 			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: file}}, decide.Words(readStart(file)))
 		}
 	}
+	addScriptReferences(p)
 
 	sources := usage.MountSources()
 	for _, point := range slices.Sorted(maps.Keys(sources)) {
@@ -154,8 +156,13 @@ func (p *plan) keepUnsearched(crowded []string) {
 // configuredSince reports whether a file is configuration that somebody wrote after the run.
 func (p *plan) configuredSince(file string) bool {
 	isConfig := decide.IsConfig(file) || within(file, "/var/spool/cron")
+	return isConfig && writtenSince(p, file) && !p.created(filepath.Dir(file))
+}
+
+// writtenSince reports whether somebody wrote a file after the run, other than as a backup.
+func writtenSince(p *plan, file string) bool {
 	isBackup := strings.HasSuffix(file, "~") || slices.Contains([]string{".bak", ".etckeeper", ".old", ".orig"}, filepath.Ext(file))
-	if !isConfig || isBackup || system.Owns(file) {
+	if isBackup || system.Owns(file) {
 		return false
 	}
 	if _, own := p.index[subject{wire.ChangeCrontab, filepath.Base(file)}]; own {
@@ -164,7 +171,7 @@ func (p *plan) configuredSince(file string) bool {
 
 	steps := p.sim.h.steps
 	st := usage.Stat(file)
-	return st != nil && st.Mtim.Nano() > steps[len(steps)-1].time && !p.created(filepath.Dir(file))
+	return st != nil && st.Mtim.Nano() > steps[len(steps)-1].time
 }
 
 // addReference adds an item from outside the run if any of its paths leads to a new file, or

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -59,4 +60,28 @@ func TestCacheStaysWithItsDirectory(t *testing.T) {
 	h.put("home/.cache/x", "cached")
 	h.put("home/notes", "mine")
 	h.undo("run", "home/.cache/x not_reversed, home/.cache not_reversed, home conflict")
+}
+
+func TestNewFilesStayForNewerScripts(t *testing.T) {
+	const kept = "app/lib/shop.py conflict, app/lib/tax.py conflict"
+	const removed = "app/lib/shop.py restored, app/lib/tax.py restored"
+	for _, c := range []struct{ file, content, want string }{
+		{"app/lib/report.py", "import shop", kept},
+		{"app/report.py", "from lib.shop import total", kept},
+		{"app/bin/report", "#!/bin/sh\npython3 $(dirname $0)/../lib/shop.py", kept},
+		{"other/report", "#!/bin/sh\npython3 LIB/shop.py", kept},
+		{"other/report.py", "sys.path.append('LIB')\nimport shop", kept},
+		{"other/report.py", "import shop", removed},
+		{"app/lib/report.py", "# import shop\nimport shopping", removed},
+		{"app/lib/notes", "import shop", removed},
+	} {
+		t.Run(c.file, func(t *testing.T) {
+			h := newHost(t)
+			h.put("app/lib/old.py", "import shop")
+			h.write("app/lib/tax.py", "rate = 1")
+			h.write("app/lib/shop.py", "import tax")
+			h.putLater(c.file, strings.ReplaceAll(c.content, "LIB", h.path("app/lib")))
+			h.undo("run", c.want)
+		})
+	}
 }
