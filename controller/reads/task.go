@@ -17,6 +17,8 @@ type Task struct {
 	Unevaluated bool
 	// Handler says that it only runs if it is notified, or if another task has changed something.
 	Handler bool
+	// Computes says that it does nothing but set variables.
+	Computes bool
 }
 
 // Begin returns an empty set for a task of a host. The caller passes it to End.
@@ -58,11 +60,28 @@ func (t *Tracker) End(s *Set, task Task) {
 		if needsOrigins {
 			stored.inherit(s)
 		}
+		if task.Computes {
+			t.setIn(&t.computed, key, "").inherit(s)
+		}
 	}
 }
 
-// Handlers returns what handlers have read on any host. Call it after the tasks have ended.
-func (t *Tracker) Handlers() []Input { return t.inputsOf(t.handlers) }
+// Handlers returns what handlers have read on any host, including the inputs of the variables that
+// tasks have computed for them. Call it after the tasks have ended.
+func (t *Tracker) Handlers() []Input {
+	for {
+		read := t.inputsOf(t.handlers)
+		for _, in := range read {
+			if v, ok := t.computed.Load(in.Name); ok && in.Kind == Variable {
+				origin, _ := v.(*Set)
+				t.handlers.inherit(origin)
+			}
+		}
+		if len(t.inputsOf(t.handlers)) == len(read) {
+			return read
+		}
+	}
+}
 
 // addOrigins adds to the reads of a task those of its includes, and of the tasks that have set the
 // variables that it has read.

@@ -86,7 +86,8 @@ type Tracker struct {
 	skippable         *Set     // of the tasks with Options.SkippableTags
 	storedBySkippable sync.Map // their Task.Stores
 
-	handlers *Set // of the tasks with Task.Handler
+	handlers *Set     // of the tasks with Task.Handler
+	computed sync.Map // as stored, but only of the tasks with Task.Computes, and in every run
 }
 
 // New returns a Tracker.

@@ -24,6 +24,10 @@ func reportReads(x *HostTask, o *Outcome) {
 		task.Includes = append(task.Includes, include.Pos)
 		task.Handler = task.Handler || isTriggered(include, include.Keywords)
 	}
+	if o.Status == events.Skipped && !x.Task.Handler { // it has read its loop, but applied nothing
+		task.Handler = false
+	}
+	task.Computes = action == "set_fact" || action == "include_vars"
 	for _, tag := range x.Step.Keywords.List(playbook.Tags) {
 		task.Tags = append(task.Tags, value.Str(tag))
 	}

@@ -24,6 +24,10 @@ const (
 	// them have read.
 	SkippableTags = "VOLANT_SKIPPABLE_TAGS"
 
+	// ConfirmedVariables is the environment variable with names of variables, one per line, whose
+	// digests a run records even if no task reads them. A user has applied their values by hand.
+	ConfirmedVariables = "VOLANT_CONFIRMED_VARIABLES"
+
 	// VisibleHosts is the environment variable with the path of a file that says which hosts the
 	// tasks see in groups and hostvars. Its first line is OnlyHosts or ExceptHosts, and each other
 	// line is a name. The hosts that the run itself selects are always visible.

@@ -3,11 +3,13 @@ package playbookcmd
 import (
 	"slices"
 	"testing"
+
+	"volant/internal/jobenv"
 )
 
 func TestTasksThatDependOnAChangeAreRecordedAsHandlers(t *testing.T) {
 	p := newServerProject(t, map[string]string{
-		"hosts":        "a ansible_connection=local always=1 direct=1 in_block=1 included=1\n",
+		"hosts":        "a ansible_connection=local always=1 direct=1 in_block=1 included=1 origin=1 skipped=1\n",
 		"included.yml": "[" + show("included") + "]",
 		"site.yml": `
 - hosts: a
@@ -15,6 +17,10 @@ func TestTasksThatDependOnAChangeAreRecordedAsHandlers(t *testing.T) {
     - {debug: {msg: "{{ always }}"}, changed_when: true, register: x}
     - {debug: {msg: "{{ direct }}"}, when: x.changed}
     - {block: [{debug: {msg: "{{ in_block }}"}}], when: x is changed}
+    - set_fact: {first: "{{ origin }}"}
+    - set_fact: {second: "{{ first }}"}
+    - {debug: {msg: "{{ second }}"}, when: x.changed}
+    - {debug: {}, loop: ["{{ skipped }}"], when: not x.changed}
     - {include_tasks: included.yml, when: x.changed}
 `,
 	})
@@ -23,9 +29,17 @@ func TestTasksThatDependOnAChangeAreRecordedAsHandlers(t *testing.T) {
 	if handlers == nil {
 		t.Fatal("expected the reads of handlers")
 	}
-	for name, want := range map[string]bool{"always": false, "direct": true, "in_block": true, "included": true} {
+	for name, want := range map[string]bool{"always": false, "direct": true, "in_block": true, "included": true, "origin": true, "skipped": false} {
 		if slices.Contains(handlers.Variables, name) != want {
 			t.Errorf("expected %s among %q: %t", name, handlers.Variables, want)
 		}
+	}
+}
+
+func TestConfirmedVariablesAreRecordedWithoutAReader(t *testing.T) {
+	p := newServerProject(t, map[string]string{"hosts": "a port=1\nb port=2\n", "site.yml": "[{hosts: a, tasks: [debug: {}]}]"})
+	p.env[jobenv.ConfirmedVariables] = "port"
+	if r := p.run("playbook", "-i", "hosts", "site.yml"); len(r.Values["port"]) != 2 || r.Variables["port"] != "" {
+		t.Errorf("expected two values and no reader, got %+v", r.Reads)
 	}
 }

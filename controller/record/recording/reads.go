@@ -30,6 +30,7 @@ type inputs struct {
 	secrets   map[string]string
 	check     bool
 	tags      []string // reads.Options.SkippableTags
+	confirmed []string // jobenv.ConfirmedVariables
 	isSecret  func(name string) bool
 }
 
@@ -52,6 +53,9 @@ func (c *Recording) Reads(j *run.Project, check bool) *reads.Tracker {
 	}
 	if text, _ := j.Getenv(jobenv.SkippableTags); text != "" {
 		in.tags = strings.Split(text, "\n")
+	}
+	if text, _ := j.Getenv(jobenv.ConfirmedVariables); text != "" {
+		in.confirmed = strings.Split(text, "\n")
 	}
 	in.tracker = reads.New(reads.Options{Hosts: in.hosts, Groups: in.groups, Check: check, SkippableTags: in.tags})
 	c.inputs = in
@@ -95,9 +99,9 @@ func (in *inputs) line() *record.Reads {
 	l.Variables, l.Groups, l.Environment = readers[reads.Variable].texts(), readers[reads.Group].texts(), readers[reads.Environment].texts()
 	in.expandOrder(l.Variables)
 	l.Peers = peers.texts(in.hosts, readers[reads.Peer].texts())
-	coversAll := l.Peers[record.Everything] != ""
+	coversAll := l.Peers[record.Everything] != "" || len(in.confirmed) > 0
 	covers := func(place int) bool { return coversAll || covered[place] }
-	l.Values = in.sources.values(slices.Collect(maps.Keys(l.Variables)), covers)
+	l.Values = in.sources.values(slices.AppendSeq(slices.Clone(in.confirmed), maps.Keys(l.Variables)), covers)
 	var hidden ranges
 	for place, name := range in.hosts {
 		if in.inventory.Hidden(name) {
