@@ -58,8 +58,28 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 		shown := runindex.Cause{Text: "The secret db changed" + runindex.CauseOfHandler, Status: model.HostPending}
 		must(t, r.History.SetCauses(ctx, job, results, map[string]runindex.Cause{"web1": shown}, *r.now))
 		ask(r.ana, t, r.Services, model.Options{})
+		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 1 {
+			t.Errorf("expected one change after a run without an acknowledgment, got %d", got)
+		}
+
+		r.acknowledgeCause("web1")
+		ask(r.ana, t, r.Services, model.Options{})
 		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 0 {
-			t.Errorf("expected no change after a run by a user who was told, got %d", got)
+			t.Errorf("expected no change after an acknowledgment and a run, got %d", got)
 		}
 	})
+}
+
+// acknowledgeCause acknowledges the cause that the job site has on a host.
+func (r *rig) acknowledgeCause(host string) {
+	r.t.Helper()
+	ctx := r.t.Context()
+	causes, err := r.DB.StatusCauses(ctx, host)
+	must(r.t, err)
+	cause := causes[store.JobHost{Job: "infra/site", Host: host}]
+	if cause == "" {
+		r.t.Fatalf("expected a cause on %s", host)
+	}
+	mark := &model.Mark{At: *r.now, Key: model.FindingKey{State: model.HostPending, Job: "infra/site", Task: cause, Hosts: []string{host}}}
+	must(r.t, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddMark(ctx, mark) }))
 }

@@ -8,8 +8,18 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-func TestCanaryWithLeftoversIsPendingUntilTheNextRelease(t *testing.T) {
+func TestCanaryWithLeftoversIsPendingUntilAUserAcknowledgesThem(t *testing.T) {
 	t.Parallel()
+	testLeftovers(t, false)
+}
+
+func TestReleaseOfTheRejectedRevisionEndsItsLeftovers(t *testing.T) {
+	t.Parallel()
+	testLeftovers(t, true)
+}
+
+// testLeftovers rolls a canary back, and then releases the same revision or another one.
+func testLeftovers(t *testing.T, sameRevision bool) {
 	storetest.Simulate(t, func(t *testing.T) {
 		s := newSecondRelease(t, rollsBack, rollsBack, nil)
 		expect := func(host string, status model.HostStatus) {
@@ -32,6 +42,9 @@ func TestCanaryWithLeftoversIsPendingUntilTheNextRelease(t *testing.T) {
 		expect("web1", model.HostPending)
 
 		s.verdict = model.GatePassed
+		if !sameRevision {
+			s.push(rollsBack + ", description: corrected")
+		}
 		third := ask(s.ana, t, s.Services, model.Options{}).ID
 		s.plan(nil)
 		for _, hosts := range []string{"web1", "web2 web3 web4"} {
@@ -39,6 +52,16 @@ func TestCanaryWithLeftoversIsPendingUntilTheNextRelease(t *testing.T) {
 			s.wait(10 * time.Minute)
 		}
 		s.is(third, model.PipelineSucceeded, "")
+		if sameRevision {
+			expect("web1", model.HostInSync)
+			return
+		}
+		expect("web1", model.HostPending)
+		expect("web2", model.HostInSync)
+
+		s.acknowledgeCause("web1")
+		expect("web1", model.HostInSync)
+		*s.now = s.now.AddDate(0, 4, 0) // the acknowledgment expires
 		expect("web1", model.HostInSync)
 	})
 }

@@ -21,13 +21,14 @@ type secondRelease struct {
 	*scalingGroup
 	ana           context.Context
 	first, second int64
+	push          func(keys string)
 }
 
 // newSecondRelease has the waves web1 and web2 to web4. approver may be nil.
 func newSecondRelease(t *testing.T, keys, secondKeys string, approver context.Context) *secondRelease {
 	t.Helper()
 	e, ana, now, push := inGit(t, keys)
-	s := &secondRelease{rig: newRig(t, e, now), ana: ana}
+	s := &secondRelease{rig: newRig(t, e, now), ana: ana, push: func(keys string) { push(keys) }}
 	s.scalingGroup = s.rig.scalingGroup()
 	request := func() int64 {
 		id := ask(ana, t, e, model.Options{}).ID

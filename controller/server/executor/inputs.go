@@ -15,6 +15,10 @@ import (
 	"volant/internal/jobenv"
 )
 
+// maxConfirmedText keeps jobenv.ConfirmedVariables below the kernel's limit. Without that variable,
+// the hosts stay pending.
+const maxConfirmedText = 100 << 10
+
 // inputEnviron returns the variables by which a run reports its secrets and learns which hosts its
 // tasks see, or by which a listing reports the inventory.
 func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *projects.Project, files *osuser.Files) (env []string, _ error) {
@@ -36,6 +40,13 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 	}
 	if tags := e.skippableTags(s); len(tags) > 0 {
 		env = append(env, jobenv.SkippableTags+"="+strings.Join(tags, "\n"))
+	}
+	confirmed, err := e.History.ConfirmedVariables(model.Unrestricted(ctx), s.Project, s.Job, e.Now())
+	if err != nil {
+		return nil, err
+	}
+	if names := strings.Join(confirmed, "\n"); names != "" && len(names) <= maxConfirmedText && !strings.Contains(names, "\x00") {
+		env = append(env, jobenv.ConfirmedVariables+"="+names)
 	}
 	if o.Converge != nil && len(o.Converge.Groups) > 0 {
 		env = append(env, jobenv.RequiredGroups+"="+strings.Join(o.Converge.Groups, "\n"))

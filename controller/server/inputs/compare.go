@@ -16,8 +16,11 @@ import (
 // State is what a run would read now. What it lacks is unknown, and does not count as changed.
 type State struct {
 	Inventory *Inventory
-	Hidden    []string          // the sorted hosts that tasks would not see
-	Secrets   map[string]string // digests by name
+	// Outdated says that Inventory is older than the run. It is then only compared with what the
+	// run has taken over from earlier ones.
+	Outdated bool
+	Hidden   []string          // the sorted hosts that tasks would not see
+	Secrets  map[string]string // digests by name
 	// Enrolled hosts connect by themselves, so their addresses matter only to tasks that read them.
 	Enrolled func(host string) bool
 }
@@ -65,7 +68,7 @@ type Change struct {
 	Cause string
 	// Emptied is the group that has lost all its members, or "".
 	Emptied string
-	// Unread says that a handler has read the input in an earlier run, and nothing has since.
+	// Unread says that a handler has read the input in an earlier run, and none has since.
 	Unread bool
 }
 
@@ -108,7 +111,7 @@ func (s *Snapshot) Compare(now State) *Comparison {
 	c := &Comparison{Snapshot: s, now: now, changes: map[string][]Change{}}
 	c.compareSecrets()
 	c.compareUnread()
-	if now.Inventory != nil {
+	if now.Inventory != nil && !now.Outdated {
 		c.compareOwnGroups()
 		c.compareMembers()
 		c.compareVariables()
@@ -277,7 +280,8 @@ func (s *Snapshot) read(host string, in input) bool {
 // both runs have the same result, so a change counts unless one of them has read the present value.
 func Outstanding(host string, applied, check *Comparison) (changes []Change) {
 	for _, change := range applied.Changes(host) {
-		if !check.confirms(host, change.input) {
+		needsHandler := change.Unread || applied.handlerNames(change.input)
+		if needsHandler || !check.confirms(host, change.input) {
 			changes = append(changes, change)
 		}
 	}

@@ -4,14 +4,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/controller/reads"
 	"volant/controller/record"
 )
 
 // A handler only runs when a task notifies it, so what it has written stays on a host through later
-// runs. Each run therefore takes over the inputs that handlers have read earlier, unless it has
-// read them itself. Tasks with a condition on a change count as handlers.
+// runs. Each run therefore takes over the inputs that handlers have read earlier, unless its own
+// handlers have read them. Tasks with a condition on a change count as handlers.
 
 // heldValue is the value of an input that a host has got.
 type heldValue struct {
@@ -24,8 +25,8 @@ type heldValue struct {
 // Earlier is the last run on a host before another one.
 type Earlier struct {
 	Run *Snapshot // nil if its inputs are unknown
-	// Confirmed says that a user has run the job in order to end the changes that only handlers
-	// read. The host then counts as having the run's secrets, and its other values are dropped.
+	// Confirmed says that a user has applied the changes that only handlers read. The host then
+	// counts as having the values of the run.
 	Confirmed bool
 }
 
@@ -35,6 +36,7 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 	run := s.snapshot()
 	runReads := newHostReads(run)
 	earlierReads := map[*Snapshot]*hostReads{}
+	confirmed := sync.OnceValue(func() *confirmedValues { return newConfirmedValues(r) })
 	places := map[heldValue][]int{}
 	for place, host := range s.Hosts {
 		was := earlier[host]
@@ -45,14 +47,19 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 			earlierReads[was.Run] = newHostReads(was.Run)
 		}
 
-		for _, v := range slices.Concat(earlierReads[was.Run].ofHandlers(host), was.Run.unread[host]) {
-			digest, isSecretOfRun := run.secrets[v.input.use]
+		held := earlierReads[was.Run].ofHandlers(host)
+		held = slices.DeleteFunc(held, func(v heldValue) bool { // its handlers only may have read it
+			return runReads.has(host, v.input) && !was.Run.handlerNames(v.input)
+		})
+		for _, v := range slices.Concat(held, was.Run.unread[host]) {
+			_, isSecretOfRun := run.secrets[v.input.use]
 			isRemoved := v.input.kind == secretInput && !isSecretOfRun
-			if isRemoved || runReads.has(host, v.input) || (was.Confirmed && !isSecretOfRun) {
+			isReadAgain := runReads.has(host, v.input) && (runReads.byHandlers.Reads(Change{input: v.input}) || isImplied(v.input))
+			if isRemoved || isReadAgain {
 				continue
 			}
 			if was.Confirmed {
-				v.value = digest
+				v.value = confirmed().valueOf(host, v)
 			}
 			places[v] = append(places[v], place)
 		}
@@ -75,9 +82,29 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 	return s.encode()
 }
 
+// isImplied reports whether an input counts as read without a task naming it.
+func isImplied(in input) bool { return in.name == record.Everything || in.name == reads.GroupNames }
+
+// handlerNames reports whether a handler of the run has read an input by its name. It says nothing
+// about such an input that another task has read it since.
+func (s *Snapshot) handlerNames(in input) bool {
+	switch {
+	case s.handlers == nil || isImplied(in):
+		return false
+	case in.use.inEnv:
+		return slices.Contains(s.handlers.Environment, in.use.variable)
+	case in.kind == secretInput:
+		return slices.Contains(s.handlers.Variables, in.use.variable)
+	case in.kind == groupMembers:
+		return slices.Contains(s.handlers.Groups, in.name)
+	}
+	return slices.Contains(s.handlers.Variables, in.name)
+}
+
 // hostReads tells what the hosts of a run have read, in terms of heldValue.
 type hostReads struct {
 	*Snapshot
+	byHandlers    Skippable
 	peerReaders   map[string]bool
 	handlerValues []heldValue // those of ownVariable lack their values
 }
@@ -106,7 +133,7 @@ func newHostReads(s *Snapshot) *hostReads {
 }
 
 func (r *hostReads) addHandlerValues() {
-	var handlers Skippable
+	handlers := &r.byHandlers
 	handlers.addNames(r.handlers)
 	add := func(in input, value func() string) {
 		if handlers.Reads(Change{input: in}) {

@@ -82,6 +82,16 @@ func TestGroupsAndPeersThatOnlyHandlersReadAreTakenOver(t *testing.T) {
 		if others, unread := SplitUnread(s.Compare(state).Changes("lb")); len(others) > 0 || Describe(unread) != want {
 			t.Errorf("expected only %q, got %v and %v", want, unread, others)
 		}
+
+		confirming := now.report(false, false)
+		confirming.Reads = &record.Reads{Values: listing.Values}
+		confirmed, err := Decode(EncodeAfter(confirming, map[string]Earlier{"lb": {Run: s, Confirmed: true}}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := confirmed.Compare(state).Changes("lb"); len(got) > 0 || len(confirmed.unread["lb"]) != len(s.unread["lb"]) {
+			t.Errorf("%s: expected a confirmation to keep the inputs and end the change, got %v and %v", want, confirmed.unread, got)
+		}
 	}
 
 	again, err := Decode(EncodeAfter(first, map[string]Earlier{"lb": {Run: s}}))

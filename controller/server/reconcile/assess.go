@@ -23,12 +23,14 @@ const (
 	causeReturned   = "The host was out of the inventory, so it may be another machine"
 	causeIncomplete = "A run of another revision has failed on the host"
 
-	causeUncheckedOrder = "A group has another order, and no check has shown yet whether that matters"
+	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
+	causeUnreadableSecret = "A secret cannot be read, so it may have changed"
+	causeUnlisted         = "The inventory cannot be listed, so it may have changed"
 )
 
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
-	causeLeftovers, causeCommandSecret, causeUncheckedOrder,
+	runindex.CauseLeftovers, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -140,9 +142,24 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.leftoversOf(host), e.unverifiedSecretOf(host))
+		a.cause = cmp.Or(a.cause, e.leftoversOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host))
 	}
 	return a
+}
+
+// unreadableInputOf returns the cause of a host with an input that the server has failed to read
+// since its last run, or zero.
+func (e *evidence) unreadableInputOf(host string) runindex.Cause {
+	lastRun := e.results[host].Started
+	for _, name := range e.secrets.failed {
+		if e.hasSecret(host, name) && !e.secrets.started.Before(lastRun) {
+			return runindex.Cause{Text: causeUnreadableSecret + ": " + name, Status: model.HostUnknown}
+		}
+	}
+	if e.survey.unlisted && !e.survey.started.Before(lastRun) {
+		return runindex.Cause{Text: causeUnlisted, Status: model.HostUnknown}
+	}
+	return runindex.Cause{}
 }
 
 // mayBeOtherMachine reports whether another job has found a sign of a rebuild, and no run of this

@@ -61,9 +61,14 @@ func (e *evidence) recordSecrets(names []string, now time.Time) {
 // unknown, or zero.
 func (e *evidence) unverifiedSecretOf(host string) runindex.Cause {
 	for _, name := range e.recorded.expired {
-		if e.snapshotOf(e.history.Hosts[host].Run).HasSecret(host, name) || e.snapshotOf(e.results[host].Run).HasSecret(host, name) {
+		if e.hasSecret(host, name) {
 			return runindex.Cause{Text: causeCommandSecret, Status: model.HostUnknown}
 		}
 	}
 	return runindex.Cause{}
+}
+
+// hasSecret reports whether a secret is among the inputs of a host.
+func (e *evidence) hasSecret(host, name string) bool {
+	return e.snapshotOf(e.history.Hosts[host].Run).HasSecret(host, name) || e.snapshotOf(e.results[host].Run).HasSecret(host, name)
 }

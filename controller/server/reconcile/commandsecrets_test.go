@@ -49,3 +49,22 @@ func TestSecretFromACommandIsKnownOnlyFromRecentRuns(t *testing.T) {
 		}
 	}
 }
+
+func TestHostIsUnknownWhileAnInputCannotBeRead(t *testing.T) {
+	release := visit{reads: record.Reads{Secrets: map[string]string{inputs.VariableKey("db", "db"): "1"}, Variables: map[string]string{"db": "0"}}}
+	for name, c := range map[string]struct {
+		unlisted bool
+		failed   []string
+		want     model.HostStatus
+	}{
+		"its secret":     {false, []string{"db"}, model.HostUnknown},
+		"another secret": {false, []string{"other"}, ""},
+		"the inventory":  {true, nil, model.HostUnknown},
+	} {
+		e := evidenceOfVisits(t, []visit{release})
+		e.setPresent(survey{unlisted: c.unlisted}, secretReading{failed: c.failed}, nil, nil)
+		if got := e.assessHost("a", nil, nil).cause; got.Status != c.want {
+			t.Errorf("%s: expected the status %q, got %+v", name, c.want, got)
+		}
+	}
+}

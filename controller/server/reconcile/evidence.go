@@ -29,7 +29,7 @@ type evidence struct {
 	agentLost map[string]time.Time
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
-	leftovers map[string]int64             // the rollout that has left them, by host
+	leftovers map[string]int64             // the latest rollout that has left them, by host
 
 	recorded recordedSecrets // see recordSecrets
 
@@ -65,8 +65,8 @@ type jobMemory struct {
 // comparisonKey identifies the comparison of a snapshot with those parts of the present state that
 // are not older than its run.
 type comparisonKey struct {
-	digest             string
-	inventory, secrets bool
+	digest                       string
+	inventory, outdated, secrets bool
 }
 
 func (rc *Service) memoryOf(name string) *jobMemory {
@@ -97,7 +97,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if err := rc.readFailures(ctx, e); err != nil {
 		return nil, err
 	}
-	if err := e.readLeftovers(ctx, rc.DB.Reader); err != nil {
+	if err := e.readLeftovers(ctx, rc.DB, rc.Now()); err != nil {
 		return nil, err
 	}
 
@@ -246,11 +246,13 @@ func (e *evidence) changesSince(run string, withInventory bool) *inputs.Comparis
 	set := e.sets[run]
 	key := comparisonKey{
 		digest:    set.Digest,
-		inventory: withInventory && !e.survey.valid.Before(set.Started),
+		inventory: withInventory,
+		outdated:  e.survey.valid.Before(set.Started),
 		secrets:   !e.secrets.started.Before(set.Started),
 	}
 	if e.memory.comparisons[key] == nil {
 		now := e.now
+		now.Outdated = key.outdated
 		if !key.inventory {
 			now.Inventory = nil
 		}

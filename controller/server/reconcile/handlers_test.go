@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"testing"
+	"time"
 
 	"volant/controller/reads"
 	"volant/controller/record"
@@ -95,6 +96,8 @@ func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 		"a run without it":          {[]visit{release, followed}, "2", ofHandler, waitHandler},
 		"two such runs":             {[]visit{release, followed, followed}, "2", ofHandler, waitHandler},
 		"a check without it":        {[]visit{release, followed, {reads: unread("2"), check: true}}, "2", ofHandler, waitHandler},
+		"another task reads it":     {[]visit{release, {reads: byTask("2")}}, "2", ofHandler, waitHandler},
+		"a check reads it":          {[]visit{release, {reads: byTask("2"), check: true}}, "2", changed, ""},
 		"the earlier value":         {[]visit{release, followed}, "1", "", ""},
 		"the handler runs":          {[]visit{release, followed, notified}, "2", "", ""},
 		"a later run without it":    {[]visit{release, notified, followed}, "2", "", ""},
@@ -147,6 +150,31 @@ func TestAnotherOrderIsCheckedBeforeItCounts(t *testing.T) {
 		waits := a.doubt.Wait == waitOrder // a run for each listing would never end
 		if a.cause.Text != c.cause || a.check != c.check || waits != (c.cause == reordered) {
 			t.Errorf("%s: expected the cause %q and a check: %t, got %+v", name, c.cause, c.check, a)
+		}
+	}
+}
+
+func TestVariableOfAHandlerIsComparedAfterLaterRuns(t *testing.T) {
+	port := func(digest string) record.Values { return record.Values{"port": {digest: "0"}} }
+	release := visit{reads: record.Reads{
+		Variables: map[string]string{"port": "0"}, Values: port("1"), Handlers: &record.Skippable{Variables: []string{"port"}},
+	}}
+	confirmed := visit{reads: record.Reads{Values: port("2")}, confirms: true}
+	for name, c := range map[string]struct {
+		second visit
+		now    string
+		want   model.HostStatus
+	}{
+		"not confirmed": {visit{}, "2", model.HostPending},
+		"confirmed":     {confirmed, "2", ""},
+		"changed again": {confirmed, "3", model.HostPending},
+	} {
+		e := evidenceOfVisits(t, []visit{release, c.second})
+		e.sets["2"] = store.RunInputSet{Digest: "2", Started: time.Unix(1, 0)} // after the listing
+		listing := &record.Listing{Hosts: visitedHosts, Values: port(c.now)}
+		e.setPresent(survey{inventory: listing, variables: []string{"port"}}, secretReading{}, nil, nil)
+		if got := e.assessInputs("a", nil).cause; got.Status != c.want {
+			t.Errorf("%s: expected the status %q, got %+v", name, c.want, got)
 		}
 	}
 }

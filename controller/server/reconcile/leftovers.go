@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
@@ -12,16 +13,14 @@ import (
 )
 
 // The rollback of a rollout removes nothing that the released revision does not manage, and no run
-// or check of that revision sees such leftovers. They count until the job's next release.
+// or check of that revision sees such leftovers. A later release may not manage them either, so
+// they count until a user acknowledges their finding, or their own revision is released.
 
-// causeLeftovers starts the cause of a host with leftovers.
-const causeLeftovers = "The host may keep changes of a rejected revision"
-
-// maxRolledBack bounds the rollouts since a release whose leftovers count.
+// maxRolledBack bounds the rollouts whose leftovers count.
 const maxRolledBack = 100
 
 // readLeftovers sets evidence.leftovers.
-func (e *evidence) readLeftovers(ctx context.Context, db store.Reader) error {
+func (e *evidence) readLeftovers(ctx context.Context, db *store.DB, now time.Time) error {
 	isRejected := func(r *revision.Revision) bool { return r.Status == revision.Rejected }
 	if !slices.ContainsFunc(e.history.Revisions, isRejected) {
 		return nil
@@ -34,17 +33,59 @@ func (e *evidence) readLeftovers(ctx context.Context, db store.Reader) error {
 			return err
 		}
 		for _, p := range rollouts {
-			if p.Started.Before(e.history.ReleasedAt) {
-				continue
-			}
-			for _, host := range p.Leftovers {
-				if !e.results[host].Rebuilt.After(p.Started) {
-					e.leftovers[host] = max(e.leftovers[host], p.ID)
-				}
+			if err := e.addLeftovers(ctx, db, p, now); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+// addLeftovers adds the leftovers of a rollout to evidence.leftovers.
+func (e *evidence) addLeftovers(ctx context.Context, db *store.DB, p *model.Pipeline, now time.Time) error {
+	hosts := slices.DeleteFunc(slices.Clone(p.Leftovers), func(host string) bool {
+		r, isPresent := e.results[host]
+		return !isPresent || r.Rebuilt.After(p.Started)
+	})
+	if len(hosts) == 0 {
+		return nil
+	}
+	q, err := db.Request(ctx, p.ID)
+	if q == nil {
+		return err
+	}
+	if r := e.history.ByID(revision.ID(q.RunSpec)); r == nil || r.Status != revision.Rejected {
+		return nil
+	}
+
+	cleaned, err := dropAcknowledged(ctx, db, q.FullName(), p, now)
+	for _, host := range model.Without(hosts, cleaned) {
+		e.leftovers[host] = max(e.leftovers[host], p.ID)
+	}
+	return err
+}
+
+// dropAcknowledged returns the sorted hosts on which a user has acknowledged the leftovers of a
+// rollout. It removes them from the stored rollout, because acknowledgments expire.
+func dropAcknowledged(ctx context.Context, db *store.DB, job string, p *model.Pipeline, now time.Time) (hosts []string, _ error) {
+	marks, err := runindex.Acknowledgments(ctx, db.Reader, job, now)
+	for _, m := range marks {
+		if m.Key.Task == leftoversText(p.ID) {
+			hosts = append(hosts, m.Key.Hosts...)
+		}
+	}
+	slices.Sort(hosts)
+
+	next := *p
+	next.Leftovers = model.Without(p.Leftovers, hosts)
+	if err != nil || len(next.Leftovers) == len(p.Leftovers) {
+		return hosts, err
+	}
+	return hosts, db.Update(ctx, func(tx *store.Tx) error { return tx.UpdatePipeline(ctx, p, &next) })
+}
+
+func leftoversText(rollout int64) string {
+	return fmt.Sprintf("%s, which rollout %d names. Remove those that you do not want, and acknowledge this finding", runindex.CauseLeftovers, rollout)
 }
 
 // leftoversOf returns the cause of a host that keeps changes of a rollout, or zero.
@@ -53,6 +94,5 @@ func (e *evidence) leftoversOf(host string) runindex.Cause {
 	if rollout == 0 {
 		return runindex.Cause{}
 	}
-	text := fmt.Sprintf("%s, which rollout %d names. Remove them before the next release", causeLeftovers, rollout)
-	return runindex.Cause{Text: text, Status: model.HostPending}
+	return runindex.Cause{Text: leftoversText(rollout), Status: model.HostPending}
 }

@@ -29,6 +29,7 @@ type assessedState struct {
 	open       string // its open requests
 	restored   time.Time
 	agentsLost int
+	lastMark   int64 // an acknowledgment may end a cause
 	inventory  *record.Listing
 	secrets    string
 	// These say whether the inventory and the secrets were read after the last run.
@@ -41,7 +42,8 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	open, openErr := rc.DB.OpenRequests(ctx)
 	indexed, indexErr := rc.DB.IndexedJobs(ctx, 0)
 	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
-	if err := errors.Join(openErr, indexErr, restoreErr); err != nil {
+	marks, marksErr := rc.DB.Marks(ctx, rc.Now())
+	if err := errors.Join(openErr, indexErr, restoreErr, marksErr); err != nil {
 		return err
 	}
 
@@ -52,6 +54,10 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	requests := map[string]string{}
 	for _, q := range open {
 		requests[q.FullName()] += fmt.Sprint(q.ID, q.State, q.Pipeline, " ")
+	}
+	lastMark := map[string]int64{}
+	for _, m := range marks {
+		lastMark[m.Key.Job] = max(lastMark[m.Key.Job], m.ID)
 	}
 
 	var failures error
@@ -70,7 +76,7 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 			if !decides[project] {
 				return err
 			}
-			return rc.assessJob(ctx, project, j, job, assessedState{lastRun: job.Run, open: requests[name], restored: restore.At})
+			return rc.assessJob(ctx, project, j, job, assessedState{lastRun: job.Run, open: requests[name], restored: restore.At, lastMark: lastMark[name]})
 		})
 		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
 	}
@@ -106,7 +112,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	state.agentsLost = len(lost)
 	state.inventory = s.inventory
 	state.inventoryIsNewer = s.valid.After(indexed.Started)
-	state.secrets = fmt.Sprint(secrets.digests)
+	state.secrets = fmt.Sprint(secrets.digests, secrets.failed)
 	state.secretsAreNewer = secrets.started.After(indexed.Started)
 	if state == m.assessed && rc.Now().Before(m.next) {
 		return nil

@@ -21,6 +21,7 @@ type secretReading struct {
 	started time.Time
 	names   []string          // that were wanted
 	digests map[string]string // without those that cannot be read; it is never modified
+	failed  []string          // those that cannot be read
 }
 
 // secretReadings has the latest reading of each job. A secret may take long to read, so that
@@ -58,13 +59,16 @@ func (rc *Service) secretsOf(ctx context.Context, project string, j *jobs.Job, n
 func (rc *Service) readSecrets(ctx context.Context, project, job string, names []string, last secretReading) {
 	next := secretReading{started: rc.Now(), names: names, digests: map[string]string{}}
 	for _, name := range names {
-		_ = panics.Catch(func() error { // the secret stays unknown, and the next run reports why
+		err := panics.Catch(func() error { // the secret stays unknown, and the next run reports why
 			digest, err := rc.Projects.SecretDigest(ctx, project, name)
 			if err == nil {
 				next.digests[name] = digest
 			}
 			return err
 		})
+		if err != nil && ctx.Err() == nil {
+			next.failed = append(next.failed, name)
+		}
 	}
 
 	s := &rc.secrets

@@ -95,11 +95,11 @@ type indexer struct {
 	hosts     map[string]int64       // ids by name
 	due       map[string]*record.Due // see dueAfter
 
-	before   map[int64]store.HostJob   // the job's results before this run
-	results  map[string]*store.HostJob // of this run; nil if it changes no status
-	pending  map[hostFinding]bool      // pending changes on hosts that were applied before
-	present  *inputs.State             // the inputs of this run, made on demand
-	rejected map[Cause][]int64         // the hosts that would be in sync, but for their rejected revision
+	before  map[int64]store.HostJob   // the job's results before this run
+	results map[string]*store.HostJob // of this run; nil if it changes no status
+	pending map[hostFinding]bool      // pending changes on hosts that were applied before
+	present *inputs.State             // the inputs of this run, made on demand
+	causes  map[Cause][]int64         // the hosts that would be in sync without a cause
 }
 
 type hostFinding struct {
@@ -117,7 +117,8 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	}
 	for _, step := range []func(context.Context) error{
 		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
-		x.keepGateFailures, x.saveStatuses, x.saveRejected, x.saveMachines, x.saveReversals, x.revealDrift, x.saveUpdates,
+		x.markUnfinished, x.keepGateFailures, x.keepCauses, x.saveStatuses, x.saveCaused,
+		x.saveMachines, x.saveReversals, x.revealDrift, x.saveUpdates,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -3,6 +3,7 @@ package runindex
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -16,12 +17,15 @@ const (
 	CauseRejected     = "The host runs a rejected revision"
 )
 
-// CauseOfHandler ends the cause of changes that only handlers read. A user who then runs the job
-// confirms that the host has them.
-const CauseOfHandler = ", which only a handler or a task that depends on a change reads. Apply that by hand before you run the job"
+// CauseOfHandler ends the cause of changes that only handlers read. It is no evidence that a run
+// succeeds, so a user must confirm that the host has them.
+const CauseOfHandler = ", and the handler or conditional task that reads it has not run since. Apply it by hand, acknowledge this finding, and run the job"
+
+// CauseLeftovers starts the cause of a host on which a rollback has left changes.
+const CauseLeftovers = "The host may keep changes of a rejected revision"
 
 // Cause is something that has happened since the last run of a job on a host, such as a changed
-// secret. It is shown as a finding until the next run there.
+// secret. It is shown as a finding until the next run there; see keepCauses.
 type Cause struct {
 	Text string
 	// Status replaces In sync. Other statuses stay.
@@ -108,4 +112,35 @@ func saveCauses(ctx context.Context, tx *store.Tx, job int64, results map[string
 // showsCause reports whether a cause explains a status, so that it is listed among the findings.
 func showsCause(r *store.HostJob) bool {
 	return r.Caused || r.Status == model.HostPending || r.Status == model.HostNew || r.Status == model.HostUnknown
+}
+
+// keepCauses leaves hosts pending after a run that may not have ended the cause, such as a check
+// that skips the command that reads a changed secret. Package reconcile then decides.
+func (x *indexer) keepCauses(ctx context.Context) error {
+	var cleared []string
+	for host, r := range x.results {
+		if r.Status == model.HostInSync && x.before[r.Host].Status == model.HostPending {
+			cleared = append(cleared, host)
+		}
+	}
+	if _, job := x.serverJob(); job == "" || len(cleared) == 0 {
+		return nil
+	}
+
+	before, err := x.tx.HostResults(ctx, x.run.JobID)
+	for _, host := range cleared {
+		was := before[host]
+		if was.Cause == "" || was.Cause == CauseRejected { // keepGateFailures has decided the latter
+			continue
+		}
+
+		appliesNothing := was.Caused && (x.run.Check || was.Run == x.run.ID)
+		outlastsRuns := strings.HasSuffix(was.Cause, CauseOfHandler) || strings.HasPrefix(was.Cause, CauseLeftovers)
+		if appliesNothing || outlastsRuns {
+			cause := Cause{Text: was.Cause, Status: model.HostPending}
+			x.results[host].Status = cause.Status
+			x.causes[cause] = append(x.causes[cause], was.Host)
+		}
+	}
+	return err
 }

@@ -113,7 +113,15 @@ func (f *Fleet) statusOf(host store.Host) model.HostStatus {
 	if status == "" && f.overlay.departedHosts[host.ID] {
 		return model.HostUnknown
 	}
-	return cmp.Or(status, model.HostInSync)
+	return cmp.Or(status, statusWithoutResults(host))
+}
+
+// statusWithoutResults returns the status of a host on which no job has a present result.
+func statusWithoutResults(host store.Host) model.HostStatus {
+	if host.LastSeen.IsZero() {
+		return model.HostNew
+	}
+	return model.HostUnknown
 }
 
 // withUnindexed adds the hosts that no run has had, if their names contain text.

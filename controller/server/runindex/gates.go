@@ -30,7 +30,7 @@ func (x *indexer) keepGateFailures(ctx context.Context) error {
 	}
 	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !h.ByGate() || x.run.ID < h.Run }))
 
-	x.rejected = map[Cause][]int64{}
+	x.causes = map[Cause][]int64{}
 	failedBy := map[int64][]string{} // by rollout
 	for _, r := range x.recaps {
 		id := x.hosts[r.Host]
@@ -53,7 +53,7 @@ func (x *indexer) keepGateFailures(ctx context.Context) error {
 			failedBy[d.Rollout] = append(failedBy[d.Rollout], r.Host)
 		case d.Status != f.Found:
 			x.results[r.Host] = &store.HostJob{Job: x.run.JobID, Host: id, Status: d.Status, Started: x.run.Started, Run: x.run.ID}
-			x.rejected[cause] = append(x.rejected[cause], id)
+			x.causes[cause] = append(x.causes[cause], id)
 		}
 	}
 
@@ -65,10 +65,10 @@ func (x *indexer) keepGateFailures(ctx context.Context) error {
 	return nil
 }
 
-// saveRejected stores a rejected revision as the cause of a status, and not as a result of the run,
-// so that it ends when the revision is released. The results must exist.
-func (x *indexer) saveRejected(ctx context.Context) error {
-	for cause, hosts := range x.rejected {
+// saveCaused stores the causes of statuses apart from the results of the run, so that they can end
+// without another run. The results must exist.
+func (x *indexer) saveCaused(ctx context.Context) error {
+	for cause, hosts := range x.causes {
 		hosts = slices.DeleteFunc(hosts, func(host int64) bool { return x.before[host].Run > x.run.ID })
 		if len(hosts) == 0 {
 			continue

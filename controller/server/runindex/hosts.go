@@ -101,13 +101,13 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 		status = model.HostUnknown
 		host.Departed = true
 	}
-	host.State = cmp.Or(status, model.HostInSync)
+	host.State = cmp.Or(status, statusWithoutResults(*row))
 	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.State.Severity()-a.State.Severity(), b.At.Compare(a.At)) })
 	if len(host.Jobs) == 0 && !departed {
 		if withoutJobs, err := h.db.HostsWithoutJobs(ctx); err != nil {
 			return nil, err
 		} else if slices.Contains(withoutJobs, row.ID) {
-			host.State = worse(host.State, model.HostNew)
+			host.State = worse(status, model.HostNew)
 		}
 	}
 	host.Facts, _ = h.readFacts(ctx, row.Facts) // damaged facts count as missing

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/inputs"
-	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 	"volant/wire"
 )
@@ -37,6 +37,15 @@ func (x *indexer) saveInputs(ctx context.Context) error {
 		return nil
 	}
 
+	// When a run is indexed again, the causes that it has confirmed are gone.
+	stored, err := encodedInputsOf(ctx, x.tx.Reader, x.run.ID)
+	if err != nil {
+		return err
+	}
+	if stored != "" {
+		return x.tx.SaveRunInputSet(ctx, x.run, stored)
+	}
+
 	earlier, err := x.earlierInputs(ctx)
 	if err != nil {
 		return err
@@ -57,7 +66,13 @@ func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier,
 	if isPlan := q != nil && q.Options.MakesPlan(); x.run.Check && !isPlan {
 		return nil, nil
 	}
-	mayConfirm := q != nil && q.Requester.Kind == model.ByUser && !q.Options.Repeats() && !q.Options.Variant()
+
+	var history revision.History
+	if x.run.Check { // an earlier plan without changes may have confirmed inputs
+		if history, _, err = x.revisions.read(ctx, x.tx.Reader, q.Project, q.Job); err != nil {
+			return nil, err
+		}
+	}
 
 	var hosts []string
 	for _, recap := range x.recaps {
@@ -65,7 +80,7 @@ func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier,
 	}
 	lastRuns, runsErr := x.lastRunsAmong(ctx, hosts, nil, false)
 	rebuilt, rebuiltErr := x.tx.RebuiltHosts(ctx, x.run.Job)
-	results, err := x.tx.HostResults(ctx, x.run.JobID) // from before this run
+	confirmed, err := confirmedHosts(ctx, x.tx.Reader, x.run.Job, x.run.Started)
 	if err := errors.Join(runsErr, rebuiltErr, err); err != nil {
 		return nil, err
 	}
@@ -77,24 +92,35 @@ func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier,
 		if last == nil || last.Started.Before(rebuilt[host]) {
 			continue
 		}
-		if _, known := byRun[last.ID]; !known {
-			if byRun[last.ID], err = x.inputsOf(ctx, last.ID); err != nil {
+		run := last.ID
+		if applied := history.Hosts[host].Run; run < applied && applied < x.run.ID {
+			run = applied
+		}
+		if _, known := byRun[run]; !known {
+			if byRun[run], err = inputsOf(ctx, x.tx.Reader, run); err != nil {
 				return nil, err
 			}
 		}
-		confirmed := mayConfirm && strings.HasSuffix(results[host].Cause, CauseOfHandler)
-		byHost[host] = inputs.Earlier{Run: byRun[last.ID], Confirmed: confirmed}
+		byHost[host] = inputs.Earlier{Run: byRun[run], Confirmed: confirmed[host]}
 	}
 	return byHost, nil
 }
 
 // inputsOf returns the inputs of a run, or nil if they are unknown.
-func (x *indexer) inputsOf(ctx context.Context, run string) (*inputs.Snapshot, error) {
-	sets, err := x.tx.RunInputSets(ctx, []string{run})
-	if len(sets) == 0 {
+func inputsOf(ctx context.Context, db store.Reader, run string) (*inputs.Snapshot, error) {
+	text, err := encodedInputsOf(ctx, db, run)
+	if text == "" {
 		return nil, err
 	}
-	return readSnapshot(ctx, x.tx.Reader, sets[run].Digest)
+	return inputs.Decode(text)
+}
+
+func encodedInputsOf(ctx context.Context, db store.Reader, run string) (string, error) {
+	sets, err := db.RunInputSets(ctx, []string{run})
+	if len(sets) == 0 {
+		return "", err
+	}
+	return db.InputSet(ctx, sets[run].Digest)
 }
 
 // changesSince returns the inputs that differ between an earlier run and this one, or nil if those
@@ -104,7 +130,7 @@ func (x *indexer) changesSince(ctx context.Context, run string) (*inputs.Compari
 		return nil, nil
 	}
 
-	was, err := x.inputsOf(ctx, run)
+	was, err := inputsOf(ctx, x.tx.Reader, run)
 	if was == nil {
 		return nil, err
 	}
@@ -116,11 +142,7 @@ func (x *indexer) changesSince(ctx context.Context, run string) (*inputs.Compari
 
 // Snapshot returns the inputs that are stored under a digest, or nil.
 func (h *History) Snapshot(ctx context.Context, digest string) (*inputs.Snapshot, error) {
-	return readSnapshot(ctx, h.db.Reader, digest)
-}
-
-func readSnapshot(ctx context.Context, db store.Reader, digest string) (*inputs.Snapshot, error) {
-	text, err := db.InputSet(ctx, digest)
+	text, err := h.db.InputSet(ctx, digest)
 	if text == "" {
 		return nil, err
 	}

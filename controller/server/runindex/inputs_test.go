@@ -1,6 +1,7 @@
 package runindex_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -142,6 +143,38 @@ func TestOnlyDriftedTasksNameWhoChangedTheHost(t *testing.T) {
 	for _, finding := range all {
 		if got, want := len(finding.By) > 0, finding.Task == "conf"; got != want {
 			t.Errorf("the finding of %s names a user: %v, want %v", finding.Task, got, want)
+		}
+	}
+}
+
+func TestCheckDoesNotEndACauseByItself(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	applied := atCommit("1", nil)
+	f.run(applied)
+	job, jobErr := f.db.JobID(ctx, "p/site")
+	results, err := f.db.HostResults(ctx, job)
+	causes := map[string]runindex.Cause{"web1": {Text: "The secret db changed", Status: model.HostPending}}
+	if err := errors.Join(jobErr, err, f.SetCauses(ctx, job, results, causes, time.Now())); err != nil {
+		t.Fatal(err)
+	}
+
+	check := applied
+	check.Check = true
+	f.run(check)
+	f.expectFindings("after a check", "intended", "intended The secret db changed")
+	f.run(applied)
+	f.expectFindings("after a run", "ok")
+}
+
+func TestHostWithoutAResultIsNotInSync(t *testing.T) {
+	f := newFixture(t)
+	r := site([]string{"web2"}, nil)
+	r.Others = []string{"web1"}
+	f.run(r)
+	f.run(site([]string{"web3"}, nil))
+	for name, want := range map[string]model.HostStatus{"web1": model.HostNew, "web2": model.HostUnknown} {
+		if host, err := f.Host(t.Context(), name); err != nil || host.State != want {
+			t.Errorf("expected %s to be %s, got %+v, %v", name, want, host, err)
 		}
 	}
 }

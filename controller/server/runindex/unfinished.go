@@ -39,6 +39,32 @@ func (x *indexer) keepUnreached(ctx context.Context) error {
 	return err
 }
 
+// markUnfinished gives the status Unknown to the hosts on which a run was stopped between its
+// tasks, and which would be in sync. A check that was stopped only keeps that status.
+func (x *indexer) markUnfinished(ctx context.Context) error {
+	if x.results == nil || !x.report.Variant.IsZero() {
+		return nil
+	}
+
+	unfinished := setOf(x.report.End.Unfinished)
+	var hosts []string
+	for _, r := range x.recaps {
+		before := x.before[x.hosts[r.Host]].Status
+		status := before
+		if result := x.results[r.Host]; result != nil {
+			status = result.Status
+		}
+		lacksEvidence := !x.run.Check || before == model.HostUnknown || before == model.HostFailed
+		if unfinished[r.Host] && status == model.HostInSync && lacksEvidence {
+			hosts = append(hosts, r.Host)
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	return x.replaceResults(ctx, hosts, model.HostUnknown, "The run ended before the host's last task")
+}
+
 // ran reports whether the baseline is known to have run a finding's task on a host.
 func (c *comparison) ran(host string, f *record.Finding) bool {
 	text, _, _ := strings.Cut(c.was.inputs[hostPrefix+host], " ")

@@ -36,3 +36,23 @@ func TestRunThatEndsEarlySaysNothingAboutLaterTasks(t *testing.T) {
 	f.run(check("2", before, "conf", "conf/c1"))
 	f.expectFindings("an edit after the run", "drifted", "drifted conf")
 }
+
+func TestHostIsUnknownAfterARunThatWasStoppedThere(t *testing.T) {
+	const finding = "unknown The run ended before the host's last task"
+	f := newFixture(t)
+	complete := atCommit("1", nil)
+	stopped := complete
+	stopped.Unfinished = []string{"web1"}
+	stoppedCheck := stopped
+	stoppedCheck.Check = true
+
+	f.run(complete)
+	f.run(stoppedCheck)
+	f.expectFindings("a stopped check", "ok")
+	f.run(stopped)
+	f.expectFindings("a stopped run", "unknown", finding)
+	f.run(stoppedCheck)
+	f.expectFindings("a stopped check after it", "unknown", finding)
+	f.run(complete)
+	f.expectFindings("a complete run", "ok")
+}

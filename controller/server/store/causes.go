@@ -22,6 +22,7 @@ type HostResult struct {
 	Run     string
 	Started time.Time
 	Status  model.HostStatus
+	Since   time.Time // of the status
 	Cause   string
 	// Caused says that the run found the host in sync, and Cause has given it another status.
 	Caused bool
@@ -41,13 +42,13 @@ func (h HostResult) Found() model.HostStatus {
 func (r Reader) HostResults(ctx context.Context, job int64) (map[string]HostResult, error) {
 	scan := func(rows *sql.Rows, name *string, h *HostResult) error {
 		var rebuilt int64
-		err := rows.Scan(name, &h.Host, &h.Run, unixMillis{&h.Started}, &h.Status, &h.Cause, &h.Caused, &rebuilt)
+		err := rows.Scan(name, &h.Host, &h.Run, unixMillis{&h.Started}, &h.Status, unixMillis{&h.Since}, &h.Cause, &h.Caused, &rebuilt)
 		if rebuilt > 0 {
 			h.Rebuilt = time.UnixMilli(rebuilt)
 		}
 		return err
 	}
-	return selectKeyed(ctx, r, scan, "SELECT o.name, h.host, h.run, h.at, h.state, "+currentCause+", "+statusIsCaused+", h.rebuilt"+
+	return selectKeyed(ctx, r, scan, "SELECT o.name, h.host, h.run, h.at, h.state, h.since, "+currentCause+", "+statusIsCaused+", h.rebuilt"+
 		hostJobsWithInventories+" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult, job)
 }
 

@@ -40,6 +40,8 @@ type Run struct {
 	AllHosts []string
 	// Offline has the hosts that an apply leaves out; see record.Hosts.
 	Offline []string
+	// Unfinished is as in events.Stats.
+	Unfinished []string
 	// MayHaveNoHosts is as in record.Recorder.
 	MayHaveNoHosts bool
 	// ExtraVars is a digest of the variables of -e.
@@ -304,6 +306,7 @@ func (g *ActiveRun) End() error {
 	for _, l := range g.run.Lines {
 		g.r.Line(l)
 	}
+	g.stats.Unfinished = g.run.Unfinished
 	g.bus.Event(events.StatsReady{Stats: g.stats})
 	code := 0
 	for h := range g.gone {
