@@ -81,6 +81,7 @@ var mutators = map[string]bool{
 
 // scan notes what the template as a whole needs at run time.
 func (p *compiler) scan(body []stmt) {
+	scanLoads(p.t, body)
 	walk(body, func(x expr) {
 		switch x := x.(type) {
 		case *attrExpr:

@@ -54,6 +54,9 @@ func (c *Context) runRoot(out *output) (*frame, error) {
 		return nil, err
 	}
 	defer c.run.leave()
+	if c.t.bindsBeforeLoad && !c.Mutates() && loadsMutator(c, c.t, map[string]bool{}) {
+		copyVariables(c)
+	}
 	f := c.frame()
 	err := c.t.root(c, f, out)
 	if err == nil && c.parent != nil {
@@ -69,10 +72,7 @@ func (c *Context) runRoot(out *output) (*frame, error) {
 // sub is the context of a template included or imported.
 func (c *Context) sub(t *Template, withContext bool) *Context {
 	if t.mutates && !c.Mutates() {
-		c.run.loadedMutator = true
-		for around := c; around != nil; around = around.outer {
-			clear(around.names) // they are looked up again, and then copied
-		}
+		copyVariables(c)
 	}
 	s := &Context{r: c.r, run: c.run, novars: c.novars || !withContext}
 	if withContext {

@@ -291,7 +291,8 @@ func (c *Context) concat(nodes []any) (any, error) {
 		case *value.Template:
 			b.WriteString(v.Text)
 		case int64:
-			b.WriteString(strconv.FormatInt(v, 10))
+			var digits [20]byte
+			b.Write(strconv.AppendInt(digits[:0], v, 10))
 		case []byte:
 			b.Write(v)
 		default:

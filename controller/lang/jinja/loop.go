@@ -1,8 +1,13 @@
 package jinja
 
 import (
+	"slices"
+
 	"volant/internal/py/value"
 )
+
+// maxReservedNodes bounds the room that a loop reserves for its output.
+const maxReservedNodes = 1 << 16
 
 // loopCode is a compiled for loop.
 type loopCode struct {
@@ -77,10 +82,15 @@ func (l *loopCode) each(c *Context, f *frame, out *output, v any, depth int, unt
 				continue
 			}
 		}
-		ran = true
+		before := len(out.nodes)
 		if err := l.run(c, f, out); err != nil {
 			return err
 		}
+		if !ran { // the other items probably have as much output
+			expected := max(0, len(out.nodes)-before) * (len(items) - i - 1)
+			out.nodes = slices.Grow(out.nodes, min(expected, maxReservedNodes))
+		}
+		ran = true
 	}
 	if !ran {
 		return l.els(c, f, out)

@@ -23,6 +23,9 @@ type Template struct {
 	mutates bool // it may change containers
 	counts  bool // it may call count on a list
 	escapes bool // values it makes may hold on to the context
+
+	loads           []string // see scanLoads
+	bindsBeforeLoad bool
 }
 
 func (t *Template) nameID(name string) int {

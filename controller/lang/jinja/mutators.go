@@ -1,0 +1,61 @@
+package jinja
+
+// A loaded template can change what the loading one has already bound to a local name. Variables
+// are shared among hosts, so the render must copy them from its start.
+
+// loadedName returns the template that a statement loads, if its name is a constant.
+func loadedName(s stmt) (name string, ok bool) {
+	var template expr
+	switch s := s.(type) {
+	case *extendsStmt:
+		template = s.template
+	case *includeStmt:
+		template = s.template
+	case *importStmt:
+		template = s.template
+	case *fromStmt:
+		template = s.template
+	}
+	if constant, isConstant := template.(*constExpr); isConstant {
+		name, ok = constant.v.(string)
+	}
+	return name, ok
+}
+
+// scanLoads notes the templates that t loads by name, and whether it binds a name before one of them.
+func scanLoads(t *Template, body []stmt) {
+	binds := false
+	walk(body, func(expr) {}, func(s stmt) {
+		switch s.(type) {
+		case *setStmt, *forStmt, *withStmt, *macroStmt:
+			binds = true
+		}
+		if name, ok := loadedName(s); ok {
+			t.loads = append(t.loads, name)
+			t.bindsBeforeLoad = binds
+		}
+	})
+}
+
+// loadsMutator reports whether t loads a template, directly or not, that may change containers.
+// A template that cannot be loaded fails when the render reaches it.
+func loadsMutator(c *Context, t *Template, seen map[string]bool) bool {
+	for _, name := range t.loads {
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
+		if loaded, err := c.load(name, false); err == nil && (loaded.mutates || loadsMutator(c, loaded, seen)) {
+			return true
+		}
+	}
+	return false
+}
+
+// copyVariables makes the rest of the render work on copies of the variables.
+func copyVariables(c *Context) {
+	c.run.loadedMutator = true
+	for around := c; around != nil; around = around.outer {
+		clear(around.names) // they are looked up again, and then copied
+	}
+}
