@@ -19,6 +19,7 @@ echo benchmark >password
 case $form in
 python) cp -r "$forms/project/filter_plugins" . ;;
 vault) "$volant" vault encrypt_string --vault-password-file password --name secret text >secret.yml </dev/null ;;
+labels) mkdir -p group_vars && echo 'label: "{{ inventory_hostname }}:{{ ansible_port }}"' >group_vars/all.yml ;;
 hostvars)
   mkdir -p host_vars
   grep -oE '^s[0-9]+' "$inventory" | while read -r host; do

@@ -3,6 +3,7 @@ package cost
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,7 +14,11 @@ import (
 // cost the same between the larger two as between the smaller two, which leaves out the start.
 func TestCostPerHostDoesNotGrow(t *testing.T) {
 	harness.SystemTier(t)
-	const allowedGrowth = 1.2
+	const (
+		allowedGrowth  = 1.2
+		allowedPerPeer = 4
+		rounds         = 2
+	)
 	sizes := []int{20, 40, 120}
 	c := newController(t, "")
 	if err := os.CopyFS(filepath.Join(c.dir, "growth"), os.DirFS("../../bench/growth")); err != nil {
@@ -35,7 +40,7 @@ func TestCostPerHostDoesNotGrow(t *testing.T) {
 		form := strings.TrimSuffix(filepath.Base(path), ".yml")
 		t.Run(form, func(t *testing.T) {
 			c := c.in(t)
-			c.run("growth/prepare.sh", "/mnt/bin/volant", form, "2", "inventory.ini", form)
+			c.run("growth/prepare.sh", "/mnt/bin/volant", form, strconv.Itoa(rounds), "inventory.ini", form)
 			count := func(size int) (n counts) {
 				c.write("some.ini", strings.Join(hosts[:size], "")+"[all:vars]\nansible_python_interpreter=/usr/bin/python3\n")
 				c.run("VOLANT_DEBUG_COUNTS=counts.json", "VOLANT_READ_AHEAD=false", "/mnt/bin/volant", "playbook",
@@ -49,8 +54,15 @@ func TestCostPerHostDoesNotGrow(t *testing.T) {
 			after := float64(large["allocations"]-medium["allocations"]) / float64(sizes[2]-sizes[1])
 			t.Logf("%.0f allocations per host, and then %.0f", before, after)
 
-			// The output of this form is quadratic, so it shows that growth is detected.
-			wantGrowth := form == "others"
+			if form == "others" { // its output has a line for each pair of hosts
+				perPeer := (after - before) / float64(rounds*(sizes[2]-sizes[0]))
+				if perPeer > allowedPerPeer {
+					t.Errorf("expected at most %d allocations per peer, got %.1f", allowedPerPeer, perPeer)
+				}
+				return
+			}
+			// In this form each host renders a variable of each other, so it shows that growth is detected.
+			wantGrowth := form == "labels"
 			if grows := after > before*allowedGrowth; grows != wantGrowth {
 				t.Errorf("expected growth of the allocations per host to be %v, got %.0f and then %.0f", wantGrowth, before, after)
 			}

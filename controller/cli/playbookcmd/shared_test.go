@@ -49,6 +49,9 @@ var fleetTemplates = []string{
 	`{{ groups.all | map('extract', hostvars, 'group_names') | flatten | length }}`,
 	`{% set s = namespace(l=[]) %}{% for i in [1, 2] %}{% set s.l = s.l + [groups.zone0 | sort] %}{% endfor %}{{ s.l | to_yaml }}`,
 	`{{ hostvars | list | length }}`,
+	`{% for h in groups.all if h != inventory_hostname %}{% set p = hostvars[h] %}{{ [p.weight, p.extra | d, p.cached | d, p.ansible_facts.cached | d] }}{% endfor %}`,
+	`{% for p in (groups.all | reject('eq', inventory_hostname) | map('extract', hostvars) | list)[-2:] %}{{ [p.label, p.settings, p.group_names, p.groups.all | length, 'extra' in p, p | length, p.hostvars is defined] }}{% endfor %}`,
+	`{% set l = (groups.all | reject('eq', inventory_hostname) | map('extract', hostvars) | list)[-1].group_names %}{% set _ = l.append(inventory_hostname) %}{{ l }}`,
 	`{{ groups[zone] | sort | first }}`,
 	`{{ groups.all | reject('eq', inventory_hostname) | first }}`,
 	`{{ groups.all | reject('eq', inventory_hostname_short) | first }}`,
@@ -144,6 +147,7 @@ func TestSharedResultsCountAsReadsOfEachHost(t *testing.T) {
     - debug: {msg: "{{ groups.zone0 | map('extract', hostvars, 'label') | join(separator) }}"}
     - debug: {msg: "{{ (inventory_hostname in groups.zone1) | ternary('in', 'out') }}"}
     - debug: {msg: "{{ groups.zone2 | sort | first }}"}
+    - debug: {msg: "{{ (groups.all | reject('eq', inventory_hostname) | map('extract', hostvars) | last).zone }}"}
 `})
 	shared := p.run("playbook", "-i", "hosts", "--forks", "1", "site.yml")
 	p.env["VOLANT_FAST_PATHS"] = "off"
@@ -174,13 +178,15 @@ func TestEachHostGetsItsOwnListsOfHosts(t *testing.T) {
 		"hosts": sharingInventory(), "group_vars/all.yml": sharingVariables,
 		"macros.j2":   "{% macro others(l, own) %}{% set _ = l.remove(own) %}{{ l | length }}{% endmacro %}",
 		"included.j2": "{% set _ = names.remove(inventory_hostname) %}{{ names | length }}",
+		"bound.j2":    "{% for names in [groups.all] %}{% include 'nested.j2' %}{% endfor %} {{ groups.all | length }}",
+		"nested.j2":   "{% include 'included.j2' %}",
 		"main.j2": "{% set early = ansible_play_hosts %}{% from 'macros.j2' import others %}{% include 'included.j2' %} " +
 			"{{ others(early, inventory_hostname) }} {{ others(groups.all, inventory_hostname) }}",
 		"site.yml": `
 - hosts: all
   vars: {twice: ["{{ ansible_play_batch }}", "{{ ansible_play_batch }}"]}
   tasks:
-    - assert: {that: "lookup('template', 'main.j2') == '17 17 17'"}
+    - assert: {that: "query('template', 'main.j2', 'bound.j2') == ['17 17 17', '17 17']"}
     - assert: {that: "[names, ansible_play_hosts, groups.all] | map('length') == [18, 18, 18]"}
     - assert: {that: "'&' not in twice | to_yaml"}
 `,

@@ -26,10 +26,12 @@ func (s *Scope) bind(reader *Scope, v any, depth int) (any, bool) {
 			t.Program.Store(&compiled{e: s.e, binding: &binding{s, x}})
 			return t, true
 		}
-	case *factVars: // these three tell the scope that reads them what a managed host sent
+	case *factVars: // these four tell the scope that reads them what a managed host sent
 		return &factVars{s: reader, f: x.f}, true
 	case *hostVars:
 		return &hostVars{reader}, true
+	case *peer:
+		return &peer{reader: reader, row: x.row}, true
 	case *allVars:
 		return &allVars{s: x.s, reader: reader, kind: x.kind}, true
 	case *value.List:

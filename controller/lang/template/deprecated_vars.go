@@ -10,15 +10,22 @@ type InjectedFacts interface {
 }
 
 // warnInjected reports that a template reads the variable name, with the value v, from vars.
-// ansible-core cannot mark booleans and None as deprecated, so they cause no warning.
 func (s *Scope) warnInjected(vars Vars, name string, v any) {
-	if _, isBool := v.(bool); isBool || v == nil || !s.e.opt.Behavior.Has(compat.InjectedFactsDeprecated) {
-		return
+	if injectedFactWarns(s, v) && isInjected(vars, name) {
+		deprecateInjectedFacts(s)
 	}
-	if facts, ok := vars.(InjectedFacts); ok && facts.InjectedByDefault(name) {
-		s.deprecated("INJECT_FACTS_AS_VARS default to `True` is deprecated, top-level facts will not be auto injected after the change.",
-			"Use `ansible_facts[\"fact_name\"]` (no `ansible_` prefix) instead.", "2.24")
-	}
+}
+
+// injectedFactWarns reports whether an injected fact with the value v causes a warning.
+// ansible-core cannot mark booleans and None as deprecated.
+func injectedFactWarns(s *Scope, v any) bool {
+	_, isBool := v.(bool)
+	return !isBool && v != nil && s.e.opt.Behavior.Has(compat.InjectedFactsDeprecated)
+}
+
+func deprecateInjectedFacts(s *Scope) {
+	s.deprecated("INJECT_FACTS_AS_VARS default to `True` is deprecated, top-level facts will not be auto injected after the change.",
+		"Use `ansible_facts[\"fact_name\"]` (no `ansible_` prefix) instead.", "2.24")
 }
 
 // warnVarsDict reports that a template reads the variable `vars`.

@@ -129,6 +129,7 @@ type Engine struct {
 	contents fileCache
 	// plugins counts the calls of PluginsChanged.
 	plugins atomic.Uint64
+	peers   atomic.Pointer[peerTable] // the latest
 
 	deprecated deprecatedValues
 }
@@ -255,6 +256,8 @@ type scopeState struct {
 	selectsGroup bool
 	// recorder is not nil in a scope that evaluates a part for several hosts.
 	recorder *recorder
+	// peers is the table that the scope used last, or nil.
+	peers *peerTable
 
 	stopwatch *stopwatch.Watch // nil without --profile
 }

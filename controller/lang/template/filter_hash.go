@@ -53,7 +53,12 @@ func digest(kind string) call {
 			return nil, err
 		}
 		h := hashes[kind]()
-		h.Write([]byte(s))
+		chunk := make([]byte, min(len(s), 2048)) // a long text is not copied as a whole
+		for s != "" {
+			n := copy(chunk, s)
+			h.Write(chunk[:n])
+			s = s[n:]
+		}
 		return hex.EncodeToString(h.Sum(nil)), nil
 	}
 }

@@ -27,14 +27,21 @@ func (h *hostVars) Item(_ *jinja.Context, key any) (any, bool, error) {
 	if !ok {
 		return nil, false, nil
 	}
+	if shared := sharedPeer(h.s, name); shared != nil {
+		return shared, true, nil
+	}
 	sub, err := h.s.other(name)
 	if err != nil {
 		return nil, false, err
 	}
 	if sub == nil {
-		return &value.Undefined{Name: name, Hint: "hostvars[" + value.Repr(name) + "]"}, true, nil
+		return unknownHost(name), true, nil
 	}
 	return &allVars{s: sub, reader: h.s, kind: "HostVarsVars"}, true, nil
+}
+
+func unknownHost(name string) *value.Undefined {
+	return &value.Undefined{Name: name, Hint: "hostvars[" + value.Repr(name) + "]"}
 }
 
 // Contains implements jinja.Container.

@@ -109,6 +109,13 @@ func (o Outside) HostVars() (jinja.Mapping, bool) { return &hostVars{o.s}, o.s.o
 
 // HostOf returns the host whose entry of hostvars m is.
 func HostOf(m jinja.Mapping) (string, bool) {
+	if p, ok := m.(*peer); ok {
+		all, err := p.withScope()
+		if err != nil {
+			return "", false
+		}
+		m = all
+	}
 	if v, ok := m.(*allVars); ok && v.reader != nil {
 		name, _, _ := v.s.vars.Lookup("inventory_hostname")
 		return value.Text(name)

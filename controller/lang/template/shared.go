@@ -39,6 +39,10 @@ type Fleet interface {
 	Fork() Fleet
 	// Adopt makes what was read from a fork count as read here.
 	Adopt(fork Fleet)
+	// NoteHost counts as a call of HostVars.
+	NoteHost(host string)
+	// NoteVariable counts as a lookup in the result of HostVars.
+	NoteVariable(host, name string, defined bool)
 }
 
 // StableVars is implemented by Vars whose values can be compared by identity.

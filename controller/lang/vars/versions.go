@@ -7,6 +7,7 @@ import (
 	"volant/controller/inventory"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
+	"volant/controller/reads"
 )
 
 // shareFrom is the number of hosts in a play from which they share the results of templates.
@@ -26,6 +27,9 @@ func (v *changeCounts) of(name string) *atomic.Uint64 {
 	}
 	return &v.byName[hash%uint(len(v.byName))]
 }
+
+// InventoryVersion increases with each Change.
+func (s *Store) InventoryVersion() uint64 { return s.gen.Load() }
 
 // ExtraChanged must be called after a variable of Extra was set or removed.
 func (s *Store) ExtraChanged(name string) { s.versions.of(name).Add(1) }
@@ -84,6 +88,14 @@ func (h hosts) Adopt(fork template.Fleet) {
 	if other, ok := fork.(hosts); ok {
 		h.c.reader.AddAll(other.c.reader)
 	}
+}
+
+// NoteHost implements template.Fleet.
+func (h hosts) NoteHost(host string) { h.c.reader.Add(reads.Peer, host) }
+
+// NoteVariable implements template.Fleet.
+func (h hosts) NoteVariable(host, name string, defined bool) {
+	h.c.reader.VariableOf(host, name, defined)
 }
 
 // Stable implements template.StableVars. A running task edits its result and its loop variables
