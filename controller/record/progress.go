@@ -74,9 +74,7 @@ func (p *progressTracker) set(task uint64, place int, state byte) {
 	if task != p.task && state != hostRunning {
 		state = None
 	}
-	for len(p.hosts) <= place {
-		p.hosts = append(p.hosts, None)
-	}
+	p.hosts = padded(p.hosts, place+1)
 	p.hosts[place] = state
 
 	if p.timer == nil {

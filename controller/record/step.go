@@ -3,6 +3,7 @@ package record
 import (
 	"encoding/json"
 	"math/bits"
+	"slices"
 	"strings"
 	"time"
 
@@ -188,9 +189,7 @@ func (r *Recorder) result(e events.Result) {
 	if at < 0 {
 		return
 	}
-	for len(s.outcomes) <= at {
-		s.outcomes, s.took = append(s.outcomes, None), append(s.took, None)
-	}
+	s.outcomes, s.took = padded(s.outcomes, at+1), padded(s.took, at+1)
 	s.outcomes[at], s.took[at] = c, tookChar(e.Timing.Total)
 	s.last = at
 	r.progress.set(e.Task.ID, at, c)
@@ -208,6 +207,18 @@ func (r *Recorder) result(e events.Result) {
 	s.spent.Wire += t.Wire
 	s.spent.Host += t.Host
 	s.spent.Barrier += t.Barrier + t.Queue
+}
+
+// padding is what padded appends.
+var padding = strings.Repeat(string(None), 256)
+
+// padded extends the characters of hosts with None, to a length of at least n.
+func padded(hosts []byte, n int) []byte {
+	hosts = slices.Grow(hosts, max(0, n-len(hosts)))
+	for len(hosts) < n {
+		hosts = append(hosts, padding[:min(len(padding), n-len(hosts))]...)
+	}
+	return hosts
 }
 
 func (s *Secrets) labels(list []any) []json.RawMessage {

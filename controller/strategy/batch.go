@@ -105,7 +105,7 @@ const fewHosts = 32
 
 // run walks the plan and ends the drivers.
 func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)) (int, error) {
-	if few := b.runner.opt.FewHosts; few != nil && len(b.hosts) <= fewHosts {
+	if few := b.runner.opt.FewHosts; few != nil && len(b.all) <= fewHosts {
 		defer few()()
 	}
 	if expect := b.runner.opt.ExpectHosts; expect != nil {

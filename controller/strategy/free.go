@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -51,6 +52,7 @@ func (b *batch) free(ctx context.Context) (int, error) {
 			return CodeOK, nil
 		}
 		work, moved, meta := false, false, false
+		allPinned := false // as of the last step, each fork belongs to a host
 		waits := -1
 		f.begin = last % len(f.left)
 		for f.turn = range f.left {
@@ -64,6 +66,16 @@ func (b *batch) free(ctx context.Context) (int, error) {
 				work = true
 				continue
 			}
+			full := limit > 0 && f.working >= limit
+			mustWait := full && (b.pinned || waits >= 0)
+			if b.pinned && limit > 0 && !begun[h] && !mustWait {
+				allPinned = allPinned || b.active(begun) >= limit
+				mustWait = allPinned
+			}
+			if mustWait { // for hosts that have work
+				work = true
+				continue
+			}
 			s := h.next
 			if s == nil {
 				s = b.nextStep(h)
@@ -72,10 +84,10 @@ func (b *batch) free(ctx context.Context) (int, error) {
 				continue
 			}
 			work = true
-			full := limit > 0 && f.working >= limit
-			if full && (b.pinned || waits >= 0) || b.pinned && !begun[h] && limit > 0 && b.active(begun) >= limit {
+			if waits >= 0 && f.atConstantThrottle(s) {
 				continue
 			}
+			allPinned = false
 			begun[h], moved = true, true
 			started, throttled, err := f.step(ctx, s, h)
 			switch {
@@ -104,21 +116,29 @@ func (b *batch) free(ctx context.Context) (int, error) {
 				return CodeOK, err
 			}
 		}
+		f.gather(ctx)
 		if err := f.finish(ctx); err != nil {
 			return CodeOK, err
 		}
 	}
 }
 
-// active counts the hosts that have started and not finished.
+// active removes the hosts that have finished from begun, and counts the others.
 func (b *batch) active(begun map[*host]bool) int {
-	n := 0
 	for h := range begun {
-		if h.busy || b.nextStep(h) != nil && !b.runner.unreachable[h.name] && !h.dropped {
-			n++
+		gone := b.runner.unreachable[h.name] || h.dropped
+		if !h.busy && (gone || b.nextStep(h) == nil) {
+			delete(begun, h)
 		}
 	}
-	return n
+	return len(begun)
+}
+
+// atConstantThrottle reports whether a step is known, without a host's variables, to have as many
+// hosts as it may.
+func (f *freeRun) atConstantThrottle(s *compile.Step) bool {
+	limit, isNumber := s.Keywords.Value(playbook.Throttle).(int64)
+	return isNumber && limit > 0 && int64(f.throttled[s]) >= limit
 }
 
 // take handles a message: events are shown at once, results after the round.
@@ -157,6 +177,38 @@ func (f *freeRun) wait(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// gatherPerHost is how long a result waits for others, for each host of a large batch.
+const gatherPerHost = 10 * time.Microsecond
+
+// gather lets more results arrive. A round takes time for each host, and so does a line of the
+// record, so a round for each result would take time with the square of the hosts.
+func (f *freeRun) gather(ctx context.Context) {
+	if len(f.left) < roundsFrom || len(f.ended) == 0 {
+		return
+	}
+	defer stopwatch.Begin(ctx, stopwatch.Wait, "").End()
+	deadline := f.since.Add(time.Duration(len(f.left)) * gatherPerHost)
+	late := time.NewTimer(time.Until(deadline))
+	defer late.Stop()
+	for f.working > len(f.ended) { // at least half of the hosts keep working
+		select {
+		case m := <-f.b.msgs:
+			f.take(m)
+		case <-late.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sortByStepAndHost orders results so that the record needs one line for each step.
+func sortByStepAndHost(results []message) {
+	slices.SortFunc(results, func(x, y message) int {
+		return cmp.Or(cmp.Compare(x.job.task.ID, y.job.task.ID), cmp.Compare(x.h.place, y.h.place))
+	})
 }
 
 // fork waits until a fork is free. A round of many hosts may take long: then the others
@@ -202,6 +254,9 @@ func (f *freeRun) giveSteps() {
 func (f *freeRun) finish(ctx context.Context) error {
 	ended := f.ended
 	f.ended = nil
+	if len(f.left) >= roundsFrom {
+		sortByStepAndHost(ended)
+	}
 	var steps []*compile.Step
 	done := map[*compile.Step][]finished{}
 	for _, m := range ended {

@@ -7,9 +7,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/controller/strategy"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -22,6 +24,7 @@ func TestSharedResultKeepsTheMarkOfAHost(t *testing.T) {
 		`{{ groups.all | map('extract', hostvars, ['answer', 'ping']) | join(';') }}`,
 		`{{ groups.all | map('extract', hostvars, ['answer', 'ping']) | list }}`,
 		`{% for h in groups.all %}{{ hostvars[h].answer.ping }};{% endfor %}`,
+		`{{ (groups.all | reject('eq', inventory_hostname) | map('extract', hostvars) | last).answer.ping }}`,
 	} {
 		_, out, err := run(t.Context(), t, "h[01:20]", `
 - hosts: all
@@ -61,4 +64,36 @@ func TestInclusionsOfFewHostsRunInTheOrderOfTheirFirstHost(t *testing.T) {
 			t.Errorf("expected the order of ansible-core, got %v (-want +got):\n%s", err, diff)
 		}
 	})
+}
+
+func TestManyFreeHostsKeepTheirLimitsAndWaitForNoSlowHost(t *testing.T) {
+	for _, c := range []struct {
+		strategy, throttle string
+		forks              int
+		wantAtOnce         int32
+	}{
+		{"free", "0", 0, 120},
+		{"free", "3", 0, 5}, // the slow host, and two others at each task,
+		{"host_pinned", "0", 7, 7},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &scripted{answer: func(ctx context.Context, host string, task *wire.Task) (*value.Dict, error) {
+				duration := time.Second
+				if host == "h001" {
+					duration = time.Hour
+				}
+				time.Sleep(duration) // on the fake clock
+				return good(ctx, host, task)
+			}}
+			site := "[{hosts: all, gather_facts: false, strategy: " + c.strategy + ", throttle: " + c.throttle + ", tasks: [ping: , ping: ]}]"
+			_, out, err := run(t.Context(), t, "h[001:120]", site, s, func(o *strategy.Options) { o.Forks = c.forks })
+			results := lines(out, "ok:")
+			if err != nil || len(results) != 240 || results[238] != "ok: [h001]" {
+				t.Errorf("%+v: expected 240 results, the last two from the slow host, got %v:\n%s", c, err, out)
+			}
+			if most := s.most.Load(); most != c.wantAtOnce {
+				t.Errorf("%+v: expected %d tasks at once, got %d", c, c.wantAtOnce, most)
+			}
+		})
+	}
 }

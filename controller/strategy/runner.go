@@ -50,6 +50,14 @@ type Runner struct {
 	checkMode   compile.CheckMode
 	playNames   map[string]int // see beginPlay
 	playKey     string
+	selection   selection
+}
+
+// selection is the latest result of patternHosts, which each batch of a play needs.
+type selection struct {
+	play             *playbook.Values
+	inventoryVersion uint64
+	hosts            []string
 }
 
 // New returns a Runner.
@@ -244,8 +252,12 @@ func (r *Runner) strategy(v *playbook.Values) string {
 }
 
 // patternHosts are the names of the play's hosts in the order of its pattern, which the
-// variables about them have.
+// variables about them have. The caller must not change them.
 func (r *Runner) patternHosts(v *playbook.Values) (out []string, err error) {
+	version := r.opt.Store.InventoryVersion()
+	if r.selection.play == v && r.selection.inventoryVersion == version {
+		return r.selection.hosts, nil
+	}
 	r.opt.Store.Inventory(func(inv *inventory.Inventory) {
 		var found []*inventory.Host
 		found, err = inv.SelectForPlay(v.Hosts...)
@@ -253,6 +265,9 @@ func (r *Runner) patternHosts(v *playbook.Values) (out []string, err error) {
 			out = append(out, h.Name)
 		}
 	})
+	if err == nil {
+		r.selection = selection{play: v, inventoryVersion: version, hosts: out}
+	}
 	return out, err
 }
 
@@ -262,6 +277,7 @@ func (r *Runner) selectHosts(v *playbook.Values) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	out = slices.Clone(out)
 	return out, r.order(out, v.Order)
 }
 
