@@ -124,9 +124,6 @@ func compareMain(ctx context.Context, p *cli.Process, args []string) error {
 	if p.Gave("--limit") && strings.TrimSpace(opt.Limit) == "" {
 		return cli.UsageError("--limit is empty")
 	}
-	if p.Gave("--ansible") && opt.Ansible == "" {
-		return cli.UsageError("--ansible is empty")
-	}
 	stdout := p.Stdout
 	p.Stdout, p.Color = p.Stderr, false
 	c, err := newComparer(p, opt.playbook())
