@@ -269,7 +269,7 @@ func (p *packageTask) resolve(ctx context.Context) (actions.Result, *transaction
 			return res, answer, nil
 		case p.shared.Handover.NewHosts:
 			return nil, nil, actions.Fail("No package was changed, because this new host cannot get the versions of the release: %s. "+
-				"Run the job to release the current ones. To let new hosts take untested versions, first set converge.untested_packages.", transaction.List(conflicts))
+				"Run the job to release the current ones. To let new hosts take untested versions, first remove converge.exact_packages.", transaction.List(conflicts))
 		}
 		return nil, nil, actions.Fail("No package was changed, because the host cannot get the versions that the other hosts have: %s.", transaction.List(conflicts))
 	}

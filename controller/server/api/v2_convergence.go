@@ -35,7 +35,7 @@ type ConvergeOptions struct {
 	AllowEmpty  []string `json:"allow_empty,omitempty" doc:"The groups that are followed even when they become empty"`
 	After       []string `json:"after,omitempty" doc:"The job key after: the jobs that converge first on each host"`
 
-	UntestedPackages bool `json:"untested_packages,omitempty" doc:"A new host that cannot get the package versions of the release gets the current ones"`
+	ExactPackages bool `json:"exact_packages,omitempty" doc:"A new host that cannot get the package versions of the release fails instead of getting the current ones"`
 }
 
 func convergenceOf(c model.Convergence) Convergence {

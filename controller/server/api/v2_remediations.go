@@ -47,7 +47,7 @@ func (out *Job) setTriggers(j *jobs.Job) {
 		out.Remediate = &RemediateOptions{r.Grace.Seconds(), r.HostsAtATime, r.MaxHosts, r.MaxRepeats, r.SkipTags}
 	}
 	if c := j.Converge; c.On {
-		out.Converge = &ConvergeOptions{c.SkipTags, c.MaxFailures, c.RunOnce, c.Follow, c.AllowEmpty, runspec.Values(j.After), c.UntestedPackages}
+		out.Converge = &ConvergeOptions{c.SkipTags, c.MaxFailures, c.RunOnce, c.Follow, c.AllowEmpty, runspec.Values(j.After), c.ExactPackages}
 	}
 	if a := j.Alerts; a != nil {
 		out.Alerts = &AlertOptions{a.Match, a.HostLabel, time.Duration(a.Cooldown).Seconds(), a.MaxHosts}

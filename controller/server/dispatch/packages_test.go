@@ -35,10 +35,10 @@ func TestRepairGetsTheVersionsOfTheRunThatItRepeats(t *testing.T) {
 	})
 }
 
-func TestUntestedVersionsNeedTheConsentOfTheRelease(t *testing.T) {
+func TestOnlyNewHostsMayGetUntestedVersions(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now, _ := inGit(t, "converge: {untested_packages: true}")
+		e, ana, now, _ := inGit(t, "converge: {exact_packages: true}")
 		q := ask(ana, t, e, model.Options{})
 		fixed := &record.Packages{Task: "1", Platform: "debian", Versions: []transaction.Change{{Name: "demo", New: "2.5"}}}
 		run, err := sample.Write(string(e.History.Records()), sample.Run{Begun: *now, Job: q.FullName(), Hosts: []string{"web1"}, Lines: []record.Line{fixed}})
@@ -52,9 +52,9 @@ func TestUntestedVersionsNeedTheConsentOfTheRelease(t *testing.T) {
 			must(t, e.DB.Update(ana, func(tx *store.Tx) error { return tx.UpdateRequest(ana, added, &linked) }))
 			return added.ID
 		}
-		lenient := release(model.Options{Plan: &model.PlanRef{}})
-		q.Definition.Converge.UntestedPackages = false
 		strict := release(model.Options{Plan: &model.PlanRef{}})
+		q.Definition.Converge.ExactPackages = false
+		lenient := release(model.Options{Plan: &model.PlanRef{}})
 		rollback := model.Options{Rollback: &model.Rollback{Release: strict}}
 		converge := func(release int64, isNew bool) model.Options {
 			return model.Options{Converge: &model.ConvergenceRun{Release: release, New: isNew}}
@@ -64,8 +64,8 @@ func TestUntestedVersionsNeedTheConsentOfTheRelease(t *testing.T) {
 			options model.Options
 			want    string
 		}{
-			"a new host":              {converge(strict, true), `,"new_hosts":true}`},
-			"a new host with consent": {converge(lenient, true), `,"new_hosts":true,"lenient":true}`},
+			"exact_packages":          {converge(strict, true), `,"new_hosts":true}`},
+			"a new host":              {converge(lenient, true), `,"new_hosts":true,"lenient":true}`},
 			"a known host":            {converge(lenient, false), `}`},
 			"a rollback without plan": {rollback, `,"no_upgrades":true}`},
 			"a host that missed it":   {converge(release(rollback), false), `,"no_upgrades":true}`},

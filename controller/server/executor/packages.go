@@ -126,8 +126,8 @@ func (e *Executor) versionsOfRelease(ctx context.Context, c *model.ConvergenceRu
 	case len(known) == 0 && err == nil:
 		return nil, nil
 	}
-	lenient := c.New && q.Converges() && q.Definition.Converge.UntestedPackages
-	return &versions.Handover{Known: known, NewHosts: c.New, Lenient: lenient, Lost: err != nil}, nil
+	exact := q.Converges() && q.Definition.Converge.ExactPackages
+	return &versions.Handover{Known: known, NewHosts: c.New, Lenient: c.New && !exact, Lost: err != nil}, nil
 }
 
 // versionsForRepair returns the versions of the run that a repair repeats, or nil if that has fixed

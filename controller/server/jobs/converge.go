@@ -22,7 +22,7 @@ type Converge struct {
 	Follow      []string `yaml:"follow" doc:"Apply changes of these inputs without a request: inventory, secrets"`
 	AllowEmpty  []string `yaml:"allow_empty" doc:"Groups that are followed even when they become empty, such as one of drained hosts"`
 
-	UntestedPackages bool `yaml:"untested_packages" doc:"A new host that cannot get the package versions of the release gets the current ones"`
+	ExactPackages bool `yaml:"exact_packages" doc:"A new host that cannot get the package versions of the release fails instead of getting the current ones"`
 }
 
 // ReadYAML implements yamlfile.Reader.
@@ -75,5 +75,5 @@ func (c Converge) Model() *model.Converge {
 	if !c.On {
 		return nil
 	}
-	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow, AllowEmpty: c.AllowEmpty, UntestedPackages: c.UntestedPackages}
+	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow, AllowEmpty: c.AllowEmpty, ExactPackages: c.ExactPackages}
 }

@@ -8,7 +8,7 @@ type Converge struct {
 	Follow     []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request: inventory, secrets"`
 	AllowEmpty []string `json:"allow_empty,omitempty" doc:"The groups that are followed even when they become empty"`
 
-	UntestedPackages bool `json:"untested_packages,omitempty" doc:"A new host that cannot get the package versions of the release gets the current ones"`
+	ExactPackages bool `json:"exact_packages,omitempty" doc:"A new host that cannot get the package versions of the release fails instead of getting the current ones"`
 }
 
 // ConvergenceRun makes a request apply the released revision to hosts that lack it.

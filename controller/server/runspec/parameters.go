@@ -119,7 +119,7 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 	if d.Converge != nil {
 		add("Converge", "yes: hosts that arrive or return later get the released revision")
 		addIf(d.Converge.RunOnce, "Tasks with run_once", "may change something in each convergence run")
-		addIf(d.Converge.UntestedPackages, "New hosts", "may get untested versions of packages")
+		addIf(d.Converge.ExactPackages, "New hosts", "fail without the released versions of packages")
 	}
 	add("SSH key", d.SSHKey)
 	add("Vault passwords", d.Vault...)
