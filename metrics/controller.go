@@ -90,6 +90,7 @@ func NewController(version string, protocol int) *Controller {
 	c.actionTrips = counter("volant_action_round_trips_total", "Times one side of a link waited for the other, by action: for a result, for files, for what became of a sub-task after a lost link.", "action")
 	c.actionStaged = counter("volant_action_staged_bytes_total", "Bytes of files moved, by action: to hosts (sent), from hosts (received).", "action", "what")
 	c.readAhead = counter("volant_read_ahead_total", "Module runs that were read before their task came, by outcome: used in its place, or dropped.", "outcome")
+	c.readAhead.WithLabelValues("used") // a run that reads nothing ahead reports 0
 	c.connects = counter("volant_connects_total", "Links made, by way (call: a live agent dialled; bootstrap: installed or started over SSH; local) and outcome.", "way", "outcome")
 	c.connectSeconds = histogram("volant_connect_seconds", "Time to make a link.", "way")
 	c.roundTrip = histogram("volant_round_trip_seconds", "Round-trip time of links.").WithLabelValues().(prometheus.Histogram)
