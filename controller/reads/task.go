@@ -1,6 +1,9 @@
 package reads
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // Task describes a task that has ended on a host.
 type Task struct {
@@ -17,6 +20,8 @@ type Task struct {
 	Unevaluated bool
 	// Handler says that it only runs if it is notified, or if another task has changed something.
 	Handler bool
+	// Changed says that it has reported a change.
+	Changed bool
 	// Computes says that it does nothing but set variables.
 	Computes bool
 }
@@ -32,7 +37,10 @@ func (t *Tracker) Begin(host string) *Set {
 // End adds the reads of a task to those of its host.
 func (t *Tracker) End(s *Set, task Task) {
 	if task.Handler {
-		t.handlers.inherit(s)
+		t.setIn(&t.handlers, s.host, s.host).inherit(s)
+	}
+	if task.Changed && !t.opt.Check {
+		t.setIn(&t.changed, s.host, s.host).inherit(s)
 	}
 
 	unevaluated := t.opt.Check && task.Unevaluated
@@ -66,18 +74,24 @@ func (t *Tracker) End(s *Set, task Task) {
 	}
 }
 
-// Handlers returns what handlers have read on any host, including the inputs of the variables that
-// tasks have computed for them. Call it after the tasks have ended.
-func (t *Tracker) Handlers() []Input {
+// withComputed returns the inputs that a map of sets has for a host, including those of the
+// variables that tasks have computed.
+func (t *Tracker) withComputed(byHost *sync.Map, host string) []Input {
+	v, ok := byHost.Load(host)
+	if !ok {
+		return nil
+	}
+
+	s, _ := v.(*Set)
 	for {
-		read := t.inputsOf(t.handlers)
+		read := t.inputsOf(s)
 		for _, in := range read {
 			if v, ok := t.computed.Load(in.Name); ok && in.Kind == Variable {
 				origin, _ := v.(*Set)
-				t.handlers.inherit(origin)
+				s.inherit(origin)
 			}
 		}
-		if len(t.inputsOf(t.handlers)) == len(read) {
+		if len(t.inputsOf(s)) == len(read) {
 			return read
 		}
 	}

@@ -86,7 +86,8 @@ type Tracker struct {
 	skippable         *Set     // of the tasks with Options.SkippableTags
 	storedBySkippable sync.Map // their Task.Stores
 
-	handlers *Set     // of the tasks with Task.Handler
+	handlers sync.Map // *Set by host, of the tasks with Task.Handler
+	changed  sync.Map // likewise with Task.Changed, unless the run is a check
 	computed sync.Map // as stored, but only of the tasks with Task.Computes, and in every run
 }
 
@@ -102,7 +103,6 @@ func New(opt Options) *Tracker {
 	t.id(Variable, GroupNames)
 	t.common, t.regrouped = t.newSet(""), t.newSet("")
 	t.skippable = t.newSet("")
-	t.handlers = t.newSet("")
 	return t
 }
 
@@ -196,6 +196,8 @@ type Result struct {
 	Machine string
 	// Inputs includes the peers that are not in Options.Hosts.
 	Inputs []Input
+	// ByHandlers and ByChanges are what the tasks with Task.Handler and Task.Changed have read.
+	ByHandlers, ByChanges []Input
 	// Peers are places in Options.Hosts.
 	Peers iter.Seq[int]
 }
@@ -218,6 +220,8 @@ func (t *Tracker) Results() iter.Seq[Result] {
 			for id := range read.names.all() {
 				result.Inputs = append(result.Inputs, inputs[id])
 			}
+			result.ByHandlers = t.withComputed(&t.handlers, name)
+			result.ByChanges = t.withComputed(&t.changed, name)
 			machine, _ := t.machines.Load(name)
 			result.Machine, _ = machine.(string)
 			if !yield(result) {

@@ -27,6 +27,10 @@ type Reads struct {
 	Skippable *Skippable `json:"skippable,omitempty"`
 	// Handlers is nil unless a handler, or a task with a condition on a change, has read something.
 	Handlers *Skippable `json:"handlers,omitempty"`
+	// ByHandlers has the hosts for the names in Handlers. If it is nil, they count for all hosts.
+	ByHandlers *Readers `json:"by_handlers,omitempty"`
+	// ByChanges has what the tasks that reported a change have read. It is nil in check mode.
+	ByChanges *Readers `json:"by_changes,omitempty"`
 
 	// Values has what the inventory sources define for the names in Variables. It covers at least
 	// the hosts of the run and those in Peers.
@@ -45,6 +49,13 @@ type Skippable struct {
 	Variables   []string `json:"variables,omitempty"`
 	Groups      []string `json:"groups,omitempty"`
 	Environment []string `json:"environment,omitempty"`
+}
+
+// Readers is like the same fields of Reads, but covers only some tasks.
+type Readers struct {
+	Variables   map[string]string `json:"variables,omitempty"`
+	Groups      map[string]string `json:"groups,omitempty"`
+	Environment map[string]string `json:"environment,omitempty"`
 }
 
 // Values has digests of the variables that inventory sources define: by name and then by digest,

@@ -25,6 +25,8 @@ func (c *connVars) Own(name string) (v any, untrusted, ok bool) { return c.connV
 
 // Render implements reach.Variables.
 func (c *connVars) Render(ctx context.Context, v any) (any, bool, error) {
+	restore := c.connVars.ReadForHost() // a handler need not run again for another login password
+	defer restore()
 	return loginScope(ctx, c.HostTask, c.connVars).Render(v)
 }
 

@@ -43,3 +43,24 @@ func TestConfirmedVariablesAreRecordedWithoutAReader(t *testing.T) {
 		t.Errorf("expected two values and no reader, got %+v", r.Reads)
 	}
 }
+
+func TestReadsOfHandlersAndChangesAreRecordedByHost(t *testing.T) {
+	p := newServerProject(t, map[string]string{
+		"hosts": "a\nb\n[all:vars]\nport=1\nlogin=local\nansible_connection={{ login }}\n",
+		"site.yml": `
+- hosts: all
+  tasks:
+    - set_fact: {listen: "{{ port }}"}
+    - {debug: {msg: "{{ listen }}"}, changed_when: inventory_hostname == 'b', notify: h}
+  handlers: [{name: h, debug: {msg: "{{ port }}"}}]
+`,
+	})
+
+	r := p.run("playbook", "-i", "hosts", "site.yml")
+	if r.ByHandlers.Variables["port"] != "1" || r.ByChanges.Variables["port"] != "1" {
+		t.Errorf("expected only b as a reader of port, got %+v and %+v", r.ByHandlers, r.ByChanges)
+	}
+	if r.Variables["login"] != "0-1" || r.ByHandlers.Variables["login"] != "" {
+		t.Errorf("expected login as an input of the hosts but not of the handler, got %v and %+v", r.Variables, r.ByHandlers)
+	}
+}

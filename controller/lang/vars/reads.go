@@ -62,6 +62,16 @@ func (c *Context) noteLookup(name string, defined bool) {
 	}
 }
 
+// ReadForHost makes reads count for the task's host, and not for the task, until restore is called.
+func (c *Context) ReadForHost() (restore func()) {
+	ofTask := c.reader
+	if ofTask == nil {
+		return func() {}
+	}
+	c.reader = c.store.tracker.Host(ofTask.Host())
+	return func() { c.reader = ofTask }
+}
+
 var _ template.Inputs = hosts{}
 
 // Reader implements template.Inputs.

@@ -68,13 +68,17 @@ func (in *inputs) line() *record.Reads {
 		return nil
 	}
 	l := &record.Reads{Secrets: in.secrets, Machines: map[string]string{}, Skippable: in.skippable()}
-	if read := in.tracker.Handlers(); len(read) > 0 {
-		l.Handlers = in.namesOf(read)
-	}
+	byHandlers, byChanges := taskReaders{}, taskReaders{}
 	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}}
 	peers := peerReaders{byPlace: make([]ranges, len(in.hosts))}
 	covered := make([]bool, len(in.hosts))
 	recorded := map[reads.Input]string{}
+	nameOf := func(input reads.Input) string {
+		if _, known := recorded[input]; !known {
+			recorded[input] = in.recordedName(input)
+		}
+		return recorded[input]
+	}
 	for result := range in.tracker.Results() {
 		covered[result.Place] = true
 		if result.Machine != "" {
@@ -84,20 +88,21 @@ func (in *inputs) line() *record.Reads {
 			covered[peer] = true
 			peers.add(peer, result.Place)
 		}
+		byHandlers.add(result.ByHandlers, result.Place, nameOf)
+		byChanges.add(result.ByChanges, result.Place, nameOf)
 		readsAll := slices.Contains(result.Inputs, reads.Input{Kind: reads.Variable, Name: reads.Everything})
 		for _, input := range result.Inputs {
-			if _, known := recorded[input]; !known {
-				recorded[input] = in.recordedName(input)
-			}
 			isListed := besideEverything[input.Name] || strings.HasPrefix(input.Name, reads.OrderPrefix)
 			redundant := readsAll && input.Kind == reads.Variable && !isListed
-			if name := recorded[input]; name != "" && !redundant {
+			if name := nameOf(input); name != "" && !redundant {
 				readers[input.Kind].add(name, result.Place)
 			}
 		}
 	}
 	l.Variables, l.Groups, l.Environment = readers[reads.Variable].texts(), readers[reads.Group].texts(), readers[reads.Environment].texts()
 	in.expandOrder(l.Variables)
+	l.ByHandlers, l.ByChanges = byHandlers.texts(), byChanges.texts()
+	l.Handlers = byHandlers.names()
 	l.Peers = peers.texts(in.hosts, readers[reads.Peer].texts())
 	coversAll := l.Peers[record.Everything] != "" || len(in.confirmed) > 0
 	covers := func(place int) bool { return coversAll || covered[place] }
@@ -109,6 +114,9 @@ func (in *inputs) line() *record.Reads {
 		}
 	}
 	l.Hidden = hidden.String()
+	if l.Size() > record.MaxReads {
+		l.ByHandlers, l.ByChanges = nil, nil
+	}
 	if l.Size() > record.MaxReads && !in.check { // a check must not claim more than it has evaluated
 		l.Variables = map[string]string{record.Everything: hostsInAny(l.Variables, len(in.hosts)), reads.GroupNames: l.Variables[reads.GroupNames]}
 		l.Values = in.sources.values([]string{record.Everything, reads.GroupNames}, covers)

@@ -280,7 +280,7 @@ func (s *Snapshot) read(host string, in input) bool {
 // both runs have the same result, so a change counts unless one of them has read the present value.
 func Outstanding(host string, applied, check *Comparison) (changes []Change) {
 	for _, change := range applied.Changes(host) {
-		needsHandler := change.Unread || applied.handlerNames(change.input)
+		needsHandler := change.Unread || applied.handlerNames(host, change.input)
 		if needsHandler || !check.confirms(host, change.input) {
 			changes = append(changes, change)
 		}

@@ -13,6 +13,9 @@ import (
 // A handler only runs when a task notifies it, so what it has written stays on a host through later
 // runs. Each run therefore takes over the inputs that handlers have read earlier, unless its own
 // handlers have read them. Tasks with a condition on a change count as handlers.
+//
+// A task that reads such an input and changes the host has applied it too. The playbook has then
+// decided which handlers that needs, and no further run would notify the others.
 
 // heldValue is the value of an input that a host has got.
 type heldValue struct {
@@ -35,6 +38,7 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 	s := newStored(r)
 	run := s.snapshot()
 	runReads := newHostReads(run)
+	changes := newTaskReaders(readsOf(r).ByChanges, r.Hosts.Hosts)
 	earlierReads := map[*Snapshot]*hostReads{}
 	confirmed := sync.OnceValue(func() *confirmedValues { return newConfirmedValues(r) })
 	places := map[heldValue][]int{}
@@ -49,13 +53,13 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 
 		held := earlierReads[was.Run].ofHandlers(host)
 		held = slices.DeleteFunc(held, func(v heldValue) bool { // its handlers only may have read it
-			return runReads.has(host, v.input) && !was.Run.handlerNames(v.input)
+			return runReads.has(host, v.input) && !was.Run.handlerNames(host, v.input)
 		})
 		for _, v := range slices.Concat(held, was.Run.unread[host]) {
 			_, isSecretOfRun := run.secrets[v.input.use]
 			isRemoved := v.input.kind == secretInput && !isSecretOfRun
-			isReadAgain := runReads.has(host, v.input) && (runReads.byHandlers.Reads(Change{input: v.input}) || isImplied(v.input))
-			if isRemoved || isReadAgain {
+			isApplied := runReads.handlerMayRead(host, v.input) || changes.names(host, v.input) || isImplied(v.input)
+			if isRemoved || (isApplied && runReads.has(host, v.input)) {
 				continue
 			}
 			if was.Confirmed {
@@ -85,12 +89,13 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 // isImplied reports whether an input counts as read without a task naming it.
 func isImplied(in input) bool { return in.name == record.Everything || in.name == reads.GroupNames }
 
-// handlerNames reports whether a handler of the run has read an input by its name. It says nothing
-// about such an input that another task has read it since.
-func (s *Snapshot) handlerNames(in input) bool {
+// handlerNames reports whether a handler of the run has read an input by its name on a host.
+func (s *Snapshot) handlerNames(host string, in input) bool {
 	switch {
 	case s.handlers == nil || isImplied(in):
 		return false
+	case s.handlerHosts != nil:
+		return s.handlerHosts.names(host, in)
 	case in.use.inEnv:
 		return slices.Contains(s.handlers.Environment, in.use.variable)
 	case in.kind == secretInput:
@@ -189,13 +194,18 @@ func (r *hostReads) has(host string, in input) bool {
 	return r.read(host, in)
 }
 
+// handlerMayRead is handlerNames, but also counts a handler that has read all inputs of a kind.
+func (r *hostReads) handlerMayRead(host string, in input) bool {
+	return r.byHandlers.Reads(Change{input: in}) && !r.handlerHosts.excludes(host, in)
+}
+
 // ofHandlers returns the values that a host has read, of the inputs that handlers have read.
 func (r *hostReads) ofHandlers(host string) (held []heldValue) {
 	for _, v := range r.handlerValues {
 		if v.input.kind == ownVariable {
 			v.value = r.inventory.values[v.input.name][host]
 		}
-		if r.has(host, v.input) {
+		if r.has(host, v.input) && r.handlerMayRead(host, v.input) {
 			held = append(held, v)
 		}
 	}

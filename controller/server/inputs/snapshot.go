@@ -43,6 +43,7 @@ type Snapshot struct {
 	secrets      map[secretUse]string   // digests
 	skippable    *record.Skippable      // nil unless the run had those tasks
 	handlers     *record.Skippable      // nil unless one has read something
+	handlerHosts *taskReaders           // nil if handlers counts for all hosts
 	unread       map[string][]heldValue // by host; see EncodeAfter
 	unreadInputs map[input]bool         // of any host
 
@@ -124,6 +125,9 @@ func newStored(r *record.Report) *stored {
 		Variables: convertAll(reads.Variables), Groups: convertAll(reads.Groups), Peers: convertAll(reads.Peers),
 		Environment: convertAll(reads.Environment), Values: record.Values{}, Secrets: reads.Secrets, Hidden: convert(reads.Hidden),
 		Skippable: reads.Skippable, Handlers: reads.Handlers,
+	}
+	if h := reads.ByHandlers; h != nil {
+		s.Reads.ByHandlers = &record.Readers{Variables: convertAll(h.Variables), Groups: convertAll(h.Groups), Environment: convertAll(h.Environment)}
 	}
 	for name, digests := range reads.Values {
 		s.Reads.Values[name] = convertAll(digests)
@@ -231,6 +235,7 @@ func (s *stored) snapshot() *Snapshot {
 		reached: hosts(s.Reached), failed: hosts(s.Failed), inSync: hosts(s.InSync), hidden: hosts(s.Reads.Hidden),
 		variables: readers(s.Reads.Variables), groups: readers(s.Reads.Groups), peers: readers(s.Reads.Peers),
 		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable, handlers: s.Reads.Handlers, unread: s.unreadByHost(),
+		handlerHosts: newTaskReaders(s.Reads.ByHandlers, s.Hosts),
 	}
 	out.unreadInputs = map[input]bool{}
 	for _, held := range out.unread {
