@@ -67,6 +67,7 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 0 {
 			t.Errorf("expected no change after an acknowledgment and a run, got %d", got)
 		}
+		r.expectHostStatus("web1", model.HostInSync)
 	})
 }
 
@@ -82,4 +83,14 @@ func (r *rig) acknowledgeCause(host string) {
 	}
 	mark := &model.Mark{At: *r.now, Key: model.FindingKey{State: model.HostPending, Job: "infra/site", Task: cause, Hosts: []string{host}}}
 	must(r.t, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddMark(ctx, mark) }))
+}
+
+// expectHostStatus checks the status of a host without a pass of the reconciler.
+func (r *releases) expectHostStatus(host string, want model.HostStatus) {
+	r.t.Helper()
+	page, err := r.History.Host(r.ana, host)
+	must(r.t, err)
+	if page.State != want {
+		r.t.Errorf("expected %s to be %s, got %s", host, want, page.State)
+	}
 }

@@ -100,6 +100,7 @@ func TestRollbackRunsTheEarlierReleaseOnTodaysHosts(t *testing.T) {
 
 		must(t, r.Queue.Cancel(r.ana, r.rollBack("").ID))
 		r.expectRevisions("after a canceled rollback", "released [web1 web2]")
+		r.expectHostStatus("web1", model.HostInSync)
 
 		*r.now = r.now.Add(time.Minute)
 		q := r.rollBack(good[:8])
@@ -113,9 +114,11 @@ func TestRollbackRunsTheEarlierReleaseOnTodaysHosts(t *testing.T) {
 		files := []string{"play.yml", "- hosts: all # 1", "inventory/group_vars/all.yml", "version: 1", "inventory/hosts", "web1\nweb3\n"}
 		r.expectFiles(running.RunSpec, files...)
 		r.expectRevisions("during the rollback", "rejected [web1 web2]")
+		r.expectHostStatus("web1", model.HostPending)
 
 		r.record(running, []string{"web1", "web3"}, nil)
 		r.expectRevisions("after the rollback", "released [web1 web3], rejected []")
+		r.expectHostStatus("web1", model.HostInSync)
 		r.refusesRollback(bad, "rolled it back")
 
 		release, err := r.Requests.ReleaseRequest(t.Context(), "infra", "site", q.ID)

@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -250,6 +251,9 @@ func beginRollback(ctx context.Context, tx *store.Tx, q *model.Request) error {
 		}
 	}
 	if err := holdUnselected(ctx, tx, q); err != nil {
+		return err
+	}
+	if err := runindex.MarkRejected(ctx, tx, q.Project, q.Job, q.Started); err != nil {
 		return err
 	}
 	return auth.Audit(ctx, tx, "rollback started", q.FullName(), fmt.Sprintf("request %d: %s", q.ID, q.Options.Rollback.Direction()))

@@ -40,12 +40,15 @@ func Transition(ctx context.Context, tx *store.Tx, q *model.Request, event queue
 	if !after.State.Open() {
 		after.Sealed, after.Listing, after.Delegated = "", nil, false
 	}
+	if err := tx.UpdateRequest(ctx, before, &after); err != nil {
+		return nil, err
+	}
 	if after.Options.RollsBack() && before.Started.IsZero() && !after.Started.IsZero() {
 		if err := beginRollback(ctx, tx, &after); err != nil {
 			return nil, err
 		}
 	}
-	return &after, tx.UpdateRequest(ctx, before, &after)
+	return &after, nil
 }
 
 // Apply makes a transition in a transaction of its own and updates q.

@@ -100,6 +100,8 @@ type indexer struct {
 	pending map[hostFinding]bool      // pending changes on hosts that were applied before
 	present *inputs.State             // the inputs of this run, made on demand
 	causes  map[Cause][]int64         // the hosts that would be in sync without a cause
+
+	keptFailures []*record.Finding // see keepSkippedFailures
 }
 
 type hostFinding struct {
@@ -118,7 +120,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	for _, step := range []func(context.Context) error{
 		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
 		x.markUnfinished, x.keepGateFailures, x.keepCauses, x.saveStatuses, x.saveCaused,
-		x.saveMachines, x.saveReversals, x.revealDrift, x.saveUpdates,
+		x.markStoppedInFirstTask, x.saveMachines, x.saveReversals, x.revealDrift, x.saveUpdates,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -3,6 +3,8 @@ package runindex
 import (
 	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"strings"
 	"time"
 
@@ -79,6 +81,27 @@ func (h *History) SetCauses(ctx context.Context, job int64, results map[string]s
 	})
 }
 
+// MarkRejected gives CauseRejected to the hosts of a job that are in sync on a rejected revision.
+// It is for the transaction that rejects it, since package reconcile takes some seconds.
+func MarkRejected(ctx context.Context, tx *store.Tx, project, job string, now time.Time) error {
+	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
+	id, idErr := tx.JobID(ctx, project+"/"+job)
+	results, resultsErr := tx.HostResults(ctx, id)
+	history, _, err := new(revisionCache).read(ctx, tx.Reader, project, job)
+	if err := errors.Join(idErr, resultsErr, err); err != nil {
+		return err
+	}
+
+	maps.DeleteFunc(results, func(host string, r store.HostResult) bool {
+		return r.Status != model.HostInSync || !history.RunsRejected(host)
+	})
+	causes := map[string]Cause{}
+	for host := range results {
+		causes[host] = Cause{Text: CauseRejected, Status: model.HostPending}
+	}
+	return saveCauses(ctx, tx, id, results, causes, now)
+}
+
 // saveCauses gives current results of a job their causes.
 func saveCauses(ctx context.Context, tx *store.Tx, job int64, results map[string]store.HostResult, causes map[string]Cause, now time.Time) error {
 	updates := map[causeUpdate][]int64{}
@@ -127,6 +150,10 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 		return nil
 	}
 
+	confirmed, err := confirmedHosts(ctx, x.tx.Reader, x.run.Job, x.run.Started)
+	if err != nil {
+		return err
+	}
 	before, err := x.tx.HostResults(ctx, x.run.JobID)
 	for _, host := range cleared {
 		was := before[host]
@@ -135,7 +162,8 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 		}
 
 		appliesNothing := was.Caused && (x.run.Check || was.Run == x.run.ID)
-		outlastsRuns := strings.HasSuffix(was.Cause, CauseOfHandler) || strings.HasPrefix(was.Cause, CauseLeftovers)
+		awaitsHandler := strings.HasSuffix(was.Cause, CauseOfHandler) && !confirmed[host]
+		outlastsRuns := awaitsHandler || strings.HasPrefix(was.Cause, CauseLeftovers)
 		if appliesNothing || outlastsRuns {
 			cause := Cause{Text: was.Cause, Status: model.HostPending}
 			x.results[host].Status = cause.Status

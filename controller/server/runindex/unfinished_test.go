@@ -1,7 +1,9 @@
 package runindex_test
 
 import (
+	"errors"
 	"testing"
+	"time"
 
 	"volant/controller/record"
 	"volant/internal/testkit/sample"
@@ -54,5 +56,33 @@ func TestHostIsUnknownAfterARunThatWasStoppedThere(t *testing.T) {
 	f.run(stoppedCheck)
 	f.expectFindings("a stopped check after it", "unknown", finding)
 	f.run(complete)
+	f.expectFindings("a complete run", "ok")
+}
+
+func TestHostIsUnknownAfterARunThatWasStoppedInItsFirstTask(t *testing.T) {
+	f := newFixture(t)
+	interrupt := func(check bool, batch, later string) {
+		t.Helper()
+		f.next = f.next.Add(time.Minute)
+		r := atCommit("2", nil)
+		r.Begun, r.Check = f.next, check
+		r.Hosts, r.Others = []string{batch}, []string{later}
+		active, err := sample.Begin(string(f.Records()), r)
+		if err == nil { // a record may be indexed twice
+			err = errors.Join(active.Interrupt(), f.Add(t.Context(), active.ID()), f.Add(t.Context(), active.ID()))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	f.run(atCommit("1", nil))
+	interrupt(true, "web1", "web2")
+	f.expectFindings("a check", "ok")
+	interrupt(false, "web2", "web1")
+	f.expectFindings("an earlier batch", "ok")
+	interrupt(false, "web1", "web2")
+	f.expectFindings("its batch", "unknown", "unknown The run ended before the host's last task")
+	f.run(atCommit("2", nil))
 	f.expectFindings("a complete run", "ok")
 }

@@ -322,6 +322,12 @@ func (g *ActiveRun) End() error {
 // Fail ends the run with an error, before any host has a result.
 func (g *ActiveRun) Fail(code int, err error) error { return g.r.Close(code, nil, err, "") }
 
+// Interrupt ends the run during a task of which no host has a result.
+func (g *ActiveRun) Interrupt() error {
+	g.bus.Event(events.TaskStart{Task: g.task("Wait", "command", g.run.Playbook+":1")})
+	return g.r.Close(99, g.stats, nil, record.StateInterrupted)
+}
+
 // Break stops writing as if the process had died, so the record is incomplete.
 func (g *ActiveRun) Break(dir string) error {
 	path := record.Dir(dir).Path(g.r.ID())
