@@ -55,6 +55,9 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 	if err == nil {
 		err = x.keepUnreached(ctx)
 	}
+	if err == nil && x.report.Variant.IsZero() {
+		err = x.keepSkippedFailures(ctx)
+	}
 	if err == nil {
 		err = x.dropUnappliedPlan(ctx)
 	}
@@ -160,7 +163,7 @@ func (x *indexer) saveFindings(ctx context.Context) error {
 			changes = append(changes, f)
 		}
 	}
-	for _, list := range [][]*record.Finding{x.report.Wrong, changes} {
+	for _, list := range [][]*record.Finding{x.keptFailures, x.report.Wrong, changes} {
 		for _, f := range list[:min(len(list), maxFindings)] {
 			if err := x.saveFinding(ctx, f); err != nil {
 				return err
