@@ -1,6 +1,7 @@
 package clientcmd
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -55,5 +56,13 @@ func TestMarkNamesTheHostsThatItDoesNotCover(t *testing.T) {
 	f := finding{Hosts: []string{"db", "web"}, Mark: mark{ID: 1, By: "ana", Hosts: []string{"cache", "db"}}}
 	if got, want := f.markText(), "1: acknowledged by ana, except on web"; got != want {
 		t.Errorf("expected %q, got %q", want, got)
+	}
+}
+
+func TestRunCountsStoppedHostsSeparately(t *testing.T) {
+	var v run
+	err := json.Unmarshal([]byte(`{"host_counts":{"ok":1,"failed":1},"summary_counts":{"failed":1,"incomplete":1,"not_run":2}}`), &v)
+	if got, want := v.hosts(), "1 failed, 1 incomplete, 2 not run"; err != nil || got != want {
+		t.Errorf("expected %q, got %q and %v", want, got, err)
 	}
 }

@@ -43,6 +43,7 @@ type run struct {
 	Started          time.Time      `json:"started_at"`
 	Duration         *float64       `json:"duration_seconds"`
 	Hosts            map[string]int `json:"host_counts"`
+	Summary          map[string]int `json:"summary_counts"` // not in lists
 }
 
 func (v *run) status() string { return label(cmp.Or(v.UndoResult, v.Status)) }
@@ -65,7 +66,11 @@ func (v *run) hosts() string {
 	if v.Status == "running" { // lists have no counts until it ends
 		return "-"
 	}
-	text := counts(v.Hosts, "failed", "unreachable", "changed", "ok")
+	byStatus := v.Summary
+	if byStatus == nil {
+		byStatus = v.Hosts
+	}
+	text := counts(byStatus, "failed", "unreachable", "incomplete", "not_run", "changed", "ok")
 	if v.Check {
 		return strings.Replace(text, "changed", "would change", 1)
 	}

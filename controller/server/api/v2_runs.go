@@ -60,6 +60,22 @@ type RunDetail struct {
 	Request    int64                      `json:"request_id,omitempty"`
 	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
+	Summary    *SummaryCounts             `json:"summary_counts,omitempty" doc:"Like host_counts, but hosts that were stopped or never started are counted separately. Absent if there are none"`
+}
+
+// SummaryCounts counts each host of a run once.
+type SummaryCounts struct {
+	record.Counts
+	Incomplete int `json:"incomplete"`
+	NotRun     int `json:"not_run"`
+}
+
+func summaryCountsOf(r *record.Report) *SummaryCounts {
+	s := runindex.StoppedHostsOf(r)
+	if len(s.Incomplete)+len(s.NotRun) == 0 {
+		return nil
+	}
+	return &SummaryCounts{Counts: s.Others, Incomplete: len(s.Incomplete), NotRun: len(s.NotRun)}
 }
 
 // Progress is the progress of a run.
@@ -193,7 +209,7 @@ func runDetailOf(r *record.Report) *RunDetail {
 	s := r.Spent
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
-		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock,
+		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock, Summary: summaryCountsOf(r),
 		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}
 }

@@ -356,6 +356,10 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 	if r.settledSets[run.HostSet] {
 		return nil
 	}
+	stopped, err := stoppedPlaces(ctx, r.db, run)
+	if err != nil {
+		return err
+	}
 	names, err := r.namesOf(ctx, run)
 	interrupted := !ranToItsEnd(run) && !isPlan
 	r.settledSets[run.HostSet] = true
@@ -367,7 +371,7 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 		case r.undone(run.ID, host) || outcome == record.Unreachable || (isPlan && outcome != record.OK):
 			r.settledSets[run.HostSet] = false
 			continue
-		case outcome == record.Failed || r.reversed[run.ID][host] != "" || interrupted:
+		case outcome == record.Failed || r.reversed[run.ID][host] != "" || interrupted || stopped[place]:
 			e.Incomplete = append(e.Incomplete, host)
 		default:
 			e.Applied = append(e.Applied, host)

@@ -116,3 +116,15 @@ func (r Reader) HostSetNames(ctx context.Context, set int64) (map[int]string, er
 func (r Reader) JobReversals(ctx context.Context, job string) ([]model.Reversal, error) {
 	return r.selectReversals(ctx, "t.job = (SELECT id FROM jobs WHERE name = $1) AND NOT v.checked AND v.state IN ('undone', 'partly_undone', 'conflict', 'reverted')", job)
 }
+
+// FindingHosts returns the ids of a run's hosts by their places, and the Members of its first
+// finding for a task. Both are empty if there is no such finding.
+func (r Reader) FindingHosts(ctx context.Context, run, task string) (hosts map[int]int, members string, err error) {
+	members, err = selectValue[string](ctx, r, `SELECT f.members FROM findings f JOIN texts t ON t.id = f.task
+		WHERE f.run = $1 AND t.digest = $2 ORDER BY f.id LIMIT 1`, run, Digest(task))
+	if members == "" || err != nil {
+		return nil, "", err
+	}
+	hosts, err = selectMap[int, int](ctx, r, "SELECT s.place, s.host FROM set_hosts s JOIN runs r ON r.host_set = s.host_set WHERE r.id = $1", run)
+	return hosts, members, err
+}

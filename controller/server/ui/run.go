@@ -30,6 +30,7 @@ type runHead struct {
 	Dirty          bool
 	Took           time.Duration
 	Counts         record.Counts
+	StoppedHosts   runindex.StoppedHosts
 	HostCount      int // also those that still run their first task
 	Paths          runlog.Paths
 	Inventory      string
@@ -144,13 +145,19 @@ func (p *runPages) outline(r *http.Request, id string) (*runlog.Log, error) {
 
 func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), runindex.StateOf(r), inCheckMode(r.Summary), r.Hosts, r.Took()
+	h.StoppedHosts = runindex.StoppedHostsOf(r)
 	recaps := r.Recaps()
 	h.Counts, h.Paths, h.Cut, h.Incomplete = record.Count(recaps), runlog.PathsOf(r), r.Cut, r.End.Incomplete()
 	h.Inventory, h.From = h.Paths.Text(runindex.InventoryName(r.Summary)), record.Dir(filepath.Dir(r.Path)).From(r.ID)
 	if user, project := model.SplitSender(h.From); project != "" {
 		h.From = user + " for the project " + project
 	}
-	if h.Sentence = sentence(h.State, h.Counts); h.Sentence == string(h.State) { // the status label says it
+	recaps = h.StoppedHosts.AddTo(recaps)
+	counts := h.Counts
+	if !h.State.Succeeded() { // the total includes the hosts that the run did not reach
+		counts = record.Count(recaps)
+	}
+	if h.Sentence = sentence(h.State, counts); h.Sentence == string(h.State) { // the status label says it
 		h.Sentence = ""
 	} else if h.Check && r.State == record.StateChanged {
 		h.Sentence = hostsOf(h.Counts.Changed, h.Counts, "would change")

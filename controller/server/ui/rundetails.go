@@ -66,6 +66,7 @@ type hostRunPage struct {
 	ID, Title, Host string
 	Running, Check  bool
 	Paths           runlog.Paths
+	State           record.State
 	Recap           *record.HostRecap
 	Details         []*record.Detail
 	Tasks           []hostTask
@@ -89,11 +90,12 @@ func (p *runPages) hostInRun(w http.ResponseWriter, r *http.Request) error {
 	page := &hostRunPage{ID: id, Title: runindex.Title(report.Summary), Host: host, Details: details, Running: report.State == record.StateRunning}
 	page.Check, page.Paths = inCheckMode(report.Summary), runlog.PathsOf(report)
 	report, _ = report.WithProgress()
-	recaps, waiting := activeRunOf(report).withWaiting(report.Recaps())
+	stopped := runindex.StoppedHostsOf(report)
+	recaps, waiting := activeRunOf(report).withWaiting(stopped.AddTo(report.Recaps()))
 	page.Waiting = waiting[host]
 	for _, h := range recaps {
 		if h.Host == host {
-			page.Recap = h
+			page.Recap, page.State = h, stopped.State(h)
 		}
 	}
 	for _, t := range report.Tasks {

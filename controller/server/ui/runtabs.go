@@ -57,7 +57,9 @@ func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
 			tab.Error, tab.Stats = head.Paths.Text(report.Cause()), report.End.Stats
 		}
 		if head.Going == nil {
-			tab.Bar = runBar(head.Counts, head.Check)
+			s := head.StoppedHosts
+			stopped := []share{{"none", "incomplete", len(s.Incomplete)}, {"none", "not run", len(s.NotRun)}}
+			tab.Bar = bar(append(runShares(s.Others, head.Check), stopped...)...)
 		}
 		rescues := runlog.RescuesOf(report)
 		failures, rescued := report.SplitErrors(func(f *record.Finding, host string) bool {
@@ -85,10 +87,10 @@ func (p *runPages) runHosts(w http.ResponseWriter, r *http.Request) error {
 	return p.runTab(w, r, "runhosts", func(head *runHead, report *record.Report) (any, error) {
 		list := newList(r, "", "Filter by name")
 		status := list.choose("status", "Status", "", "All statuses", "failed", "Failed", "unreachable", "Unreachable",
-			"changed", runLabel(record.StateChanged, head.Check).Word, "ok", "OK", "running", "Running")
-		hosts, waiting := head.Going.withWaiting(report.Recaps())
+			"changed", runLabel(record.StateChanged, head.Check).Word, "ok", "OK", "running", "Running", "incomplete", "Incomplete", "not run", "Not run")
+		hosts, waiting := head.Going.withWaiting(head.StoppedHosts.AddTo(report.Recaps()))
 		hosts = slices.DeleteFunc(hosts, func(h *record.HostRecap) bool {
-			state := h.State()
+			state := head.StoppedHosts.State(h)
 			if waiting[h.Host] {
 				state = record.StateRunning
 			}

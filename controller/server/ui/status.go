@@ -6,6 +6,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/updates"
 )
 
@@ -37,6 +38,8 @@ var runLabels = map[record.State]statusLabel{
 	record.StateInterrupted:     {"none", "Interrupted"},
 	record.StateCancelled:       {"none", "Canceled"},
 	record.StateNotEvaluated:    {"none", "Not evaluated"},
+	runindex.StateIncomplete:    {"none", "Incomplete"},
+	runindex.StateNotRun:        {"none", "Not run"},
 }
 
 var deliveryLabels = map[model.DeliveryState]statusLabel{

@@ -1,0 +1,99 @@
+package runindex
+
+import (
+	"context"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/store"
+)
+
+// The states of hosts that neither failed nor finished in a run, as in the terminal's summary.
+const (
+	StateIncomplete record.State = "incomplete"
+	StateNotRun     record.State = "not run"
+)
+
+// StoppedHosts has the hosts that neither failed nor finished in a run.
+type StoppedHosts struct {
+	Incomplete, NotRun []string // sorted
+	// Others counts the remaining hosts.
+	Others record.Counts
+}
+
+// StoppedHostsOf finds the hosts on which a run has ended early or never started.
+func StoppedHostsOf(r *record.Report) (s StoppedHosts) {
+	unfinished := map[string]bool{}
+	if r.End != nil {
+		unfinished = setOf(r.End.Unfinished)
+	}
+
+	// The hosts of an interrupted batch may have started a task that has no result.
+	started := map[string]bool{}
+	interrupted := r.State == record.StateInterrupted || r.State == record.StateCancelled
+	if interrupted && len(r.Tasks) > 0 {
+		started = setOf(r.Tasks[len(r.Tasks)-1].Play.Hosts)
+	}
+
+	var others []*record.HostRecap
+	for _, recap := range r.Recaps() {
+		if unfinished[recap.Host] {
+			started[recap.Host] = true
+		} else {
+			others = append(others, recap)
+		}
+	}
+	s.Others = record.Count(others)
+
+	for host := range unfinished {
+		if started[host] {
+			s.Incomplete = append(s.Incomplete, host)
+		} else {
+			s.NotRun = append(s.NotRun, host)
+		}
+	}
+	slices.Sort(s.Incomplete)
+	slices.Sort(s.NotRun)
+	return s
+}
+
+// State returns the state of a host in the run.
+func (s StoppedHosts) State(recap *record.HostRecap) record.State {
+	if _, found := slices.BinarySearch(s.Incomplete, recap.Host); found {
+		return StateIncomplete
+	}
+	if _, found := slices.BinarySearch(s.NotRun, recap.Host); found {
+		return StateNotRun
+	}
+	return recap.State()
+}
+
+// AddTo returns recaps with an empty one for each stopped host that has none.
+func (s StoppedHosts) AddTo(recaps []*record.HostRecap) []*record.HostRecap {
+	listed := map[string]bool{}
+	for _, recap := range recaps {
+		listed[recap.Host] = true
+	}
+	all := slices.Clone(recaps)
+	for _, host := range slices.Concat(s.Incomplete, s.NotRun) {
+		if !listed[host] {
+			all = append(all, &record.HostRecap{Host: host})
+		}
+	}
+	return all
+}
+
+// stoppedPlaces returns the places in a run's host set of the hosts that were stopped by the
+// failures of others. See markUnfinished.
+func stoppedPlaces(ctx context.Context, db store.Reader, run *store.IndexedRun) (map[int]bool, error) {
+	places := map[int]bool{}
+	if run.State != record.StateSomeFailed && run.State != record.StateSomeUnreachable {
+		return places, nil
+	}
+	hosts, members, err := db.FindingHosts(ctx, run.ID, unfinishedFinding)
+	stopped := parseRanges(members)
+	for place, host := range hosts {
+		places[place] = stopped.has(host)
+	}
+	return places, err
+}
