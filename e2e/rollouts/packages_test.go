@@ -191,7 +191,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 		t.Errorf("expected a warning about packages, got %+v", request)
 	}
 	path = fmt.Sprint("/api/v2/pipelines/", request.ID)
-	s.await(path, model.PipelineSucceeded)
+	stops(model.PipelineFailed, "has not reversed the upgrades on h1: extra")
 	l.MustExec("h1", "test -e /etc/extra.conf")
 	expect("h1", "extra", "3")
 	expect("h2", "extra", "2")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+	"time"
 
 	"volant/controller/cli"
 	"volant/controller/record"
@@ -95,5 +96,24 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 		return r, nil
 	}
-	return j.follow(ctx, c, request, j.showRequest)
+	return j.follow(ctx, c, request, j.showRollback)
+}
+
+// showRollback is showRequest for a rollback, which can fail although its run has succeeded.
+func (p *runner) showRollback(ctx context.Context, c *client.Client, r *client.Request) error {
+	err := p.showRequest(ctx, c, r)
+	if err != nil || r.Pipeline != "" {
+		return err
+	}
+	for !r.Ended() {
+		time.Sleep(pollPipelineEvery) // the API does not announce changes of a request
+		if r, err = c.Request(ctx, r.ID); err != nil {
+			return err
+		}
+	}
+	if r.Error == "" {
+		return nil
+	}
+	p.printStatus("%s", record.Printable(r.Error))
+	return &cli.Exit{Code: codeUnsuccessful}
 }

@@ -28,7 +28,7 @@ type request struct {
 	Asked    time.Time          `json:"asked"`
 	Approver string             `json:"approver,omitempty"`
 	Run      string             `json:"run,omitempty" doc:"The name of the run, once it has started"`
-	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost,held,pipeline_failed,undone,plan_failed" doc:"Why the run did not complete"`
+	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost,held,pipeline_failed,undone,plan_failed,upgrades_kept" doc:"Why the run did not complete"`
 	Error    string             `json:"error,omitempty"`
 	Waits    string             `json:"waits,omitempty" doc:"Why the request is waiting"`
 	Server   string             `json:"server,omitempty" doc:"The ID of the server that runs the request or, before it starts, of the server that received it"`

@@ -92,8 +92,10 @@ var requestStatuses = map[model.RequestState]RequestStatus{
 // canceledStatuses has the causes of a canceled request that are statuses of their own.
 var canceledStatuses = map[model.Cause]RequestStatus{model.CauseRejected: "rejected", model.CauseExpired: "expired"}
 
-// failedStatuses has the same for a pipeline that did not succeed.
-var failedStatuses = map[model.Cause]RequestStatus{model.CausePipelineFailed: "failed", model.CauseUndone: "undone"}
+// failedStatuses has the same for a pipeline or a rollback that did not succeed.
+var failedStatuses = map[model.Cause]RequestStatus{
+	model.CausePipelineFailed: "failed", model.CauseUpgradesKept: "failed", model.CauseUndone: "undone",
+}
 
 // Schema implements huma.SchemaProvider.
 func (RequestStatus) Schema(huma.Registry) *huma.Schema {

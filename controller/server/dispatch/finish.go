@@ -164,6 +164,10 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 	if err != nil {
 		return err
 	}
+	kept, err := dq.Requests.Rollbacks().KeptUpgrades(ctx, q)
+	if err != nil {
+		return err
+	}
 
 	err = dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		now, err := tx.Request(ctx, q.ID)
@@ -196,6 +200,8 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 				next.Error = lost
 			} else if endLost && next.Error == "" {
 				next.Error = "The end of this run could not be written to its record; the disk may have been full. The run may have finished, so it is not retried."
+			} else if !incomplete(p) {
+				requests.NoteKeptUpgrades(next, kept)
 			}
 		})
 	})

@@ -140,6 +140,15 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 		return dq.Requests.DiscardPlan(ctx, q, p.Inputs.Release)
 	}
 
+	kept := ""
+	if event == queue.EmptyPlan {
+		planned := *q
+		planned.Run = check.Run
+		if kept, err = dq.Requests.Rollbacks().KeptUpgrades(ctx, &planned); err != nil {
+			return err
+		}
+	}
+
 	reserved := false
 	if event == queue.Bind {
 		reserved, err = dq.hasOlderServer(ctx, p.Inputs.Release)
@@ -164,6 +173,7 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			if event == queue.EmptyPlan { // the check is all that it has to show
 				next.Run = check.Run
 				next.Started = check.Started
+				requests.NoteKeptUpgrades(next, kept)
 			} else if event == queue.Bind && next.State == model.RequestAwaitingApproval {
 				next.AwaitingSince = dq.Now()
 			}

@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
+	"volant/controller/server/requests"
 )
 
 // refuseHostless returns a model.UserError if a plan without hosts would release a revision other than a
@@ -71,9 +72,14 @@ func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed b
 	if err != nil {
 		return false, err
 	}
+	kept, err := dq.Requests.Rollbacks().KeptUpgrades(ctx, q)
+	if err != nil {
+		return false, err
+	}
 	check = cmp.Or(check, &model.Request{Started: q.Requested})
 	return true, dq.Requests.Apply(ctx, q, queue.EmptyPlan, func(next *model.Request) {
 		next.Run = q.Options.Plan.Run
 		next.Started = check.Started // a revision that was applied since then stays the later one
+		requests.NoteKeptUpgrades(next, kept)
 	})
 }

@@ -23,6 +23,8 @@ type Pipeline struct {
 	HaltedFor []string `json:",omitempty"`
 	// Leftovers are the sorted hosts that may keep changes of its waves after their rollback.
 	Leftovers []string `json:",omitempty"`
+	// KeptUpgrades names the upgrades that a requested rollback has not reversed so far.
+	KeptUpgrades string `json:",omitempty"`
 
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration

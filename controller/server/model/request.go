@@ -39,6 +39,10 @@ const (
 
 	CausePipelineFailed Cause = "pipeline_failed" // a stage of its pipeline failed, or an undo is incomplete
 	CauseUndone         Cause = "undone"          // its rollout was undone
+
+	// CauseUpgradesKept is of a rollback that has left upgraded packages. It does not keep the
+	// revision from being released.
+	CauseUpgradesKept Cause = "upgrades_kept"
 )
 
 // Request is a RunSpec and its progress.

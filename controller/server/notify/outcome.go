@@ -80,7 +80,7 @@ func outcomeOf(o store.RequestResult) string {
 		return string(record.StateInterrupted)
 	case o.State == model.RequestFailed && o.Requester.Kind == model.ByUser:
 		return ""
-	case o.State == model.RequestFailed:
+	case o.State == model.RequestFailed, o.Cause == model.CauseUpgradesKept:
 		return "failed"
 	case (state == record.StateInterrupted || state == record.StateCancelled) && o.Cause != "" && o.Cause != model.CauseSuperseded:
 		if o.Cause == model.CauseStopped {

@@ -88,6 +88,8 @@ type Ended struct {
 	Departed   Departures
 	Skipped    []string // hosts that an undo has itself found to have departed
 	Leftovers  []string // of a rollback; as in model.Pipeline
+
+	KeptUpgrades string // as in model.Pipeline
 }
 
 func (e Ended) apply(m *machine) bool {
@@ -98,6 +100,7 @@ func (e Ended) apply(m *machine) bool {
 	if HasRequest(*s) {
 		e.keepFailures(failedTasks(s.Attempts[:len(s.Attempts)-1]))
 		m.closeAttempt(e)
+		m.KeptUpgrades = e.KeptUpgrades
 	}
 	m.noteDepartures(e.Departed)
 	s.Departed = union(s.Departed, e.Skipped)

@@ -70,6 +70,8 @@ func (m *machine) finish() {
 			hosts += " that stayed"
 		}
 		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace("It has not succeeded on "+hosts+", so nothing was released. "+m.exceptions()))
+	} else if m.KeptUpgrades != "" {
+		m.end(model.PipelineFailed, model.CauseUpgradesKept, strings.TrimSpace(m.KeptUpgrades+" "+m.exceptions()))
 	} else {
 		m.end(model.PipelineSucceeded, "", m.exceptions())
 	}

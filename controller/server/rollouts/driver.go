@@ -133,6 +133,9 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 			continue
 		}
 		ended.Stage = i
+		if ended.KeptUpgrades, err = ro.Requests.Rollbacks().KeptUpgrades(ctx, q); err != nil {
+			return nil, err
+		}
 		if len(mayHaveDeparted(p, ended)) == 0 {
 			return ro.StoreEvent(ctx, q, p, *ended)
 		}

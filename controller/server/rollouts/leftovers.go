@@ -12,6 +12,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/requests"
 	"volant/controller/server/store"
 	"volant/internal/transaction"
 	"volant/wire"
@@ -87,7 +88,7 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 // keptUpgrades returns the packages that some steps have replaced, and later ones have not changed.
 func keptUpgrades(changed, restored []change.Step) []transaction.Change {
 	touched := effectsOf(restored)
-	return slices.DeleteFunc(netChanges(recordedPackages(changed)), func(c transaction.Change) bool {
+	return slices.DeleteFunc(netChanges(requests.RecordedPackages(changed)), func(c transaction.Change) bool {
 		_, isRestored := touched["package "+c.Name]
 		isReplaced := c.Old != "" && c.New != "" && c.Old != c.New
 		return isRestored || !isReplaced

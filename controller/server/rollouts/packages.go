@@ -12,8 +12,8 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/internal/transaction"
-	"volant/wire"
 )
 
 // checkPackages is the gate that a wave with packages has after its bake time and after Resume. If
@@ -92,36 +92,13 @@ func (ro *Service) installedByWaves(ctx context.Context, report *plan.Report, p 
 			continue
 		}
 		installed[host] = nil
-		for _, c := range netChanges(slices.Concat(certain[host], recordedPackages(steps[host]))) {
+		for _, c := range netChanges(slices.Concat(certain[host], requests.RecordedPackages(steps[host]))) {
 			for version := range strings.FieldsSeq(c.New) { // rpm keeps several kernels
 				installed[host] = append(installed[host], transaction.Change{Name: c.Name, New: version})
 			}
 		}
 	}
 	return installed, nil
-}
-
-// recordedPackages returns what some steps have done to named packages.
-func recordedPackages(steps []change.Step) (changes []transaction.Change) {
-	for _, step := range steps {
-		for _, c := range step.Changes {
-			isNamed := c.Name != "" && c.Name != "*"
-			isRPMKey := strings.HasPrefix(c.Name, "gpg-pubkey")
-			if c.Kind == wire.ChangePackage && isNamed && !isRPMKey {
-				changes = append(changes, transaction.Change{Name: c.Name, Old: versionIn(c.Before), New: versionIn(c.After)})
-			}
-		}
-	}
-	return changes
-}
-
-// versionIn returns the version in a recorded state such as "1.2, held", or "" if it has none.
-func versionIn(state string) string {
-	if state == "configuration files only" {
-		return ""
-	}
-	version, _, _ := strings.Cut(state, ",")
-	return version
 }
 
 // netChanges returns the first old and the last new version of each package, sorted by name.

@@ -51,7 +51,8 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 // countAsOneRun records what a successful run on all hosts of a job would: the job's last success,
 // and that other hosts have left the job.
 func countAsOneRun(ctx context.Context, tx *store.Tx, q *model.Request, p *model.Pipeline) (err error) {
-	if p.State != model.PipelineSucceeded || q.Options.Partial() {
+	allSucceeded := p.State == model.PipelineSucceeded || p.Cause == model.CauseUpgradesKept
+	if !allSucceeded || q.Options.Partial() {
 		return nil
 	}
 	if !q.Options.Check {

@@ -190,7 +190,7 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 	e.Rollback = o.Rollback != nil
 	isStage := o.Parent != nil && (o.Parent.Kind == model.StageWave || o.Parent.Kind == model.StageSlice)
 	whole := !o.Partial() && !e.Repeats && !isStage
-	finished := q.State == model.RequestFinished && q.Error == ""
+	finished := (q.State == model.RequestFinished && q.Error == "") || q.Cause == model.CauseUpgradesKept
 	planOnly := o.Plan != nil && (q.Pipeline != "" || q.Run == o.Plan.Run) // it has no run of its own
 	if q.Pipeline != "" && !finished {
 		p, err := r.db.Pipeline(ctx, q.ID)
@@ -233,6 +233,12 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 		return e, err
 	}
 	state, err := r.db.PipelineState(ctx, o.Parent.Pipeline)
+	if state == model.PipelineFailed && e.Rollback {
+		parent, err := r.db.Request(ctx, o.Parent.Pipeline)
+		if err != nil || (parent != nil && parent.Cause == model.CauseUpgradesKept) {
+			return e, err
+		}
+	}
 	if state != model.PipelineSucceeded {
 		e.Rollout = o.Parent.Pipeline
 		e.Open = state.Open()

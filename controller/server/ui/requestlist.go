@@ -54,7 +54,7 @@ func (p *jobPages) requests(w http.ResponseWriter, r *http.Request) error {
 func (p *jobPages) finishedRuns(ctx context.Context, requests []*model.Request) (map[string]*model.Run, error) {
 	var ids []string
 	for _, q := range requests {
-		if q.State == model.RequestFinished && q.Pipeline == "" {
+		if q.State == model.RequestFinished && q.Pipeline == "" && q.Cause != model.CauseUpgradesKept {
 			ids = append(ids, q.Run)
 		}
 	}

@@ -174,6 +174,8 @@ func requestStatus(q *model.Request) statusLabel {
 		return statusLabel{"waits", "Queued"}
 	case q.State == model.RequestRunning:
 		return runLabels[record.StateRunning]
+	case q.Cause == model.CauseUpgradesKept:
+		return pipelineLabels[model.PipelineFailed]
 	case q.State == model.RequestFinished:
 		return statusLabel{"none", "Finished"}
 	case q.Cause == model.CauseRejected, q.Cause == model.CauseNotAdmitted:
