@@ -247,6 +247,10 @@ func (c *Context) concat(nodes []any) (any, error) {
 		return nil, nil
 	case 1:
 		return nodes[0], nil
+	case 2:
+		if nodes[1] == endOfJoined && !*c.run.untrusted {
+			return nodes[0], nil
+		}
 	}
 	n := 0
 	texts := true

@@ -92,6 +92,10 @@ var listFilters = []string{
 	"difference", "flatten", "intersect", "list", "map", "reject", "rejectattr", "select", "selectattr", "sort", "union", "unique",
 }
 
+// endOfJoined is the empty node after a text that joinNodes has made. That text has no origin of
+// its own, so it can be a result without being copied.
+var endOfJoined = value.NewTemplate("", value.Pos{})
+
 // joinNodes returns output with the same text in fewer nodes. Several nodes remain several, because
 // a sole node has rules of its own.
 func joinNodes(nodes []any) []any {
@@ -107,7 +111,7 @@ func joinNodes(nodes []any) []any {
 			return nodes
 		}
 	}
-	return []any{text.String(), ""}
+	return []any{text.String(), endOfJoined}
 }
 
 // shared returns the values that the render's Sharer has for p, and applies their effects to c.
