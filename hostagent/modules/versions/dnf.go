@@ -49,6 +49,8 @@ type pluginReport struct {
 	Error string `json:"error"`
 	// TooLarge is the size of a download that exceeds the room.
 	TooLarge int64 `json:"too_large"`
+	// Skipped names the repositories that a simulation has left out because of skip_if_unavailable.
+	Skipped []string `json:"skipped"`
 }
 
 func nevras(changes []transaction.Change) []string {
@@ -132,11 +134,18 @@ func (d *dnf) simulate(ctx context.Context, t *wire.Task, fresh bool) (*wire.Out
 		}
 		request.Cache = filepath.Join(dir, request.Expire)
 	}
-	t, _, err := d.configured(t, request)
+	t, dir, err := d.configured(t, request)
 	if err != nil {
 		return nil, err
 	}
-	return d.Run(ctx, t)
+	out, err := d.Run(ctx, t)
+	if err != nil || !succeeded(out) {
+		return out, err
+	}
+	if skipped := readReport(dir, out).Skipped; len(skipped) > 0 {
+		warn(out, fmt.Sprintf("Updates may be missing, because dnf has skipped unavailable repositories: %.500s.", strings.Join(skipped, ", ")))
+	}
+	return out, nil
 }
 
 func (d *dnf) canRestrict() bool {

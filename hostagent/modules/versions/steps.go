@@ -158,14 +158,19 @@ func (x *task) install(ctx context.Context, t *wire.Task) (out *wire.Outcome, er
 		return out, err
 	}
 	if len(omitted) > 0 {
-		warnings, _ := out.Result.Lookup("warnings").(*value.List)
-		if warnings == nil {
-			warnings = value.ListOf()
-		}
-		warnings.Items = append(warnings.Items, "After the earlier tasks, these changes of the plan were not needed: "+transaction.List(omitted)+".")
-		out.Result.Set("warnings", warnings)
+		warn(out, "After the earlier tasks, these changes of the plan were not needed: "+transaction.List(omitted)+".")
 	}
 	return out, x.verify(ctx, out, changes)
+}
+
+// warn adds a warning to the result of a task.
+func warn(out *wire.Outcome, message string) {
+	warnings, _ := out.Result.Lookup("warnings").(*value.List)
+	if warnings == nil {
+		warnings = value.ListOf()
+	}
+	warnings.Items = append(warnings.Items, message)
+	out.Result.Set("warnings", warnings)
 }
 
 // differences compares the changes of a simulation with those that are allowed.

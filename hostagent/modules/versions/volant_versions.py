@@ -54,6 +54,7 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         super().__init__(base, cli)
         with open(os.path.join(HERE, "request.json")) as file:
             self.request = json.load(file)
+        self.enabled: List[dnf.repo.Repo] = []
         self.host_cache = base.conf.cachedir
         self.cache: str = self.request["cache"]
         if not self.cache:
@@ -76,6 +77,7 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         return os.path.join(self.cache, f"{repo.id}.loaded")
 
     def config(self) -> None:
+        self.enabled = list(self.base.repos.iter_enabled())
         if not self.cache:
             return
         expire = self.request["expire"]
@@ -95,6 +97,7 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         if self.request["prefer"]:
             self.prefer(self.request["prefer"])
         if not self.request["restrict"]:
+            write_report(skipped=sorted(repo.id for repo in self.enabled if not repo.enabled))
             return
         try:
             self.restrict(self.request["only"])
