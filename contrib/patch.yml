@@ -1,14 +1,14 @@
 # Installs updates with apt or dnf, restarts outdated services or reboots, and fails if a unit is
-# failed, keeps restarting or has stopped afterward. It also fails if a hold, pin or exclude blocks a
-# security update or a named one. It runs under Volant and ansible-core. Set these variables in the
-# inventory or with -e:
+# failed, keeps restarting or has stopped afterward. It also fails if a hold, pin, exclude or
+# dependency blocks a security update or a named one. It runs under Volant and ansible-core. Set
+# these variables in the inventory or with -e:
 #
-#   patch_packages       a list of names: update only these packages (default: all)
+#   patch_packages       a list of names or patterns: update only these packages (default: all)
 #   patch_security_only  update only packages that have a security update (default: false)
 #   patch_reboot         reboot if that is required (default: true)
 #   patch_no_restart     a list of shell patterns of units not to restart (default: see below)
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
-#   patch_ignore_held    a list of names of packages whose updates may be blocked
+#   patch_ignore_held    a list of names of packages that may be blocked or installed twice
 #   patch_serial         the sizes of the batches; only with -e (default: one host, then 25%)
 - name: Patch
   hosts: all
@@ -17,16 +17,18 @@
   serial: "{{ patch_serial | default([1, '25%']) }}"
   vars:
     names: "{{ patch_packages | default([]) }}"
+    names_regex: "({{ (names or ['*']) | join('|') | replace('.', '[.]') | replace('+', '[+]') | replace('?', '.') | replace('*', '.*') }})$"
     security_only: "{{ patch_security_only | default(false) | bool }}"
     uses_apt: "{{ ansible_facts.pkg_mgr == 'apt' }}"
     no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
-    lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}"
+    lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}\n{{ dnf_left.stdout | default('') }}"
     held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
     held_fixes: "{{ lists | regex_findall('security (.+)') | intersect(held) }}"
-    withheld: "{{ (held if names and not security_only | bool else held_fixes) | intersect(names or held) }}"
-    unfinished: "{{ lists | regex_findall('unfinished (.+)') }}"
+    withheld: "{{ (held if names and not security_only | bool else held_fixes) | select('match', names_regex) | list }}"
+    duplicates: "{{ lists | regex_findall('duplicate (.+)') | difference(ignored_packages) }}"
+    unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
     reboot_reasons: "{{ found | select('match', 'reboot ') | map('replace', 'reboot ', '', 1) | list }}"
@@ -128,7 +130,7 @@
 
     - name: Install security updates with apt
       ansible.builtin.apt:
-        name: "{{ fixes | select('in', names or fixes) | list }}"
+        name: "{{ fixes | select('match', names_regex) | list }}"
         state: latest
         only_upgrade: true
       vars:
@@ -186,7 +188,7 @@
         possible=$(upgrades --refresh '--setopt=*.skip_if_unavailable=False') || exit
 
         for name in $NAMES; do
-          { rpm -q --whatprovides "$name" || query list "$name"; } >/dev/null || { echo "No package matches $name" >&2; exit 1; }
+          { rpm -q --whatprovides "$name" || query $unlocked list "$name"; } >/dev/null || { echo "No package matches $name" >&2; exit 1; }
         done
 
         all=$(upgrades $unlocked) || exit
@@ -225,6 +227,24 @@
         security: "{{ security_only }}"
       register: all_dnf
       when: not uses_apt | bool
+
+    # With best=False, dnf skips an update whose dependencies it cannot install, and succeeds.
+    # An update that is only newer than the plan is not blocked.
+    - name: Find what dnf has left out
+      ansible.builtin.shell: |
+        # Prints "held NAME", "security NAME", and "duplicate NAME" for an unfinished upgrade.
+        export LC_ALL=C
+        dnf -qy --disablerepo='*' repoquery --duplicates --qf='duplicate %{name}\n' || exit
+        pending=$(dnf -qy repoquery --upgrades --qf='%{name}\n') || exit
+        [ -n "$pending" ] || exit 0
+        skipped=$(dnf --assumeno --setopt=best=False upgrade |
+          awk '/^[A-Z]/ { skipping = /^Skipping packages/ } skipping && /^ [^ ]/ { print $1 }' |
+          grep -xF "$pending") || exit 0
+        printf 'held %s\n' $skipped
+        dnf -qy repoquery --upgrades --security --qf='security %{name}\n' $skipped
+      register: dnf_left
+      changed_when: false
+      when: not uses_apt | bool and not ansible_check_mode
 
     - name: Find what still runs old code
       ansible.builtin.shell: &find_outdated |

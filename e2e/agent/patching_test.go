@@ -238,10 +238,18 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	h.MustExec("h1", "touch -d '30 days ago' /var/cache/dnf/test-*/repodata/*")
 	h.ask("updates", 4, "days old")
 
+	// One update lacks a dependency, one is excluded, and an upgrade has left the old version.
+	repository.Publish(harness.Package{Name: "fixed", Version: "4", Security: true, Requires: []string{"absent"}})
+	h.MustExec("h1", "rpm --install --justdb --force $(find /srv/rpm -name 'lab-tool-2.0*')")
+	h.patch(2, "not in patch_ignore_held: fixed, held. Partly installed: lab-tool.", "-e", `{"patch_packages": ["fixed", "he*"]}`)
+
 	h.patch(2, "No package matches fxied", "-e", `{"patch_packages": ["held", "fxied"]}`)
 	h.MustExec("h1", "echo skip_if_unavailable=True >>/etc/yum.repos.d/test.repo")
 	if err := os.RemoveAll(filepath.Join(filepath.Dir(repository.File("fixed", "1")), "..", "repodata")); err != nil {
 		t.Fatal(err)
 	}
 	h.patch(2, "Failed to download metadata")
+	site := h.File("latest.yml", "[{hosts: all, gather_facts: false, become: true, tasks: [dnf: {name: '*', state: latest, update_cache: true}]}]")
+	out, code = h.Run(time.Minute, "volant", "plan", "-i", h.Inventory(), site)
+	h.Want(out, code, 0, "dnf has skipped unavailable repositories: test.")
 }
