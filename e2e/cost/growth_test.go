@@ -61,7 +61,7 @@ func TestCostPerHostDoesNotGrow(t *testing.T) {
 				}
 				return
 			}
-			// In this form each host renders a variable of each other, so it shows that growth is detected.
+			// Here each host renders a variable of each other, which must be detected.
 			wantGrowth := form == "labels"
 			if grows := after > before*allowedGrowth; grows != wantGrowth {
 				t.Errorf("expected growth of the allocations per host to be %v, got %.0f and then %.0f", wantGrowth, before, after)

@@ -22,7 +22,7 @@ func loadedName(s stmt) (name string, ok bool) {
 	return name, ok
 }
 
-// scanLoads notes the templates that t loads by name, and whether it binds a name before one of them.
+// scanLoads notes the templates that t loads by name, and whether it binds a name before that.
 func scanLoads(t *Template, body []stmt) {
 	binds := false
 	walk(body, func(expr) {}, func(s stmt) {

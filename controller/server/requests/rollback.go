@@ -11,8 +11,8 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/revision"
-	"volant/controller/server/runspec"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
 
