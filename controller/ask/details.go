@@ -46,6 +46,9 @@ func (d *Details) Lines() []string {
 	var lines []string
 	for _, u := range d.Updates {
 		line := fmt.Sprintf("%s (%s) %s -> %s", u.Name, u.Arch, u.Installed, u.Available)
+		if u.Replaces != "" {
+			line = fmt.Sprintf("%s (%s) %s replaces %s %s", u.Name, u.Arch, u.Available, u.Replaces, u.Installed)
+		}
 		if u.Security {
 			line += ", security" + since(u.Since)
 		}

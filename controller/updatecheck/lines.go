@@ -78,6 +78,9 @@ func (l *lines) flush() {
 func dueUpdates(all []updates.Update) []record.Update {
 	due := make([]record.Update, 0, len(all))
 	for _, u := range all {
+		if u.Replaces != "" {
+			u.Installed = u.Replaces + " " + u.Installed
+		}
 		if u.Due() {
 			due = append(due, record.Update{Package: u.Name, Installed: u.Installed, Version: u.Available, Security: u.Security, Note: string(u.Blocked)})
 		}

@@ -64,7 +64,7 @@ func (p *Packages) validate() {
 	p.Security.validate(0, 0)
 	for i := range p.Updates {
 		u := &p.Updates[i]
-		u.Name, u.Arch = clean(u.Name), clean(u.Arch)
+		u.Name, u.Arch, u.Replaces = clean(u.Name), clean(u.Arch), clean(u.Replaces)
 		u.Installed, u.Available = clean(u.Installed), clean(u.Available)
 		u.Since = plausible(u.Since)
 		if !slices.Contains([]Block{"", Held, Pinned, Phased}, u.Blocked) {

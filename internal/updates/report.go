@@ -47,6 +47,8 @@ type Update struct {
 	// versions are installed, as with kernels, Installed is the newest.
 	Installed string `json:"installed"`
 	Available string `json:"available"`
+	// Replaces names the package that a new one makes obsolete. Installed is then its version.
+	Replaces string `json:"replaces,omitempty"`
 	// Security is set if Available, or a version between the two, is a security update.
 	Security bool `json:"security,omitempty"`
 	// Blocked says why an ordinary upgrade does not install the update. It is empty if it does.

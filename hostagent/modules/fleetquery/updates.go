@@ -60,7 +60,8 @@ func (q *patchQuery) updates(found updates.Packages, onlySecurity bool, part str
 		return termResult{}, unknown("%s", found.Reason)
 	}
 	selected := slices.DeleteFunc(slices.Clone(found.Updates), func(u updates.Update) bool {
-		return (onlySecurity && !u.Security) || !strings.Contains(u.Name, part)
+		matches := strings.Contains(u.Name, part) || strings.Contains(u.Replaces, part)
+		return (onlySecurity && !u.Security) || !matches
 	})
 	if onlySecurity && len(selected) == 0 && !found.Security.Known {
 		return termResult{}, unknown("%s", found.Security.Reason)

@@ -127,6 +127,9 @@ func mergeUpdates(allowed, all []rpmPackage, installed map[string][]rpmPackage, 
 		}
 		seen[key] = true
 		update := updates.Update{Name: offer.name, Arch: offer.arch, Installed: installedVersion(installed, offer), Available: offer.version}
+		if len(installed[offer.name]) == 0 {
+			update.Replaces = offer.replaces
+		}
 		if i >= len(allowed) {
 			update.Blocked = updates.Held
 		}

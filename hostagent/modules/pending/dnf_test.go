@@ -54,7 +54,7 @@ FEDORA-2 bugfix   None   kernel-5.14-30.x86_64 2024-01-02 00:00:00
 		{Name: "kernel", Arch: "x86_64", Installed: "5.14-20", Available: "5.14-30"},
 		{Name: "a-package-with-a-long-name", Arch: "noarch", Installed: "1:1-1", Available: "1:2-1"},
 		{Name: "nodejs", Arch: "x86_64", Installed: "16.1-1", Available: "16.2-1"},
-		{Name: "new", Arch: "noarch", Installed: "1-1", Available: "3-1"},
+		{Name: "new", Arch: "noarch", Installed: "1-1", Available: "3-1", Replaces: "old"},
 		{Name: "locked", Arch: "noarch", Installed: "1-1", Available: "2-1", Security: true, Since: date, Blocked: updates.Held},
 	}
 	if diff := cmp.Diff(want, mergeUpdates(offers, all, installed, advisories)); diff != "" {
