@@ -156,6 +156,9 @@ func (p *packageTask) send(ctx context.Context, r *transaction.Request) (actions
 			err = fmt.Errorf("the host reported invalid packages: %w", err)
 		}
 	}
+	if answer != nil && answer.Skipped != "" {
+		h.warn(events.Warning{Msg: "Updates may be missing, because dnf has skipped unavailable repositories: " + record.Cell(answer.Skipped) + "."})
+	}
 	reached := !errors.As(err, new(*actions.Unreachable))
 	p.shared.mu.Lock()
 	defer p.shared.mu.Unlock()
@@ -202,7 +205,7 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 		res, answer.Changes = p.skipUpgrade(transaction.List(untested)), nil
 		res.Delete("skipped") // apply runs the task with no package available
 	}
-	h.try.Packages = &plan.PackageTrial{Resolved: true, Changes: answer.Changes}
+	h.try.Packages = &plan.PackageTrial{Resolved: true, Changes: answer.Changes, SkippedRepository: answer.Skipped != ""}
 	if r.Step == transaction.Install && p.shared.Versions != nil {
 		p.shared.Versions.Add(p.key(), p.shareable(slices.Concat(planned.Changes, answer.Kept)))
 	}

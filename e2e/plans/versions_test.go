@@ -86,7 +86,8 @@ func TestPackageVersions(t *testing.T) {
 	profiles, cases := "default,redhat", []func(*mirror){upgradeInstallsPlannedVersions, droppedVersionIsStale}
 	if *versionProfiles != "" {
 		profiles = *versionProfiles
-		cases = append(cases, loopsAndConstraints, removals, addedRepository, alteredDownloadIsStale, fullDiskIsStale, selectedUpgrades, backgroundTask, withoutFastPaths, killedApply)
+		cases = append(cases, heldPackageIsStale, supersededNameIsApplied, skippedRepositoryIsShown,
+			loopsAndConstraints, removals, addedRepository, alteredDownloadIsStale, fullDiskIsStale, selectedUpgrades, backgroundTask, withoutFastPaths, killedApply)
 	}
 	for profile := range strings.SplitSeq(profiles, ",") {
 		t.Run(profile, func(t *testing.T) {
@@ -129,6 +130,37 @@ func droppedVersionIsStale(m *mirror) {
 	m.MustExec("h1", "test ! -e /root/first")
 }
 
+func heldPackageIsStale(m *mirror) {
+	m.planTasks(m.pick("apt: {upgrade: dist, update_cache: true}", "dnf: {name: '*', state: latest, update_cache: true}"), "demo  2-R -> 4-R")
+	for _, name := range []string{"demo", "demo library other"} {
+		m.MustExec("h1", m.pick("apt-mark hold "+name, "echo exclude="+name+" >>/etc/yum.repos.d/test.repo"))
+		m.volant("apply site.plan", 6, "held, excluded or changed since the plan: demo")
+		m.MustExec("h1", m.pick("apt-mark unhold "+name, "sed -i /^exclude/d /etc/yum.repos.d/test.repo"))
+	}
+	m.expect("demo", "2")
+}
+
+func supersededNameIsApplied(m *mirror) {
+	if !m.isDNF {
+		return
+	}
+	m.Publish(pkg{Name: "more", Version: "1"})
+	m.planTasks("dnf: {name: [demo-1, more], update_cache: true}", "+ package  more  1-R")
+	m.volant("apply site.plan", 0)
+	m.expect("demo", "2", "more", "1")
+}
+
+func skippedRepositoryIsShown(m *mirror) {
+	if !m.isDNF {
+		return
+	}
+	m.MustExec("h1", `printf '[down]\nbaseurl=file:///missing\nskip_if_unavailable=1\n' >/etc/yum.repos.d/down.repo`)
+	m.planTasks("dnf: {name: demo, state: latest, update_cache: true}", "demo  2-R -> 4-R", "an unavailable repository was skipped")
+	m.planTasks("dnf: {name: more, state: latest, update_cache: true}", "1 may change", "a repository is unavailable")
+	m.volant("apply site.plan", 0, "skipped unavailable repositories: down")
+	m.MustExec("h1", "rm /etc/yum.repos.d/down.repo")
+}
+
 func loopsAndConstraints(m *mirror) {
 	shared := []string{"shared"}
 	m.Publish(pkg{Name: "shared", Version: "1"}, pkg{Name: "one", Version: "1.1", Requires: shared}, pkg{Name: "one", Version: "2.0"},
@@ -158,7 +190,7 @@ func removals(m *mirror) {
 	m.Publish(pkg{Name: "rival", Version: "1", Conflicts: []string{"two"}})
 	m.planTasks("MODULE: {name: rival, update_cache: true"+m.pick("", ", allowerasing: true")+"}", "+ package  rival  1-R", "- package  two  1-R")
 	m.MustExec("h1", m.pick("dpkg --remove two", "rpm --erase two"))
-	m.volant("apply site.plan", 6, "would make another change than planned (not needed: the removal of two")
+	m.volant("apply site.plan", 6, "would make another change than planned (held, excluded or changed since the plan: the removal of two")
 	m.install(m.pick("two=1", "two-1"))
 	m.volant("apply site.plan", 0)
 	m.expect("rival", "1", "two", "")

@@ -70,6 +70,8 @@ type Answer struct {
 	Converged bool `json:"converged,omitempty"`
 	// Unavailable says why Request.Changes cannot be downloaded.
 	Unavailable string `json:"unavailable,omitempty"`
+	// Skipped lists the unavailable repositories that dnf has left out, so Changes may be incomplete.
+	Skipped string `json:"skipped,omitempty"`
 }
 
 var storeName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_-]{7,127}$`)
@@ -105,5 +107,6 @@ func DecodeAnswer(text string) (*Answer, error) {
 		return nil, err
 	}
 	a.Unavailable = fmt.Sprintf("%.1000s", a.Unavailable)
+	a.Skipped = fmt.Sprintf("%.500s", a.Skipped)
 	return a, errors.Join(Validate(a.Changes), Validate(a.Kept), Validate(a.Behind))
 }

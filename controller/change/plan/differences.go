@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"volant/internal/transaction"
 )
 
 // difference is how a task on a host departs from the plan.
@@ -22,6 +24,7 @@ type difference struct {
 const (
 	otherEffect = "would make another change than planned"
 	notNeeded   = "has a planned change that is already made or not needed"
+	noPackages  = "would change none of its planned packages"
 	notReached  = "is in the plan, but would not run"
 	otherBatch  = "has run_once, and would not run because the limit divides the batches of serial differently from the plan"
 )
@@ -124,6 +127,9 @@ func (h *Hold) compare(host string, now map[string][]*Binding) (found []differen
 			case matched[b] || b.Class == ClassAtApply || undecided || len(found) > before:
 			case len(now[task]) == 0 && h.moved(task):
 				found = append(found, difference{task: task, text: otherBatch, explained: true})
+			case b.Class == ClassChange && b.Packages != "":
+				changes, _ := transaction.Parse(b.Packages) // Decode has validated them
+				found = append(found, difference{task: task, text: noPackages, detail: omittedPackages(changes), explained: true})
 			case b.Class == ClassChange:
 				found = append(found, difference{task: task, text: notNeeded, explained: true})
 			default:

@@ -47,6 +47,9 @@ func (c *Collector) entry(it *Item, t *Trial, f finding) (e entryKey, hidden boo
 	if f.caveat != "" {
 		e.reason = "It " + f.caveat + "."
 	}
+	if t.Packages != nil && t.Packages.SkippedRepository && f.caveat != caveatSkipped {
+		e.reason = strings.TrimSpace(e.reason + " An unavailable repository was skipped.")
+	}
 	unknown := it.terms().unknownNames()
 	if t.Content.Level > Certain {
 		unknown = append(unknown, "content")

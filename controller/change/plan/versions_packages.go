@@ -22,6 +22,9 @@ const (
 // caveatSources is the value of Entry.Caveat after a change of repositories, pins or holds.
 const caveatSources = "follows a change of the package sources"
 
+// caveatSkipped is the value of Entry.Caveat for PackageTrial.SkippedRepository.
+const caveatSkipped = "may miss updates, because a repository is unavailable"
+
 // PackageTrial is what a host has reported about an item of apt or dnf.
 type PackageTrial struct {
 	// Resolved says that Changes are complete, and are from fresh lists if the item needs those.
@@ -29,6 +32,8 @@ type PackageTrial struct {
 	Changes  []transaction.Change
 	// OldAgent says that the agent cannot resolve or fix versions.
 	OldAgent bool
+	// SkippedRepository says that Changes lack the packages of an unavailable repository.
+	SkippedRepository bool
 
 	versions Versions
 	follows  bool
@@ -102,6 +107,7 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 
 	_, names := it.subjects(transaction.NameArguments...)
 	mayBeRemoved := p.removal && p.hasName(names, "")
+	mayMissUpdates := trial.SkippedRepository && args.DependsOnLists()
 	switch {
 	case trial.OldAgent:
 		trial.versions = VersionsNotFixed
@@ -110,6 +116,9 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 	case p.lists.sourcesChanged && !args.Removes() && (t.Changed || args.DependsOnLists()):
 		trial.versions = VersionsAtApply
 		return finding{class: ClassAtApply, caveat: caveatSources, result: Uncertainty{Level: Unknown, Reason: caveatSources}}
+	case mayMissUpdates && !t.Changed:
+		trial.versions = VersionsAtApply
+		return finding{class: ClassAtApply, caveat: caveatSkipped, result: Uncertainty{Level: Unknown, Reason: caveatSkipped}}
 	case !t.Changed && (!args.DependsOnLists() || mayBeRemoved): // only an earlier task can give it work
 		trial.versions = VersionsAtApply
 	default:
@@ -187,7 +196,12 @@ func otherPackages(planned, now *Binding) (detail string, fewer bool) {
 			return " (not planned: " + c.Name + " " + versionsText(c) + ")", false
 		}
 	}
-	return " (not needed: " + transaction.List(slices.DeleteFunc(before, func(c transaction.Change) bool { return slices.Contains(after, c) })) + ")", true
+	return omittedPackages(slices.DeleteFunc(before, func(c transaction.Change) bool { return slices.Contains(after, c) })), true
+}
+
+// omittedPackages is the detail of a difference for planned changes that a task no longer makes.
+func omittedPackages(changes []transaction.Change) string {
+	return " (held, excluded or changed since the plan: " + transaction.List(changes) + ")"
 }
 
 // Hide masks the secrets in a message of a host.

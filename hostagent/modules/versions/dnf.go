@@ -41,6 +41,7 @@ type pluginRequest struct {
 	Restrict bool     `json:"restrict"`
 	Only     []string `json:"only"`
 	Files    string   `json:"files"`
+	Names    []string `json:"names"`
 	Room     int64    `json:"room"`
 }
 
@@ -142,9 +143,7 @@ func (d *dnf) simulate(ctx context.Context, t *wire.Task, fresh bool) (*wire.Out
 	if err != nil || !succeeded(out) {
 		return out, err
 	}
-	if skipped := readReport(dir, out).Skipped; len(skipped) > 0 {
-		warn(out, fmt.Sprintf("Updates may be missing, because dnf has skipped unavailable repositories: %.500s.", strings.Join(skipped, ", ")))
-	}
+	d.skipped = readReport(dir, out).Skipped
 	return out, nil
 }
 
@@ -168,7 +167,7 @@ func (d *dnf) restrict(ctx context.Context, t *wire.Task, changes []transaction.
 
 	var report pluginReport
 	for i := 0; i < len(stored)+2 && report.TooLarge == 0; i++ {
-		request := pluginRequest{Expire: "never", Restrict: true, Only: nevras(changes), Files: d.store.files(), Room: room}
+		request := pluginRequest{Expire: "never", Restrict: true, Only: nevras(changes), Files: d.store.files(), Names: d.args.Names(), Room: room}
 		request.Cache = filepath.Join(parent, strconv.Itoa(min(i, len(stored))))
 		if i > len(stored) {
 			request.Expire = "all"

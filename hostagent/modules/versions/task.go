@@ -70,6 +70,8 @@ type task struct {
 	before  installed
 	// readOnly says that the sub-task is in check mode, and so must not change the host's lists.
 	readOnly bool
+	// skipped names the unavailable repositories that the last simulation has left out.
+	skipped []string
 }
 
 // Requested reports whether a sub-task has a request.

@@ -7,6 +7,7 @@ request.json, beside this file, has these keys:
     prefer    NEVRAs that hide the other versions of their packages, if they can be had
     restrict  whether only the NEVRAs in "only" are available
     files     the directory into which those are downloaded
+    names     the packages as the task specifies them
     room      the number of bytes that may be downloaded
 """
 
@@ -20,6 +21,7 @@ from typing import Any, Dict, List
 import dnf
 import dnf.exceptions
 import dnf.package
+import dnf.subject
 import hawkey
 
 HERE = os.path.dirname(__file__)
@@ -129,11 +131,27 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         packages = list(chosen.values())
         paths = {p: os.path.join(self.request["files"], p.returnIdSum()[1] + ".rpm") for p in packages}
         self.download(paths)
-        self.base.sack.add_excludes(available.difference(available.filter(pkg=packages)))
+        kept = available.filter(pkg=packages + self.named_but_unneeded(packages))
+        self.base.sack.add_excludes(available.difference(kept))
 
         # The module still verifies the signatures of these files.
         dnf.package.Package.localPkg = lambda package: paths[package]
         self.base.download_packages = lambda *args, **kwargs: None
+
+    def named_but_unneeded(self, planned: List[dnf.package.Package]) -> List[dnf.package.Package]:
+        """Return the matches of the names that match no installed or planned package.
+
+        The module must find them to see that a newer version or a replacement satisfies the task.
+        The caller's simulation rejects a task that would install one.
+        """
+        unneeded: List[dnf.package.Package] = []
+        if not self.base.conf.strict:  # the module skips a name without a match
+            return unneeded
+        for name in self.request["names"] or []:
+            matches = dnf.subject.Subject(name).get_best_query(self.base.sack)
+            if not matches.installed() and set(matches).isdisjoint(planned):
+                unneeded.extend(matches)
+        return unneeded
 
     def download(self, paths: Dict[dnf.package.Package, str]) -> None:
         needed = [package for package, path in paths.items() if not is_intact(package, path)]
