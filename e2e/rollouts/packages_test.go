@@ -119,8 +119,15 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	repository.Delete("demo", "2")
 	l.MustExec("h2", refresh+" && touch /run/continue")
 	s.control(path, "resume")
-	stops(model.PipelinePaused, "on h2 since the wave began: crashes.service")
+	stops(model.PipelinePaused, "on h2 since its wave began: crashes.service")
 	l.MustExec("h2", "systemctl reset-failed")
+
+	// A service of the earlier wave exits without an error.
+	l.MustExec("h1", `printf '[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/exits.service`)
+	l.MustExec("h1", "systemctl enable --now exits")
+	s.control(path, "resume")
+	stops(model.PipelinePaused, "Stopped on h1 since its wave began: exits.service.")
+	l.MustExec("h1", "systemctl disable exits")
 	s.control(path, "resume")
 	s.await(path, model.PipelineSucceeded)
 	for _, host := range []string{"h1", "h2"} {
@@ -174,8 +181,9 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	repository.Publish(harness.Package{Name: "extra", Version: "4", Script: awaitContinue})
 	repository.Delete("extra", "2")
 	l.MustExec("h1", "touch /run/continue")
-	stops(model.PipelineFailed, "Packages are not downgraded. Still installed on h1: extra")
+	stops(model.PipelineFailed, "has not reversed the recorded upgrades on h1: extra")
 	expect("h1", "extra", "3")
+	l.Eventually("h2", leftovers, "0")
 
 	// A requested rollback restores a file, and installs no newer version either.
 	l.MustExec("h1", "rm /etc/extra.conf")
@@ -191,7 +199,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 		t.Errorf("expected a warning about packages, got %+v", request)
 	}
 	path = fmt.Sprint("/api/v2/pipelines/", request.ID)
-	stops(model.PipelineFailed, "has not reversed the upgrades on h1: extra")
+	stops(model.PipelineFailed, "has not reversed the recorded upgrades on h1: extra")
 	l.MustExec("h1", "test -e /etc/extra.conf")
 	expect("h1", "extra", "3")
 	expect("h2", "extra", "2")

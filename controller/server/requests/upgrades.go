@@ -53,7 +53,8 @@ func (rb Rollbacks) KeptUpgrades(ctx context.Context, q *model.Request) (string,
 	if len(hosts) == 0 {
 		return "", nil
 	}
-	return fmt.Sprintf("The rollback has not reversed the upgrades on %s: %s. Downgrade these packages yourself, or release fixed versions.",
+	return fmt.Sprintf("The rollback has not reversed the recorded upgrades on %s: %s. "+
+		"If volant ask shows that they are still installed, downgrade them yourself, or release fixed versions.",
 		model.HostList(slices.Sorted(maps.Keys(hosts))), model.HostList(slices.Sorted(maps.Keys(versions)))), nil
 }
 

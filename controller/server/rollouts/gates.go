@@ -138,7 +138,7 @@ func (ro *Service) judge(ctx context.Context, q *model.Request, p *model.Pipelin
 	}
 	e.Departed = departed
 	if len(hosts) > 0 {
-		e.Results = slices.Concat(ro.query(ctx, q, s, hosts), e.Results, ro.checkPackages(ctx, q, p, s, hosts))
+		e.Results = slices.Concat(ro.query(ctx, q, s, hosts), e.Results, ro.checkPackages(ctx, q, p, wave, hosts))
 	}
 	return e
 }

@@ -6,20 +6,23 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"volant/controller/change"
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/controller/server/requests"
 	"volant/internal/transaction"
 )
 
+const packagesGate = "package versions and services"
+
 // checkPackages is the gate that a wave with packages has after its bake time and after Resume. If
 // its hosts have other versions by then, the other gates say nothing about those that later hosts
 // would get. It never fails, since the cause may be unrelated to the rollout.
-func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model.Pipeline, s model.Stage, hosts []string) []model.GateResult {
+func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model.Pipeline, wave int, hosts []string) []model.GateResult {
+	s := p.Stages[wave]
 	resumed := len(s.Gates) > 0 || p.LastAction.Time.After(s.Finished)
 	if !resumed && p.Bake == 0 {
 		return nil
@@ -29,49 +32,91 @@ func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model
 		return nil
 	}
 
-	var expected map[string][]transaction.Change
+	var offline []string
 	if err == nil {
-		expected, err = ro.installedByWaves(ctx, report, p, model.Without(hosts, p.Held))
+		offline, err = ro.inspectWaves(ctx, q, report, p, wave, hosts)
 	}
-	if err == nil && len(expected) > 0 {
-		err = ro.inspectHosts(ctx, q, expected, s.Started)
-	}
-	r := model.GateResult{Gate: model.Gate{Name: "package versions and services"}, Time: ro.Now(), Verdict: model.GatePassed}
+	r := model.GateResult{Gate: model.Gate{Name: packagesGate}, Time: ro.Now(), Verdict: model.GatePassed}
 	if err != nil {
 		r.Verdict, r.Message = model.GateInconclusive, err.Error()
+	} else if len(offline) > 0 {
+		r.Message = "Offline hosts of earlier waves were not checked again: " + model.HostList(offline) + "."
 	}
 	return []model.GateResult{r}
 }
 
-// inspectHosts fails unless all hosts confirm that they have their versions, and that no service
-// has crashed since a time.
-func (ro *Service) inspectHosts(ctx context.Context, q *model.Request, expected map[string][]transaction.Change, since time.Time) error {
-	spec, project, err := ro.Requests.Listable(ctx, probeOf(q))
-	if err != nil {
-		return err
+// inspectWaves inspects the judged hosts of a wave, and then those of the earlier waves, since a
+// package may take longer than one bake time to fail. In a job with converge the latter may be
+// offline, and are then returned.
+func (ro *Service) inspectWaves(ctx context.Context, q *model.Request, report *plan.Report, p *model.Pipeline, wave int, judged []string) (offline []string, _ error) {
+	hosts := make([][]string, wave+1) // by stage
+	hosts[wave] = judged
+	for i, s := range p.Stages[:wave] {
+		wasOverruled := slices.ContainsFunc(s.Gates, func(r model.GateResult) bool {
+			return r.Name == packagesGate && r.Verdict != model.GatePassed
+		})
+		switch {
+		case wasOverruled: // Skip has accepted the state of all hosts so far
+			clear(hosts[:i])
+		case s.Kind == model.StageWave:
+			hosts[i] = model.Without(pipeline.Applied(p, s), judged)
+		}
 	}
-	findings, err := ro.Executor.Inspect(ctx, spec, project, ro.Requests.Unseal(q), expected, since)
+	installed, err := ro.installedByWaves(ctx, report, p, model.Without(slices.Concat(hosts...), p.Held))
 	if err != nil {
-		return fmt.Errorf("listing the packages and services: %w", err)
+		return nil, err
 	}
 
-	var silent []string
+	for i, names := range slices.Backward(hosts) {
+		expected := map[string][]transaction.Change{}
+		for _, host := range names {
+			if changes, found := installed[host]; found {
+				expected[host] = changes
+			}
+		}
+		silent, err := ro.inspectHosts(ctx, q, expected, p.Stages[i])
+		if err != nil {
+			return nil, err
+		}
+		if mayBeOffline := p.Converges && i < wave; len(silent) > 0 && !mayBeOffline {
+			return nil, model.Errorf("The packages and services of %s could not be listed. Resume tries again, and Skip continues without the gates.", model.HostList(silent))
+		}
+		offline = append(offline, silent...)
+	}
+	return offline, nil
+}
+
+// inspectHosts fails if a host lacks one of its versions, or a service has crashed or stopped since
+// its wave. It returns the hosts that have not answered.
+func (ro *Service) inspectHosts(ctx context.Context, q *model.Request, expected map[string][]transaction.Change, wave model.Stage) (silent []string, _ error) {
+	if len(expected) == 0 {
+		return nil, nil
+	}
+	spec, project, err := ro.Requests.Listable(ctx, probeOf(q))
+	if err != nil {
+		return nil, err
+	}
+	findings, err := ro.Executor.Inspect(ctx, spec, project, ro.Requests.Unseal(q), expected, wave)
+	if err != nil {
+		return nil, fmt.Errorf("listing the packages and services: %w", err)
+	}
+
 	for _, host := range slices.Sorted(maps.Keys(expected)) {
 		switch f, answered := findings[host]; {
 		case !answered:
 			silent = append(silent, host)
 		case len(f.Missing) > 0:
-			return model.Errorf("%s no longer has %s, so the gates cannot judge what the rollout installs. "+
+			return nil, model.Errorf("%s no longer has %s, so the gates cannot judge what the rollout installs. "+
 				"Cancel the rollout, and request the job again when the packages are fixed.", host, transaction.List(f.Missing))
 		case len(f.Crashed) > 0:
-			return model.Errorf("Failed or restarted by systemd on %s since the wave began: %.500s. "+
+			return nil, model.Errorf("Failed or restarted by systemd on %s since its wave began: %.500s. "+
 				"If the packages are not the cause, run systemctl reset-failed there and resume.", host, record.Cell(model.HostList(f.Crashed)))
+		case len(f.Stopped) > 0:
+			return nil, model.Errorf("Stopped on %s since its wave began: %.500s. "+
+				"If the packages are not the cause, start or disable these services and resume, or skip the gates.", host, record.Cell(model.HostList(f.Stopped)))
 		}
 	}
-	if len(silent) > 0 {
-		return model.Errorf("The packages and services of %s could not be listed. Resume tries again, and Skip continues without the gates.", model.HostList(silent))
-	}
-	return nil
+	return silent, nil
 }
 
 // installedByWaves returns the versions that a rollout has installed on those of some hosts that

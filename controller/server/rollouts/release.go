@@ -2,6 +2,7 @@ package rollouts
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ func (ro *Service) releaseHosts(ctx context.Context, q *model.Request, p *model.
 	if q.Options.Plan == nil || p.Kind != model.PipelineRollout {
 		return
 	}
+	probe := probeOf(q)
 	spec, id := q.RunSpec, runspec.DownloadsID(q.RunSpec, p.ID)
 	ro.Work.Go(func() { // ends with revokeWithin, or with Run
 		ctx, cancel := context.WithTimeout(model.Unrestricted(context.WithoutCancel(ctx)), executor.RevokeWithin)
@@ -29,12 +31,20 @@ func (ro *Service) releaseHosts(ctx context.Context, q *model.Request, p *model.
 			}
 		}()
 		hosts := ro.hostsWithDownloads(ctx, spec, p)
+		hasDownloads := len(hosts) > 0
 		if runspec.RolloutID(spec, p.ID) != "" {
 			hosts = sortedSet(append(hosts, ro.changedHosts(ctx, p)...))
 		}
-		if err := ro.releaseOn(ctx, spec, id, hosts); err != nil {
+		err := ro.releaseOn(ctx, spec, id, hosts)
+		if err == nil && !hasDownloads {
+			return
+		}
+
+		// A play may log in as another user than the inventory names.
+		released, playsErr := ro.releaseInPlays(ctx, probe, id, hosts)
+		if err != nil && len(model.Without(hosts, released)) > 0 {
 			ro.Log.Warn("Some hosts keep the undo data or the downloads of a rollout that has ended. Release it with volant agent release-undo --rollout",
-				"pipeline", p.ID, "rollout", id, "error", err)
+				"pipeline", p.ID, "rollout", id, "error", errors.Join(err, playsErr))
 		}
 	})
 }
@@ -72,6 +82,21 @@ func (ro *Service) changedHosts(ctx context.Context, p *model.Pipeline) (hosts [
 		}
 	}
 	return model.Without(sortedSet(hosts), pipeline.Departed(p))
+}
+
+// releaseInPlays is releaseOn with the logins of the plays. It returns the hosts that it has
+// released.
+func (ro *Service) releaseInPlays(ctx context.Context, q *model.Request, id string, hosts []string) ([]string, error) {
+	project, j, err := ro.Requests.CurrentJob(q)
+	if err != nil {
+		return nil, err
+	}
+	spec, err := ro.Requests.BuildSpec(q.RunSpec, project, j, q.Content)
+	if err != nil {
+		return nil, err
+	}
+	spec.Options.Hosts = hosts
+	return ro.Executor.ReleaseInPlays(ctx, spec, project, id)
 }
 
 func (ro *Service) releaseOn(ctx context.Context, s model.RunSpec, id string, hosts []string) error {

@@ -1,0 +1,45 @@
+#!/bin/sh
+# Prints crashed/UNIT for each service that has failed, or that systemd has restarted, since a wave
+# began. Prints stopped/UNIT for each enabled one that has exited by itself since then, or was
+# stopped after the wave: its tasks may stop services on purpose. It leaves out jobs, logins and
+# the units in $ignored. $began and $finished are the Unix times of the wave.
+# shellcheck disable=SC2154 # the caller assigns those three
+[ -d /run/systemd/system ] || exit 0
+export LC_ALL=C TZ=UTC
+booted=$(systemctl show -p FinishTimestampMonotonic) || exit
+units=$(systemctl show --all -p Id,Type,Transient,SubState,NRestarts,IOSchedulingClass \
+  -p TriggeredBy,StopWhenUnneeded,BusName,UnitFileState,WantedBy,RequiredBy \
+  -p InactiveExitTimestamp,StateChangeTimestamp,ActiveExitTimestamp \
+  -p InactiveExitTimestampMonotonic,ActiveExitTimestampMonotonic,ExecMainExitTimestampMonotonic '*.service') || exit
+
+printf '%s\n' "$units" | awk -v RS= -v OFS=, -v booted="${booted#*=}" -F '\n' '{
+  split("", unit)
+  for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
+  if (unit["Type"] == "oneshot" || unit["Transient"] == "yes" || unit["Id"] ~ /^user@|getty[@.]|^volant-agent/) next
+  if (unit["SubState"] ~ /failed|auto-restart/) print "crashed", unit["Id"], unit["StateChangeTimestamp"]
+  else if (unit["NRestarts"] > 0) print "crashed", unit["Id"], unit["InactiveExitTimestamp"]
+
+  has_ended = unit["SubState"] == "dead" && unit["ActiveExitTimestampMonotonic"] > 0
+  wanted = (unit["WantedBy"] unit["RequiredBy"]) != ""
+  on_demand = unit["TriggeredBy"] != "" || unit["StopWhenUnneeded"] == "yes" || (unit["BusName"] != "" && unit["UnitFileState"] != "enabled")
+  idle_job = unit["Type"] == "idle" || unit["IOSchedulingClass"] == 3
+  if (!has_ended || !wanted || on_demand || idle_job) next
+
+  # systemctl stop deactivates a unit before its process exits.
+  exited = unit["ExecMainExitTimestampMonotonic"]
+  kind = (exited > 0 && exited <= unit["ActiveExitTimestampMonotonic"]) ? "exited" : "stopped"
+  if (booted == 0 || unit["InactiveExitTimestampMonotonic"] <= booted) kind = "started_at_boot"
+  print kind, unit["Id"], unit["ActiveExitTimestamp"], unit["InactiveExitTimestamp"]
+}' | while IFS=, read -r kind unit time started; do
+  case " $ignored " in *" $unit "*) continue ;; esac
+  time=$(date -d "$time" +%s)
+  [ "$time" -ge "$began" ] || continue
+  case $kind in
+    crashed) printf 'crashed/%s\n' "$unit"; continue ;;
+    stopped) [ "$time" -gt "$finished" ] || continue ;;
+    started_at_boot) # it may be a job, unless it was running at the end of the wave
+      [ "$time" -gt "$finished" ] || continue
+      [ "$(date -d "$started" +%s)" -le "$finished" ] || continue ;;
+  esac
+  printf 'stopped/%s\n' "$unit"
+done
