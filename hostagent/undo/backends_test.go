@@ -129,3 +129,29 @@ func TestDatabaseSucceedsOneOfItsOwnType(t *testing.T) {
 		t.Errorf("expected all paths, got %q", got)
 	}
 }
+
+func TestCompletedJobIsNotStartedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		closed                        uint16
+		lockout, restarted, completed bool
+	}{
+		"all ports are open":      {completed: true},
+		"sshd is down":            {closed: 22, lockout: true, completed: true},
+		"its own port is closed":  {closed: 81, lockout: true},
+		"another port is closed":  {closed: 22},
+		"it started with the run": {restarted: true},
+	} {
+		ports := serving("", 22, 81).Ports
+		s := servicesOf(&system.Running{Ports: slices.Clone(ports)})
+		s.began, s.plan.host.Lockout = time.Now(), c.lockout
+		started := s.began.Add(-time.Second)
+		if c.restarted {
+			started = s.began.Add(time.Second)
+		}
+		job := &system.ServiceStatus{Name: "billing", Unit: system.Unit{Finished: true, Settings: "PORT=81"}}
+		open := slices.DeleteFunc(ports, func(port system.Port) bool { return port.Number == c.closed })
+		if s.completedJob(t.Context(), job, started, open) != c.completed {
+			t.Errorf("%s: expected completed = %t", name, c.completed)
+		}
+	}
+}

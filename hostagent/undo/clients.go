@@ -33,7 +33,7 @@ func (s portSurvey) newClients() (list []client) {
 			c.units = decide.RequiredUnits(content)
 		}
 		for _, use := range decide.PortUses(content, s.local) {
-			if use.Addressed || len(p.oldServicesOf(file)) > 0 {
+			if use.NamesServer() || len(p.oldServicesOf(file)) > 0 {
 				c.ports = append(c.ports, use.Number)
 			}
 		}

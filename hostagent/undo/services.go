@@ -228,8 +228,25 @@ func (s *services) judgeDown(ctx context.Context, v *system.ServiceStatus) (expe
 	if verb == verbStop {
 		return related || at.Before(s.ended.Add(lastCommands)), !at.After(s.ended)
 	}
+	if verb == verbStart && s.completedJob(ctx, v, at, system.ReadRunning().Ports) {
+		return false, false
+	}
 	daemon := !v.Unit.Static && !v.Unit.Finished // see checkFinished for the others
 	return related || daemon, related && verb == verbStart
+}
+
+// completedJob reports whether a service began before the run and has exited with 0, so that
+// starting it would repeat its work. If a port is no longer open, it may have been a server.
+func (s *services) completedJob(ctx context.Context, v *system.ServiceStatus, started time.Time, open []system.Port) bool {
+	if !v.Unit.Finished || !started.Before(s.began) || s.firstEntry(v) != nil {
+		return false
+	}
+
+	return !slices.ContainsFunc(s.beforeRun.Ports, func(port system.Port) bool {
+		closed := !port.Ephemeral && !slices.Contains(open, port)
+		// In a lockout, the closed port may be that of sshd.
+		return closed && (!s.plan.host.Lockout || portSurvey{services: s}.hasPort(ctx, v, port.Number))
+	})
 }
 
 // retired reports whether a service is down by a later run, or by a change that stays.

@@ -52,6 +52,7 @@ func (p *plan) addEvidence(ctx context.Context) {
 	data.addMissingLogDirs()
 	data.addOwnedData(ctx)
 	data.addUnsavedData()
+	data.addUnlinkedData()
 
 	p.addKeyPairs(ctx)
 	p.addChangedValues(ctx)

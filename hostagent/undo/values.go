@@ -9,7 +9,6 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
-	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -44,6 +43,8 @@ func (p *plan) addChangedValues(ctx context.Context) {
 			f.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
 		}
 	}
+
+	addAdoptedValues(p, rewritten)
 
 	// A client may have the password under any name, or in a URL.
 	for _, password := range gained[:min(len(gained), maxPasswords)] {
@@ -95,7 +96,7 @@ func (p *plan) dropKnownNames() bool {
 		if budget <= 0 || !decide.IsConfig(file) {
 			continue
 		}
-		if st := usage.Stat(file); st == nil || st.Mtim.Nano() >= p.sim.h.steps[0].time {
+		if !modifiedBefore(file, p.sim.h.steps[0].time) {
 			continue
 		}
 		content := readStart(file)

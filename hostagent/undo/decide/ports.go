@@ -19,6 +19,12 @@ type PortUse struct {
 	Addressed bool
 }
 
+// NamesServer reports whether the use has a host, or an option such as DB_PORT with a port that is
+// unlikely to be there by chance.
+func (u PortUse) NamesServer() bool {
+	return u.Addressed || (!strings.EqualFold(u.Option, "port") && IsEndpoint(strconv.Itoa(int(u.Number))))
+}
+
 var (
 	// hostAndPort has the host, the port, and the colon that follows in a container's port mapping.
 	hostAndPort = lazyregexp.New(`(\[[0-9a-fA-F:]+\]|[\w.-]+):(\d{1,5})\b(:?)`)

@@ -52,6 +52,15 @@ func NewPasswords(old, now []byte) (gained []string, replaced bool) {
 	return gained, lost && len(gained) > 0
 }
 
+// HasPassword reports whether configuration has a password. An ordinary word counts only in an
+// option for passwords, and a reference to a variable or a file is not a password.
+func HasPassword(content []byte, password string) bool {
+	if strings.IndexAny(password, "$%{/") == 0 || CountName(content, password) == 0 {
+		return false
+	}
+	return IsDistinctive(password) || slices.Contains(passwords(content), password)
+}
+
 func passwords(content []byte) (values []string) {
 	const limit = 1000
 	for line := range strings.Lines(string(content)) {

@@ -6,6 +6,7 @@ package usage
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +21,7 @@ const maxStatus = 16 << 10
 
 // Process is a process of this host, as far as the current user may see it.
 type Process struct {
+	PID int
 	UID uint32
 	// Groups are its group IDs, including the supplementary ones.
 	Groups []uint32
@@ -33,6 +35,10 @@ type Process struct {
 	Args     []string
 	Dir      string   // the working directory
 	Writes   []string // the files that it has open for writing
+	// Unlinked are the former names of deleted or replaced files that it has open for writing.
+	Unlinked []string
+	// Sockets are the inode numbers of its sockets.
+	Sockets []string
 	// Memory is the size of its own data in bytes, in RAM and in swap.
 	Memory uint64
 }
@@ -50,7 +56,7 @@ func Processes() (all []Process) {
 // readProcess leaves out what it cannot read, since the process may end or belong to another user.
 func readProcess(pid int, args []string) Process {
 	dir := "/proc/" + strconv.Itoa(pid)
-	p := Process{Args: args}
+	p := Process{PID: pid, Args: args}
 	p.Program, _ = os.Readlink(dir + "/exe")
 	p.Dir, _ = os.Readlink(dir + "/cwd")
 
@@ -73,14 +79,36 @@ func readProcess(pid int, args []string) Process {
 	for _, fd := range descriptors {
 		name := dir + "/fd/" + fd.Name()
 		file, _ := os.Readlink(name)
-		if !filepath.IsAbs(file) || strings.HasSuffix(file, " (deleted)") {
+		if inode, isSocket := strings.CutPrefix(file, "socket:"); isSocket {
+			p.Sockets = append(p.Sockets, strings.Trim(inode, "[]"))
+		}
+		if !filepath.IsAbs(file) {
 			continue
 		}
-		if link := Stat(name); link != nil && link.Mode&0o200 != 0 {
+		if link := Stat(name); link == nil || link.Mode&0o200 == 0 {
+			continue
+		}
+
+		if former, deleted := strings.CutSuffix(file, " (deleted)"); deleted {
+			p.Unlinked = append(p.Unlinked, former)
+		} else {
 			p.Writes = append(p.Writes, file)
 		}
 	}
 	return p
+}
+
+// Serves reports whether a process of the service has the server's end of a Unix socket.
+func (s *Service) Serves(socket string) bool {
+	inodes := map[string]bool{}
+	for line := range strings.Lines(string(Head("/proc/net/unix", maxConfigBytes))) {
+		if fields := strings.Fields(line); len(fields) == 8 && fields[7] == socket {
+			inodes[fields[6]] = true
+		}
+	}
+	return slices.ContainsFunc(s.Processes, func(p Process) bool {
+		return slices.ContainsFunc(p.Sockets, func(inode string) bool { return inodes[inode] })
+	})
 }
 
 // idsIn returns the numbers in a field of /proc/PID/status.
