@@ -53,6 +53,8 @@ type LockoutRequest struct {
 	// LoginHome and Connection are the login's HOME and SSH_CONNECTION. The host sets them.
 	LoginHome  string `json:"login_home,omitempty"`
 	Connection string `json:"connection,omitempty"`
+	// Passwordless says that the controller has no SSH password for the login.
+	Passwordless bool `json:"passwordless,omitempty"`
 	// Server is the URL of the server that started the run, for the verdict.
 	Server string `json:"server,omitempty"`
 }

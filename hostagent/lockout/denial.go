@@ -39,15 +39,20 @@ func (h *host) sshdSettings(ctx context.Context, r wire.LockoutRequest) (login, 
 	return l, settings
 }
 
-// deniedBy returns the option in the output of sshd -T that refuses the login, or "".
-func (l login) deniedBy(settings string) string {
+// parseSettings returns the values in the output of sshd -T, by their options in lower case.
+func parseSettings(settings string) map[string][]string {
 	values := map[string][]string{}
 	for line := range strings.Lines(settings) {
 		option, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		option = strings.ToLower(option)
 		values[option] = append(values[option], value)
 	}
+	return values
+}
 
+// deniedBy returns the option in the output of sshd -T that refuses the login, or "".
+func (l login) deniedBy(settings string) string {
+	values := parseSettings(settings)
 	byName := slices.Contains(values["usedns"], "yes")
 	isUser := func(pattern string) bool { return l.matches(pattern, false) }
 	mayBeUser := func(pattern string) bool {

@@ -22,6 +22,8 @@ type sshdState struct {
 	Valid   bool `json:"valid,omitempty"`
 	Enabled bool `json:"enabled,omitempty"`
 	Admits  bool `json:"admits,omitempty"` // see login.deniedBy
+	// Authenticates is the result of host.mayAuthenticate.
+	Authenticates bool `json:"authenticates,omitempty"`
 	// Unit is the digest of its unit files, and Listens has the addresses in its configuration.
 	Unit    string           `json:"unit,omitempty"`
 	Listens []netip.AddrPort `json:"listens,omitempty"`
@@ -32,6 +34,7 @@ func (h *host) readSSHD(ctx context.Context, r wire.LockoutRequest) sshdState {
 	return sshdState{
 		Valid: h.testSSHD(ctx) == nil, Enabled: h.sshdEnabled(ctx), Admits: l.deniedBy(settings) == "",
 		Unit: h.readSSHDUnit().digest(), Listens: listenAddresses(settings),
+		Authenticates: h.mayAuthenticate(r, l.name, settings),
 	}
 }
 

@@ -107,3 +107,46 @@ func TestDisarmExaminesTheUnitArgumentsAndAddressesOfSSHD(t *testing.T) {
 		}
 	}
 }
+
+func TestDisarmRequiresAnAuthenticationMethod(t *testing.T) {
+	const keys, passwords = "pubkeyauthentication yes\n", "passwordauthentication yes\n"
+	const noKeys, movedKeys = "pubkeyauthentication no\n", keys + "authorizedkeysfile /keys/%u\n"
+	for _, c := range []struct {
+		before, after         string
+		passwordless, refused bool
+	}{
+		{keys, noKeys + passwords, true, true},
+		{keys, noKeys + passwords, false, false},
+		{noKeys, noKeys, true, false},
+		{keys, movedKeys, true, true},
+		{movedKeys + passwords, movedKeys, false, true},
+		{keys, movedKeys + "authorizedkeyscommand /bin/keys", true, false},
+		{keys + passwords, keys + "authorizedkeysfile absent %u.keys", false, false},
+		{keys, keys + passwords + "authenticationmethods publickey,password", true, true},
+		{keys, keys + passwords + "authenticationmethods password publickey", true, false},
+		{keys, "", true, false},
+	} {
+		f, settings := newFakeHost(t), c.before
+		f.must(os.WriteFile(f.path("/deploy.keys"), []byte("key"), 0o600))
+		f.runner = func(ctx context.Context, cmd command) ([]byte, error) {
+			switch {
+			case cmd.args[0] == "sshd":
+				return []byte("permitrootlogin yes\n" + settings), nil
+			case slices.Contains(cmd.args, "-nu"):
+				return []byte("deploy"), nil
+			}
+			return f.runProgram(ctx, cmd)
+		}
+		r := wire.LockoutRequest{Op: wire.LockoutArm, Guard: guardID, Run: "run", Within: duration, Connection: sshConnection}
+		r.LoginHome, r.Passwordless = "/", c.passwordless
+		_, err := f.serve(t.Context(), r)
+		f.must(err)
+
+		settings, r.Op = c.after, wire.LockoutDisarm
+		reply, err := f.serve(t.Context(), r)
+		f.must(err)
+		if reply.Denied != c.refused || (reply.State == wire.LockoutArmed) != c.refused {
+			t.Errorf("%+v: expected refused = %t, got %+v", c, c.refused, reply)
+		}
+	}
+}

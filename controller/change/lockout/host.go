@@ -58,6 +58,7 @@ type cannotRestart struct {
 // ask sends one request. The caller holds the token of busy.
 func (h *host) ask(ctx context.Context, l *Login, op wire.LockoutOp, within time.Duration) (*wire.LockoutReply, error) {
 	r := &wire.LockoutRequest{Op: op, Guard: h.id, Run: h.k.opt.Run, Host: h.name, Within: within, Become: l.Become, Server: h.k.opt.Server}
+	r.Passwordless = l.Target.SSH.Password == ""
 	reply, err := h.k.opt.Logins.Lockout(ctx, l.Target, h.home, h.reply.Program, r)
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok && e.Kind == bootstrap.KindAuth {
 		return nil, rejection{err}
@@ -202,7 +203,7 @@ func (h *host) renew(ctx context.Context) {
 }
 
 // disarm confirms the run, and records how that ended. It calls waiting before it retries.
-func (h *host) disarm(ctx context.Context, waiting func()) error {
+func (h *host) disarm(ctx context.Context, waiting func(cause error)) error {
 	h.stop()
 	h.renewer.Wait()
 	state, err := wire.LockoutReverted, error(nil)
@@ -215,7 +216,7 @@ func (h *host) disarm(ctx context.Context, waiting func()) error {
 			err = cause
 			break
 		}
-		waiting()
+		waiting(err)
 		time.Sleep(pause) // the host may still be restarting a service
 		limited, cancel := context.WithTimeout(ctx, h.left())
 		state, err = h.attempt(limited, wire.LockoutDisarm, h.loginTimeout())
@@ -241,4 +242,18 @@ func (h *host) disarm(ctx context.Context, waiting func()) error {
 	failure := errors.New(line.Reason)
 	opt.Record(line)
 	return failure
+}
+
+// retryWarner returns a function that warns once of each kind of reason to retry a confirmation.
+func retryWarner(warn func(string)) func(cause error) {
+	var warned sync.Map
+	return func(cause error) {
+		text := "A new login has failed."
+		if _, loggedIn := errors.AsType[cannotRestart](cause); loggedIn {
+			text = "A new login works, but would fail after a restart of sshd."
+		}
+		if _, repeated := warned.LoadOrStore(text, true); !repeated {
+			warn(text + " Retrying until the deadline of --revert-on-lockout.")
+		}
+	}
 }

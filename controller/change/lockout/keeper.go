@@ -259,9 +259,7 @@ func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 	k.hosts = map[string]*host{}
 	k.mu.Unlock()
 	var all sync.WaitGroup
-	waiting := sync.OnceFunc(func() {
-		k.opt.Warn("A new login has failed. Retrying until the deadline of --revert-on-lockout.")
-	})
+	waiting := retryWarner(k.opt.Warn)
 	for _, h := range hosts {
 		if h.stop != nil {
 			all.Go(func() { h.failure = h.disarm(context.WithoutCancel(ctx), waiting) })

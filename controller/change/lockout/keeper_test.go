@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -209,5 +210,17 @@ func TestRetriesOutlastARestartBehindUFWLimit(t *testing.T) {
 	}, func(*Keeper) { until = time.Now().Add(40 * time.Second) })
 	if states["0"] != record.LockoutDisarmed {
 		t.Errorf("state = %s, want disarmed", states["0"])
+	}
+}
+
+func TestRetryWarningNamesEachCauseOnce(t *testing.T) {
+	var got []string
+	warn := retryWarner(func(text string) { got = append(got, text) })
+	for range 2 {
+		warn(cannotRestart{errors.New("invalid"), false})
+		warn(errors.New("timed out"))
+	}
+	if len(got) != 2 || !strings.Contains(got[0], "restart of sshd") || !strings.Contains(got[1], "login has failed") {
+		t.Errorf("expected one warning about sshd and one about the login, got %q", got)
 	}
 }
