@@ -105,11 +105,13 @@ type comparison struct {
 	lastShared map[string]key
 	// moduleDiffers says that a difference without a known cause is in what a module returned.
 	moduleDiffers bool
+	// agreesAfterStop says that a task of a file has run, and reasonMayStop is its only gap.
+	agreesAfterStop bool
 }
 
 // comparedTask reports whether a task that ran was compared. Fact gathering counts only if the playbook has nothing else.
 func (c *comparison) comparedTask() bool {
-	if c.Compared > c.Skipped+c.implicit {
+	if c.Compared > c.Skipped+c.implicit || c.agreesAfterStop {
 		return true
 	}
 	return c.implicit > 0 && c.implicit == c.Results && !c.Selected
@@ -168,6 +170,7 @@ func (c *comparison) onlyOne(a, v *record) {
 	c.noteUnopenedVaults(only)
 	own := c.state.result(present, only)
 	c.state.noteDivergence(present, only, only)
+	c.state.noteStop(present)
 	c.state.apply(present, only, outcome{inputs: c.state.inputs(present, only, own), result: own, differs: true})
 	switch {
 	case c.endedBefore(other, present):
@@ -216,20 +219,27 @@ func (c *comparison) both(a, v *record, early bool) {
 	if gap == reasonUnreachable && ansible.gap() == gap {
 		c.Errors = append(c.Errors, fmt.Sprintf("The host %s is unreachable.", at.Host))
 	}
+	implicit := slices.Contains(implicitActions, v.action) || v.action == "meta"
 	switch {
 	case len(found) > 0:
 		c.Compared++
 		c.addDifference(at, found, ansible, volant)
 	case gap != "":
 		c.NotCompared = append(c.NotCompared, newGap(at, gap, ansible, volant))
+	case c.state.mayStopBefore(v, volant):
+		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonMayStop})
+		c.agreesAfterStop = c.agreesAfterStop || (!implicit && volant.status != "skipped")
 	case volant.status == "skipped":
 		c.Compared++
 		c.Skipped++
-	case slices.Contains(implicitActions, v.action) || v.action == "meta":
+	case implicit:
 		c.Compared++
 		c.implicit++
 	default:
 		c.Compared++
+	}
+	if c.mayStopOne(v, ansible, volant, in, own, w) {
+		c.state.noteStop(v)
 	}
 	steers := v.isInclude() || v.action == "add_host" || v.action == "group_by"
 	endsDifferently := slices.ContainsFunc(w.found, func(m mismatch) bool { return steers || m.kind == KindStatus || m.kind == KindLoop })

@@ -22,7 +22,7 @@ type TaskCounts struct {
 	Different   int `json:"different"`
 	Accepted    int `json:"accepted"`
 	NotCompared int `json:"not_compared"`
-	// PartlySame of NotCompared ran and were the same on some hosts.
+	// PartlySame of NotCompared ran and were the same on some hosts, or if both engines reach them.
 	PartlySame int `json:"partly_same"`
 	// UnknownIncludes of NotCompared have further tasks, which no number counts.
 	UnknownIncludes int `json:"unknown_includes"`
@@ -51,6 +51,8 @@ type taskState struct {
 	different, accepted, unreached, unknown bool
 	// gaps are the hosts on which a result was not compared or is missing.
 	gaps hostSet
+	// afterStop says that a result has reasonMayStop. Such a result adds no host to gaps.
+	afterStop bool
 	// ran says that the task ran on a host that is not in gaps.
 	ran, hasResult bool
 }
@@ -93,7 +95,12 @@ func (c *comparison) coverage() {
 		states.at(a.File, a.Line, a.column).accepted = true
 	}
 	for _, gap := range c.NotCompared {
-		states.at(gap.File, gap.Line, gap.column).gaps[gap.Host] = true
+		state := states.at(gap.File, gap.Line, gap.column)
+		if gap.Reason == reasonMayStop {
+			state.afterStop = true
+		} else {
+			state.gaps[gap.Host] = true
+		}
 	}
 	for _, r := range slices.Concat(c.Volant.records, c.Ansible.records) {
 		state := states.at(r.file, r.line, r.column)
@@ -164,7 +171,7 @@ func (n *TaskCounts) add(s *taskState) {
 		n.Different++
 	case s.accepted:
 		n.Accepted++
-	case s.unreached || len(s.gaps) > 0 || !s.hasResult:
+	case s.unreached || s.afterStop || len(s.gaps) > 0 || !s.hasResult:
 		n.NotCompared++
 		if s.ran {
 			n.PartlySame++

@@ -24,6 +24,8 @@ type state struct {
 	setByTasks map[string]bool
 	// hostsMayLeave says that a real run may lose a host that continues in check mode.
 	hostsMayLeave bool
+	// firstStop is the first task after which a real run may stop under one engine only, or nil.
+	firstStop *record
 	// divergent has the machines that each engine may leave in another state, with the paths that
 	// are known to be affected.
 	divergent map[string]map[string]bool

@@ -89,8 +89,8 @@ func TestAnErrorExplainsOnlyTheTasksAfterIt(t *testing.T) {
 	for _, gap := range r.NotCompared {
 		notCompared = append(notCompared, gap.Line)
 	}
-	if !slices.Equal(different, []int{2, 3}) || !slices.Equal(notCompared, []int{5, 6}) {
-		t.Errorf("expected that the lines 2 and 3 differ, and 5 and 6 are not compared, got %v and %v", different, notCompared)
+	if !slices.Equal(different, []int{2, 3}) || !slices.Equal(notCompared, []int{4, 5, 6}) {
+		t.Errorf("expected that the lines 2 and 3 differ, and 4 to 6 are not compared, got %v and %v", different, notCompared)
 	}
 }
 

@@ -151,9 +151,9 @@ func TestTasksThatCheckModeCannotEvaluateAreNotCounted(t *testing.T) {
 	for _, gap := range r.NotCompared {
 		got = append(got, gap.Task)
 	}
-	want := []string{"command", "template", "variable", "extended", "derived", "real runs only", "groups", "directory"}
-	if !slices.Equal(got, want) || r.Compared != 2 || r.Skipped != 1 {
-		t.Errorf("expected two compared results, one of them skipped, and not %q:\n%s", want, out)
+	want := []string{"command", "template", "variable", "extended", "derived", "real runs only", "groups", "skipped", "all hosts", "directory"}
+	if !slices.Equal(got, want) || r.Compared != 0 || afterStop(r) != 2 {
+		t.Errorf("expected that %q are not compared, two of them only because of earlier tasks:\n%s", want, out)
 	}
 }
 

@@ -90,11 +90,11 @@ class CallbackModule(CallbackBase):
 	if left, _ := os.ReadDir(dir); len(left) > 0 || harness.Exists(filepath.Join(l.Home, "notified")) {
 		t.Errorf("expected no file and no notification, got %v", left)
 	}
-	// The filter, git, the second mount, include, copy, stat and creates are compared. The assert
-	// and the rescue read what earlier tasks may change.
+	// The filter, git and the second mount are compared. The until may stop one engine before
+	// include, copy, stat and creates. The assert and the rescue read uncertain values.
 	named := slices.Equal(r.Plugins, []string{"callback setter", "filter test.tools.used", "lookup pipe"})
-	if r.Verdict != "same" || r.Results != 23 || r.Compared != 7 || len(r.NotCompared) != 16 || !named {
-		t.Errorf("expected 7 of 23 results to be compared, and the plugins that ran to be named:\n%s", out)
+	if r.Verdict != "same" || r.Results != 23 || r.Compared != 3 || afterStop(r) != 4 || len(r.NotCompared) != 20 || !named {
+		t.Errorf("expected 3 of 23 results to be compared, 4 more to agree, and the plugins that ran to be named:\n%s", out)
 	}
 }
 
@@ -156,8 +156,8 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	l.MustExec("h1", "apt-cache gencaches") // as every query of apt does on a new host
 	l.MustExec("h1", listing+" >/run/before")
 	r, out := report(l, harness.Reference(t), 0, "-i", l.Inventory())
-	if r.Compared != 12 {
-		t.Errorf("expected 12 compared results:\n%s", out)
+	if r.Compared+afterStop(r) != 12 {
+		t.Errorf("expected 12 results that agree:\n%s", out)
 	}
 	l.Eventually("h1", listing+" | diff /run/before -; pgrep -af '^sshd.*: |^[^ ]*volant-agent' | grep -v listener; echo end", "end")
 }

@@ -35,6 +35,17 @@ func report(l *harness.Lab, core string, wantCode int, args ...string) (r compar
 	return r, out
 }
 
+// afterStop counts the results that are not compared only because an engine may stop earlier.
+func afterStop(r compare.Report) int {
+	count := 0
+	for _, gap := range r.NotCompared {
+		if strings.HasPrefix(gap.Reason, "The check runs agree") {
+			count++
+		}
+	}
+	return count
+}
+
 // library matches the package of ansible-core in a virtual environment.
 const library = "lib/python3*/site-packages/ansible/"
 

@@ -46,7 +46,7 @@ func testCompareUsesInstalledCopies(t *testing.T, locked *user) {
 		"Python installed", "acme.motd 0.9.0 1.0.0 true", "acme.base 0.9.0 1.0.0 true",
 		"arguments at line 1: acme.base.report : debug", "flow at line 1: only installed",
 	}
-	if diff := cmp.Diff(want, got); diff != "" || r.Tasks.Same != 4 {
+	if diff := cmp.Diff(want, got); diff != "" || r.Tasks.Same+r.Tasks.PartlySame != 4 {
 		t.Errorf("expected four equal tasks and these findings (-want +got):\n%s\n%s", diff, p.output())
 	}
 }

@@ -35,7 +35,7 @@ var pairings = []pairing{
 
 // comparisonTotals are the numbers that TestCompare prints.
 type comparisonTotals struct {
-	steps, differing, asDifference, asNotCompared, explained int
+	steps, differing, asDifference, asNotCompared, afterStop int
 	falseSame, hidden, changedHosts, falseDifferences        counts
 	differences, unjudged, results, notCompared, notReached  int
 	planted, effective                                       counts // plantings under different series, and those with an effect
@@ -86,8 +86,8 @@ func (n *comparisonTotals) print(t *testing.T, seeds uint64) {
 	t.Helper()
 	t.Logf("seeds: %d, with %d tasks on hosts in their real runs", seeds, n.steps)
 	t.Logf("seeds without a verdict, because ansible-core does not finish: %d %v", len(n.unfinished), n.unfinished)
-	t.Logf("outcome differed: %d (a difference: %d; listed as not compared: %d; after a reported failure: %d)",
-		n.differing, n.asDifference, n.asNotCompared, n.explained)
+	t.Logf("outcome differed: %d (a difference: %d; listed as not compared: %d; listed after a failure of one engine: %d)",
+		n.differing, n.asDifference, n.asNotCompared, n.afterStop)
 	t.Logf(`false "same": %v`, n.falseSame)
 	t.Logf("listed as not compared, although a check run shows the difference: %v", n.hidden)
 	t.Logf("files that compare changed: %v", n.changedHosts)
@@ -183,6 +183,7 @@ type location struct {
 	Host, Task, File string
 	Line             int
 	Kind             string   // of a difference
+	Reason           string   // why it was not compared
 	Hosts            []string // of a task that was not reached; none means all
 }
 
@@ -206,8 +207,13 @@ func lists(entries []location, s step) bool {
 	return slices.ContainsFunc(entries, func(l location) bool { return l.covers(s) })
 }
 
-func (r *comparisonReport) mentions(s step) bool {
-	return lists(r.Differences, s) || lists(r.NotCompared, s) || lists(r.NotReached, s)
+// mentions reports whether an entry accounts for a step. One that only says that an engine may stop
+// earlier counts only if an engine has stopped, because most later tasks have such an entry.
+func (r *comparisonReport) mentions(s step, stopped bool) bool {
+	notCompared := slices.ContainsFunc(r.NotCompared, func(l location) bool {
+		return l.covers(s) && (stopped || !strings.HasPrefix(l.Reason, "The check runs agree"))
+	})
+	return notCompared || lists(r.Differences, s) || lists(r.NotReached, s)
 }
 
 // compare runs volant compare on a new copy of the project, and requires that it changes no file.
@@ -268,18 +274,18 @@ func (c *comparison) judge(report *comparisonReport) {
 
 // judgeStep requires that the report accounts for a step whose real outcomes differ.
 func (c *comparison) judgeStep(s step, report *comparisonReport) {
-	name, failure := originOf(c.plantings, s.place), c.stoppedBy(s)
+	name, stopped := originOf(c.plantings, s.place), c.stoppedBy(s) != nil
 	evident := slices.ContainsFunc(c.plantings, func(p sample) bool { return p.name == name && p.has("evident") })
 	details := fmt.Sprintf("%s (%s) on %s\n  ansible-core %s: %s\n  Volant as %s: %s",
 		s.place, name, s.host, c.reference, c.ansible.byStep[s].outcome(), c.behavior, c.volant.byStep[s].outcome())
 	switch {
 	case lists(report.Differences, s):
 		c.totals.asDifference++
-	case failure != nil && report.mentions(failure.step):
-		c.totals.explained++
-	case !report.mentions(s):
+	case !report.mentions(s, stopped):
 		c.totals.falseSame[name]++
 		c.t.Errorf(`false "same": expected an entry in the report for %s`, details)
+	case stopped:
+		c.totals.afterStop++
 	case evident:
 		c.totals.hidden[name]++
 		c.t.Errorf(`expected a difference instead of "not compared" for %s`, details)
