@@ -1,0 +1,66 @@
+package lockout
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/wire"
+)
+
+// mayAuthenticate reports whether the output of sshd -T leaves the login of a request an
+// authentication method. In doubt it is true.
+func (h *host) mayAuthenticate(r wire.LockoutRequest, user, settings string) bool {
+	values := parseSettings(settings)
+	enabled := func(option string) bool { return slices.Contains(values[option], "yes") }
+	if values["pubkeyauthentication"] == nil || enabled("permitemptypasswords") {
+		return true
+	}
+
+	mayUsePassword := !r.Passwordless && (r.UID != 0 || enabled("permitrootlogin"))
+	usable := map[string]bool{
+		"publickey":            enabled("pubkeyauthentication") && h.mayHaveKeys(r, user, values),
+		"password":             enabled("passwordauthentication") && mayUsePassword,
+		"keyboard-interactive": enabled("kbdinteractiveauthentication") && mayUsePassword,
+		"gssapi-with-mic":      enabled("gssapiauthentication"),
+		"hostbased":            enabled("hostbasedauthentication"),
+	}
+	unusable := func(method string) bool {
+		name, _, _ := strings.Cut(method, ":")
+		works, known := usable[name]
+		return known && !works
+	}
+
+	alternatives := strings.Fields(strings.Join(values["authenticationmethods"], " "))
+	if len(alternatives) == 0 || alternatives[0] == "any" {
+		alternatives = slices.Collect(maps.Keys(usable))
+	} else {
+		delete(usable, "keyboard-interactive") // as a second factor, it may exempt the login
+	}
+	return slices.ContainsFunc(alternatives, func(required string) bool {
+		return !slices.ContainsFunc(strings.Split(required, ","), unusable)
+	})
+}
+
+// mayHaveKeys is false if sshd takes the keys of a user only from files that do not exist.
+func (h *host) mayHaveKeys(r wire.LockoutRequest, user string, values map[string][]string) bool {
+	otherSources := slices.Concat(values["authorizedkeyscommand"], values["trustedusercakeys"])
+	files := strings.Fields(strings.Join(values["authorizedkeysfile"], " "))
+	if r.LoginHome == "" || len(files) == 0 || slices.ContainsFunc(otherSources, func(source string) bool { return source != "none" }) {
+		return true
+	}
+
+	tokens := strings.NewReplacer("%%", "%", "%h", r.LoginHome, "%u", user, "%U", strconv.Itoa(r.UID))
+	return slices.ContainsFunc(files, func(file string) bool {
+		if file = tokens.Replace(file); !path.IsAbs(file) {
+			file = path.Join(r.LoginHome, file)
+		}
+		_, err := os.Stat(h.path(file))
+		return !errors.Is(err, fs.ErrNotExist) || strings.ContainsAny(file, "*?[~")
+	})
+}
