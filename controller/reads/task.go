@@ -1,9 +1,6 @@
 package reads
 
-import (
-	"slices"
-	"sync"
-)
+import "slices"
 
 // Task describes a task that has ended on a host.
 type Task struct {
@@ -20,8 +17,6 @@ type Task struct {
 	Unevaluated bool
 	// Handler says that it only runs if it is notified, or if another task has changed something.
 	Handler bool
-	// Changed says that it has reported a change.
-	Changed bool
 	// Computes says that it does nothing but set variables.
 	Computes bool
 }
@@ -38,9 +33,6 @@ func (t *Tracker) Begin(host string) *Set {
 func (t *Tracker) End(s *Set, task Task) {
 	if task.Handler {
 		t.setIn(&t.handlers, s.host, s.host).inherit(s)
-	}
-	if task.Changed && !t.opt.Check {
-		t.setIn(&t.changed, s.host, s.host).inherit(s)
 	}
 
 	unevaluated := t.opt.Check && task.Unevaluated
@@ -74,10 +66,10 @@ func (t *Tracker) End(s *Set, task Task) {
 	}
 }
 
-// withComputed returns the inputs that a map of sets has for a host, including those of the
+// readByHandlers returns the inputs that the handlers of a host have read, including those of the
 // variables that tasks have computed.
-func (t *Tracker) withComputed(byHost *sync.Map, host string) []Input {
-	v, ok := byHost.Load(host)
+func (t *Tracker) readByHandlers(host string) []Input {
+	v, ok := t.handlers.Load(host)
 	if !ok {
 		return nil
 	}

@@ -87,7 +87,6 @@ type Tracker struct {
 	storedBySkippable sync.Map // their Task.Stores
 
 	handlers sync.Map // *Set by host, of the tasks with Task.Handler
-	changed  sync.Map // likewise with Task.Changed, unless the run is a check
 	computed sync.Map // as stored, but only of the tasks with Task.Computes, and in every run
 }
 
@@ -196,8 +195,8 @@ type Result struct {
 	Machine string
 	// Inputs includes the peers that are not in Options.Hosts.
 	Inputs []Input
-	// ByHandlers and ByChanges are what the tasks with Task.Handler and Task.Changed have read.
-	ByHandlers, ByChanges []Input
+	// ByHandlers is what the tasks with Task.Handler have read.
+	ByHandlers []Input
 	// Peers are places in Options.Hosts.
 	Peers iter.Seq[int]
 }
@@ -220,8 +219,7 @@ func (t *Tracker) Results() iter.Seq[Result] {
 			for id := range read.names.all() {
 				result.Inputs = append(result.Inputs, inputs[id])
 			}
-			result.ByHandlers = t.withComputed(&t.handlers, name)
-			result.ByChanges = t.withComputed(&t.changed, name)
+			result.ByHandlers = t.readByHandlers(name)
 			machine, _ := t.machines.Load(name)
 			result.Machine, _ = machine.(string)
 			if !yield(result) {

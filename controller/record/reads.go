@@ -29,8 +29,6 @@ type Reads struct {
 	Handlers *Skippable `json:"handlers,omitempty"`
 	// ByHandlers has the hosts for the names in Handlers. If it is nil, they count for all hosts.
 	ByHandlers *Readers `json:"by_handlers,omitempty"`
-	// ByChanges has what the tasks that reported a change have read. It is nil in check mode.
-	ByChanges *Readers `json:"by_changes,omitempty"`
 
 	// Values has what the inventory sources define for the names in Variables. It covers at least
 	// the hosts of the run and those in Peers.

@@ -18,10 +18,8 @@ func (r *Reads) hostSets() []map[string]string {
 	for _, byDigest := range r.Values {
 		sets = append(sets, byDigest)
 	}
-	for _, readers := range []*Readers{r.ByHandlers, r.ByChanges} {
-		if readers != nil {
-			sets = append(sets, readers.Variables, readers.Groups, readers.Environment)
-		}
+	if readers := r.ByHandlers; readers != nil {
+		sets = append(sets, readers.Variables, readers.Groups, readers.Environment)
 	}
 	return sets
 }

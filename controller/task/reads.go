@@ -38,7 +38,6 @@ func reportReads(x *HostTask, o *Outcome) {
 	}
 	for _, it := range items {
 		task.Unevaluated = task.Unevaluated || it.unevaluated()
-		task.Changed = task.Changed || value.Truth(it.Value.Lookup("changed"))
 		addsHost = addsHost || it.Value.Has("add_host")
 		addsGroup = addsGroup || it.Value.Has("add_group")
 		if action == "setup" || action == "gather_facts" { // these facts depend on the host alone

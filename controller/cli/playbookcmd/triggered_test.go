@@ -44,7 +44,7 @@ func TestConfirmedVariablesAreRecordedWithoutAReader(t *testing.T) {
 	}
 }
 
-func TestReadsOfHandlersAndChangesAreRecordedByHost(t *testing.T) {
+func TestReadsOfHandlersAreRecordedByHost(t *testing.T) {
 	p := newServerProject(t, map[string]string{
 		"hosts": "a\nb\n[all:vars]\nport=1\nlogin=local\nansible_connection={{ login }}\n",
 		"site.yml": `
@@ -57,8 +57,8 @@ func TestReadsOfHandlersAndChangesAreRecordedByHost(t *testing.T) {
 	})
 
 	r := p.run("playbook", "-i", "hosts", "site.yml")
-	if r.ByHandlers.Variables["port"] != "1" || r.ByChanges.Variables["port"] != "1" {
-		t.Errorf("expected only b as a reader of port, got %+v and %+v", r.ByHandlers, r.ByChanges)
+	if r.ByHandlers.Variables["port"] != "1" {
+		t.Errorf("expected only b as a reader of port, got %+v", r.ByHandlers)
 	}
 	if r.Variables["login"] != "0-1" || r.ByHandlers.Variables["login"] != "" {
 		t.Errorf("expected login as an input of the hosts but not of the handler, got %v and %+v", r.Variables, r.ByHandlers)

@@ -68,7 +68,7 @@ func (in *inputs) line() *record.Reads {
 		return nil
 	}
 	l := &record.Reads{Secrets: in.secrets, Machines: map[string]string{}, Skippable: in.skippable()}
-	byHandlers, byChanges := taskReaders{}, taskReaders{}
+	byHandlers := taskReaders{}
 	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}}
 	peers := peerReaders{byPlace: make([]ranges, len(in.hosts))}
 	covered := make([]bool, len(in.hosts))
@@ -89,7 +89,6 @@ func (in *inputs) line() *record.Reads {
 			peers.add(peer, result.Place)
 		}
 		byHandlers.add(result.ByHandlers, result.Place, nameOf)
-		byChanges.add(result.ByChanges, result.Place, nameOf)
 		readsAll := slices.Contains(result.Inputs, reads.Input{Kind: reads.Variable, Name: reads.Everything})
 		for _, input := range result.Inputs {
 			isListed := besideEverything[input.Name] || strings.HasPrefix(input.Name, reads.OrderPrefix)
@@ -101,7 +100,7 @@ func (in *inputs) line() *record.Reads {
 	}
 	l.Variables, l.Groups, l.Environment = readers[reads.Variable].texts(), readers[reads.Group].texts(), readers[reads.Environment].texts()
 	in.expandOrder(l.Variables)
-	l.ByHandlers, l.ByChanges = byHandlers.texts(), byChanges.texts()
+	l.ByHandlers = byHandlers.texts()
 	l.Handlers = byHandlers.names()
 	l.Peers = peers.texts(in.hosts, readers[reads.Peer].texts())
 	coversAll := l.Peers[record.Everything] != "" || len(in.confirmed) > 0
@@ -115,7 +114,7 @@ func (in *inputs) line() *record.Reads {
 	}
 	l.Hidden = hidden.String()
 	if l.Size() > record.MaxReads {
-		l.ByHandlers, l.ByChanges = nil, nil
+		l.ByHandlers = nil
 	}
 	if l.Size() > record.MaxReads && !in.check { // a check must not claim more than it has evaluated
 		l.Variables = map[string]string{record.Everything: hostsInAny(l.Variables, len(in.hosts)), reads.GroupNames: l.Variables[reads.GroupNames]}

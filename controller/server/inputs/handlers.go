@@ -13,9 +13,6 @@ import (
 // A handler only runs when a task notifies it, so what it has written stays on a host through later
 // runs. Each run therefore takes over the inputs that handlers have read earlier, unless its own
 // handlers have read them. Tasks with a condition on a change count as handlers.
-//
-// A task that reads such an input and changes the host has applied it too. The playbook has then
-// decided which handlers that needs, and no further run would notify the others.
 
 // heldValue is the value of an input that a host has got.
 type heldValue struct {
@@ -38,7 +35,6 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 	s := newStored(r)
 	run := s.snapshot()
 	runReads := newHostReads(run)
-	changes := newTaskReaders(readsOf(r).ByChanges, r.Hosts.Hosts)
 	earlierReads := map[*Snapshot]*hostReads{}
 	confirmed := sync.OnceValue(func() *confirmedValues { return newConfirmedValues(r) })
 	places := map[heldValue][]int{}
@@ -58,7 +54,7 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 		for _, v := range slices.Concat(held, was.Run.unread[host]) {
 			_, isSecretOfRun := run.secrets[v.input.use]
 			isRemoved := v.input.kind == secretInput && !isSecretOfRun
-			isApplied := runReads.handlerMayRead(host, v.input) || changes.names(host, v.input) || isImplied(v.input)
+			isApplied := runReads.handlerMayRead(host, v.input) || isImplied(v.input)
 			if isRemoved || (isApplied && runReads.has(host, v.input)) {
 				continue
 			}

@@ -19,7 +19,7 @@ type visit struct {
 	reads          record.Reads
 	check, repeats bool
 	confirms       bool             // as in inputs.Earlier
-	found          model.HostStatus // default: in sync
+	found          model.HostStatus // if set, a task has reported a change; default: in sync
 }
 
 var visitedHosts = []string{"a", "d1", "d2"}
@@ -88,11 +88,6 @@ func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 		r.ByHandlers = &record.Readers{Variables: map[string]string{"db": hosts}}
 		return visit{reads: r}
 	}
-	byChangeOn := func(hosts string) visit {
-		r := byTask("2")
-		r.ByChanges = &record.Readers{Variables: map[string]string{"db": hosts}}
-		return visit{reads: r}
-	}
 	release := visit{reads: byHandler("1")}
 	followed := visit{reads: unread("2"), repeats: true}
 	confirmed := visit{reads: unread("2"), confirms: true}
@@ -107,8 +102,7 @@ func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 		"two such runs":             {[]visit{release, followed, followed}, "2", ofHandler, waitHandler},
 		"a check without it":        {[]visit{release, followed, {reads: unread("2"), check: true}}, "2", ofHandler, waitHandler},
 		"another task reads it":     {[]visit{release, {reads: byTask("2")}}, "2", ofHandler, waitHandler},
-		"another task applies it":   {[]visit{release, byChangeOn("0")}, "2", "", ""},
-		"a change on another host":  {[]visit{release, byChangeOn("1")}, "2", ofHandler, waitHandler},
+		"another task applies it":   {[]visit{release, {reads: byTask("2"), found: model.HostInSync}}, "2", ofHandler, waitHandler},
 		"a handler of another host": {[]visit{byHandlerOn("1", "1"), {reads: byTask("2")}}, "2", "", ""},
 		"that handler and a check":  {[]visit{byHandlerOn("1", "1"), {reads: byTask("2"), check: true}}, "2", "", ""},
 		"it runs again elsewhere":   {[]visit{byHandlerOn("0-1", "1"), byHandlerOn("1", "2")}, "2", ofHandler, waitHandler},
