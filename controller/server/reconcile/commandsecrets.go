@@ -15,9 +15,9 @@ import (
 
 const causeCommandSecret = "A secret from a command may have changed since the last run or check. Add watch to the job to have it read every minute"
 
-// commandSecretLifetime is how long such a value counts as the present one. The inventory of those
-// jobs may be as old.
-const commandSecretLifetime = 10 * time.Minute
+// commandSecretLifetime is how long such a value counts as the present one. The server caches the
+// output of a command for as long.
+const commandSecretLifetime = time.Minute
 
 // recordedSecrets are the secrets that only runs read, as the latest run with each has got them.
 type recordedSecrets struct {

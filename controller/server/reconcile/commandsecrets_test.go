@@ -26,11 +26,11 @@ func TestSecretFromACommandIsKnownOnlyFromRecentRuns(t *testing.T) {
 		age    time.Duration
 		want   runindex.Cause
 	}{
-		"after a run":              {[]visit{release}, time.Minute, runindex.Cause{}},
-		"later":                    {[]visit{release}, commandSecretLifetime, unknown},
+		"after a run":              {[]visit{release}, time.Second, runindex.Cause{}},
+		"a minute later":           {[]visit{release}, time.Minute, unknown},
 		"no task has read it":      {[]visit{{reads: got("1", nil)}}, time.Hour, runindex.Cause{}},
-		"after a check":            {[]visit{release, {reads: got("1", byHost), check: true}}, time.Minute, runindex.Cause{}},
-		"a check has a new value":  {[]visit{release, {reads: got("2", nil), check: true}}, time.Minute, changed},
+		"after a check":            {[]visit{release, {reads: got("1", byHost), check: true}}, time.Second, runindex.Cause{}},
+		"a check has a new value":  {[]visit{release, {reads: got("2", nil), check: true}}, time.Second, changed},
 		"the change does not fade": {[]visit{release, {reads: got("2", nil), check: true}}, time.Hour, changed},
 	} {
 		e := evidenceOfVisits(t, c.visits)

@@ -31,6 +31,7 @@ type assessedState struct {
 	agentsLost int
 	lastMark   int64 // an acknowledgment may end a cause
 	inventory  *record.Listing
+	unlisted   bool
 	secrets    string
 	// These say whether the inventory and the secrets were read after the last run.
 	inventoryIsNewer, secretsAreNewer bool
@@ -111,6 +112,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 
 	state.agentsLost = len(lost)
 	state.inventory = s.inventory
+	state.unlisted = s.unlisted
 	state.inventoryIsNewer = s.valid.After(indexed.Started)
 	state.secrets = fmt.Sprint(secrets.digests, secrets.failed)
 	state.secretsAreNewer = secrets.started.After(indexed.Started)

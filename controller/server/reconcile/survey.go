@@ -271,6 +271,9 @@ func (rc *Service) surveyProject(ctx context.Context, o surveyOrder, last survey
 	if err == nil {
 		next.take(listed)
 	}
+	if !o.job.Converge.On { // a job that is not admitted, as for a secret prompt, is never listed
+		next.unlisted = listed.Failed
+	}
 	return err
 }
 

@@ -22,6 +22,8 @@ type Listed struct {
 	Sources string   // as in model.VisibleHosts
 	// Inventory has the digests of the variables that were asked for. It may be nil.
 	Inventory *record.Listing
+	// Failed says with an error that the request was admitted, and the listing itself has failed.
+	Failed bool
 }
 
 // ListInventory lists the hosts and the inventory of a spec that a trigger might request.
@@ -38,7 +40,7 @@ func (rs *Service) ListInventory(ctx context.Context, s model.RunSpec, variables
 	spec.Options.ListVariables = append([]string{record.AddressVariable}, variables...)
 	text, err := rs.listOutput(ctx, q, spec, p, false)
 	if refusal := model.Refusal(err); refusal != "" {
-		return l, model.Errorf("The hosts of the released revision are unknown. %s", refusal)
+		return Listed{Failed: ctx.Err() == nil}, model.Errorf("The hosts of the released revision are unknown. %s", refusal)
 	}
 	if err != nil {
 		return l, err
