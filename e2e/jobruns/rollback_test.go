@@ -97,6 +97,7 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	if strings.Contains(f.says("/runs", "Version 1"), "uncommitted changes") {
 		t.Error("expected the later inventory of a rollback not to count as an uncommitted change")
 	}
+	f.says("/hosts/h1", "Pending changes", "may keep changes of a rejected revision", "file "+filepath.Join(root, "extra"))
 	f.says("/jobs/infra/site", "Rolled back by")
 	volant("revisions infra/site", 0, good+"  Released", bad+"  Rejected", "Version 2")
 	f.says("/metrics", "volant_server_rejected_revision_hosts 0")

@@ -164,7 +164,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 	if err != nil {
 		return err
 	}
-	kept, err := dq.Requests.Rollbacks().KeptUpgrades(ctx, q)
+	kept, err := dq.Requests.Rollbacks().Conclude(ctx, q)
 	if err != nil {
 		return err
 	}

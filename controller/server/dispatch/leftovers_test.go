@@ -1,11 +1,15 @@
 package dispatch
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
+	"volant/wire"
 )
 
 func TestCanaryWithLeftoversIsPendingUntilAUserAcknowledgesThem(t *testing.T) {
@@ -64,4 +68,53 @@ func testLeftovers(t *testing.T, sameRevision bool) {
 		*s.now = s.now.AddDate(0, 4, 0) // the acknowledgment expires
 		expect("web1", model.HostInSync)
 	})
+}
+
+func TestRequestedRollbackNamesTheLeftoversOfEachHost(t *testing.T) {
+	t.Parallel()
+	hosts := strings.Fields("web1 web2 web3 web4")
+	writes := func(host, name, before string) record.Line {
+		return &record.Changes{Task: 1, Host: host, Changes: []wire.Change{{Kind: wire.ChangeFile, Name: name, Before: before, After: "new"}}}
+	}
+	managed := []record.Line{writes("web1", "/managed", "old"), writes("web2", "/managed", "old")}
+
+	for name, keys := range map[string]string{"run": "", "rollout": "rollout: {waves: [100%]}"} {
+		t.Run(name, func(t *testing.T) {
+			storetest.Simulate(t, func(t *testing.T) {
+				r := newReleases(t)
+				reconcile := func() {
+					_, err := r.Reconciler.Pass(t.Context())
+					must(t, err)
+					r.Work.Wait()
+				}
+				good := r.release("1")
+				r.push("", "play.yml", "- hosts: all # 2")
+				ask(r.ana, t, r.Services, model.Options{})
+				r.record(r.running(), hosts, nil, append(managed, writes("web1", "/extra", ""))...)
+				r.push(keys, "README", "changed")
+				r.rollBack(good)
+				if keys != "" {
+					r.plan(nil)
+				}
+				r.record(r.running(), hosts, nil, managed...)
+
+				for range 2 {
+					r.expectHostStatus("web1", model.HostPending)
+					r.expectHostStatus("web2", model.HostInSync)
+					causes, err := r.DB.StatusCauses(r.ana, "web1")
+					if cause := causes[store.JobHost{Job: "infra/site", Host: "web1"}]; !strings.Contains(cause, ": file /extra. ") {
+						t.Errorf("expected a cause that names only /extra, got %q, %v", cause, err)
+					}
+					reconcile()
+				}
+
+				r.release("3")
+				reconcile()
+				r.expectHostStatus("web1", model.HostPending)
+				r.acknowledgeCause("web1")
+				reconcile()
+				r.expectHostStatus("web1", model.HostInSync)
+			})
+		})
+	}
 }

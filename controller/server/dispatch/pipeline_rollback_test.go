@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/requests"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
+	"volant/wire"
 )
 
 // secondRelease is a job of a git project whose first rollout has succeeded, and whose second has a
@@ -101,11 +103,16 @@ func TestRollbackThatMissesAHostHasFailed(t *testing.T) {
 		s := newSecondRelease(t, keys, keys, nil)
 		s.wave("web1")
 		s.wait(10 * time.Minute)
-		s.wave("web2 web3 web4")
+		extra := &record.Changes{Task: 1, Host: "web4", Changes: []wire.Change{{Kind: wire.ChangeFile, Name: "/extra", After: "new"}}}
+		s.record(s.running(), []string{"web2", "web3", "web4"}, nil, extra)
 		s.verdict = model.GateFailed
 		s.wait(10 * time.Minute)
 		s.expectHeld(t, "after the gate")
 		s.rollback("web1 web2 web3 web4:offline")
+		kept, err := s.DB.Leftovers(t.Context(), "infra", "site")
+		if !slices.ContainsFunc(kept, func(l store.Leftovers) bool { return l.Host == "web4" && l.Names == "file /extra" }) {
+			t.Errorf("expected /extra as a leftover on the offline host, got %+v, %v", kept, err)
+		}
 		s.is(s.second, model.PipelineFailed, "Rollback is incomplete. The run did not reach web4.")
 		s.expectNoSchedule()
 	})

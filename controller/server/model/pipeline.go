@@ -21,8 +21,6 @@ type Pipeline struct {
 	// HaltedFor are the sorted departed hosts for which the rollout has halted. They do not halt it
 	// again.
 	HaltedFor []string `json:",omitempty"`
-	// Leftovers are the sorted hosts that may keep changes of its waves after their rollback.
-	Leftovers []string `json:",omitempty"`
 	// KeptUpgrades names the upgrades that a requested rollback has not reversed so far.
 	KeptUpgrades string `json:",omitempty"`
 

@@ -87,7 +87,6 @@ type Ended struct {
 	Aborted    bool     // with Failed: the failed hosts have ended the play for the others
 	Departed   Departures
 	Skipped    []string // hosts that an undo has itself found to have departed
-	Leftovers  []string // of a rollback; as in model.Pipeline
 
 	KeptUpgrades string // as in model.Pipeline
 }
@@ -104,9 +103,6 @@ func (e Ended) apply(m *machine) bool {
 	}
 	m.noteDepartures(e.Departed)
 	s.Departed = union(s.Departed, e.Skipped)
-	if len(e.Leftovers) > 0 {
-		m.Leftovers = union(m.Leftovers, e.Leftovers)
-	}
 	s.State, s.Message, s.Results, s.Finished = model.StageFailed, e.Message, e.Results, m.now
 
 	onlyDepartures := len(e.Failed) > 0 && len(model.Without(e.Failed, s.Departed)) == 0

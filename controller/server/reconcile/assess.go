@@ -142,7 +142,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.leftoversOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host))
+		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unverifiedSecretOf(host), e.unreadableInputOf(host))
 	}
 	return a
 }

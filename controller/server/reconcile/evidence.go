@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -29,7 +30,7 @@ type evidence struct {
 	agentLost map[string]time.Time
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
-	leftovers map[string]int64             // the latest rollout that has left them, by host
+	leftovers map[string]runindex.Cause    // of the latest rollback that has left any, by host
 
 	recorded recordedSecrets // see recordSecrets
 

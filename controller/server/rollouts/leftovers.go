@@ -13,21 +13,19 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/requests"
+	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/transaction"
-	"volant/wire"
 )
 
-// unrecordedChanges stands for the changes of a run that does not list them.
-const unrecordedChanges = "changes that were not recorded"
-
-// addLeftovers names what the waves of a rollout have changed and its rollback has not, on the
-// hosts where that has succeeded. Hosts that keep an upgraded package count as failed.
-func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, rollout int64, s model.Stage) error {
+// addLeftovers names and stores what the waves of a rollout have changed and its rollback has not.
+// Hosts that keep an upgraded package count as failed.
+func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, rollout *model.Request, s model.Stage) error {
 	if ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.HostsFailed {
 		return nil
 	}
-	p, err := ro.DB.Pipeline(ctx, rollout)
+	p, err := ro.DB.Pipeline(ctx, rollout.ID)
 	if p == nil {
 		return err
 	}
@@ -55,14 +53,21 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 
 	all, upgrades := map[string]bool{}, map[string]bool{}
 	var upgraded []string
-	for _, host := range model.Without(pipeline.Hosts(s), slices.Sorted(slices.Values(ended.Failed))) {
-		names := unrestored(changed[host], restored[host])
-		if unrecorded[host] {
-			names = append(names, unrecordedChanges)
-		}
+	var kept []store.Leftovers
+	id := revision.ID(rollout.RunSpec)
+	keep := func(host string, names []string) {
 		if len(names) > 0 {
-			ended.Leftovers = append(ended.Leftovers, host)
+			kept = append(kept, store.Leftovers{Request: p.ID, Host: host, Revisions: id, Names: model.HostList(names), At: p.Started})
 		}
+	}
+
+	missed := slices.Sorted(slices.Values(ended.Failed))
+	for _, host := range model.Without(pipeline.Hosts(s), missed) {
+		names := requests.Unrestored(changed[host], restored[host])
+		if unrecorded[host] {
+			names = append(names, requests.UnrecordedChanges)
+		}
+		keep(host, names)
 		for _, c := range keptUpgrades(changed[host], restored[host]) {
 			upgraded = append(upgraded, host)
 			upgrades[fmt.Sprintf("%.200s", record.Cell(c.String()))] = true
@@ -76,18 +81,26 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 	if upgraded = sortedSet(upgraded); len(upgraded) > 0 {
 		ended.Outcome = pipeline.HostsFailed
 		ended.Failed = append(ended.Failed, upgraded...)
-		ended.Message = strings.TrimSpace(fmt.Sprintf("%s Packages are not downgraded. Still installed on %s: %s.",
+		ended.Message = strings.TrimSpace(fmt.Sprintf("%s The rollback has not reversed the recorded upgrades on %s: %s.",
 			ended.Message, model.HostList(upgraded), model.HostList(slices.Sorted(maps.Keys(upgrades)))))
 	}
 	if len(all) > 0 {
 		ended.Message = strings.TrimSpace(ended.Message + " May stay in place: " + model.HostList(slices.Sorted(maps.Keys(all))) + ".")
 	}
-	return nil
+
+	// A later run gives the release to the other hosts, and leaves such changes there too.
+	elsewhere := requests.Touched(restored)
+	for _, host := range missed {
+		keep(host, model.Without(requests.Unrestored(changed[host], nil), elsewhere))
+	}
+
+	defer ro.Changed()
+	return ro.DB.Update(ctx, func(tx *store.Tx) error { return runindex.SaveLeftovers(ctx, tx, p.Project, p.Job, kept, ro.Now()) })
 }
 
 // keptUpgrades returns the packages that some steps have replaced, and later ones have not changed.
 func keptUpgrades(changed, restored []change.Step) []transaction.Change {
-	touched := effectsOf(restored)
+	touched := requests.EffectsOf(restored)
 	return slices.DeleteFunc(netChanges(requests.RecordedPackages(changed)), func(c transaction.Change) bool {
 		_, isRestored := touched["package "+c.Name]
 		isReplaced := c.Old != "" && c.New != "" && c.Old != c.New
@@ -113,46 +126,4 @@ func (ro *Service) addSteps(ctx context.Context, steps map[string][]change.Step,
 		return changes.Affected, nil
 	}
 	return nil, nil
-}
-
-// unrestored returns the sorted names of what some steps have changed on a host, and later ones
-// have not.
-func unrestored(changed, restored []change.Step) (names []string) {
-	touched := effectsOf(restored)
-	for name, lasts := range effectsOf(changed) {
-		if _, isRestored := touched[name]; lasts && !isRestored {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-// effectsOf names what the steps on a host have changed. The value is false for what they have
-// created and removed again. A task stands for those of its changes that are unknown.
-func effectsOf(steps []change.Step) map[string]bool {
-	lasts := map[string]bool{}
-	existed := map[string]bool{}
-	for _, step := range steps {
-		ofTask := fmt.Sprintf("the changes of the task %.200s", record.Cell(step.Task))
-		if step.NotUndoable != "" || step.Omitted > 0 {
-			lasts[ofTask] = true
-		}
-
-		for _, c := range step.Changes {
-			onlyReads := c.Kind == wire.ChangeProgram && step.ReadsOnly
-			switch {
-			case onlyReads, c.Kind == wire.ChangeRestart, c.Kind == wire.ChangeReload, c.Kind == wire.ChangeExternal:
-			case c.Kind == wire.ChangeProgram, c.Name == "":
-				lasts[ofTask] = true
-			default:
-				name := fmt.Sprintf("%s %.200s", c.Kind, record.Cell(c.Name))
-				if _, known := existed[name]; !known {
-					existed[name] = c.Before != "" || c.After == ""
-				}
-				lasts[name] = existed[name] || c.After != ""
-			}
-		}
-	}
-	return lasts
 }

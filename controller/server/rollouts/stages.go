@@ -151,7 +151,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 				addAbsent(ended, r, s)
 			} else if s.Kind == model.StageRollback {
 				addUnreached(ended, r, s)
-				if err := ro.addLeftovers(ctx, ended, parent.ID, s); err != nil {
+				if err := ro.addLeftovers(ctx, ended, parent, s); err != nil {
 					return nil, err
 				}
 			}

@@ -67,7 +67,7 @@ func (v view) of(table string) string {
 	switch table {
 	case "runs", "jobs", "notices", "host_owners", "inventory_owners":
 		where = v.visible("owner")
-	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "host_updates":
+	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "leftovers", "host_updates":
 		where = v.visible("project || '/' || job")
 	case "pipeline_stages":
 		where = "pipeline IN (SELECT id FROM " + v.schema + "pipelines WHERE " + v.visible("project || '/' || job") + ")"

@@ -1,4 +1,4 @@
-package rollouts
+package requests
 
 import (
 	"slices"
@@ -29,7 +29,7 @@ func TestLeftoversAreTheChangesThatTheRollbackDidNotTouch(t *testing.T) {
 		"file /added", "file /edited", "file /removed", "sysctl vm.swappiness",
 		"the changes of the task migrate", "the changes of the task private", "the changes of the task raw",
 	}
-	if got := unrestored(changed, restored); !slices.Equal(got, want) {
+	if got := Unrestored(changed, restored); !slices.Equal(got, want) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 }

@@ -1,0 +1,65 @@
+package requests
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"volant/controller/change"
+	"volant/controller/record"
+	"volant/wire"
+)
+
+// UnrecordedChanges stands for the changes of a run that does not list them.
+const UnrecordedChanges = "changes that were not recorded"
+
+// Unrestored returns the sorted names of what some steps have changed on a host, and later ones
+// have not.
+func Unrestored(changed, restored []change.Step) (names []string) {
+	touched := EffectsOf(restored)
+	for name, lasts := range EffectsOf(changed) {
+		if _, isRestored := touched[name]; lasts && !isRestored {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Touched returns the sorted names of what some steps have changed on any host.
+func Touched(byHost map[string][]change.Step) []string {
+	touched := map[string]bool{}
+	for _, steps := range byHost {
+		maps.Copy(touched, EffectsOf(steps))
+	}
+	return slices.Sorted(maps.Keys(touched))
+}
+
+// EffectsOf names what the steps on a host have changed. The value is false for what they have
+// created and removed again. A task stands for those of its changes that are unknown.
+func EffectsOf(steps []change.Step) map[string]bool {
+	lasts := map[string]bool{}
+	existed := map[string]bool{}
+	for _, step := range steps {
+		ofTask := fmt.Sprintf("the changes of the task %.200s", record.Cell(step.Task))
+		if step.NotUndoable != "" || step.Omitted > 0 {
+			lasts[ofTask] = true
+		}
+
+		for _, c := range step.Changes {
+			onlyReads := c.Kind == wire.ChangeProgram && step.ReadsOnly
+			switch {
+			case onlyReads, c.Kind == wire.ChangeRestart, c.Kind == wire.ChangeReload, c.Kind == wire.ChangeExternal:
+			case c.Kind == wire.ChangeProgram, c.Name == "":
+				lasts[ofTask] = true
+			default:
+				name := fmt.Sprintf("%s %.200s", c.Kind, record.Cell(c.Name))
+				if _, known := existed[name]; !known {
+					existed[name] = c.Before != "" || c.After == ""
+				}
+				lasts[name] = existed[name] || c.After != ""
+			}
+		}
+	}
+	return lasts
+}
