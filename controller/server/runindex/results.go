@@ -163,7 +163,7 @@ func (x *indexer) saveFindings(ctx context.Context) error {
 			changes = append(changes, f)
 		}
 	}
-	for _, list := range [][]*record.Finding{x.keptFailures, x.report.Wrong, changes} {
+	for _, list := range [][]*record.Finding{x.keptFailures, x.report.Wrong, changes, x.hiddenFailures} {
 		for _, f := range list[:min(len(list), maxFindings)] {
 			if err := x.saveFinding(ctx, f); err != nil {
 				return err

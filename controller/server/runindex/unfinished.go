@@ -56,7 +56,7 @@ func (x *indexer) markUnfinished(ctx context.Context) error {
 		if result := x.results[r.Host]; result != nil {
 			status = result.Status
 		}
-		lacksEvidence := !x.run.Check || before == model.HostUnknown || before == model.HostFailed
+		lacksEvidence := !x.run.Check || (before != model.HostInSync && !before.Differs())
 		if unfinished[r.Host] && status == model.HostInSync && lacksEvidence {
 			hosts = append(hosts, r.Host)
 		}

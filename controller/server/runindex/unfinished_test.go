@@ -48,6 +48,8 @@ func TestHostIsUnknownAfterARunThatWasStoppedThere(t *testing.T) {
 	stoppedCheck := stopped
 	stoppedCheck.Check = true
 
+	f.run(stoppedCheck)
+	f.expectFindings("a stopped check of a new host", "unknown", finding)
 	f.run(complete)
 	f.run(stoppedCheck)
 	f.expectFindings("a stopped check", "ok")

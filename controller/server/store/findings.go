@@ -51,6 +51,17 @@ func (r Reader) FindingsBehind(ctx context.Context, results []HostJob) ([]Findin
 		ORDER BY f.number, f.id`)
 }
 
+// LastFailures returns the failures in the runs that are the last of a job on a host that is not
+// in sync.
+func (r Reader) LastFailures(ctx context.Context, job int64) ([]Finding, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, f *Finding) error {
+		return rows.Scan(&f.ID, &f.Run, &f.Number, &f.Task, &f.Path, &f.Message, &f.Members, &f.Incidental)
+	}, `SELECT f.id, f.run, f.number, t.body, f.path, m.body, f.members, f.incidental
+		FROM findings f JOIN texts t ON t.id = f.task JOIN texts m ON m.id = f.message
+		WHERE f.state = 'failed' AND f.run IN (SELECT run FROM host_jobs WHERE job = $1 AND state <> 'ok')
+		ORDER BY f.id`, job)
+}
+
 // RecentChanges returns the tasks that changed hosts since a time, the latest first, and how many
 // there are in all. group filters unless empty. The list is never nil.
 func (r Reader) RecentChanges(ctx context.Context, since time.Time, group string, limit int) (changes []model.Change, total int, err error) {
