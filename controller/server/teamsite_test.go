@@ -156,7 +156,7 @@ func (s *teamSite) write(run sample.Run) string {
 
 func (s *teamSite) awaitIndex(id string, finished bool) {
 	testwait.Until(s.t, "the run "+id+" in the index", func() bool {
-		return storetest.Value[int](s.t, s.db, "SELECT count(*) FROM runs WHERE id = $1 AND (ended > 0) = $2", id, finished) == 1
+		return storetest.Value[int](s.t, s.db, "SELECT count(*) FROM runs WHERE id = $1 AND size > 0 AND (ended > 0) = $2", id, finished) == 1
 	})
 }
 

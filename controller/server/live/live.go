@@ -36,6 +36,8 @@ const (
 	settle = 100 * time.Millisecond
 	// checkInterval is how often a run without new output is checked for having ended.
 	checkInterval = 2 * time.Second
+	// lockWithin is how long a run may take to lock its new record and write the first line.
+	lockWithin = 2 * time.Second
 	// maxRetryPause bounds the pause between attempts to index records, as on a full disk.
 	maxRetryPause = time.Minute
 	// Without file notifications, these are the intervals of polling all records and of retrying the watch.
@@ -214,7 +216,9 @@ func (w *Watcher) inspect(ctx context.Context, id string) {
 	}
 	if !r.Writing() {
 		_ = r.Close() // only read
-		w.add(ctx, id)
+		if !w.starts(ctx, id) {
+			w.add(ctx, id)
+		}
 		return
 	}
 	run := newRun(w.history.Records(), id, r)
@@ -227,6 +231,20 @@ func (w *Watcher) inspect(ctx context.Context, id string) {
 	w.runs[id] = run
 	w.mu.Unlock()
 	w.work.Go(func() { w.follow(ctx, run) }) // ends with the run, or with ctx
+}
+
+// starts reports whether the run of a record that was found unlocked is only starting. A run
+// creates its file before it can lock it, and an empty record would be listed as interrupted.
+// The run's first write has the record inspected again.
+func (w *Watcher) starts(ctx context.Context, id string) bool {
+	path := w.history.Records().Path(id)
+	st, err := os.Stat(path)
+	if err != nil || st.Size() > 0 {
+		return false
+	}
+	wait.Sleep(ctx, min(lockWithin, lockWithin-time.Since(st.ModTime())))
+	st, err = os.Stat(path)
+	return err == nil && st.Size() > 0
 }
 
 // follow reads a run's lines as they come.

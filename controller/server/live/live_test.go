@@ -1,0 +1,38 @@
+package live
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"volant/controller/record"
+	"volant/controller/server/runindex"
+	"volant/internal/testkit/storetest"
+)
+
+func TestEmptyRecordIsListedOnlyIfItStaysEmpty(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		const id = "20260101-000000-abcd"
+		dir := record.Dir(t.TempDir())
+		if err := os.WriteFile(dir.Path(id), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		w := New(runindex.New(db, dir), slog.New(slog.DiscardHandler))
+		w.work.Go(func() { w.inspect(t.Context(), id) })
+
+		synctest.Wait()
+		early, earlyErr := db.RunCounts(t.Context())
+		w.work.Wait()
+		late, lateErr := db.RunCounts(t.Context())
+		if err := errors.Join(earlyErr, lateErr, db.Close()); err != nil || len(early) > 0 || late["interrupted"] != 1 {
+			t.Errorf("expected no run and then an interrupted one, got %v, %v and %v", early, late, err)
+		}
+	})
+}
