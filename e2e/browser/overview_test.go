@@ -3,6 +3,7 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ func TestFleetFitsOneScreen(t *testing.T) {
 	}
 	s.Login()
 	s.expectOneScreen("healthy", "All hosts are in sync.", "infra/users", "version 2.4.0")
+	s.savePages("healthy")
 
 	s.addRevisions("shop", hosts[:10], hosts[:2])
 	s.addRun("shop", hosts[:10], map[string]sample.Outcome{
@@ -60,6 +62,24 @@ func TestFleetFitsOneScreen(t *testing.T) {
 	s.addRun("shop", hosts, failures)
 	s.expectOneScreen("large", "10,000 hosts", "8,800 hosts", "21 more", "4 more in Runs")
 	s.expectNoProblems()
+	s.savePages("large")
+}
+
+// savePages writes screenshots of the pages that depend on the size and the health of the fleet,
+// if -screenshots is given. TestEveryPage has those of a troubled fleet.
+func (s *Site) savePages(fleet string) {
+	s.t.Helper()
+	if *screenshots == "" || !regexp.MustCompile(*onlyPages).MatchString(fleet) {
+		return
+	}
+	s.Open("/runs?job=infra/shop")
+	run := s.collect("td.name > a", "e.pathname")[0]
+	for _, path := range []string{run, "/runs", "/", "/jobs/infra/shop", "/hosts/web1", run + "/hosts", "/requests", "/search?q=web"} {
+		s.Open(path)
+		s.evaluate(freezeScript)
+		s.saveTabs(fleet + strings.Replace(path, run, "/run", 1))
+	}
+	s.Open("/")
 }
 
 func (s *Site) expectOneScreen(name string, texts ...string) {

@@ -83,8 +83,11 @@ func (s *Site) browse(program string) {
 	t.Cleanup(stop)
 	browser, end := chromedp.NewContext(browser)
 	t.Cleanup(end)
-	browser, late := context.WithTimeout(browser, 15*time.Minute)
-	t.Cleanup(late)
+	if deadline, ok := t.Deadline(); ok { // a fixed limit would depend on the machine's load
+		var late context.CancelFunc
+		browser, late = context.WithDeadline(browser, deadline.Add(-10*time.Second))
+		t.Cleanup(late)
+	}
 	s.Ctx = browser
 	if err := chromedp.Listen(browser, s.recordProblem); err != nil {
 		t.Fatal(err)
