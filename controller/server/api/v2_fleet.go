@@ -78,6 +78,7 @@ type FindingMatch struct {
 	Number  int       `json:"task_number"`
 	At      time.Time `json:"found_at"`
 	Hosts   int       `json:"host_count"`
+	Check   bool      `json:"check" doc:"The run was in check mode"`
 }
 
 // TaskMatch is a task whose name matches a search.
@@ -137,7 +138,7 @@ func (v *v2) search(ctx context.Context, in *struct {
 		Hosts: f.Hosts, Runs: each(f.Runs, runOf), Packages: f.Packages, Truncated: slices.Sorted(maps.Keys(f.Truncated)),
 		Tasks: each(f.Tasks, func(t model.FoundTask) TaskMatch { return TaskMatch(t) }),
 		Findings: each(f.Findings, func(f model.FoundFinding) FindingMatch {
-			return FindingMatch{outcomes[f.State], f.Task, f.Message, f.Run, f.Number, f.At, f.Hosts}
+			return FindingMatch{outcomes[f.State], f.Task, f.Message, f.Run, f.Number, f.At, f.Hosts, f.Check}
 		}),
 	}, nil
 }

@@ -41,7 +41,7 @@ type Launch struct {
 // Rerun is the input of rerun.
 type Rerun struct {
 	Answered
-	On string `json:"on,omitempty" enum:"all,failed,unreachable,failed_or_unreachable" doc:"Which hosts of the earlier run; default: all"`
+	On string `json:"on,omitempty" enum:"all,failed,unreachable,failed_or_unreachable,unfinished" doc:"Which hosts of the earlier run; default: all. unfinished is failed_or_unreachable plus the hosts that the run stopped or never started"`
 }
 
 // Command is an ad hoc command.

@@ -9,7 +9,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 )
@@ -39,7 +38,7 @@ type Pipeline struct {
 // PipelineDetail is a pipeline with its stages.
 type PipelineDetail struct {
 	Pipeline
-	Hosts      record.Counts              `json:"host_counts" doc:"The combined results of its waves or slices"`
+	Hosts      model.SummaryCounts        `json:"host_counts" doc:"The combined results of its waves or slices"`
 	Progress   pipeline.HostProgress      `json:"progress" doc:"All hosts of its waves or slices, and the held ones"`
 	Stage      int                        `json:"stage,omitempty" doc:"The number of the stage that it is at"`
 	WaitingFor string                     `json:"waiting_for,omitempty" doc:"Why the request of that stage has not started"`

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"volant/controller/record"
+	"volant/controller/server/runindex"
 )
 
 // Task is a task of a run.
@@ -79,8 +80,8 @@ func (v *v2) results() {
 	listByKey(v, op("GET /runs/{run}/hosts", "list-run-hosts", "List the hosts of a run"), func(h RunHost) string { return h.Name },
 		func(ctx context.Context, in *RunFilter) ([]RunHost, error) {
 			var list []RunHost
-			err := v.report(ctx, in.Run, func(r *record.Report) { list = each(r.Recaps(), runHostOf) })
-			return slices.DeleteFunc(list, func(h RunHost) bool { return differs(in.Outcome, h.Outcome) }), err
+			err := v.report(ctx, in.Run, func(r *record.Report) { list = runHostsOf(r) })
+			return slices.DeleteFunc(list, func(h RunHost) bool { return !h.matches(in.Outcome) }), err
 		})
 	listInOrder(v, op("GET /runs/{run}/results", "list-run-results", "List what failed, changed or was not evaluated in a run"), func(ctx context.Context, in *RunFilter) ([]Result, error) {
 		var list []Result
@@ -111,8 +112,20 @@ func taskOf(t *record.TaskReport) Task {
 	return Task{t.Number, t.Name, t.Action, t.Path, t.Handler, seconds(t.Wall), hosts}
 }
 
-func runHostOf(h *record.HostRecap) RunHost {
-	return RunHost{h.Host, outcomes[h.State()], h.OK, h.Changed, h.Unreachable, h.Failed, h.Skipped, h.Rescued, h.Ignored}
+func runHostsOf(r *record.Report) []RunHost {
+	stopped := runindex.StoppedHostsOf(r)
+	return each(stopped.AddTo(r.Recaps()), func(h *record.HostRecap) RunHost {
+		return RunHost{h.Host, outcomes[stopped.State(h)], h.OK, h.Changed, h.Unreachable, h.Failed, h.Skipped, h.Rescued, h.Ignored}
+	})
+}
+
+// matches reports whether a filter selects the host. As in host_counts, an incomplete host with
+// changes also counts as changed.
+func (h RunHost) matches(filter Outcome) bool {
+	if filter == outcomes[record.StateChanged] && h.Outcome == outcomes[runindex.StateIncomplete] {
+		return h.Changed > 0
+	}
+	return !differs(filter, h.Outcome)
 }
 
 // resultsOf returns the recorded details of some tasks, and a plain result for the hosts that have

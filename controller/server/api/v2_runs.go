@@ -19,33 +19,35 @@ import (
 
 // Run is a run as lists show it.
 type Run struct {
-	ID          string        `json:"id"`
-	Job         string        `json:"job,omitempty" doc:"PROJECT/JOB. The job of ad hoc commands is adhoc"`
-	Reason      string        `json:"reason,omitempty" doc:"Of its request"`
-	Title       string        `json:"title"`
-	Status      RunStatus     `json:"status"`
-	ExitCode    *int          `json:"exit_code,omitempty"`
-	StartedAt   time.Time     `json:"started_at"`
-	FinishedAt  time.Time     `json:"finished_at,omitzero"`
-	Duration    *float64      `json:"duration_seconds,omitempty"`
-	User        string        `json:"user"`
-	Machine     string        `json:"machine"`
-	Directory   string        `json:"directory"`
-	ReportedBy  string        `json:"reported_by,omitempty" doc:"The user who uploaded the record from another machine"`
-	Commit      string        `json:"commit,omitempty"`
-	Subject     string        `json:"commit_subject,omitempty"`
-	Author      string        `json:"commit_author,omitempty"`
-	CommitURL   string        `json:"commit_url,omitempty" doc:"The page of the commit on its forge"`
-	Branch      string        `json:"branch,omitempty"`
-	Dirty       bool          `json:"dirty" doc:"The checkout had uncommitted changes"`
-	Check       bool          `json:"check"`
-	Undo        bool          `json:"undo,omitempty" doc:"It undoes another run"`
-	UndoResult  string        `json:"undo_result,omitempty" enum:"partly_undone,left_alone,not_undoable" doc:"Set if an undo or its preview has the status failed only because it is incomplete"`
-	Limit       string        `json:"limit,omitempty"`
-	Tasks       int           `json:"task_count"`
-	Error       string        `json:"error,omitempty"`
-	Hosts       record.Counts `json:"host_counts"`
-	HostOutcome Outcome       `json:"host_outcome,omitempty" doc:"On the host that the filter names"`
+	ID          string              `json:"id"`
+	Job         string              `json:"job,omitempty" doc:"PROJECT/JOB. The job of ad hoc commands is adhoc"`
+	Reason      string              `json:"reason,omitempty" doc:"Of its request"`
+	Title       string              `json:"title"`
+	Status      RunStatus           `json:"status"`
+	ExitCode    *int                `json:"exit_code,omitempty"`
+	StartedAt   time.Time           `json:"started_at"`
+	FinishedAt  time.Time           `json:"finished_at,omitzero"`
+	Duration    *float64            `json:"duration_seconds,omitempty"`
+	User        string              `json:"user"`
+	Machine     string              `json:"machine"`
+	Directory   string              `json:"directory"`
+	ReportedBy  string              `json:"reported_by,omitempty" doc:"The user who uploaded the record from another machine"`
+	Commit      string              `json:"commit,omitempty"`
+	Subject     string              `json:"commit_subject,omitempty"`
+	Author      string              `json:"commit_author,omitempty"`
+	CommitURL   string              `json:"commit_url,omitempty" doc:"The page of the commit on its forge"`
+	Branch      string              `json:"branch,omitempty"`
+	Dirty       bool                `json:"dirty" doc:"The checkout had uncommitted changes"`
+	Check       bool                `json:"check"`
+	Undo        bool                `json:"undo,omitempty" doc:"It undoes another run"`
+	UndoResult  string              `json:"undo_result,omitempty" enum:"partly_undone,left_alone,not_undoable" doc:"Set if an undo or its preview has the status failed only because it is incomplete"`
+	Limit       string              `json:"limit,omitempty"`
+	Tasks       int                 `json:"task_count"`
+	Error       string              `json:"error,omitempty"`
+	NoHosts     bool                `json:"no_hosts_matched,omitempty" doc:"Its plays or its limit selected no host"`
+	Hosts       model.SummaryCounts `json:"host_counts" doc:"An incomplete host with changes also counts as changed"`
+	Summary     model.SummaryCounts `json:"summary_counts,omitzero" doc:"Like host_counts, but each host counts once. Absent if the run stopped no host"`
+	HostOutcome Outcome             `json:"host_outcome,omitempty" doc:"On the host that the filter names"`
 }
 
 // RunDetail is all that is known about a run, except its tasks and hosts.
@@ -60,30 +62,14 @@ type RunDetail struct {
 	Request    int64                      `json:"request_id,omitempty"`
 	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
-	Summary    *SummaryCounts             `json:"summary_counts,omitempty" doc:"Like host_counts, but hosts that were stopped or never started are counted separately. Absent if there are none"`
-}
-
-// SummaryCounts counts each host of a run once.
-type SummaryCounts struct {
-	record.Counts
-	Incomplete int `json:"incomplete"`
-	NotRun     int `json:"not_run"`
-}
-
-func summaryCountsOf(r *record.Report) *SummaryCounts {
-	s := runindex.StoppedHostsOf(r)
-	if len(s.Incomplete)+len(s.NotRun) == 0 {
-		return nil
-	}
-	return &SummaryCounts{Counts: s.Others, Incomplete: len(s.Incomplete), NotRun: len(s.NotRun)}
 }
 
 // Progress is the progress of a run.
 type Progress struct {
-	Status RunStatus     `json:"status"`
-	Task   string        `json:"task,omitempty"`
-	Number int           `json:"task_number"`
-	Hosts  record.Counts `json:"host_counts"`
+	Status RunStatus           `json:"status"`
+	Task   string              `json:"task,omitempty"`
+	Number int                 `json:"task_number"`
+	Hosts  model.SummaryCounts `json:"host_counts"`
 }
 
 // Finished is the last event of a run.
@@ -95,9 +81,15 @@ func runOf(r *model.Run) Run {
 	out := Run{
 		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
 		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check, Undo: r.Undo,
-		UndoResult: r.UndoResult,
-		Limit:      r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
+		UndoResult: r.UndoResult, NoHosts: r.MatchedNoHosts(),
+		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.ExportedCounts(), HostOutcome: outcomes[r.Host],
 		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
+	}
+	if r.Stopped != (model.StoppedCounts{}) {
+		out.Summary = r.Summary()
+	}
+	if r.HostStopped {
+		out.HostOutcome = outcomes[runindex.StateIncomplete]
 	}
 	if !r.Finished.IsZero() {
 		out.ExitCode, out.Duration = &r.Code, new(seconds(r.Duration().Milliseconds()))
@@ -139,7 +131,11 @@ func (v *v2) runs() {
 	sse.Register(v.ops, events, map[string]any{"progress": Progress{}, "finished": Finished{}}, func(ctx context.Context, in *RunInput, send sse.Sender) {
 		if v.follow(ctx, in.Run, send, func(r *record.Report) any {
 			p := progressOf(r)
-			return Progress{runStatusOf(p.State, r.Hosts != nil && r.Check), p.Task, p.Number, p.Counts}
+			counts := model.SummaryCounts{Counts: p.Counts}
+			if p.State != record.StateRunning {
+				counts = runindex.RunOf(r).ExportedCounts()
+			}
+			return Progress{runStatusOf(p.State, r.Hosts != nil && r.Check), p.Task, p.Number, counts}
 		}) {
 			_ = send.Data(Finished{in.Run}) // the client may have disconnected
 		}
@@ -209,7 +205,7 @@ func runDetailOf(r *record.Report) *RunDetail {
 	s := r.Spent
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
-		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock, Summary: summaryCountsOf(r),
+		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock,
 		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}
 }

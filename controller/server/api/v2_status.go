@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // enum is the schema of a string that is one of a map's values.
@@ -67,13 +68,13 @@ func runStatusOf(s record.State, check bool) RunStatus {
 	return runStatuses[s]
 }
 
-// Outcome is the result of a task on a host.
+// Outcome is the result of a task or a run on a host.
 type Outcome string
 
 // outcomes has the words of record.Word and the states of hosts and findings.
 var outcomes = map[record.State]Outcome{
 	"ok": "ok", "changed": "changed", "skipped": "skipped", "failed": "failed", "failed, ignored": "ignored", "unreachable": "unreachable",
-	record.StateNotEvaluated: "not_evaluated",
+	record.StateNotEvaluated: "not_evaluated", runindex.StateIncomplete: "incomplete", runindex.StateNotRun: "not_run",
 }
 
 // Schema implements huma.SchemaProvider.

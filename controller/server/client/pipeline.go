@@ -25,7 +25,7 @@ type Pipeline struct {
 	Held      []string            `json:"held_hosts"`
 	Pending   []string            `json:"pending_hosts"`
 	StartedAt time.Time           `json:"started_at"`
-	Hosts     record.Counts       `json:"host_counts"`
+	Hosts     model.SummaryCounts `json:"host_counts"`
 	Progress  Progress            `json:"progress"`
 	Actions   []string            `json:"actions"`
 	Stages    []Stage             `json:"stages"`
@@ -108,7 +108,14 @@ func (p *Pipeline) HostSummary() string {
 	if c.Hosts() == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable.", c.OK, c.Changed, c.Failed, c.Unreachable)
+	text := fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable", c.OK, c.Changed, c.Failed, c.Unreachable)
+	if c.Incomplete > 0 {
+		text += fmt.Sprintf(", %d incomplete", c.Incomplete)
+	}
+	if c.NotRun > 0 {
+		text += fmt.Sprintf(", %d not run", c.NotRun)
+	}
+	text += "."
 	if n := p.Progress; n.Undone+n.RolledBack > 0 { // the counts above are still those of the waves
 		text += " Now " + n.describe() + "."
 	} else if n.Succeeded < n.Total {

@@ -41,6 +41,51 @@ type Run struct {
 	Parent *Parent `json:"-"`
 	// Host is the outcome on the host that the query named.
 	Host record.State `json:"host,omitempty"`
+	// HostStopped says that the run ended before the last task of that host.
+	HostStopped bool `json:"-"`
+	// Stopped counts the hosts that neither failed nor finished. See Summary.
+	Stopped StoppedCounts `json:"-"`
+}
+
+// StoppedCounts counts the hosts that neither failed nor finished in a run.
+type StoppedCounts struct {
+	Incomplete, NotRun int
+	// OK and Changed are the incomplete hosts that record.Counts has under these names.
+	OK, Changed int
+}
+
+// SummaryCounts counts each host of a run once.
+type SummaryCounts struct {
+	record.Counts
+	Incomplete int `json:"incomplete,omitempty" doc:"The run ended before their last task"`
+	NotRun     int `json:"not_run,omitempty" doc:"The run started no task on them"`
+}
+
+// Hosts returns the number of all hosts.
+func (c SummaryCounts) Hosts() int { return c.Counts.Hosts() + c.Incomplete + c.NotRun }
+
+// Summary counts only the hosts that finished as ok or changed.
+func (r *Run) Summary() SummaryCounts {
+	c := SummaryCounts{Counts: r.Counts, Incomplete: r.Stopped.Incomplete, NotRun: r.Stopped.NotRun}
+	c.OK -= r.Stopped.OK
+	c.Changed -= r.Stopped.Changed
+	return c
+}
+
+// ExportedCounts is Summary, except that Changed also has the incomplete hosts with changes.
+// Clients read that number to learn whether a run changed anything.
+func (r *Run) ExportedCounts() SummaryCounts {
+	c := r.Summary()
+	c.Changed = r.Changed
+	return c
+}
+
+// NoTargetError is the error of a run whose limit or pattern selects no host of the inventory.
+const NoTargetError = "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."
+
+// MatchedNoHosts reports whether the plays or the limit of the run selected no host.
+func (r *Run) MatchedNoHosts() bool {
+	return r.State == record.StateNoHosts || r.Error == NoTargetError
 }
 
 // Duration returns 0 for a run that has not finished.

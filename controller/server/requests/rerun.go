@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // Which selects hosts of a run for a rerun.
@@ -21,6 +22,7 @@ const (
 	Undone      Which = "undone"
 	Failed      Which = "failed"
 	Unreachable Which = "unreachable"
+	Unfinished  Which = "unfinished" // Undone, and those that the run stopped or never started
 )
 
 // Rerun returns the request of a run, and the options that repeat it on those of its hosts that
@@ -71,10 +73,10 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	return before, o, nil
 }
 
-// Participants returns the names of the hosts that took part in a run.
+// Participants returns the names of the hosts that the plays of a run selected.
 func Participants(report *record.Report) []string {
 	var out []string
-	for _, h := range report.Recaps() {
+	for _, h := range runindex.StoppedHostsOf(report).AddTo(report.Recaps()) {
 		out = append(out, h.Host)
 	}
 	slices.Sort(out)
@@ -87,11 +89,16 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 		return which.marked(Participants(report))
 	}
 	var out []string
-	for _, h := range report.Recaps() {
+	stopped := runindex.StoppedHostsOf(report)
+	for _, h := range stopped.AddTo(report.Recaps()) {
 		switch which {
 		case All, "":
 		case Undone:
 			if h.Failed+h.Unreachable == 0 {
+				continue
+			}
+		case Unfinished:
+			if stopped.State(h).Succeeded() {
 				continue
 			}
 		case Failed:
@@ -103,7 +110,7 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 				continue
 			}
 		default:
-			return nil, model.Errorf("The host selection must be all, undone, failed or unreachable, not %q.", string(which))
+			return nil, model.Errorf("The host selection must be all, unfinished, undone, failed or unreachable, not %q.", string(which))
 		}
 		out = append(out, h.Host)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 )
@@ -12,7 +11,7 @@ import (
 // PipelineResults is what the requests and runs of a pipeline's stages add to it.
 type PipelineResults struct {
 	Runs   map[string]*model.Run // by ID; those that the caller may view
-	Counts record.Counts         // of all waves or slices; each host counts once
+	Counts model.SummaryCounts   // of all waves or slices; each host counts once
 	Waits  string                // why the request of the current stage has not started
 }
 
@@ -56,10 +55,12 @@ func (r *PipelineResults) count(s model.Stage) {
 		if last {
 			r.Counts.Failed += run.Failed
 			r.Counts.Unreachable += run.Unreachable
+			r.Counts.Incomplete += run.Stopped.Incomplete
+			r.Counts.NotRun += run.Stopped.NotRun
 		}
 		if last || len(a.Failed) == run.Failed+run.Unreachable { // otherwise it was interrupted, and repeated whole
-			r.Counts.OK += run.OK
-			r.Counts.Changed += run.Changed
+			r.Counts.OK += run.Summary().OK
+			r.Counts.Changed += run.Summary().Changed
 		}
 		last = false
 	}

@@ -101,7 +101,8 @@ type indexer struct {
 	present *inputs.State             // the inputs of this run, made on demand
 	causes  map[Cause][]int64         // the hosts that would be in sync without a cause
 
-	keptFailures []*record.Finding // see keepSkippedFailures
+	keptFailures   []*record.Finding // see keepSkippedFailures
+	hiddenFailures []*record.Finding // the same on hosts with another status
 }
 
 type hostFinding struct {
@@ -162,6 +163,8 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 		letters[i] = outcomes[host.State()]
 	}
 	run.Outcomes = store.PackOutcomes(letters)
+	run.StoppedOutcomes = StoppedHostsOf(r).pack(recaps)
+	run.Stopped = run.StoppedOutcomes.CountStopped()
 	return run
 }
 

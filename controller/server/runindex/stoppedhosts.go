@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"volant/controller/record"
@@ -35,11 +36,18 @@ func StoppedHostsOf(r *record.Report) (s StoppedHosts) {
 		started = setOf(r.Tasks[len(r.Tasks)-1].Play.Hosts)
 	}
 
+	// The record of a killed run does not say which hosts had finished.
+	killed := interrupted && r.End == nil
+	if killed {
+		maps.Copy(unfinished, started)
+	}
+
 	var others []*record.HostRecap
 	for _, recap := range r.Recaps() {
-		if unfinished[recap.Host] {
-			started[recap.Host] = true
+		if (killed || unfinished[recap.Host]) && recap.State().Succeeded() {
+			unfinished[recap.Host], started[recap.Host] = true, true
 		} else {
+			delete(unfinished, recap.Host)
 			others = append(others, recap)
 		}
 	}
@@ -81,6 +89,33 @@ func (s StoppedHosts) AddTo(recaps []*record.HostRecap) []*record.HostRecap {
 		}
 	}
 	return all
+}
+
+// Len returns the number of stopped hosts.
+func (s StoppedHosts) Len() int { return len(s.Incomplete) + len(s.NotRun) }
+
+// pack returns store.IndexedRun.StoppedOutcomes for the recaps of a run's host set.
+func (s StoppedHosts) pack(recaps []*record.HostRecap) store.Outcomes {
+	if s.Len() == 0 {
+		return ""
+	}
+	all := s.AddTo(recaps)
+	letters := make([]byte, len(all))
+	for place, recap := range all {
+		switch state := s.State(recap); {
+		case state == StateNotRun:
+			letters[place] = store.StoppedBeforeStart
+		case state != StateIncomplete:
+			letters[place] = store.NotStopped
+		case place >= len(recaps):
+			letters[place] = store.StoppedInFirstTask
+		case recap.State() == record.StateChanged:
+			letters[place] = store.StoppedChanged
+		default:
+			letters[place] = store.StoppedUnchanged
+		}
+	}
+	return store.PackOutcomes(letters)
 }
 
 // stoppedPlaces returns the places in a run's host set of the hosts that were stopped by the

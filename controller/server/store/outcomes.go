@@ -1,6 +1,19 @@
 package store
 
-import "strconv"
+import (
+	"strconv"
+
+	"volant/controller/server/model"
+)
+
+// The outcomes in IndexedRun.StoppedOutcomes.
+const (
+	NotStopped         = '-'
+	StoppedUnchanged   = 'o'
+	StoppedChanged     = 'c'
+	StoppedInFirstTask = 't'
+	StoppedBeforeStart = 'n'
+)
 
 // PackOutcomes run-length encodes outcomes: "12.c3." is twelve, one and three.
 func PackOutcomes(outcomes []byte) Outcomes {
@@ -54,4 +67,22 @@ func (o Outcomes) at(place int) byte {
 		}
 	}
 	return ' '
+}
+
+// CountStopped counts the hosts of IndexedRun.StoppedOutcomes.
+func (o Outcomes) CountStopped() (c model.StoppedCounts) {
+	for _, outcome := range o.All {
+		switch outcome {
+		case StoppedUnchanged:
+			c.OK++
+		case StoppedChanged:
+			c.Changed++
+		case StoppedInFirstTask:
+			c.Incomplete++
+		case StoppedBeforeStart:
+			c.NotRun++
+		}
+	}
+	c.Incomplete += c.OK + c.Changed
+	return c
 }

@@ -27,9 +27,9 @@ var runOrders = map[string]string{
 
 // Runs lists runs, by default the latest first. The result is never nil.
 func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error) {
-	f, from := r.runFilter(q), ", '', 0"+runsWithJobs
+	f, from := r.runFilter(q), ", '', '', 0"+runsWithJobs
 	if q.Host != "" {
-		from = ", r.states, s.place" + runsWithJobs + runsWithHosts
+		from = ", r.states, r.stopped_states, s.place" + runsWithJobs + runsWithHosts
 	}
 	direction, follows := " DESC", " < "
 	if q.Ascending {
@@ -46,10 +46,11 @@ func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error
 		q.Limit = maxRuns
 	}
 	runs, err := selectAll(ctx, r, func(rows *sql.Rows, run **model.Run) error {
-		var outcomes Outcomes
+		var outcomes, stopped Outcomes
 		var place int
-		err := scanRun(rows, run, &outcomes, &place)
+		err := scanRun(rows, run, &outcomes, &stopped, &place)
 		(*run).Host = record.State(record.Word(outcomes.at(place)))
+		(*run).HostStopped = stopped != "" && stopped.at(place) != NotStopped
 		return err
 	}, fmt.Sprintf("SELECT %s%s%s ORDER BY %s LIMIT %d OFFSET %d", runColumns, from, f.where(), order, q.Limit, max(0, q.Offset)), f.args...)
 	return append([]*model.Run{}, runs...), err
@@ -86,6 +87,8 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	switch q.State {
 	case "bad":
 		f.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts')")
+	case string(record.StateNoHosts):
+		f.add("(r.state = ? OR r.error = ?)", q.State, model.NoTargetError)
 	case "changed":
 		f.add("r.changed > 0")
 	default:
@@ -120,10 +123,10 @@ func endsWith(text, suffix string) string {
 
 // RecentRuns returns the last n runs of each job and, since frequent drift checks would displace them,
 // also its last n runs outside check mode. The keys are job names; the latest run comes first.
-// Checks of an applied revision are left out.
+// Checks of an applied revision and runs with a mistyped limit are left out.
 func (r Reader) RecentRuns(ctx context.Context, jobs []string, n int) (map[string][]*model.Run, error) {
 	last := func(mode string) string {
-		ids := fmt.Sprintf("(SELECT id FROM runs l WHERE job = j.id%s ORDER BY id DESC LIMIT %d)", mode, min(max(n, 1), maxRuns))
+		ids := fmt.Sprintf("(SELECT id FROM runs l WHERE job = j.id%s AND NOT %s ORDER BY id DESC LIMIT %d)", mode, mistypedLimit, min(max(n, 1), maxRuns))
 		if r.db.pg != nil { // with IN, PostgreSQL would evaluate the subquery for every run
 			return "r.id = ANY (ARRAY" + ids + ")"
 		}

@@ -27,6 +27,10 @@ type IndexedRun struct {
 	Inventory      string
 	Request        int64
 	File           FileVersion
+
+	// StoppedOutcomes has the places of Outcomes, and then the stopped hosts without a result.
+	// It is empty if the run stopped no host.
+	StoppedOutcomes Outcomes
 }
 
 // RunContent identifies the project content that a run used. All but Controller are digests.
@@ -41,7 +45,7 @@ type FileVersion struct{ Size, Modified int64 }
 
 const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
 	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable,
-	r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + undoStates + ", " + runReason
+	r.stopped_states, r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + undoStates + ", " + runReason
 
 // undoStates has the results of the hosts of an undo, separated by spaces.
 const undoStates = `coalesce(CASE WHEN r.command = 'undo' THEN (SELECT string_agg(uv.state, ' ') FROM reversals uv WHERE uv.run = r.id AND NOT uv.lockout) END, '')`
@@ -52,17 +56,20 @@ func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 	r := &model.Run{}
 	*run = r
 	var undone string
+	var stopped Outcomes
 	columns := []any{
 		&r.ID, &r.Job, &r.Title, &r.State, &r.Code,
 		unixMillis{&r.Started},
 		unixMillis{&r.Finished},
 		&r.User, &r.Machine, &r.Directory, &r.Sender,
 		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
-		&r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &undone, &r.Reason,
+		&stopped, &r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &undone, &r.Reason,
 	}
 	if err := rows.Scan(append(columns, more...)...); err != nil {
 		return err
 	}
+
+	r.Stopped = stopped.CountStopped()
 
 	var states []record.UndoState
 	for state := range strings.FieldsSeq(undone) {
@@ -88,10 +95,17 @@ func notComparison(alias string) string {
 	return alias + ".inventory NOT LIKE '%" + comparisonSuffix() + "'"
 }
 
+// mistypedLimit is the condition that a user gave the run l a limit that selects no host. That says
+// nothing about the job, unlike such a limit in its definition or in a schedule. See legacyOptions.
+const mistypedLimit = `(l.error = '` + model.NoTargetError + `' AND EXISTS (SELECT 1 FROM requests q
+	WHERE q.id = l.request AND q.options LIKE '%"limit":"%' AND q.options NOT LIKE '%"real_limit":""%'
+	AND q.spec LIKE '%"kind":"` + string(model.ByUser) + `"%'))`
+
 // LatestRuns returns the last run of each job, by the job's name. Of slices, it is the one with the worst result.
-// Attempts of convergence that found all their hosts offline do not count, nor do checks of an applied revision.
+// Attempts of convergence that found all their hosts offline do not count, nor do checks of an applied revision,
+// or runs with a mistyped limit.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
-	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id AND `+notComparison("l")+`
+	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id AND `+notComparison("l")+" AND NOT "+mistypedLimit+`
 		AND NOT (l.offline > 0 AND l.error = $1 AND EXISTS (SELECT 1 FROM requests q WHERE q.id = l.request AND q.who = 'convergence'))
 		ORDER BY l.id DESC LIMIT 1) FROM jobs)`, record.AllOffline)
 	byJob := make(map[string]*model.Run, len(runs))
@@ -165,7 +179,7 @@ func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, er
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
 	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
-	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline`)
+	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline, stopped_states`)
 
 // upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
 func upsert(table, key, columns string) string {
@@ -182,7 +196,8 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), millisOrZero(r.Finished),
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
-		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline)
+		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline,
+		string(r.StoppedOutcomes))
 }
 
 // DeleteRun removes a run and its findings.

@@ -18,12 +18,14 @@ import (
 type againPage struct {
 	ID, Title                string
 	All, Failed, Unreachable int
+	Stopped, Unfinished      int          // the latter includes those that failed or were unreachable
 	Hosts                    []markedHost // those that are not done first
 }
 
 type markedHost struct {
 	*record.HostRecap
-	Place int // among the hosts by name, see requests.Marked
+	Outcome record.State
+	Place   int // among the hosts by name, see requests.Marked
 }
 
 // again shows which hosts a run can be repeated on.
@@ -37,9 +39,15 @@ func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
 	for i, h := range requests.Participants(report) {
 		places[h] = i
 	}
-	for _, h := range report.Recaps() {
-		page.Hosts = append(page.Hosts, markedHost{h, places[h.Host]})
+	stopped := runindex.StoppedHostsOf(report)
+	page.Stopped = stopped.Len()
+	for _, h := range stopped.AddTo(report.Recaps()) {
+		outcome := stopped.State(h)
+		page.Hosts = append(page.Hosts, markedHost{h, outcome, places[h.Host]})
 		page.All++
+		if !outcome.Succeeded() {
+			page.Unfinished++
+		}
 		if h.Failed > 0 {
 			page.Failed++
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 )
 
@@ -42,11 +43,18 @@ func bar(shares ...share) template.HTML {
 }
 
 // runBar draws the numbers of hosts by outcome.
-func runBar(c record.Counts, check bool) template.HTML { return bar(runShares(c, check)...) }
+func runBar(c model.SummaryCounts, check bool) template.HTML { return bar(runShares(c, check)...) }
 
-func runShares(c record.Counts, check bool) []share {
+func runShares(c model.SummaryCounts, check bool) []share {
 	changed := runLabel(record.StateChanged, check)
-	return []share{{"ok", "ok", c.OK}, {changed.Class, strings.ToLower(changed.Word), c.Changed}, {"failed", "failed", c.Failed}, {"lost", "unreachable", c.Unreachable}}
+	return []share{
+		{"ok", "ok", c.OK},
+		{changed.Class, strings.ToLower(changed.Word), c.Changed},
+		{"failed", "failed", c.Failed},
+		{"lost", "unreachable", c.Unreachable},
+		{"none", "incomplete", c.Incomplete},
+		{"none", "not run", c.NotRun},
+	}
 }
 
 // grid draws outcomes of many tasks or jobs on the same hosts, one line each. With many hosts, a cell covers

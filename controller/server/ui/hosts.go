@@ -46,19 +46,6 @@ func (p *fleetPages) hostRuns(ctx context.Context, host string) ([]*model.Run, e
 	return append(last, earlier...), err
 }
 
-// markIncomplete corrects the host's outcome in the runs that ended before its last task.
-func (p *fleetPages) markIncomplete(ctx context.Context, runs []*model.Run, host string) {
-	for _, run := range runs {
-		if run.State.Succeeded() || !run.Host.Succeeded() {
-			continue
-		}
-		_, s, err := p.History.Summary(ctx, run.ID) // the record may have expired
-		if err == nil && s.End != nil && slices.Contains(s.End.Unfinished, host) {
-			run.Host = runindex.StateIncomplete
-		}
-	}
-}
-
 func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 	name := hostOf(r.PathValue("host"))
 	version, _ := p.History.Changes.Value()
@@ -77,7 +64,6 @@ func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if page.Runs, err = p.hostRuns(r.Context(), name); err == nil {
-		p.markIncomplete(r.Context(), page.Runs, name)
 		page.Holds, err = p.holds(r.Context(), "", "", name, hostURL(name))
 	}
 	if err == nil {

@@ -55,6 +55,9 @@ type runHead struct {
 // Failed returns the number of hosts that failed or were unreachable.
 func (h *runHead) Failed() int { return h.Counts.Failed + h.Counts.Unreachable }
 
+// Unfinished is Failed plus the hosts that the run stopped or never started.
+func (h *runHead) Unfinished() int { return h.Failed() + h.StoppedHosts.Len() }
+
 // LogURL returns the address of a task in the log.
 func (h *runHead) LogURL(task int) string {
 	return fmt.Sprintf("/runs/%s/log?at=t%d#t%[2]d", h.ID, task)
@@ -145,6 +148,9 @@ func (p *runPages) outline(r *http.Request, id string) (*runlog.Log, error) {
 
 func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), runindex.StateOf(r), inCheckMode(r.Summary), r.Hosts, r.Took()
+	if r.End != nil && r.End.Error == model.NoTargetError {
+		h.State = record.StateNoHosts
+	}
 	h.StoppedHosts = runindex.StoppedHostsOf(r)
 	recaps := r.Recaps()
 	h.Counts, h.Paths, h.Cut, h.Incomplete = record.Count(recaps), runlog.PathsOf(r), r.Cut, r.End.Incomplete()

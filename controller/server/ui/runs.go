@@ -145,7 +145,7 @@ func (p *runPages) spreadsheet(w http.ResponseWriter, r *http.Request) error {
 	if err := listError(l); err != nil {
 		return err
 	}
-	header := []string{"run", "begun", "seconds", "state", "title", "who", "machine", "commit", "check", "ok", "changed", "failed", "unreachable", "error"}
+	header := []string{"run", "begun", "seconds", "state", "title", "who", "machine", "commit", "check", "ok", "changed", "failed", "unreachable", "error", "incomplete", "not_run"}
 	err := writeCSV(w, "runs.csv", header, func() (rows [][]string, _ error) {
 		list, err := p.History.Index.Runs(r.Context(), q)
 		for _, run := range list {
@@ -153,9 +153,10 @@ func (p *runPages) spreadsheet(w http.ResponseWriter, r *http.Request) error {
 			if t := run.Duration(); t > 0 {
 				seconds = fmt.Sprintf("%.3f", t.Seconds())
 			}
+			c := run.ExportedCounts()
 			rows = append(rows, []string{
 				run.ID, run.Started.Format(time.RFC3339), seconds, string(run.State), run.Title, run.User, run.Machine, run.Commit,
-				fmt.Sprint(run.Check), n(run.OK), n(run.Changed), n(run.Failed), n(run.Unreachable), run.Error,
+				fmt.Sprint(run.Check), n(c.OK), n(c.Changed), n(c.Failed), n(c.Unreachable), run.Error, n(c.Incomplete), n(c.NotRun),
 			})
 			q.After = run.ID
 		}

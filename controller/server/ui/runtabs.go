@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/runlog"
 )
 
@@ -58,8 +59,7 @@ func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
 		}
 		if head.Going == nil {
 			s := head.StoppedHosts
-			stopped := []share{{"none", "incomplete", len(s.Incomplete)}, {"none", "not run", len(s.NotRun)}}
-			tab.Bar = bar(append(runShares(s.Others, head.Check), stopped...)...)
+			tab.Bar = runBar(model.SummaryCounts{Counts: s.Others, Incomplete: len(s.Incomplete), NotRun: len(s.NotRun)}, head.Check)
 		}
 		rescues := runlog.RescuesOf(report)
 		failures, rescued := report.SplitErrors(func(f *record.Finding, host string) bool {

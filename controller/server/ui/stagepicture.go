@@ -90,7 +90,7 @@ func (page *pipelinePage) card(index int, hosts pipeline.HostProgress) stageCard
 
 	shares, total := progressShares(hosts), hosts.Total
 	if run := page.Runs[card.LastRun()]; run != nil && page.Kind == model.PipelineSteps {
-		shares, total = runShares(run.Counts, run.Check), run.Hosts()
+		shares, total = runShares(run.Summary(), run.Check), run.Summary().Hosts()
 	}
 	var counts []string
 	for _, s := range shares {

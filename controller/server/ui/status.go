@@ -142,11 +142,21 @@ func listedRunLabel(r *model.Run) statusLabel {
 	if r.UndoResult != "" {
 		return changeLabel(r.UndoResult, r.Check)
 	}
+	if r.MatchedNoHosts() {
+		return runLabels[record.StateNoHosts]
+	}
 	return runLabel(r.State, r.Check)
 }
 
 // outcomeLabel returns the label of one host's result in a task (a byte) or a run (a record.State).
+// For a *model.Run, it is the host that its query named.
 func outcomeLabel(result any, check bool) statusLabel {
+	if run, ok := result.(*model.Run); ok {
+		result = run.Host
+		if run.HostStopped {
+			result = runindex.StateIncomplete
+		}
+	}
 	if letter, ok := result.(byte); ok {
 		result = record.Word(letter)
 	}

@@ -123,7 +123,7 @@ func (tab *summaryTab) addUndo(report *record.Report, address string) {
 // listedRunBar is runBar, except that the hosts of an undo that is only incomplete have not failed.
 func listedRunBar(r *model.Run) template.HTML {
 	if r.UndoResult == "" {
-		return runBar(r.Counts, r.Check)
+		return runBar(r.Summary(), r.Check)
 	}
 	return bar(share{"ok", "exact", r.OK + r.Changed}, share{"changed", "mixed", r.Failed})
 }
