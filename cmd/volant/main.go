@@ -67,6 +67,7 @@ var commands = map[string]*cli.Command{
 	"login":         clientcmd.LoginCommand,
 	"logout":        clientcmd.LogoutCommand,
 	"status":        clientcmd.StatusCommand,
+	"search":        clientcmd.SearchCommand,
 	"hosts":         clientcmd.HostsCommand,
 	"findings":      clientcmd.FindingsCommand,
 	"holds":         clientcmd.HoldsCommand,

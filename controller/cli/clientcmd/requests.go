@@ -20,6 +20,7 @@ type request struct {
 	approval
 	RunStatus  string                `json:"run_status"`
 	UndoResult string                `json:"undo_result"`
+	NoHosts    bool                  `json:"no_hosts_matched"`
 	Requester  struct{ Name string } `json:"requested_by"`
 	Requested  time.Time             `json:"requested_at"`
 	MayApprove bool                  `json:"may_approve"`
@@ -30,6 +31,9 @@ type request struct {
 
 // outcome returns the status of the request's pipeline or finished run, or else its own.
 func (q *request) outcome() string {
+	if q.NoHosts && q.Pipeline == "" {
+		return noHostsMatched
+	}
 	return label(cmp.Or(q.Pipeline, q.UndoResult, q.RunStatus, q.Status))
 }
 

@@ -20,6 +20,7 @@ import (
 type ServerRuns struct {
 	On, Action string
 	Run        string     // an ID or "last"; empty for the list
+	Earlier    string     // for diff: the run with which Run is compared
 	Filters    url.Values // as the API names them
 	Limit      int        // of the list; 0 for all
 	JSON       bool
@@ -29,8 +30,8 @@ type ServerRuns struct {
 
 	// These apply to rerun.
 	RequestOptions
-	Failed, Check bool
-	Reason        string
+	Failed, Unfinished, Check bool
+	Reason                    string
 }
 
 // run is the part of the API's run that the commands show.
@@ -38,15 +39,23 @@ type run struct {
 	ID, Job, Title, Status, User, Reason, Commit, Limit, Error, Incomplete string
 
 	Check, Truncated bool
+	NoHosts          bool           `json:"no_hosts_matched"`
 	UndoResult       string         `json:"undo_result"`
 	Subject          string         `json:"commit_subject"`
 	Started          time.Time      `json:"started_at"`
 	Duration         *float64       `json:"duration_seconds"`
 	Hosts            map[string]int `json:"host_counts"`
-	Summary          map[string]int `json:"summary_counts"` // not in lists
+	Summary          map[string]int `json:"summary_counts"` // only if it stopped hosts
 }
 
-func (v *run) status() string { return label(cmp.Or(v.UndoResult, v.Status)) }
+const noHostsMatched = "No hosts matched"
+
+func (v *run) status() string {
+	if v.NoHosts {
+		return noHostsMatched
+	}
+	return label(cmp.Or(v.UndoResult, v.Status))
+}
 
 func (v *run) name() string {
 	if v.Check {
@@ -101,7 +110,7 @@ func (s *ServerRuns) Do(ctx context.Context, p *cli.Process) error {
 		})
 	}
 
-	id, err := s.resolve(ctx, r)
+	id, err := s.resolve(ctx, r, s.Run)
 	if err != nil {
 		return err
 	}
@@ -117,25 +126,66 @@ func (s *ServerRuns) Do(ctx context.Context, p *cli.Process) error {
 	case "cancel":
 		return r.act(ctx, http.MethodPost, path+"/cancel", nil, "Run "+id+" is being canceled.")
 	case "rerun":
-		in := input{Check: s.Check, Reason: s.Reason, Hosts: s.Filters["host"]}
-		if err := s.addTo(ctx, r, path, &in); err != nil {
-			return err
-		}
-		if s.Failed {
-			in.On = "failed_or_unreachable"
-		}
-		return r.submit(ctx, path+"/rerun", in)
+		return s.rerun(ctx, r, path)
+	case "diff":
+		return s.diff(ctx, r, path)
 	}
 	return printResult(ctx, r, http.MethodGet, path, nil, func(v run) error { return r.showRun(ctx, path, &v) })
 }
 
-// resolve returns the ID of the run.
-func (s *ServerRuns) resolve(ctx context.Context, r *remote) (string, error) {
+func (s *ServerRuns) rerun(ctx context.Context, r *remote, path string) error {
+	in := input{Check: s.Check, Reason: s.Reason, Hosts: s.Filters["host"]}
+	if err := s.addTo(ctx, r, path, &in); err != nil {
+		return err
+	}
 	switch {
-	case !cli.IsSegment(s.Run):
+	case s.Unfinished:
+		in.On = "unfinished"
+	case s.Failed:
+		in.On = "failed_or_unreachable"
+		var earlier run
+		if err := r.Get(ctx, path, &earlier); err != nil {
+			return err
+		}
+		if earlier.Summary != nil {
+			fmt.Fprintf(r.Stderr, "--failed leaves out the hosts that the run stopped (%s). --unfinished includes them.\n", counts(earlier.Summary, "incomplete", "not_run"))
+		}
+	}
+	return r.submit(ctx, path+"/rerun", in)
+}
+
+// difference is a task whose outcome differs between two runs.
+type difference struct {
+	Task   string
+	First  string `json:"other_outcome"`
+	Second string `json:"outcome"`
+	Hosts  []string
+}
+
+func (s *ServerRuns) diff(ctx context.Context, r *remote, path string) error {
+	earlier, err := s.resolve(ctx, r, s.Earlier)
+	if err != nil {
+		return err
+	}
+	items, _, err := r.List(ctx, path+"/compare/"+url.PathEscape(earlier), nil, 0)
+	if err != nil {
+		return err
+	}
+	if len(items) == 0 && !r.json {
+		return r.printLines("All tasks had the same result on every host.")
+	}
+	return printList(r, items, "TASK\tFIRST\tSECOND\tHOSTS", func(d difference) []string {
+		return []string{d.Task, cmp.Or(d.First, "did not run"), cmp.Or(d.Second, "did not run"), someHosts(d.Hosts)}
+	})
+}
+
+// resolve returns the ID of a run.
+func (s *ServerRuns) resolve(ctx context.Context, r *remote, name string) (string, error) {
+	switch {
+	case !cli.IsSegment(name):
 		return "", cli.UsageError("specify the ID of a run")
-	case s.Run != "last":
-		return s.Run, nil
+	case name != "last":
+		return name, nil
 	case s.Action == "cancel" || s.Action == "rerun":
 		return "", cli.UsageError("%s requires the ID of the run, because the last one on a server can be anyone's", s.Action)
 	}

@@ -21,7 +21,7 @@ var headings = []heading{
 	{title: "Get started", commands: "setup check playbook adhoc runs"},
 	{title: "Preview and undo changes", commands: "plan apply undo compare"},
 	{title: "Inspect and manage hosts", commands: "inventory ask explain blame agent"},
-	{title: "Run and use a server", brief: true, commands: "serve login logout status jobs requests pipeline hosts findings updates revisions rollback holds sync pause resume notifications"},
+	{title: "Run and use a server", brief: true, commands: "serve login logout status search jobs requests pipeline hosts findings updates revisions rollback holds sync pause resume notifications"},
 	{title: "More Ansible commands", brief: true, commands: "vault galaxy doc config console pull"},
 	{title: "Tools", brief: true, commands: "lock shims completion bench version"},
 }

@@ -19,13 +19,15 @@ type serverOptions struct {
 	Status *string `placeholder:"STATUS" help:"With --on: list only runs with this status, such as running, failed or changed."`
 	Check  bool    `short:"C" help:"Rerun in check mode. Default: the mode of the earlier run."`
 	Reason string  `placeholder:"TEXT" help:"The reason for the rerun, for approvers and the audit log."`
+
+	Unfinished bool `help:"Rerun on the hosts that failed, were unreachable, were stopped or never started."`
 	clientcmd.RequestOptions
 }
 
 // serverActions has the options that each action takes besides --on.
 var serverActions = map[string]string{
 	"list": "job status host group user since until max-count json", "show": "json grouped", "log": "grouped", "changes": "host json",
-	"follow": "grouped", "cancel": "json", "rerun": "failed host check extra-vars ignore-windows reason json",
+	"follow": "grouped", "cancel": "json", "diff": "json", "rerun": "failed unfinished host check extra-vars ignore-windows reason json",
 }
 
 // needsServer reports whether the command line has no meaning for local runs.
@@ -68,7 +70,10 @@ func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action stri
 	}
 	runs := clientcmd.ServerRuns{
 		On: *opt.On, Action: action, Run: strings.Join(names, ""), Filters: query, Limit: q.Most, JSON: opt.JSON,
-		Failed: opt.Failed, Check: opt.Check, Reason: opt.Reason, RequestOptions: opt.RequestOptions,
+		Failed: opt.Failed, Unfinished: opt.Unfinished, Check: opt.Check, Reason: opt.Reason, RequestOptions: opt.RequestOptions,
+	}
+	if action == "diff" {
+		runs.Earlier, runs.Run = names[0], names[1]
 	}
 	if action == "follow" && len(names) == 0 {
 		runs.Run = "last"
