@@ -8,6 +8,14 @@ import (
 	"volant/controller/lang/vault"
 )
 
+func TestCheckRejectsAnEmptyPath(t *testing.T) {
+	dir := writeTree(t, map[string]string{"site.yml": "- hosts: all\n"})
+	out, errs, code := ownWith(t, nil, dir, "check", "")
+	if code != 2 || !strings.Contains(errs, "a path is empty") {
+		t.Errorf("want the exit code 2 and an error about the path, got %d:\n%s%s", code, out, errs)
+	}
+}
+
 func TestCheckClaimsNothingFalse(t *testing.T) {
 	const (
 		play      = "- hosts: web1\n  gather_facts: false\n  "
@@ -49,6 +57,14 @@ func TestCheckClaimsNothingFalse(t *testing.T) {
 		{name: "include of a playbook", files: files{"other.yml": "- include: site.yml"}, want: "A run fails to load it."},
 		{name: "data with the key host", files: files{"other.yml": "- {host: db, port: 1}\n- {name: ana, roles: [admin]}"}, unwanted: "other.yml"},
 		{name: "two sentences", files: files{"site.yml": play + "tasks: [{include_role: {name: lost}}]"}, want: ". The include fails"},
+		{
+			name: "misspelled tasks_from", want: `Did you mean "install"?`,
+			files: files{"site.yml": play + "tasks: [{include_role: {name: web, tasks_from: instal}}]", "roles/web/tasks/install.yml": "[]"},
+		},
+		{
+			name: "misspelled vars_from", code: 4, want: `Did you mean "os/debian.yml"?`,
+			files: files{"site.yml": play + "tasks: [{import_role: {name: web, vars_from: os/debain.yml}}]", "roles/web/vars/os/debian.yml": "{}"},
+		},
 		{name: "play without hosts", args: "-i web1,", files: files{"site.yml": unmatched}, want: "fails if this is evaluated"},
 		{name: "play with hosts", args: "-i nomatch,", files: files{"site.yml": unmatched}, code: 4},
 		{name: "templated action", files: files{"site.yml": play + `tasks: [{action: "{{ 'ping' }}"}]`}, unwanted: "Cannot run"},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"volant/controller/check"
@@ -29,6 +30,9 @@ func checkMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt checkOptions
 	if err := cli.Parse(p, &opt, "Check whether Volant can run a project.", args); err != nil {
 		return err
+	}
+	if slices.Contains(opt.Path, "") {
+		return cli.UsageError("a path is empty; use . for the current directory")
 	}
 	if len(opt.Path) == 0 {
 		opt.Path = []string{"."}

@@ -33,7 +33,8 @@ func (l *Loader) roleFile(r *Role, sub, main string, dirs bool) (any, error) {
 	}
 	found := findVarsFiles(dir, name, exts, dirs)
 	if len(found) == 0 && main != "" {
-		return nil, usererr.New(kind, value.Pos{}, "Could not find specified file in role: %s/%s", sub, main)
+		err := usererr.New(kind, value.Pos{}, "Could not find specified file in role: %s/%s", sub, main)
+		return nil, err.WithSuggestion(suggestRoleFile(dir, main))
 	}
 	var data any
 	for _, file := range found {
@@ -61,6 +62,28 @@ func (l *Loader) roleFile(r *Role, sub, main string, dirs bool) (any, error) {
 		}
 	}
 	return data, nil
+}
+
+// suggestRoleFile suggests a file in dir for the value of tasks_from or a similar option. The
+// suggestion has an extension only if the value has one.
+func suggestRoleFile(dir, name string) usererr.Suggestion {
+	parent := filepath.Dir(name)
+	if !filepath.IsLocal(parent) {
+		return usererr.Suggestion{}
+	}
+	entries, _ := os.ReadDir(join(dir, parent)) // without them there is no suggestion
+	var known []string
+	for _, entry := range entries {
+		if entry.IsDir() {
+			continue
+		}
+		file := filepath.Join(parent, entry.Name())
+		if filepath.Ext(name) == "" {
+			file = strings.TrimSuffix(file, filepath.Ext(file))
+		}
+		known = append(known, file)
+	}
+	return usererr.Suggest(name, known)
 }
 
 // combine joins two mappings of variables; neither is changed.
