@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testwait"
 )
 
 // killAtLogout makes a host kill a user's processes at logout.
@@ -93,6 +94,7 @@ func TestLogout(t *testing.T) {
 func TestOverlappingRuns(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.MustExec("h1", strings.Replace(killAtLogout, "UserStopDelaySec=0", "UserStopDelaySec=60", 1))
+	const newestAgent = "pgrep -n -f 'volant-agent.* [s]erve'"
 	for _, listen := range []string{"", "none"} {
 		// start begins a run, and returns a function that lets its task finish.
 		start := func(name string) (finish func()) {
@@ -113,12 +115,25 @@ func TestOverlappingRuns(t *testing.T) {
 			}
 		}
 		finishFirst, finishSecond := start("first"), start("second")
-		const newestAgent = "pgrep -n -f 'volant-agent.* [s]erve'"
 		first := hostOutput(t, l, newestAgent)
 		finishFirst()
 		replaced(l, newestAgent, first)
 		finishSecond()
-		loggedOut(l)
+		if listen != "none" {
+			loggedOut(l)
+		}
+	}
+
+	// Without UDP, the pool's login keeps the agent for the next run.
+	sameAgent := testwait.Poll(testwait.Timeout, func() bool {
+		before := hostOutput(t, l, newestAgent)
+		l.Eventually("h1", "systemctl list-units --no-legend 'session-*.scope' | wc -l", "1")
+		out, code := adhoc(l, "-e", "volant_agent_listen=none", "-m", "ping")
+		l.Want(out, code, 0)
+		return hostOutput(t, l, newestAgent) == before
+	})
+	if !sameAgent {
+		t.Error("expected a run over the kept connection to use the running agent")
 	}
 }
 

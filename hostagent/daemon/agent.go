@@ -73,6 +73,8 @@ type Agent struct {
 	// allow reports an error when a controller may no longer use its link, which was
 	// accepted at up. nil: every link may be used.
 	allow func(key ed25519.PublicKey, up time.Time) error
+	// allowOverSSH is allow for a new link inside an SSH login. It is set whenever allow is.
+	allowOverSSH func(key ed25519.PublicKey) error
 	// shutOut revokes keys of controllers; nil for an agent without a home.
 	shutOut func([]ed25519.PublicKey) error
 	fences  fences

@@ -19,7 +19,7 @@ func (a *Agent) servePooled(ctx context.Context, conn session.Conn) error {
 		if err != nil {
 			return nil // the pool or the agent ends
 		}
-		if a.allow != nil && a.allow(conn.Peer(), time.Time{}) != nil {
+		if a.allowPooledLink(conn) != nil {
 			s.Reset() // the run logs in over SSH; links that are up check for themselves
 			continue
 		}
@@ -28,5 +28,17 @@ func (a *Agent) servePooled(ctx context.Context, conn session.Conn) error {
 				a.log.Info("Connection rejected", "remote", conn.RemoteAddr(), "err", err)
 			}
 		})
+	}
+}
+
+// allowPooledLink returns an error if the controller may not open another link on conn.
+func (a *Agent) allowPooledLink(conn session.Conn) error {
+	switch {
+	case a.allow == nil:
+		return nil
+	case conn.RemoteAddr() == session.TunnelAddr.String():
+		return a.allowOverSSH(conn.Peer())
+	default:
+		return a.allow(conn.Peer(), time.Time{})
 	}
 }

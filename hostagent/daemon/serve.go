@@ -106,6 +106,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	g := home.NewGate(h, a.log)
 	g.Scope, g.Unit = s.Scope, s.Unit
 	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
+	a.allowOverSSH = g.AllowOverSSH
 	id.AcceptVouchers(g.Redeem)
 	a.redial = (&callhome.Caller{Home: h, Identity: id}).Redial
 	in, err := openSockets(h, a, id, g, opt)

@@ -69,7 +69,7 @@ func (a *Agent) acceptLocal(ctx context.Context, l *net.UnixListener, id *sessio
 		tokens <- struct{}{}
 		conns.Go(func() { // ends with the tunnel
 			defer func() { <-tokens }()
-			a.serveTunnel(ctx, c, id, g.Allow)
+			a.serveTunnel(ctx, c, id, g.AllowOverSSH)
 		})
 	}
 }

@@ -50,9 +50,22 @@ func NewGate(h Home, log *slog.Logger) *Gate { return &Gate{home: h, log: log} }
 // it reads only what has changed.
 func (g *Gate) Allow(key ed25519.PublicKey) error { return g.Serves(key, time.Time{}) }
 
+// AllowOverSSH is Allow for a controller that connects through an SSH login of the agent's user.
+func (g *Gate) AllowOverSSH(key ed25519.PublicKey) error {
+	if g.Scope != nil && g.Scope.AnyLogin {
+		return g.check(key, time.Time{}, nil)
+	}
+	return g.Allow(key)
+}
+
 // Serves returns an error if a controller may not use a link that was accepted at up, or may not open a new
 // one if up is zero. Links call it while they have sub-tasks.
 func (g *Gate) Serves(key ed25519.PublicKey, up time.Time) error {
+	return g.check(key, up, g.Scope)
+}
+
+// check is Serves for a link that depends on the session scope, which may be nil.
+func (g *Gate) check(key ed25519.PublicKey, up time.Time, scope *Scope) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	// Open links continue if the home was removed: sub-tasks do not need it. An uninstall ends the agent
@@ -73,7 +86,7 @@ func (g *Gate) Serves(key ed25519.PublicKey, up time.Time) error {
 			if err := g.accountAllowed(now.Unix() / 86400); err != nil {
 				return err
 			}
-			return g.stillLogsIn(c, up, now)
+			return g.stillLogsIn(c, scope, up, now)
 		}
 	}
 	return ErrNotServed
@@ -81,7 +94,7 @@ func (g *Gate) Serves(key ed25519.PublicKey, up time.Time) error {
 
 // stillLogsIn refuses a controller that has to log in over SSH again. The caller
 // holds mu.
-func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
+func (g *Gate) stillLogsIn(c *Controller, scope *Scope, up, now time.Time) error {
 	if c.Local {
 		return nil
 	}
@@ -92,7 +105,7 @@ func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
 	if why == "" && up.IsZero() && g.env.changed(g.home) { // a run keeps the environment in which it began
 		why = "the login environment may have changed"
 	}
-	if why == "" && up.IsZero() && g.Scope.needsLogin() {
+	if why == "" && up.IsZero() && scope.needsLogin() {
 		why = "the agent's login session has ended"
 	}
 	if why == "" && lostLingering(g.Unit) {

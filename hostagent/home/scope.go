@@ -112,6 +112,8 @@ type Scope struct {
 	File string `json:"file"` // logind's record of the session
 	// Held says that the delay is too short for a new login, so each run needs an open one.
 	Held bool `json:"held,omitempty"`
+	// AnyLogin says that the agent runs in userScope, where any open login of the user keeps it.
+	AnyLogin bool `json:"-"`
 }
 
 // CurrentScope returns the session of this process, or nil if logind knows none.
@@ -127,6 +129,7 @@ func CurrentScope() *Scope {
 	}
 	p, _ := dbus.Logins() // without an answer, the default delay is assumed
 	s.Held = stopsAtOnce(p)
+	s.AnyLogin = !strings.HasPrefix(string(m[0]), "/session-")
 	return s
 }
 
