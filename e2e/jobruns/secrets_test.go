@@ -116,7 +116,7 @@ func write(t *testing.T, path, text string) {
 // recap waits for the end of a run, and returns its output.
 func (f *fixture) recap(at string) string {
 	f.t.Helper()
-	return f.says("/runs/"+f.during(at, "")+"/text", "PLAY RECAP")
+	return f.says("/runs/"+f.until(at, "")+"/text", "PLAY RECAP")
 }
 
 // holds fails the test if a file below dir contains one of the texts.
