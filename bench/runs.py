@@ -229,6 +229,8 @@ def community():
     if not ENV.get('ANSIBLE_COLLECTIONS_PATH'):
         print('\n== community: skipped, there are no collections')
         return
+    # python_requirements_info imports it.
+    volant(LAB, play('pkg-resources', ['apt: {name: python3-pkg-resources, update_cache: true}'], '  become: true\n'))
     volant(LAB, 'bench/community.yml')
     results = compare('community', LAB, 'bench/community.yml', '--only', 'volant,pipelining,mitogen')
     at_least('community', results, {'pipelining': 45, 'Mitogen': 30})
