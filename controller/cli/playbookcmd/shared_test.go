@@ -179,6 +179,7 @@ func TestEachHostGetsItsOwnListsOfHosts(t *testing.T) {
 		"macros.j2":   "{% macro others(l, own) %}{% set _ = l.remove(own) %}{{ l | length }}{% endmacro %}",
 		"included.j2": "{% set _ = names.remove(inventory_hostname) %}{{ names | length }}",
 		"bound.j2":    "{% for names in [groups.all] %}{% include 'nested.j2' %}{% endfor %} {{ groups.all | length }}",
+		"computed.j2": "{% for names in [groups.all] %}{% include ['nested.j2'] | first %}{% endfor %}",
 		"nested.j2":   "{% include 'included.j2' %}",
 		"main.j2": "{% set early = ansible_play_hosts %}{% from 'macros.j2' import others %}{% include 'included.j2' %} " +
 			"{{ others(early, inventory_hostname) }} {{ others(groups.all, inventory_hostname) }}",
@@ -187,11 +188,12 @@ func TestEachHostGetsItsOwnListsOfHosts(t *testing.T) {
   vars: {twice: ["{{ ansible_play_batch }}", "{{ ansible_play_batch }}"]}
   tasks:
     - assert: {that: "query('template', 'main.j2', 'bound.j2') == ['17 17 17', '17 17']"}
+    - assert: {that: "lookup('template', 'computed.j2') | int == 17"}
     - assert: {that: "[names, ansible_play_hosts, groups.all] | map('length') == [18, 18, 18]"}
     - assert: {that: "'&' not in twice | to_yaml"}
 `,
 	})
-	if output := p.run("playbook", "-i", "hosts", "site.yml").output; strings.Count(output, " ok=3 ") != sharingHosts {
+	if output := p.run("playbook", "-i", "hosts", "site.yml").output; strings.Count(output, " ok=4 ") != sharingHosts {
 		t.Errorf("expected all assertions to hold:\n%s", output)
 	}
 }

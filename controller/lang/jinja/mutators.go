@@ -3,7 +3,10 @@ package jinja
 // A loaded template can change what the loading one has already bound to a local name. Variables
 // are shared among hosts, so the render must copy them from its start.
 
-// loadedName returns the template that a statement loads, if its name is a constant.
+// computedName stands for a template whose name is known only during the render.
+const computedName = ""
+
+// loadedName returns the template that a statement loads, if it loads one.
 func loadedName(s stmt) (name string, ok bool) {
 	var template expr
 	switch s := s.(type) {
@@ -16,13 +19,15 @@ func loadedName(s stmt) (name string, ok bool) {
 	case *fromStmt:
 		template = s.template
 	}
-	if constant, isConstant := template.(*constExpr); isConstant {
-		name, ok = constant.v.(string)
+	if constant, ok := template.(*constExpr); ok {
+		if name, ok := constant.v.(string); ok {
+			return name, true
+		}
 	}
-	return name, ok
+	return computedName, template != nil
 }
 
-// scanLoads notes the templates that t loads by name, and whether it binds a name before that.
+// scanLoads notes the templates that t loads, and whether it binds a name before that.
 func scanLoads(t *Template, body []stmt) {
 	binds := false
 	walk(body, func(expr) {}, func(s stmt) {
@@ -41,6 +46,9 @@ func scanLoads(t *Template, body []stmt) {
 // A template that cannot be loaded fails when the render reaches it.
 func loadsMutator(c *Context, t *Template, seen map[string]bool) bool {
 	for _, name := range t.loads {
+		if name == computedName {
+			return true
+		}
 		if seen[name] {
 			continue
 		}
