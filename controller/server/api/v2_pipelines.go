@@ -38,7 +38,7 @@ type Pipeline struct {
 // PipelineDetail is a pipeline with its stages.
 type PipelineDetail struct {
 	Pipeline
-	Hosts      model.SummaryCounts        `json:"host_counts" doc:"The combined results of its waves or slices"`
+	Hosts      model.SummaryCounts        `json:"host_counts" doc:"The combined results of its waves or slices. An incomplete host with changes also counts as changed"`
 	Progress   pipeline.HostProgress      `json:"progress" doc:"All hosts of its waves or slices, and the held ones"`
 	Stage      int                        `json:"stage,omitempty" doc:"The number of the stage that it is at"`
 	WaitingFor string                     `json:"waiting_for,omitempty" doc:"Why the request of that stage has not started"`
@@ -141,6 +141,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		return nil, err
 	}
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
+	out.Hosts.Changed = results.Changed
 	out.Progress = pipeline.ProgressOf(p)
 	if p.State == model.PipelineAwaitingApproval {
 		q, err := v.Services.Requests.Request(ctx, p.ID)

@@ -13,6 +13,8 @@ type PipelineResults struct {
 	Runs   map[string]*model.Run // by ID; those that the caller may view
 	Counts model.SummaryCounts   // of all waves or slices; each host counts once
 	Waits  string                // why the request of the current stage has not started
+	// Changed is Counts.Changed plus the incomplete hosts with changes.
+	Changed int
 }
 
 // PipelineResults returns the results of the stages that have ended.
@@ -61,6 +63,7 @@ func (r *PipelineResults) count(s model.Stage) {
 		if last || len(a.Failed) == run.Failed+run.Unreachable { // otherwise it was interrupted, and repeated whole
 			r.Counts.OK += run.Summary().OK
 			r.Counts.Changed += run.Summary().Changed
+			r.Changed += run.Changed
 		}
 		last = false
 	}
