@@ -128,23 +128,41 @@
       check_mode: false
       when: uses_apt | bool and security_only | bool
 
-    - name: Install security updates with apt
-      ansible.builtin.apt:
-        name: "{{ fixes | select('match', names_regex) | list }}"
-        state: latest
-        only_upgrade: true
-      vars:
-        fixes: "{{ security.stdout_lines | default([]) }}"
-      register: security_apt
-      when: uses_apt | bool and security_only | bool
+    # The apt module marks the packages that it is given as manually installed, so autoremove would
+    # keep them forever. Without fail_on_autoremove, it removes those that conflict with an update.
+    - name: Install selected updates with apt
+      when: uses_apt | bool and (security_only | bool or names | length > 0)
+      block:
+        - name: Save the marks of automatically installed packages
+          ansible.builtin.shell: apt-mark showauto >/run/patch-auto-packages
+          changed_when: false
+          when: not ansible_check_mode
 
-    - name: Install the named updates with apt
-      ansible.builtin.apt:
-        name: "{{ names }}"
-        state: latest
-        only_upgrade: true
-      register: named_apt
-      when: uses_apt | bool and not security_only | bool and names | length > 0
+        - name: Install security updates with apt
+          ansible.builtin.apt:
+            name: "{{ fixes | select('match', names_regex) | list }}"
+            state: latest
+            only_upgrade: true
+            fail_on_autoremove: true
+          vars:
+            fixes: "{{ security.stdout_lines | default([]) }}"
+          register: security_apt
+          when: security_only | bool
+
+        - name: Install the named updates with apt
+          ansible.builtin.apt:
+            name: "{{ names }}"
+            state: latest
+            only_upgrade: true
+            fail_on_autoremove: true
+          register: named_apt
+          when: not security_only | bool
+
+      always:
+        - name: Restore the marks of automatically installed packages
+          ansible.builtin.shell: apt-mark showmanual | grep -xFf /run/patch-auto-packages | xargs -r apt-mark auto
+          changed_when: false
+          when: not ansible_check_mode
 
     - name: Find what apt has left out
       ansible.builtin.shell: |

@@ -55,6 +55,27 @@ func (h patchedHost) patch(code int, want string, args ...string) string {
 	return out
 }
 
+func (h patchedHost) wantAutomaticMark(name string) {
+	h.T.Helper()
+	if got := h.MustExec("h1", "apt-mark showauto "+name); got != name {
+		h.T.Errorf("expected %s to stay marked as automatically installed, got %q", name, got)
+	}
+}
+
+// wantConflictToFailPatch names an update that apt can install only by removing another package.
+func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
+	h.T.Helper()
+	repository.Publish(harness.Package{Name: "library", Version: "1"}, harness.Package{Name: "client", Version: "1", Requires: []string{"library (= 1)"}})
+	h.MustExec("h1", "apt-get -qq update && apt-get -qq install client")
+	repository.Publish(harness.Package{Name: "library", Version: "2"})
+
+	h.patch(2, "remove is disabled", "-e", `{"patch_packages": ["library"]}`)
+	if got := h.MustExec("h1", "dpkg-query -W -f '${Status}' client"); got != "install ok installed" {
+		h.T.Errorf("expected client to stay installed, got %q", got)
+	}
+	h.wantAutomaticMark("library")
+}
+
 // wantInterruptToFinishInstallation interrupts a run while the script of a package is running.
 func (h patchedHost) wantInterruptToFinishInstallation(repository *harness.Repository) {
 	h.T.Helper()
@@ -164,8 +185,9 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 
 	h.MustExec("h1", "apt-mark hold fixed")
 	h.patch(2, "not in patch_ignore_held: fixed. ", "-e", "patch_security_only=true")
-	h.MustExec("h1", "apt-mark unhold fixed")
+	h.MustExec("h1", "apt-mark unhold fixed && apt-mark auto fixed")
 	h.patch(0, "changed=1 ", "-e", "patch_security_only=true")
+	h.wantAutomaticMark("fixed")
 	h.ask("updates and not security updates", 0, "yes", "2 updates: daemon, kept (kept back)")
 	h.MustExec("h1", "apt-get -qq install daemon")
 	h.ask("outdated services", 0, "yes", "1 outdated service: daemon")
@@ -173,6 +195,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.ask("outdated services", 0, "no outdated services")
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
 
+	h.wantConflictToFailPatch(repository)
 	h.wantBrokenServicesToFailPatch(repository)
 	h.patch(2, "daemon.service. Stopped: exits.service.") // a second attempt does not excuse them
 	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits.service"]}`)
