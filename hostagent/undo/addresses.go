@@ -125,6 +125,17 @@ func (s portSurvey) keepUsedAddresses(ctx context.Context) {
 	}
 }
 
+// lostAddress reports whether one of some TCP ports has closed at an address. The loopback address
+// of IPv6 does not count while that of IPv4 is open.
+func lostAddress(ports []system.Port, before, now []system.Listener) bool {
+	return slices.ContainsFunc(before, func(l system.Listener) bool {
+		isOpen := func(at netip.Addr) bool { return system.Accepts(now, netip.AddrPortFrom(at, l.Port.Number)) }
+		address, _ := netip.ParseAddr(l.Address) // the kernel has reported it
+		stillLocal := address == netip.IPv6Loopback() && isOpen(netip.MustParseAddr("127.0.0.1"))
+		return slices.Contains(ports, l.Port) && !l.Port.UDP && !isOpen(address) && !stillLocal
+	})
+}
+
 // userOf says what uses the added addresses of a service, or returns "".
 func (s portSurvey) userOf(ctx context.Context, v *system.ServiceStatus, a *addedAddresses, now []system.Listener) string {
 	p := s.plan
@@ -143,10 +154,7 @@ func (s portSurvey) userOf(ctx context.Context, v *system.ServiceStatus, a *adde
 	}
 
 	// If the run moved the service, the clients on other hosts may be about to move back.
-	moved := slices.ContainsFunc(a.before, func(l system.Listener) bool {
-		address, _ := netip.ParseAddr(l.Address) // the kernel has reported it
-		return slices.Contains(v.Ports, l.Port) && !l.Port.UDP && !system.Accepts(now, netip.AddrPortFrom(address, l.Port.Number))
-	})
+	moved := lostAddress(v.Ports, a.before, now)
 	actions, _ := s.actions(ctx)
 	for _, c := range system.ReadConnections(a.has) {
 		client := health.Find(s.list, c.Unit)

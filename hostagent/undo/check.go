@@ -191,7 +191,8 @@ func (t *transaction) checkAfterRemoval(ctx context.Context) {
 	for _, a := range t.Actions {
 		s := health.Find(t.services.list, a.Name)
 		down := slices.ContainsFunc(t.Failures, func(f health.Failure) bool { return f.Name == a.Name })
-		outdated := slices.Contains(regrouped, s.Unit.User) || slices.ContainsFunc(changed, t.services.inputsOf(s).Has)
+		hasOldGroups := slices.Contains(regrouped, s.Unit.User) || hasProcessOf(t.plan, a.Name, regrouped)
+		outdated := hasOldGroups || slices.ContainsFunc(changed, t.services.inputsOf(s).Has)
 		if !a.loads() || (!down && !outdated) {
 			continue
 		}

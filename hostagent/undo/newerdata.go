@@ -22,6 +22,9 @@ const (
 	maxDataDepth   = 64
 )
 
+// maxLinkDepth bounds the search of a release for links to shared data.
+const maxLinkDepth = 4
+
 // dataSurvey is the part of a plan that finds the changes whose reversal would separate a service
 // from its data.
 type dataSurvey struct{ *plan }
@@ -211,4 +214,36 @@ func (p dataSurvey) addServiceUser(it *decide.Item, chain []*entry) {
 			}
 		}
 	}
+}
+
+// addJournaledData keeps a database whose newer rows are in its write-ahead log. SQLite leaves the
+// file itself unchanged until a checkpoint.
+func (p dataSurvey) addJournaledData() {
+	for it, chain := range p.undecided(wire.ChangeFile) {
+		if it.Dir || it.Absent || !rewrites(chain) {
+			continue
+		}
+		log := it.Name + "-wal"
+		if st := usage.Stat(log); st != nil && st.Size > 0 && st.Mtim.Nano() > it.Time && !p.asWritten(log) {
+			keepForData(it, it.Name, "it has newer data in "+log)
+		}
+	}
+}
+
+// newerLinkedData returns a newer file that a release reaches through a link, where the old release
+// has another directory or file. Otherwise it returns "".
+func (p dataSurvey) newerLinkedData(ctx context.Context, r relocation, old string) (found string) {
+	newer := func(path string, st *unix.Stat_t) bool { return !isLog(path) && st.Mtim.Nano() > r.since }
+	usage.Walk(ctx, r.to, maxLinkDepth, maxDataEntries, func(path string, e fs.DirEntry) bool {
+		if found == "" && e.Type() == fs.ModeSymlink {
+			target, _ := usage.Follow(path)
+			earlier, _ := usage.Follow(filepath.Join(old, strings.TrimPrefix(path, r.to)))
+			moved := target != earlier && !within(target, r.to) && !missing(earlier)
+			if moved && mayHaveData(target) {
+				found = p.findData(ctx, target, newer)
+			}
+		}
+		return found == "" && e.Name() != "node_modules"
+	})
+	return found
 }

@@ -44,6 +44,7 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 			p.addEnabledData(it, chain)
 			p.addUsedPlugins(ctx, it, chain)
 			p.addNewerTables(ctx, it, chain)
+			p.addNewerIncludes(it, chain)
 		}
 	}
 }
@@ -103,6 +104,10 @@ func (p dataSurvey) addLinkedData(ctx context.Context, it *decide.Item, first *e
 		keepForData(it, target, "it leads to data that may have been moved from here to "+target)
 	case !it.New && p.losesData(ctx, it.Name, r):
 		keepForData(it, target, "it leads to "+target+", which may have newer data")
+	case first.oldTarget() != "":
+		if found := p.newerLinkedData(ctx, r, first.oldTarget()); found != "" {
+			keepForData(it, target, "its old target does not lead to the newer data in "+found)
+		}
 	}
 }
 

@@ -53,11 +53,14 @@ func (p *plan) addEvidence(ctx context.Context) {
 	data.addOwnedData(ctx)
 	data.addUnsavedData()
 	data.addUnlinkedData()
+	data.addJournaledData()
 
 	p.addKeyPairs(ctx)
 	p.addChangedValues(ctx)
 	copySurvey{p}.addOnlyCopies(ctx)
 	p.addReferences()
+	addRenamed(ctx, p)
+	addUsedMemberships(p)
 	p.findServiceUsers(ctx)
 }
 

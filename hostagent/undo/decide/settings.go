@@ -67,6 +67,7 @@ func passwords(content []byte) (values []string) {
 		if isComment(strings.TrimSpace(line)) || len(values) >= limit {
 			continue
 		}
+		values = append(values, aclPasswords(line)...)
 		for _, match := range passwordSetting.FindAllStringSubmatch(line, limit) {
 			value := strings.Trim(match[1]+match[2], `"',;)`)
 			if len(value) > 1 && !slices.Contains(switches, strings.ToLower(value)) {
@@ -75,4 +76,31 @@ func passwords(content []byte) (values []string) {
 		}
 	}
 	return values
+}
+
+// aclPasswords returns the passwords in a rule of Redis, such as "user shop on >secret".
+func aclPasswords(line string) (values []string) {
+	rules, isUser := strings.CutPrefix(strings.TrimSpace(line), "user ")
+	if !isUser {
+		return nil
+	}
+	for rule := range strings.FieldsSeq(rules) {
+		if value, ok := strings.CutPrefix(strings.Trim(rule, `"'`), ">"); ok && len(value) > 1 {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// includeOption matches the start of a statement that loads other configuration.
+var includeOption = lazyregexp.New(`(?i)^[!@$.]?include\w*[ \t=:]`)
+
+// Includes returns the arguments of the statements that load other configuration.
+func Includes(content []byte) (words []string) {
+	for statement := range statements(content) {
+		if includeOption.MatchString(statement) {
+			words = append(words, Words([]byte(statement[strings.IndexAny(statement, " \t=:"):]))...)
+		}
+	}
+	return words
 }
