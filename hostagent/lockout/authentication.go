@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -47,7 +48,8 @@ func (h *host) mayAuthenticate(r wire.LockoutRequest, user, settings string) boo
 	})
 }
 
-// mayHaveKeys is false if sshd takes the keys of a user only from files that do not exist.
+// mayHaveKeys is false if sshd takes the keys of a user only from files that do not exist, or
+// accepts none of their types.
 func (h *host) mayHaveKeys(r wire.LockoutRequest, user string, values map[string][]string) bool {
 	otherSources := slices.Concat(values["authorizedkeyscommand"], values["trustedusercakeys"])
 	files := strings.Fields(strings.Join(values["authorizedkeysfile"], " "))
@@ -55,12 +57,37 @@ func (h *host) mayHaveKeys(r wire.LockoutRequest, user string, values map[string
 		return true
 	}
 
+	algorithms := strings.Join(slices.Concat(values["pubkeyacceptedalgorithms"], values["pubkeyacceptedkeytypes"]), ",")
 	tokens := strings.NewReplacer("%%", "%", "%h", r.LoginHome, "%u", user, "%U", strconv.Itoa(r.UID))
 	return slices.ContainsFunc(files, func(file string) bool {
 		if file = tokens.Replace(file); !path.IsAbs(file) {
 			file = path.Join(r.LoginHome, file)
 		}
 		_, err := os.Stat(h.path(file))
-		return !errors.Is(err, fs.ErrNotExist) || strings.ContainsAny(file, "*?[~")
+		if errors.Is(err, fs.ErrNotExist) {
+			return strings.ContainsAny(file, "*?[~")
+		}
+		return mayAcceptKey(h.path(file), algorithms)
 	})
+}
+
+// mayAcceptKey is false if no key in a file fits a comma-separated list of signature algorithms.
+func mayAcceptKey(file, algorithms string) bool {
+	const maxSize = 1 << 20
+	keys := string(usage.Head(file, maxSize))
+	if keys == "" || len(keys) == maxSize || algorithms == "" || strings.ContainsAny(algorithms, "*?") {
+		return true
+	}
+
+	keyTypes := strings.NewReplacer("rsa-sha2-256", "ssh-rsa", "rsa-sha2-512", "ssh-rsa", "webauthn-", "")
+	accepted := strings.Split(keyTypes.Replace(algorithms), ",")
+	mayFit := func(word string) bool {
+		return slices.Contains(accepted, word) || strings.Contains(word, "cert-authority")
+	}
+	for line := range strings.Lines(keys) {
+		if !strings.HasPrefix(line, "#") && slices.ContainsFunc(strings.Fields(line), mayFit) {
+			return true
+		}
+	}
+	return false
 }

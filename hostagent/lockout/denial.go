@@ -76,8 +76,18 @@ func (l login) deniedBy(settings string) string {
 		return "PermitRootLogin"
 	case slices.Contains(values["refuseconnection"], "yes"):
 		return "RefuseConnection"
+	case slices.Contains(values["maxsessions"], "0"):
+		return "MaxSessions"
+	case slices.ContainsFunc(values["forcecommand"], allowsNoCommand):
+		return "ForceCommand"
 	}
 	return ""
+}
+
+// allowsNoCommand reports whether a forced command is known not to run that of the client.
+func allowsNoCommand(forced string) bool {
+	program, _, _ := strings.Cut(forced, " ")
+	return slices.Contains([]string{"false", "internal-sftp", "nologin", "sftp-server"}, path.Base(program))
 }
 
 // matches reports whether USER or USER@HOST names the login. It returns unsure for a list of hosts.

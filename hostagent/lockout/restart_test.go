@@ -125,9 +125,14 @@ func TestDisarmRequiresAnAuthenticationMethod(t *testing.T) {
 		{keys, keys + passwords + "authenticationmethods publickey,password", true, true},
 		{keys, keys + passwords + "authenticationmethods password publickey", true, false},
 		{keys, "", true, false},
+		{keys, keys + "authorizedkeysfile %u.keys\npubkeyacceptedalgorithms ssh-ed25519", true, true},
+		{keys, keys + "authorizedkeysfile %u.keys\npubkeyacceptedalgorithms ssh-ed25519,rsa-sha2-512", true, false},
+		{keys, keys + "forcecommand internal-sftp -R", true, true},
+		{keys, keys + "forcecommand /usr/sbin/login_duo", true, false},
+		{keys, keys + "maxsessions 0", true, true},
 	} {
 		f, settings := newFakeHost(t), c.before
-		f.must(os.WriteFile(f.path("/deploy.keys"), []byte("key"), 0o600))
+		f.must(os.WriteFile(f.path("/deploy.keys"), []byte("# ssh-ed25519 AAAA\nno-pty ssh-rsa AAAA"), 0o600))
 		f.runner = func(ctx context.Context, cmd command) ([]byte, error) {
 			switch {
 			case cmd.args[0] == "sshd":

@@ -85,7 +85,7 @@ func (h *host) refuseDisarm(ctx context.Context, r wire.LockoutRequest) *wire.Lo
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: option + " in its configuration excludes the login", CannotRestart: true, Denied: true}
 	}
 	if g.SSHD.Authenticates && !h.mayAuthenticate(r, l.name, settings) {
-		const reason = "its configuration has no authentication method for which the login has a password or a list of keys"
+		const reason = "its configuration has no authentication method for which the login has a password or an accepted key"
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: reason, CannotRestart: true, Denied: true}
 	}
 	return nil
