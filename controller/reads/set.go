@@ -15,6 +15,8 @@ type Set struct {
 	read inputSet
 	// unevaluated is what tasks have read whose effect check mode could not determine.
 	unevaluated inputSet
+	// onlyFailed has the IDs that only failed tasks of a host have read.
+	onlyFailed bitSet
 }
 
 // Host is the host whose reads these are, or "".

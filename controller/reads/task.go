@@ -15,8 +15,11 @@ type Task struct {
 	FactsFor []string
 	// Unevaluated says that check mode has not shown what the task would do.
 	Unevaluated bool
-	// Handler says that it only runs if it is notified, or if another task has changed something.
-	Handler bool
+	// Failed includes failures that are ignored or rescued.
+	Failed bool
+	// Handler is its key for DefineHandler if it only runs when it is notified, or when another task
+	// has changed something.
+	Handler any
 	// Computes says that it does nothing but set variables.
 	Computes bool
 }
@@ -31,8 +34,8 @@ func (t *Tracker) Begin(host string) *Set {
 
 // End adds the reads of a task to those of its host.
 func (t *Tracker) End(s *Set, task Task) {
-	if task.Handler {
-		t.setIn(&t.handlers, s.host, s.host).inherit(s)
+	if task.Handler != nil {
+		t.setIn(t.handlersOf(s.host), t.descriptionOf(task.Handler), s.host).inherit(s)
 	}
 
 	unevaluated := t.opt.Check && task.Unevaluated
@@ -51,6 +54,7 @@ func (t *Tracker) End(s *Set, task Task) {
 		s.mu.Unlock()
 	}
 	origin := t.Host(s.host)
+	origin.noteOutcome(s, task.Failed)
 	origin.inherit(s)
 	for _, host := range task.FactsFor {
 		t.Host(host).DependOn(origin)
@@ -66,25 +70,18 @@ func (t *Tracker) End(s *Set, task Task) {
 	}
 }
 
-// readByHandlers returns the inputs that the handlers of a host have read, including those of the
-// variables that tasks have computed.
-func (t *Tracker) readByHandlers(host string) []Input {
-	v, ok := t.handlers.Load(host)
-	if !ok {
-		return nil
+// noteOutcome updates Set.onlyFailed of a host, before it gets the reads of a task that has ended.
+func (s *Set) noteOutcome(task *Set, failed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !failed && len(s.onlyFailed) == 0 {
+		return
 	}
-
-	s, _ := v.(*Set)
-	for {
-		read := t.inputsOf(s)
-		for _, in := range read {
-			if v, ok := t.computed.Load(in.Name); ok && in.Kind == Variable {
-				origin, _ := v.(*Set)
-				s.inherit(origin)
-			}
-		}
-		if len(t.inputsOf(s)) == len(read) {
-			return read
+	for id := range task.read.names.all() {
+		if !failed {
+			s.onlyFailed.remove(id)
+		} else if !s.read.names.has(id) {
+			s.onlyFailed.add(id)
 		}
 	}
 }

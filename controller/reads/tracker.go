@@ -86,8 +86,9 @@ type Tracker struct {
 	skippable         *Set     // of the tasks with Options.SkippableTags
 	storedBySkippable sync.Map // their Task.Stores
 
-	handlers sync.Map // *Set by host, of the tasks with Task.Handler
-	computed sync.Map // as stored, but only of the tasks with Task.Computes, and in every run
+	definitions sync.Map // see DefineHandler
+	handlers    sync.Map // see handlersOf
+	computed    sync.Map // as stored, but only of the tasks with Task.Computes, and in every run
 }
 
 // New returns a Tracker.
@@ -195,8 +196,10 @@ type Result struct {
 	Machine string
 	// Inputs includes the peers that are not in Options.Hosts.
 	Inputs []Input
-	// ByHandlers is what the tasks with Task.Handler have read.
-	ByHandlers []Input
+	// ByHandler is what the tasks with Task.Handler have read, by their descriptions.
+	ByHandler map[string][]Input
+	// OnlyFailed is what only tasks with Task.Failed have read.
+	OnlyFailed []Input
 	// Peers are places in Options.Hosts.
 	Peers iter.Seq[int]
 }
@@ -219,7 +222,10 @@ func (t *Tracker) Results() iter.Seq[Result] {
 			for id := range read.names.all() {
 				result.Inputs = append(result.Inputs, inputs[id])
 			}
-			result.ByHandlers = t.readByHandlers(name)
+			for id := range t.Host(name).onlyFailed.all() {
+				result.OnlyFailed = append(result.OnlyFailed, inputs[id])
+			}
+			result.ByHandler = t.readByHandlers(name)
 			machine, _ := t.machines.Load(name)
 			result.Machine, _ = machine.(string)
 			if !yield(result) {

@@ -29,6 +29,11 @@ type Reads struct {
 	Handlers *Skippable `json:"handlers,omitempty"`
 	// ByHandlers has the hosts for the names in Handlers. If it is nil, they count for all hosts.
 	ByHandlers *Readers `json:"by_handlers,omitempty"`
+	// EachHandler splits ByHandlers by a digest of the handler's text. It has nil for the handlers
+	// of the run that have read nothing, and is empty if that holds for all.
+	EachHandler map[string]*Readers `json:"each_handler,omitempty"`
+	// OnlyFailed has the hosts on which only failed tasks have read each name.
+	OnlyFailed *Readers `json:"only_failed,omitempty"`
 
 	// Values has what the inventory sources define for the names in Variables. It covers at least
 	// the hosts of the run and those in Peers.

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,8 +19,10 @@ func (r *Reads) hostSets() []map[string]string {
 	for _, byDigest := range r.Values {
 		sets = append(sets, byDigest)
 	}
-	if readers := r.ByHandlers; readers != nil {
-		sets = append(sets, readers.Variables, readers.Groups, readers.Environment)
+	for _, readers := range slices.AppendSeq([]*Readers{r.ByHandlers, r.OnlyFailed}, maps.Values(r.EachHandler)) {
+		if readers != nil {
+			sets = append(sets, readers.Variables, readers.Groups, readers.Environment)
+		}
 	}
 	return sets
 }
@@ -33,7 +36,7 @@ func (s *Skippable) names() []string {
 }
 
 func (r *Reads) skippableNames() []string {
-	return slices.Concat(r.Skippable.names(), r.Handlers.names())
+	return slices.Concat(r.Skippable.names(), r.Handlers.names(), slices.Collect(maps.Keys(r.EachHandler)))
 }
 
 // Size is about how many bytes the line has.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"volant/controller/inventory"
+	"volant/controller/task"
 )
 
 // shareReads makes the reads of a host count for the whole batch, after a task that it ran for all.
@@ -18,7 +19,8 @@ func (b *batch) shareReads(h *host) {
 	}
 }
 
-// joinReads makes what has been read for the play as a whole count for the hosts of the batch.
+// joinReads makes what has been read for the play as a whole count for the hosts of the batch,
+// and reports its handlers.
 func (b *batch) joinReads() {
 	store := b.runner.opt.Store
 	if store.Tracker() == nil {
@@ -29,6 +31,9 @@ func (b *batch) joinReads() {
 		names = append(names, h.name)
 	}
 	store.Tracker().Join(store.PlayReads(b.play), names)
+	for _, handler := range b.plan.Handlers {
+		task.DefineHandler(store.Tracker(), handler)
+	}
 }
 
 // reveal lets tasks see the hosts of a play whose pattern was not known before the run.

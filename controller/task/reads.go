@@ -19,13 +19,17 @@ func reportReads(x *HostTask, o *Outcome) {
 		return
 	}
 	action := actions.Short(x.Task.Resolved)
-	task := reads.Task{Stores: declaredVariables(x, action), Handler: isTriggered(x.Task, x.Step.Keywords)}
-	for _, include := range x.Task.Includes() {
+	tracker := x.runner.opt.Store.Tracker()
+	task := reads.Task{Stores: declaredVariables(x, action), Failed: o.Status == events.Failed}
+	includes := x.Task.Includes()
+	for _, include := range includes {
 		task.Includes = append(task.Includes, include.Pos)
-		task.Handler = task.Handler || isTriggered(include, include.Keywords)
 	}
-	if o.Status == events.Skipped && !x.Task.Handler { // it has read its loop, but applied nothing
-		task.Handler = false
+	if handler := handlerOf(x, includes); handler != nil {
+		DefineHandler(tracker, handler)
+		if o.Status != events.Skipped || x.Task.Handler { // else it has only read its loop
+			task.Handler = handler.Pos
+		}
 	}
 	task.Computes = action == "set_fact" || action == "include_vars"
 	for _, tag := range x.Step.Keywords.List(playbook.Tags) {
@@ -51,11 +55,34 @@ func reportReads(x *HostTask, o *Outcome) {
 	if addsHost { // it can set variables of any host
 		task.FactsFor = append(task.FactsFor, "")
 	}
-	tracker := x.runner.opt.Store.Tracker()
 	tracker.End(x.inputs, task)
 	if addsHost || addsGroup {
 		tracker.Regroup(x.Host, x.playVars.Groups())
 	}
+}
+
+// handlerOf returns nil unless a task only runs after a change. It then returns the dynamic include
+// that decides on that, or else the task.
+func handlerOf(x *HostTask, includes []*playbook.Task) *playbook.Task {
+	triggered := false
+	for _, include := range includes {
+		triggered = triggered || isTriggered(include, include.Keywords)
+		if triggered && (include.Include == playbook.IncludeTasks || include.Include == playbook.IncludeRole) {
+			return include
+		}
+	}
+	if triggered || isTriggered(x.Task, x.Step.Keywords) {
+		return x.Task
+	}
+	return nil
+}
+
+// DefineHandler tells a tracker about a task that only runs after a change. It is identified by its
+// text, since its position differs between commits.
+func DefineHandler(tracker *reads.Tracker, t *playbook.Task) {
+	tracker.DefineHandler(t.Pos, func() string {
+		return value.Repr(value.ListOf(t.Title(t.RawName(), true), t.Args, t.Keywords.Value(playbook.When)))
+	})
 }
 
 // isTriggered reports whether a task only runs after another one has changed something.

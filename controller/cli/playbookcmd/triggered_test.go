@@ -64,3 +64,33 @@ func TestReadsOfHandlersAreRecordedByHost(t *testing.T) {
 		t.Errorf("expected login as an input of the hosts but not of the handler, got %v and %+v", r.Variables, r.ByHandlers)
 	}
 }
+
+func TestReadsOfEachHandlerAndOfFailedTasksAreRecorded(t *testing.T) {
+	p := newServerProject(t, map[string]string{
+		"hosts": "a ansible_connection=local port=1 lost=1\n",
+		"site.yml": `
+- hosts: a
+  tasks:
+    - {fail: {msg: "{{ port }} {{ lost }}"}, ignore_errors: true}
+    - {debug: {}, changed_when: true, notify: [first, second]}
+  handlers:
+    - {name: first, debug: {msg: "{{ port }}"}}
+    - {name: second, debug: {msg: "{{ port }}"}}
+    - {name: third, debug: {msg: "{{ port }}"}}
+`,
+	})
+
+	r := p.run("playbook", "-i", "hosts", "site.yml")
+	readers := 0
+	for _, handler := range r.EachHandler {
+		if handler != nil && handler.Variables["port"] == "0" {
+			readers++
+		}
+	}
+	if len(r.EachHandler) != 3 || readers != 2 {
+		t.Errorf("expected 2 of 3 handlers to read port, got %d of %d", readers, len(r.EachHandler))
+	}
+	if got := r.OnlyFailed.Variables; got["lost"] != "0" || got["port"] != "" {
+		t.Errorf("expected lost but not port among the reads of only failed tasks, got %v", got)
+	}
+}

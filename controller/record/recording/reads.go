@@ -68,7 +68,11 @@ func (in *inputs) line() *record.Reads {
 		return nil
 	}
 	l := &record.Reads{Secrets: in.secrets, Machines: map[string]string{}, Skippable: in.skippable()}
-	byHandlers := taskReaders{}
+	byHandlers, onlyFailed := taskReaders{}, taskReaders{}
+	eachHandler := map[string]taskReaders{}
+	for _, handler := range in.tracker.Handlers() {
+		eachHandler[handler] = taskReaders{}
+	}
 	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}}
 	peers := peerReaders{byPlace: make([]ranges, len(in.hosts))}
 	covered := make([]bool, len(in.hosts))
@@ -88,7 +92,11 @@ func (in *inputs) line() *record.Reads {
 			covered[peer] = true
 			peers.add(peer, result.Place)
 		}
-		byHandlers.add(result.ByHandlers, result.Place, nameOf)
+		for handler, read := range result.ByHandler {
+			byHandlers.add(read, result.Place, nameOf)
+			eachHandler[handler].add(read, result.Place, nameOf)
+		}
+		onlyFailed.add(result.OnlyFailed, result.Place, nameOf)
 		readsAll := slices.Contains(result.Inputs, reads.Input{Kind: reads.Variable, Name: reads.Everything})
 		for _, input := range result.Inputs {
 			isListed := besideEverything[input.Name] || strings.HasPrefix(input.Name, reads.OrderPrefix)
@@ -102,6 +110,10 @@ func (in *inputs) line() *record.Reads {
 	in.expandOrder(l.Variables)
 	l.ByHandlers = byHandlers.texts()
 	l.Handlers = byHandlers.names()
+	if l.Handlers != nil {
+		l.EachHandler = in.byDigest(eachHandler)
+	}
+	l.OnlyFailed = onlyFailed.texts()
 	l.Peers = peers.texts(in.hosts, readers[reads.Peer].texts())
 	coversAll := l.Peers[record.Everything] != "" || len(in.confirmed) > 0
 	covers := func(place int) bool { return coversAll || covered[place] }
@@ -114,7 +126,7 @@ func (in *inputs) line() *record.Reads {
 	}
 	l.Hidden = hidden.String()
 	if l.Size() > record.MaxReads {
-		l.ByHandlers = nil
+		l.ByHandlers, l.EachHandler, l.OnlyFailed = nil, nil, nil
 	}
 	if l.Size() > record.MaxReads && !in.check { // a check must not claim more than it has evaluated
 		l.Variables = map[string]string{record.Everything: hostsInAny(l.Variables, len(in.hosts)), reads.GroupNames: l.Variables[reads.GroupNames]}
@@ -124,6 +136,15 @@ func (in *inputs) line() *record.Reads {
 		return nil
 	}
 	return l
+}
+
+// byDigest returns record.Reads.EachHandler.
+func (in *inputs) byDigest(handlers map[string]taskReaders) map[string]*record.Readers {
+	out := map[string]*record.Readers{}
+	for description, readers := range handlers {
+		out[keyed(in.sources.key, []byte("handler\x00"+description))] = readers.texts()
+	}
+	return out
 }
 
 // expandOrder makes the hosts that have read the order of any group readers of that of each.

@@ -68,7 +68,7 @@ type Change struct {
 	Cause string
 	// Emptied is the group that has lost all its members, or "".
 	Emptied string
-	// Unread says that a handler has read the input in an earlier run, and none has since.
+	// Unread says that a task has applied the input in an earlier run, and has not since.
 	Unread bool
 }
 

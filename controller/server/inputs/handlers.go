@@ -11,8 +11,8 @@ import (
 )
 
 // A handler only runs when a task notifies it, so what it has written stays on a host through later
-// runs. Each run therefore takes over the inputs that handlers have read earlier, unless its own
-// handlers have read them. Tasks with a condition on a change count as handlers.
+// runs. Each run therefore takes over the inputs that handlers have read earlier, unless the same
+// handlers read them again. Tasks with a condition on a change count as handlers.
 
 // heldValue is the value of an input that a host has got.
 type heldValue struct {
@@ -20,6 +20,8 @@ type heldValue struct {
 	// value is a digest. For groupMembers and groupOrder, it has a line for each member instead,
 	// and for peerVariable one with the digest, a space and the name of each peer.
 	value string
+	// reader is a key of record.Reads.EachHandler, afterFailure, or "" for any handler.
+	reader string
 }
 
 // Earlier is the last run on a host before another one.
@@ -35,6 +37,7 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 	s := newStored(r)
 	run := s.snapshot()
 	runReads := newHostReads(run)
+	failures := newToleratedFailures(r, runReads)
 	earlierReads := map[*Snapshot]*hostReads{}
 	confirmed := sync.OnceValue(func() *confirmedValues { return newConfirmedValues(r) })
 	places := map[heldValue][]int{}
@@ -51,11 +54,14 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 		held = slices.DeleteFunc(held, func(v heldValue) bool { // its handlers only may have read it
 			return runReads.has(host, v.input) && !was.Run.handlerNames(host, v.input)
 		})
-		for _, v := range slices.Concat(held, was.Run.unread[host]) {
+		for _, v := range slices.Concat(held, failures.takeOver(host, earlierReads[was.Run]), was.Run.unread[host]) {
 			_, isSecretOfRun := run.secrets[v.input.use]
 			isRemoved := v.input.kind == secretInput && !isSecretOfRun
-			isApplied := runReads.handlerMayRead(host, v.input) || isImplied(v.input)
-			if isRemoved || (isApplied && runReads.has(host, v.input)) {
+			isApplied := runReads.reapplies(host, v)
+			if v.reader == afterFailure {
+				isApplied = !failures.mayHaveMissed(host, v.input) && (!r.Check || runReads.has(host, v.input))
+			}
+			if isRemoved || isApplied {
 				continue
 			}
 			if was.Confirmed {
@@ -65,9 +71,8 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 		}
 	}
 
-	fields := s.unreadFields()
 	for v, hosts := range places {
-		values, name := fields[v.input.kind], v.input.name
+		values, name := s.unreadOf(v.reader).fields()[v.input.kind], v.input.name
 		if v.input.kind == secretInput {
 			name = v.input.use.key()
 		}
@@ -77,7 +82,7 @@ func EncodeAfter(r *record.Report, earlier map[string]Earlier) string {
 		if (*values)[name] == nil {
 			(*values)[name] = map[string]string{}
 		}
-		(*values)[name][v.value] = record.Ranges(hosts)
+		(*values)[name][v.value] = record.Ranges(slices.Compact(hosts))
 	}
 	return s.encode()
 }
@@ -107,7 +112,8 @@ type hostReads struct {
 	*Snapshot
 	byHandlers    Skippable
 	peerReaders   map[string]bool
-	handlerValues []heldValue // those of ownVariable lack their values
+	handlerValues []heldValue        // those of ownVariable lack their values
+	allValues     func() []heldValue // the same for all tasks
 }
 
 func newHostReads(s *Snapshot) *hostReads {
@@ -128,17 +134,21 @@ func newHostReads(s *Snapshot) *hostReads {
 	}
 
 	if s.handlers != nil {
-		r.addHandlerValues()
+		r.byHandlers.addNames(s.handlers)
+		r.handlerValues = r.valuesOf(&r.byHandlers)
 	}
+	r.allValues = sync.OnceValue(func() []heldValue {
+		all := nameSet{record.Everything: true, reads.OrderPrefix + record.Everything: true}
+		return r.valuesOf(&Skippable{variables: all, groups: all, environment: all})
+	})
 	return r
 }
 
-func (r *hostReads) addHandlerValues() {
-	handlers := &r.byHandlers
-	handlers.addNames(r.handlers)
+// valuesOf returns the values of the inputs that some tasks have read.
+func (r *hostReads) valuesOf(tasks *Skippable) (held []heldValue) {
 	add := func(in input, value func() string) {
-		if handlers.Reads(Change{input: in}) {
-			r.handlerValues = append(r.handlerValues, heldValue{in, value()})
+		if tasks.Reads(Change{input: in}) {
+			held = append(held, heldValue{input: in, value: value()})
 		}
 	}
 
@@ -155,7 +165,7 @@ func (r *hostReads) addHandlerValues() {
 		add(input{kind: groupMembers, name: group}, func() string { return strings.Join(r.visibleMembers(group), "\n") })
 	}
 
-	readsPeers := len(r.peers) > 0 && handlers.variables.overlaps(reads.GroupNames) // see there
+	readsPeers := len(r.peers) > 0 && tasks.variables.overlaps(reads.GroupNames) // see there
 	for name := range r.variables {
 		values := r.inventory.values[name]
 		if strings.HasPrefix(name, reads.OrderPrefix) {
@@ -167,6 +177,7 @@ func (r *hostReads) addHandlerValues() {
 			add(input{kind: peerVariable, name: name}, func() string { return r.peerValues(values) })
 		}
 	}
+	return held
 }
 
 // peerValues returns the value of a peerVariable. It has the peers of all hosts of the run, so that
@@ -195,21 +206,63 @@ func (r *hostReads) handlerMayRead(host string, in input) bool {
 	return r.byHandlers.Reads(Change{input: in}) && !r.handlerHosts.excludes(host, in)
 }
 
-// ofHandlers returns the values that a host has read, of the inputs that handlers have read.
-func (r *hostReads) ofHandlers(host string) (held []heldValue) {
-	for _, v := range r.handlerValues {
+// reapplies reports whether the handler that has read a value has read its input again on a host.
+// If the run lacks that handler, as after an edit, any other counts.
+func (r *hostReads) reapplies(host string, v heldValue) bool {
+	if handler, exists := r.eachHandler[v.reader]; exists && (handler == nil || handler.excludes(host, v.input)) {
+		return false
+	}
+	return r.has(host, v.input) && (r.handlerMayRead(host, v.input) || isImplied(v.input))
+}
+
+// ofHost returns those results of valuesOf that a host has read.
+func (r *hostReads) ofHost(host string, values []heldValue) (held []heldValue) {
+	for _, v := range values {
 		if v.input.kind == ownVariable {
 			v.value = r.inventory.values[v.input.name][host]
 		}
-		if r.has(host, v.input) && r.handlerMayRead(host, v.input) {
+		if r.has(host, v.input) {
 			held = append(held, v)
 		}
 	}
 	return held
 }
 
-// unreadFields returns the field for the held values of each kind.
-func (s *stored) unreadFields() map[inputKind]*record.Values {
+// ofHandlers returns the values that each handler has read on a host.
+func (r *hostReads) ofHandlers(host string) (held []heldValue) {
+	for _, v := range r.ofHost(host, r.handlerValues) {
+		if !r.handlerMayRead(host, v.input) {
+			continue
+		}
+		for key, handler := range r.eachHandler {
+			if handler.names(host, v.input) && !isImplied(v.input) {
+				v.reader = key
+				held = append(held, v)
+			}
+		}
+		if v.reader == "" {
+			held = append(held, v)
+		}
+	}
+	return held
+}
+
+// unreadOf returns where the values with a heldValue.reader are stored.
+func (s *stored) unreadOf(reader string) *unreadValues {
+	if reader == "" {
+		return &s.unreadValues
+	}
+	if s.UnreadBy == nil {
+		s.UnreadBy = map[string]*unreadValues{}
+	}
+	if s.UnreadBy[reader] == nil {
+		s.UnreadBy[reader] = &unreadValues{}
+	}
+	return s.UnreadBy[reader]
+}
+
+// fields returns the field for the held values of each kind.
+func (s *unreadValues) fields() map[inputKind]*record.Values {
 	return map[inputKind]*record.Values{
 		secretInput: &s.UnreadSecrets, ownVariable: &s.UnreadVariables,
 		groupMembers: &s.UnreadGroups, groupOrder: &s.UnreadOrders, peerVariable: &s.UnreadPeers,
@@ -219,7 +272,15 @@ func (s *stored) unreadFields() map[inputKind]*record.Values {
 // unreadByHost returns Snapshot.unread.
 func (s *stored) unreadByHost() map[string][]heldValue {
 	unread := map[string][]heldValue{}
-	for kind, values := range s.unreadFields() {
+	s.addUnread(unread, "")
+	for reader := range s.UnreadBy {
+		s.addUnread(unread, reader)
+	}
+	return unread
+}
+
+func (s *stored) addUnread(unread map[string][]heldValue, reader string) {
+	for kind, values := range s.unreadOf(reader).fields() {
 		for name, byValue := range *values {
 			in := input{kind: kind, name: name}
 			if kind == secretInput {
@@ -227,10 +288,9 @@ func (s *stored) unreadByHost() map[string][]heldValue {
 			}
 			for value, ranges := range byValue {
 				for _, host := range namesOf(ranges, s.Hosts) {
-					unread[host] = append(unread[host], heldValue{in, value})
+					unread[host] = append(unread[host], heldValue{in, value, reader})
 				}
 			}
 		}
 	}
-	return unread
 }

@@ -25,8 +25,13 @@ type stored struct {
 	// InSync are the hosts on which a check has found nothing to change.
 	InSync string       `json:"in_sync,omitempty"`
 	Reads  record.Reads `json:"reads"`
-	// These have the values that handlers have read in earlier runs, and this run has not. See
-	// heldValue.
+	unreadValues
+	// UnreadBy has the values with a heldValue.reader.
+	UnreadBy map[string]*unreadValues `json:"unread_by,omitempty"`
+}
+
+// unreadValues has the values that a run has taken over from earlier ones. See heldValue.
+type unreadValues struct {
 	UnreadSecrets   record.Values `json:"unread_secrets,omitempty"`
 	UnreadVariables record.Values `json:"unread_variables,omitempty"`
 	UnreadGroups    record.Values `json:"unread_groups,omitempty"`
@@ -40,12 +45,14 @@ type Snapshot struct {
 	Check bool
 
 	inventory    *Inventory
-	secrets      map[secretUse]string   // digests
-	skippable    *record.Skippable      // nil unless the run had those tasks
-	handlers     *record.Skippable      // nil unless one has read something
-	handlerHosts *taskReaders           // nil if handlers counts for all hosts
-	unread       map[string][]heldValue // by host; see EncodeAfter
-	unreadInputs map[input]bool         // of any host
+	secrets      map[secretUse]string    // digests
+	skippable    *record.Skippable       // nil unless the run had those tasks
+	handlers     *record.Skippable       // nil unless one has read something
+	handlerHosts *taskReaders            // nil if handlers counts for all hosts
+	eachHandler  map[string]*taskReaders // as in record.Reads
+	onlyFailed   *taskReaders            // likewise
+	unread       map[string][]heldValue  // by host; see EncodeAfter
+	unreadInputs map[input]bool          // of any host
 
 	// These are sorted lists of hosts, in the maps by what they have read.
 	reached, failed, inSync, hidden       []string
@@ -126,8 +133,17 @@ func newStored(r *record.Report) *stored {
 		Environment: convertAll(reads.Environment), Values: record.Values{}, Secrets: reads.Secrets, Hidden: convert(reads.Hidden),
 		Skippable: reads.Skippable, Handlers: reads.Handlers,
 	}
-	if h := reads.ByHandlers; h != nil {
-		s.Reads.ByHandlers = &record.Readers{Variables: convertAll(h.Variables), Groups: convertAll(h.Groups), Environment: convertAll(h.Environment)}
+	convertReaders := func(h *record.Readers) *record.Readers {
+		if h == nil {
+			return nil
+		}
+		return &record.Readers{Variables: convertAll(h.Variables), Groups: convertAll(h.Groups), Environment: convertAll(h.Environment)}
+	}
+	s.Reads.ByHandlers = convertReaders(reads.ByHandlers)
+	s.Reads.OnlyFailed = convertReaders(reads.OnlyFailed)
+	s.Reads.EachHandler = map[string]*record.Readers{}
+	for handler, readers := range reads.EachHandler {
+		s.Reads.EachHandler[handler] = convertReaders(readers)
 	}
 	for name, digests := range reads.Values {
 		s.Reads.Values[name] = convertAll(digests)
@@ -235,7 +251,11 @@ func (s *stored) snapshot() *Snapshot {
 		reached: hosts(s.Reached), failed: hosts(s.Failed), inSync: hosts(s.InSync), hidden: hosts(s.Reads.Hidden),
 		variables: readers(s.Reads.Variables), groups: readers(s.Reads.Groups), peers: readers(s.Reads.Peers),
 		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable, handlers: s.Reads.Handlers, unread: s.unreadByHost(),
-		handlerHosts: newTaskReaders(s.Reads.ByHandlers, s.Hosts),
+		handlerHosts: newTaskReaders(s.Reads.ByHandlers, s.Hosts), onlyFailed: newTaskReaders(s.Reads.OnlyFailed, s.Hosts),
+		eachHandler: map[string]*taskReaders{},
+	}
+	for handler, readers := range s.Reads.EachHandler {
+		out.eachHandler[handler] = newTaskReaders(readers, s.Hosts)
 	}
 	out.unreadInputs = map[input]bool{}
 	for _, held := range out.unread {

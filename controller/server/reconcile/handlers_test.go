@@ -16,10 +16,11 @@ import (
 
 // visit is a run or a check of the host a, in an inventory with the hosts a, d1 and d2.
 type visit struct {
-	reads          record.Reads
-	check, repeats bool
-	confirms       bool             // as in inputs.Earlier
-	found          model.HostStatus // if set, a task has reported a change; default: in sync
+	reads            record.Reads
+	check, repeats   bool
+	ignored, rescued int
+	confirms         bool             // as in inputs.Earlier
+	found            model.HostStatus // if set, a task has reported a change; default: in sync
 }
 
 var visitedHosts = []string{"a", "d1", "d2"}
@@ -38,7 +39,7 @@ func evidenceOfVisits(t *testing.T, visits []visit) *evidence {
 		}
 		summary := &record.Summary{
 			Run: &record.Run{}, Hosts: &record.Hosts{Hosts: visitedHosts, Check: v.check}, State: record.StateOK,
-			End: &record.End{Hosts: []*record.HostRecap{{Host: "a", OK: 1}}},
+			End: &record.End{Hosts: []*record.HostRecap{{Host: "a", OK: 1, Ignored: v.ignored, Rescued: v.rescued}}},
 		}
 		var result store.HostResult
 		result.Run = string(rune('1' + i))
@@ -88,6 +89,22 @@ func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 		r.ByHandlers = &record.Readers{Variables: map[string]string{"db": hosts}}
 		return visit{reads: r}
 	}
+	byNamed := func(digest string, handlers ...string) visit { // the run has at least x and y
+		v := byHandlerOn("0", digest)
+		v.reads.EachHandler = map[string]*record.Readers{"x": nil, "y": nil}
+		for _, handler := range handlers {
+			v.reads.EachHandler[handler] = v.reads.ByHandlers
+		}
+		return v
+	}
+	failing := func(digest string) visit {
+		r := byTask(digest)
+		r.OnlyFailed = &record.Readers{Variables: r.Variables}
+		return visit{reads: r, ignored: 1}
+	}
+	both := byNamed("1", "x", "y")
+	written := visit{reads: byTask("1")}
+	rescued := visit{reads: unread("2"), rescued: 1}
 	release := visit{reads: byHandler("1")}
 	followed := visit{reads: unread("2"), repeats: true}
 	confirmed := visit{reads: unread("2"), confirms: true}
@@ -97,6 +114,14 @@ func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 		visits           []visit
 		now, cause, wait string
 	}{
+		"one of two handlers":       {[]visit{both, byNamed("2", "x")}, "2", ofHandler, waitHandler},
+		"the other one later":       {[]visit{both, byNamed("2", "x"), byNamed("2", "y")}, "2", "", ""},
+		"the other one by hand":     {[]visit{both, byNamed("2", "x"), confirmed}, "2", "", ""},
+		"a renamed handler":         {[]visit{byNamed("1", "old"), byNamed("2", "x")}, "2", "", ""},
+		"an ignored failure":        {[]visit{written, failing("2"), failing("2")}, "2", ofHandler, waitHandler},
+		"a task that always fails":  {[]visit{failing("1"), failing("2")}, "2", "", ""},
+		"a rescue leaves it out":    {[]visit{written, rescued, rescued}, "2", ofHandler, waitHandler},
+		"a run after the rescue":    {[]visit{written, rescued, {reads: byTask("2")}}, "2", "", ""},
 		"before a run":              {[]visit{release}, "2", changed, ""},
 		"a run without it":          {[]visit{release, followed}, "2", ofHandler, waitHandler},
 		"two such runs":             {[]visit{release, followed, followed}, "2", ofHandler, waitHandler},

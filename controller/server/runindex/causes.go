@@ -21,7 +21,7 @@ const (
 
 // CauseOfHandler ends the cause of changes that only handlers read. It is no evidence that a run
 // succeeds, so a user must confirm that the host has them.
-const CauseOfHandler = ", and the handler or conditional task that reads it has not run since. Apply it by hand, acknowledge this finding, and run the job"
+const CauseOfHandler = ", and a handler or task that reads it has not succeeded since. Apply it by hand, acknowledge this finding, and run the job"
 
 // CauseLeftovers starts the cause of a host on which a rollback has left changes.
 const CauseLeftovers = "The host may keep changes of a rejected revision"
