@@ -30,7 +30,7 @@ const (
 
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
-	runindex.CauseLeftovers, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
+	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -142,9 +142,18 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unverifiedSecretOf(host), e.unreadableInputOf(host))
+		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host))
 	}
 	return a
+}
+
+// unevaluatedOf returns runindex.CauseUnevaluated if a host still has it, or zero. A plan that has
+// nothing to do on the host ends it by giving the host its revision.
+func (e *evidence) unevaluatedOf(host string) runindex.Cause {
+	if r := e.results[host]; r.Cause == runindex.CauseUnevaluated && e.history.Hosts[host].Run < r.Run {
+		return runindex.Cause{Text: r.Cause, Status: model.HostUnknown}
+	}
+	return runindex.Cause{}
 }
 
 // unreadableInputOf returns the cause of a host with an input that the server has failed to read

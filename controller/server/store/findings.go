@@ -62,6 +62,16 @@ func (r Reader) LastFailures(ctx context.Context, job int64) ([]Finding, error) 
 		ORDER BY f.id`, job)
 }
 
+// FindingsOfStoppedRuns returns the Run and Members of the latest findings with a title, among the
+// real runs of a job that have stopped hosts.
+func (r Reader) FindingsOfStoppedRuns(ctx context.Context, job int64, title string) ([]Finding, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, f *Finding) error {
+		return rows.Scan(&f.Run, &f.Members)
+	}, `SELECT f.run, f.members FROM findings f JOIN texts t ON t.id = f.task
+		WHERE f.run IN (SELECT id FROM runs WHERE job = $1 AND NOT checked AND stopped_states <> '' ORDER BY id DESC LIMIT 200)
+		AND t.body = $2`, job, title)
+}
+
 // RecentChanges returns the tasks that changed hosts since a time, the latest first, and how many
 // there are in all. group filters unless empty. The list is never nil.
 func (r Reader) RecentChanges(ctx context.Context, since time.Time, group string, limit int) (changes []model.Change, total int, err error) {
