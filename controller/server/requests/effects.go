@@ -17,6 +17,13 @@ const UnrecordedChanges = "changes that were not recorded"
 // have not.
 func Unrestored(changed, restored []change.Step) (names []string) {
 	touched := EffectsOf(restored)
+	edits := editsOf(changed)
+	for name, later := range editsOf(restored) {
+		if earlier := edits[name]; earlier != nil && !later.reverse(earlier) {
+			delete(touched, name)
+		}
+	}
+
 	for name, lasts := range EffectsOf(changed) {
 		if _, isRestored := touched[name]; lasts && !isRestored {
 			names = append(names, name)
@@ -53,7 +60,7 @@ func EffectsOf(steps []change.Step) map[string]bool {
 			case c.Kind == wire.ChangeProgram, c.Name == "":
 				lasts[ofTask] = true
 			default:
-				name := fmt.Sprintf("%s %.200s", c.Kind, record.Cell(c.Name))
+				name := effectName(c)
 				if _, known := existed[name]; !known {
 					existed[name] = c.Before != "" || c.After == ""
 				}
@@ -63,3 +70,5 @@ func EffectsOf(steps []change.Step) map[string]bool {
 	}
 	return lasts
 }
+
+func effectName(c wire.Change) string { return fmt.Sprintf("%s %.200s", c.Kind, record.Cell(c.Name)) }

@@ -33,3 +33,24 @@ func TestLeftoversAreTheChangesThatTheRollbackDidNotTouch(t *testing.T) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 }
+
+func TestRollbackThatEditsPartOfAFileMayLeaveOtherEdits(t *testing.T) {
+	edit := func(action, task, before, after string) change.Step {
+		return change.Step{Task: task, Action: action, Changes: []wire.Change{{Kind: wire.ChangeFile, Name: "/conf", Before: before, After: after}}}
+	}
+	port := edit("lineinfile", "port", "3 bytes", "3 bytes")
+	added := edit("lineinfile", "port", "3 bytes", "8 bytes")
+	for name, c := range map[string]struct {
+		second, rollback change.Step
+		leftovers        int
+	}{
+		"the same line":        {port, port, 0},
+		"another loop item":    {added, edit("lineinfile", "port", "8 bytes", "8 bytes"), 1},
+		"another task":         {edit("replace", "workers", "3 bytes", "3 bytes"), port, 1},
+		"the file is replaced": {added, edit("ansible.builtin.template", "write", "8 bytes", "4 bytes"), 0},
+	} {
+		if got := Unrestored([]change.Step{port, c.second}, []change.Step{c.rollback}); len(got) != c.leftovers {
+			t.Errorf("%s: expected %d leftovers, got %q", name, c.leftovers, got)
+		}
+	}
+}
