@@ -27,6 +27,7 @@ func TestStreamsEndWithRights(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	paths := []string{"/api/v1/runs/ID/events", "/api/v2/runs/ID/events", "/api/v1/runs/ID/record?follow=true", "/api/v2/runs/ID/record?follow=true"}
+	var completeRecords atomic.Int64
 	follow := func(token string) *atomic.Int64 {
 		open := new(atomic.Int64)
 		for _, path := range paths {
@@ -40,7 +41,9 @@ func TestStreamsEndWithRights(t *testing.T) {
 			}
 			open.Add(1)
 			go func() { // ends with the stream or with ctx
-				_, _ = io.Copy(io.Discard, response.Body) // only its end matters
+				if _, err := io.Copy(io.Discard, response.Body); err == nil && strings.Contains(path, "/record") {
+					completeRecords.Add(1)
+				}
 				_ = response.Body.Close()
 				open.Add(-1)
 			}()
@@ -58,6 +61,9 @@ func TestStreamsEndWithRights(t *testing.T) {
 		going.Step()
 		return removed.Load()+leftTeam.Load() == 0
 	})
+	if n := completeRecords.Load(); n != 0 {
+		t.Errorf("expected the streams of an unfinished record to be aborted, but %d ended normally", n)
+	}
 	if n := stays.Load(); n != int64(len(paths)) {
 		t.Errorf("the administrator has %d open streams, want %d", n, len(paths))
 	}

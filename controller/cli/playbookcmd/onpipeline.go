@@ -15,8 +15,6 @@ import (
 
 const (
 	pollPipelineEvery = 300 * time.Millisecond
-	// serverReturnsWithin is how long a pipeline is followed without a response. It survives a restart.
-	serverReturnsWithin = 2 * time.Minute
 	// codeUnsuccessful is the exit code of a pipeline that did not succeed, as for failed hosts.
 	codeUnsuccessful = 2
 )
@@ -97,7 +95,7 @@ func (p *runner) fetchPipeline(ctx context.Context, c *client.Client, id int64) 
 		err := c.Pipeline(ctx, id, pipeline)
 		if err == nil {
 			return pipeline, nil
-		} else if time.Since(since) > serverReturnsWithin {
+		} else if time.Since(since) > client.ReconnectTimeout {
 			return nil, fmt.Errorf("pipeline %d continues on the server, but cannot be followed: %w", id, err)
 		} else if first {
 			p.printStatus("Retrying: %s", err)

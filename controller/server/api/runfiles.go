@@ -110,9 +110,8 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 		if !going {
 			break
 		}
-		follow = wait.Sleep(ctx.Context(), followInterval)
-		if revoked() {
-			return
+		if !wait.Sleep(ctx.Context(), followInterval) || revoked() {
+			panic(http.ErrAbortHandler) // a complete response would mean that the run has ended
 		}
 	}
 	_, _ = f.WriteTo(ctx.BodyWriter()) // the client disconnected

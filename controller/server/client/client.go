@@ -206,19 +206,6 @@ func (c *Client) Job(ctx context.Context, project, name string) (*Job, error) {
 	return nil, err
 }
 
-// Follow copies the record of a run to w as it grows, until the run ends.
-func (c *Client) Follow(ctx context.Context, run string, w io.Writer) error {
-	resp, err := c.send(ctx, http.MethodGet, v1+"/runs/"+url.PathEscape(run)+"/record?follow=true", nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close() //nolint:errcheck // only read
-	if _, err := io.Copy(w, resp.Body); err != nil {
-		return fmt.Errorf("following the run: %w", err)
-	}
-	return nil
-}
-
 // call is callPath for version 1 of the API, which released servers have.
 func (c *Client) call(ctx context.Context, method, path string, body, out any) error {
 	return c.callPath(ctx, method, v1+path, body, out)
@@ -272,7 +259,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	}
 	resp, err := sender.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("calling the server: %w", err)
+		return nil, unavailableError{fmt.Errorf("calling the server: %w", err)}
 	}
 	if resp.StatusCode < http.StatusMultipleChoices {
 		return resp, nil
@@ -298,7 +285,11 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	case unauthorized || why == "":
 		why = c.Refusal(resp, why)
 	}
-	return nil, &usererr.Error{Msg: "The server rejected the request: " + record.Printable(why)}
+	err = &usererr.Error{Msg: "The server rejected the request: " + record.Printable(why)}
+	if resp.StatusCode >= http.StatusInternalServerError {
+		return nil, unavailableError{err}
+	}
+	return nil, err
 }
 
 const (
@@ -323,9 +314,9 @@ func (c *Client) Await(ctx context.Context, r *Request, waiting func(text string
 			waiting(fmt.Sprintf("Waiting: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID))
 		}
 		time.Sleep(pollEvery) // the API does not announce changes of a request
-		now, err := c.Request(ctx, r.ID)
+		now, err := retryUnavailable(ctx, func() (*Request, error) { return c.Request(ctx, r.ID) })
 		if err != nil {
-			return "", err
+			return "", fmt.Errorf("request %d may still run, but cannot be followed: %w", r.ID, err)
 		}
 		r.State, r.Run, r.Error, r.Waits, r.Pipeline, r.Spec = now.State, now.Run, now.Error, now.Waits, now.Pipeline, now.Spec // Ctrl-C reads the ID
 	}
