@@ -92,7 +92,7 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if opt.Action == "list" {
 		return listAll(ctx, r, "jobs", filters{"project": opt.Project}.query(), "JOB\tAPPROVAL\tLAST RUN\tNEXT RUN\tDESCRIPTION", func(j job) []string {
-			return []string{j.Project + "/" + j.Name, cmp.Or(j.Rules.Approve, "-"), j.LastRun.status(), localTime(j.NextRun), j.Description}
+			return []string{j.Project + "/" + j.Name, cmp.Or(j.Rules.Approve, "-"), j.LastRun.statusWithMode(), localTime(j.NextRun), j.Description}
 		})
 	}
 
@@ -184,7 +184,7 @@ func (r *remote) showJob(j job) error {
 		d.add("Schedule "+s.ID, s.String())
 	}
 	if j.LastRun.ID != "" {
-		d.add("Last run", j.LastRun.ID, j.LastRun.status())
+		d.add("Last run", j.LastRun.ID, j.LastRun.statusWithMode())
 	}
 	for _, f := range j.Failures {
 		d.add("Failure", f.Message)

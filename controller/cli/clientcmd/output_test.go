@@ -66,3 +66,16 @@ func TestRunCountsStoppedHostsSeparately(t *testing.T) {
 		t.Errorf("expected %q, got %q and %v", want, got, err)
 	}
 }
+
+func TestTablesMarkChecksAndPartlyAppliedRevisions(t *testing.T) {
+	responses := map[string]string{
+		"jobs?limit=500": `{"items":[{"last_run":{"status":"succeeded","check":true}}]}`,
+		"jobs/shop/site/revisions?all=true&limit=500": `{"items":[{"hosts":["a","b"],"incomplete_hosts":["b"]}]}`,
+	}
+	if got := answer(t, responses, JobsCommand); !strings.Contains(got, "Succeeded (check)") {
+		t.Errorf("expected the last run to be marked as a check, got:\n%s", got)
+	}
+	if got := answer(t, responses, RevisionsCommand, "shop/site"); !strings.Contains(got, "2 (1 in part)") {
+		t.Errorf("expected one of two hosts to have the revision in part, got:\n%s", got)
+	}
+}

@@ -31,6 +31,14 @@ type revision struct {
 	Subject    string    `json:"commit_subject"`
 	Requested  time.Time `json:"requested_at"`
 	Hosts      []string
+	Incomplete []string `json:"incomplete_hosts"`
+}
+
+func (v revision) hostCount() string {
+	if len(v.Incomplete) > 0 {
+		return fmt.Sprintf("%d (%d in part)", len(v.Hosts), len(v.Incomplete))
+	}
+	return fmt.Sprint(len(v.Hosts))
 }
 
 func revisionsMain(ctx context.Context, p *cli.Process, args []string) error {
@@ -50,6 +58,6 @@ func revisionsMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	return listAll(ctx, r, path+"/revisions", url.Values{"all": {"true"}}, "REVISION\tCOMMIT\tSTATUS\tSINCE\tHOSTS\tSUBJECT", func(v revision) []string {
-		return []string{v.ID, cmp.Or(model.ShortCommit(v.Content.Commit), "-"), label(v.Status), localTime(v.Requested), fmt.Sprint(len(v.Hosts)), v.Subject}
+		return []string{v.ID, cmp.Or(model.ShortCommit(v.Content.Commit), "-"), label(v.Status), localTime(v.Requested), v.hostCount(), v.Subject}
 	})
 }

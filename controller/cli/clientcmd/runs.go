@@ -57,6 +57,14 @@ func (v *run) status() string {
 	return label(cmp.Or(v.UndoResult, v.Status))
 }
 
+// statusWithMode marks the status of a check, which says nothing about the last real run.
+func (v *run) statusWithMode() string {
+	if v.Check && v.Status != "would_change" {
+		return v.status() + " (check)"
+	}
+	return v.status()
+}
+
 func (v *run) name() string {
 	if v.Check {
 		return cmp.Or(v.Job, v.Title) + " (check)"
