@@ -34,7 +34,7 @@ func TestUpdatesAreShownAndRequested(t *testing.T) {
 
 	member := s.users["member"]
 	for route, texts := range map[string][]string{
-		"/updates":                         {"3002 hosts", "answers are unknown for 1 host", "=cmd|&lt;b&gt;"},
+		"/updates":                         {"3,002 hosts", "answers are unknown for 1 host", "=cmd|&lt;b&gt;"},
 		"/updates.csv":                     {"openssl,1:3.0.2+u1~1,true,3000,", "\n'=cmd|<b>,'@2,false,1,"},
 		"/updates/hosts?status=unknown":    {"db2", "the package lists are 9 days old"},
 		"/updates/hosts.csv":               {`db1,shop/deploy,"Updates, Reboot required",1,0,,'+new kernel,`, "db2,shop/deploy,Unknown,,,", "\n" + needing[2999]},
@@ -63,7 +63,7 @@ func TestUpdatesAreShownAndRequested(t *testing.T) {
 		}
 		return html.UnescapeString(found[1])
 	}
-	preview := link(link("/updates", `href="([^"]*)">openssl<`), `href="([^"]*)">Run shop/deploy on 3000 hosts…`)
+	preview := link(link("/updates", `href="([^"]*)">openssl<`), `href="([^"]*)">Run shop/deploy on 3,000 hosts…`)
 	if selected := strings.Split(link(preview, `name="selected" value="([^"]*)"`), ","); !slices.Equal(selected, needing) {
 		t.Errorf("the preview has %d hosts, want the %d that lack the update", len(selected), len(needing))
 	}

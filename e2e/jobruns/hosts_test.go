@@ -212,7 +212,7 @@ func TestRerunSelectsAmong10000(t *testing.T) {
 		"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: hosts, limit: 'web,!web0.example.com'}\n",
 	})
 	at, _ := f.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
-	run := f.until(at, "10000 hosts changed")
+	run := f.until(at, "10,000 hosts changed")
 	if _, body := f.get("ana", "/runs/"+run+"/again"); strings.Count(body, `type="checkbox"`) != 10_000 {
 		t.Error("not every host can be marked")
 	}
@@ -222,9 +222,9 @@ func TestRerunSelectsAmong10000(t *testing.T) {
 	}
 	resp := f.people["ana"].PostForm(f.address+"/runs/"+run+"/again", marked)
 	where := resp.URL
-	if body := resp.Body; !strings.Contains(body, "Run on 5000 hosts") || len(where.String()) > 2000 {
+	if body := resp.Body; !strings.Contains(body, "Run on 5,000 hosts") || len(where.String()) > 2000 {
 		t.Errorf("the preview is at %s:\n%.3000s", where, body)
 	}
 	at, _ = f.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}, "again": {run}, "on": where.Query()["on"]})
-	f.until(at, "5000 hosts changed")
+	f.until(at, "5,000 hosts changed")
 }

@@ -1,17 +1,19 @@
 package ui
 
 import (
-	"context"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // againPage offers the hosts of a run for another one.
@@ -102,11 +104,40 @@ type expected struct {
 	Findings []*record.Finding
 	More     int // that are not shown
 	Clean    bool
+
+	Unchecked int // the selected hosts that the check did not include
 }
 
-// expect returns what the last check of a job found on some hosts; nil selects all. It returns nil if there
-// was no check, or if the last one had other launch options.
-func (p *jobPages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
+// predicts reports whether a check had the commit, limit and prompt values of the page's form.
+func (p *jobPages) predicts(check *model.Request, page *jobPage) bool {
+	otherCommit := page.Launch.Ref == "" && check.Content.Commit != p.Services.Projects.Commit(page.Project)
+	otherLimit := check.Options.Limit != "" && check.Options.Limit != page.Chosen.Limit
+	mayOmitHosts := page.Chosen.Hosts == nil && (otherLimit || len(check.Options.Hosts) > 0)
+	return !otherCommit && !mayOmitHosts && sameAnswers(page.Job, check.Options.Answers, page.Launch.Answers)
+}
+
+// sameAnswers reports whether two sets of answers give each prompt of a job the same value.
+func sameAnswers(job *jobs.Job, a, b map[string]string) bool {
+	for name, prompt := range job.Prompts {
+		valueIn := func(answers map[string]string) any {
+			text, answered := answers[name]
+			if !answered {
+				text = prompt.DefaultText()
+			}
+			value, _ := prompt.Value(text) // nil if the prompt does not accept it
+			return value
+		}
+		if !reflect.DeepEqual(valueIn(a), valueIn(b)) {
+			return false
+		}
+	}
+	return true
+}
+
+// expect returns what the last check of a job found on the hosts of a page. It returns nil if there
+// was no check, or if the last one does not predict the run.
+func (p *jobPages) expect(r *http.Request, job string, page *jobPage) (*expected, error) {
+	ctx, hosts := r.Context(), page.Chosen.Hosts
 	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", NoUndo: true, NoComparison: true, Limit: 1})
 	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {
 		return nil, err
@@ -118,15 +149,23 @@ func (p *jobPages) expect(ctx context.Context, job string, hosts []string, varia
 	}
 	out.Since = len(real) > 0 && real[0].ID > out.Check.ID
 	report, err := p.report(ctx, out.Check.ID)
-	if err != nil || report.Variant != variant { // an error: its record was too old
+	if err != nil || report.Variant != runspec.VariantOf(page.Launch) { // an error: its record was too old
 		return nil, nil //nolint:nilerr // nothing is known then
+	}
+	if check := p.requestOfRun(r, out.Check.ID, report.Request); check != nil && !p.predicts(check, page) {
+		return nil, nil
 	}
 	wanted := map[string]bool{}
 	for _, h := range hosts {
 		wanted[h] = true
 	}
-	looked := hosts == nil || slices.ContainsFunc(report.Recaps(), func(h *record.HostRecap) bool { return wanted[h.Host] })
-	if !looked {
+	out.Unchecked = len(wanted)
+	for _, h := range report.Recaps() {
+		if wanted[h.Host] {
+			out.Unchecked--
+		}
+	}
+	if hosts != nil && out.Unchecked == len(wanted) {
 		return nil, nil
 	}
 	failures, _ := report.Failures()

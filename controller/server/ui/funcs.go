@@ -26,7 +26,7 @@ func functions() template.FuncMap {
 		"changeLabel":  changeLabel,
 		"itemLabel":    itemLabel,
 		"class":        class,
-		"count":        plural.Count,
+		"count":        formatCount,
 		"detailclass":  detailClass,
 		"dict":         dict,
 		"diffclass":    diffClass,
@@ -246,4 +246,12 @@ func dict(pairs ...any) map[string]any {
 // jobURL is the address of a job's page.
 func jobURL(project, job string) string {
 	return "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job)
+}
+
+// formatCount is plural.Count with thousands separators.
+func formatCount(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return thousands.Format(n) + " " + noun
 }

@@ -183,7 +183,7 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 		page.Watching, err = p.jobWatching(r.Context(), page)
 	}
 	if err == nil && page.Preselected() && page.Job.Adhoc == nil {
-		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, runspec.VariantOf(page.Launch))
+		page.Expected, err = p.expect(r, full, page)
 	}
 	if err == nil && !page.Preselected() {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))

@@ -25,7 +25,7 @@ func TestLongListsAreCountedBeforeTheyAreCut(t *testing.T) {
 	s := newSite(t)
 	hosts := sample.Names("web", 1001)
 	id := s.add(sample.Run{Hosts: hosts, Groups: map[string][]string{"web": hosts[:900]}, Tasks: []sample.Task{{Name: "Install"}}})
-	s.expect("/runs/"+id, "Hosts (1001)", "web: 900 hosts", "others: 101 hosts")
+	s.expect("/runs/"+id, "Hosts (1,001)", "web: 900 hosts", "others: 101 hosts")
 	if page := s.expect("/hosts?text=web", "1 to 100 of 1001", "/hosts?page=2&amp;text=web"); strings.Contains(page, ">web101<") {
 		t.Error("the first page of hosts has web101, want it on the second")
 	}

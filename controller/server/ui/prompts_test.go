@@ -35,4 +35,13 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 	if page := html.UnescapeString(s.get("/jobs/infra/site?limit=web1", http.StatusOK)); !strings.Contains(page, want) {
 		t.Errorf("expected the page to have %s:\n%s", want, page)
 	}
+
+	rerun := "/jobs/infra/site?on=all&again=" + id
+	s.expect(rerun, "the check of")
+	later := s.add(sample.Run{Begun: time.Now(), Job: "infra/site", Request: 2, Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
+	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
+		VALUES ('infra', 'site', 'over', '{}', 'ana', '', 0, $1)`, later)
+	if strings.Contains(s.expect(rerun, "Choose Preview"), "No changes on") {
+		t.Error("expected no prediction from a check with other prompt values")
+	}
 }

@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runlog"
-	"volant/internal/plural"
+	"volant/internal/thousands"
 	"volant/wire"
 )
 
@@ -255,7 +255,7 @@ func sentence(s record.State, c record.Counts) string {
 	case s == record.StateChanged && c.Unreachable > 0:
 		return fmt.Sprintf("%s, %d offline", hostsOf(c.Changed, c, "changed"), c.Unreachable)
 	case s == record.StateOK:
-		return plural.Count(c.Hosts(), "host") + " ok"
+		return formatCount(c.Hosts(), "host") + " ok"
 	case s == record.StateChanged:
 		return hostsOf(c.Changed, c, "changed")
 	case s != record.StateSomeFailed && s != record.StateSomeUnreachable && s != record.StateFailed:
@@ -271,7 +271,7 @@ func sentence(s record.State, c record.Counts) string {
 
 func hostsOf(n int, c record.Counts, what string) string {
 	if n == c.Hosts() {
-		return plural.Count(n, "host") + " " + what
+		return formatCount(n, "host") + " " + what
 	}
-	return fmt.Sprintf("%d of %s %s", n, plural.Count(c.Hosts(), "host"), what)
+	return fmt.Sprintf("%s of %s %s", thousands.Format(n), formatCount(c.Hosts(), "host"), what)
 }
