@@ -205,6 +205,7 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 		res, answer.Changes = p.skipUpgrade(transaction.List(untested)), nil
 		res.Delete("skipped") // apply runs the task with no package available
 	}
+	p.noteUpgrades(answer.Changes)
 	h.try.Packages = &plan.PackageTrial{Resolved: true, Changes: answer.Changes, SkippedRepository: answer.Skipped != ""}
 	if r.Step == transaction.Install && p.shared.Versions != nil {
 		p.shared.Versions.Add(p.key(), p.shareable(slices.Concat(planned.Changes, answer.Kept)))

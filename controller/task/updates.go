@@ -1,10 +1,22 @@
 package task
 
 import (
+	"slices"
+
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/updatecheck"
+	"volant/internal/transaction"
 )
+
+// noteUpgrades tells the collector if the changes of a new plan upgrade a package.
+func (p *packageTask) noteUpgrades(changes []transaction.Change) {
+	opt := &p.host.runner.opt
+	replaces := func(c transaction.Change) bool { return c.Old != "" && c.New != "" }
+	if opt.Updates != nil && opt.Hold == nil && p.args.Upgrades() && slices.ContainsFunc(changes, replaces) {
+		opt.Updates.Upgradable(p.host.targetName())
+	}
+}
 
 // noteReached tells the collector how an item whose action ran has reached its own host.
 func noteReached(it *item, collector *updatecheck.Collector, status events.Status) {

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,8 +35,9 @@ type Collector struct {
 	write  func(record.Line)
 	masker *masking.Masker
 
-	mu     sync.Mutex // guards logins
-	logins map[string]login
+	mu         sync.Mutex // guards the fields below
+	logins     map[string]login
+	upgradable map[string]bool // hosts for which a plan has found an upgrade
 }
 
 // login is a way to run a module on a host. It implements ask.Host.
@@ -49,7 +51,7 @@ type login struct {
 // record.Updates.AllHosts.
 func New(write func(record.Line), masker *masking.Masker, allHosts bool) *Collector {
 	write(&record.Updates{AllHosts: allHosts})
-	return &Collector{write: write, masker: masker, logins: map[string]login{}}
+	return &Collector{write: write, masker: masker, logins: map[string]login{}, upgradable: map[string]bool{}}
 }
 
 // Reached notes that a task has run on a host. become may be nil. A login as root replaces others.
@@ -73,6 +75,22 @@ func (c *Collector) Lost(host string) {
 	c.logins[host] = login{}
 }
 
+// Upgradable notes that the run, which only makes a plan, has found an upgrade for a host.
+func (c *Collector) Upgradable(host string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.upgradable[host] = true
+}
+
+// checkAgainstPlan makes "no updates" unknown if the plan contradicts it. A plan uses a fresh copy
+// of the package lists, and the answer uses those of the host.
+func (c *Collector) checkAgainstPlan(host string, answer updates.Packages) updates.Packages {
+	if !c.upgradable[host] || !answer.Known || slices.ContainsFunc(answer.Updates, updates.Update.Due) {
+		return answer
+	}
+	return updates.Unknown("a plan has found updates that the host's package lists do not offer").Packages
+}
+
 // Collect asks the hosts, after the last task has ended. A failure gives unknown answers, and never
 // fails the run. Once ctx is canceled, no more answers are recorded.
 func (c *Collector) Collect(ctx context.Context) {
@@ -89,6 +107,7 @@ func (c *Collector) Collect(ctx context.Context) {
 		}
 		group.Go(func() error {
 			answer, report := l.ask(bounded, host)
+			report.Packages = c.checkAgainstPlan(host, report.Packages)
 			if ctx.Err() == nil {
 				lines.add(answer, &report)
 			}
