@@ -112,14 +112,22 @@
       when: uses_apt | bool and not security_only | bool and names | length == 0
 
     # A package counts if any version above the installed one, which has ***, is a security update.
+    # This refreshes a copy of the lists, without hooks, because a plan does not refresh those of the host.
     - name: List the security updates
       ansible.builtin.shell: |
+        # Prints the names of the packages.
         export LC_ALL=C
-        LISTS=$(apt-get indextargets --format '$(DESCRIPTION)|$(SUITE)|$(CODENAME)|$(LABEL)|' | grep -iE '[-|]security\|' | cut -d '|' -f 1)
+        copy=$(mktemp -d -p /var/tmp) || exit
+        trap 'rm -rf "$copy"' EXIT
+        cp -a /var/lib/apt/. "$copy"
+        fresh="-o Dir::State::Lists=$copy/lists -o Dir::Cache=$copy"
+        echo '#clear APT::Update;' | apt-get -c /dev/stdin $fresh -qq -o APT::Update::Error-Mode=any update >/dev/null || exit
+
+        LISTS=$(apt-get $fresh indextargets --format '$(DESCRIPTION)|$(SUITE)|$(CODENAME)|$(LABEL)|' | grep -iE '[-|]security\|' | cut -d '|' -f 1)
         if [ -z "$LISTS" ]; then echo 'apt has no source of security updates' >&2; exit 1; fi
         export LISTS
-        simulation=$(apt-get --simulate --with-new-pkgs upgrade) || exit
-        printf '%s\n' "$simulation" | awk '$1 == "Inst" && $3 ~ /^\[/ { print $2 }' | xargs -r apt-cache policy | awk '
+        simulation=$(apt-get $fresh --simulate --with-new-pkgs upgrade) || exit
+        printf '%s\n' "$simulation" | awk '$1 == "Inst" && $3 ~ /^\[/ { print $2 }' | xargs -r apt-cache $fresh policy | awk '
           /^[^ ]/ { name = $1; sub(/:$/, "", name); newer = 1 }
           $1 == "***" { newer = 0 }
           newer && sub(/^ +-?[0-9]+ /, "") && index(ENVIRON["LISTS"], $0) { print name; newer = 0 }'

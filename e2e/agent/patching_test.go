@@ -76,6 +76,31 @@ func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 	h.wantAutomaticMark("library")
 }
 
+// wantSecurityPlanToUseFreshLists plans a security update that the host's lists do not have.
+func (h patchedHost) wantSecurityPlanToUseFreshLists() {
+	h.T.Helper()
+	h.MustExec("h1", "rm /var/lib/apt/lists/_srv_security*")
+	playbook := filepath.Join(harness.Root(h.T), "contrib", "patch.yml")
+	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), playbook, "-e", "patch_security_only=true")
+	h.Want(out, code, 0, "fixed  1 -> 3")
+	h.MustExec("h1", "! ls /var/lib/apt/lists/_srv_security*")
+}
+
+// wantOtherNamesToBeRefused applies a plan whose list of packages grows when the package lists are
+// refreshed. The task must not succeed without its planned upgrade.
+func (h patchedHost) wantOtherNamesToBeRefused() {
+	h.T.Helper()
+	h.MustExec("h1", "touch /var/lib/apt/lists/removed-by-refresh")
+	site := h.File("names.yml", `[{hosts: all, gather_facts: false, become: true, tasks: [
+  {apt: {update_cache: true}, changed_when: false},
+  {shell: echo library; test -e /var/lib/apt/lists/removed-by-refresh || echo fixed, register: names, changed_when: false, check_mode: false},
+  {apt: {name: "{{ names.stdout_lines }}", state: latest}}]}]`)
+	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), site, "--out", site+".plan")
+	h.Want(out, code, 0, "library  1 -> 2")
+	out, code = h.Run(3*time.Minute, "volant", "apply", site+".plan")
+	h.Want(out, code, 2, "does not list it with these arguments")
+}
+
 // wantInterruptToFinishInstallation interrupts a run while the script of a package is running.
 func (h patchedHost) wantInterruptToFinishInstallation(repository *harness.Repository) {
 	h.T.Helper()
@@ -186,6 +211,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.MustExec("h1", "apt-mark hold fixed")
 	h.patch(2, "not in patch_ignore_held: fixed. ", "-e", "patch_security_only=true")
 	h.MustExec("h1", "apt-mark unhold fixed && apt-mark auto fixed")
+	h.wantSecurityPlanToUseFreshLists()
 	h.patch(0, "changed=1 ", "-e", "patch_security_only=true")
 	h.wantAutomaticMark("fixed")
 	h.ask("updates and not security updates", 0, "yes", "2 updates: daemon, kept (kept back)")
@@ -196,6 +222,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
 
 	h.wantConflictToFailPatch(repository)
+	h.wantOtherNamesToBeRefused()
 	h.wantBrokenServicesToFailPatch(repository)
 	h.patch(2, "daemon.service. Stopped: exits.service.") // a second attempt does not excuse them
 	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits.service"]}`)

@@ -214,7 +214,7 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 		f := finding{class: ClassUnevaluated, unlisted: true}
 		if p.affectsReader(it) {
 			f.result = Uncertainty{Level: Unknown, Reason: p.cause()}
-		} else if unrepeatable.MatchString(it.commandLine()) {
+		} else if unrepeatable.MatchString(withoutScratch(it.commandLine())) {
 			f.result = Uncertainty{Level: Volatile}
 		}
 		return f

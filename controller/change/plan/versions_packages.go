@@ -183,7 +183,33 @@ func (h *Hold) Packages(it *Item) PlannedPackages {
 			open = true
 		}
 	}
-	return PlannedPackages{Fixed: !open}
+	if open {
+		return PlannedPackages{}
+	}
+	return PlannedPackages{Fixed: true, Changes: namedUpgrades(h.bindings[host][it.ID], it)}
+}
+
+// namedUpgrades returns the changes of a binding that upgrades a package which the item, with other
+// arguments, also asks to upgrade. With these available, the item is refused. Without them, it
+// would find no update and succeed.
+func namedUpgrades(bindings []*Binding, it *Item) []transaction.Change {
+	args := transaction.Arguments{Dict: it.Args}
+	if !args.DependsOnLists() {
+		return nil
+	}
+
+	named := map[string]bool{}
+	for _, name := range args.Names() {
+		named[name] = true
+	}
+	isNamedUpgrade := func(c transaction.Change) bool { return named[c.Name] && c.Old != "" && c.New != "" }
+	for _, b := range bindings {
+		changes, _ := transaction.Parse(b.Packages) // Decode has validated them
+		if slices.ContainsFunc(changes, isNamedUpgrade) {
+			return changes
+		}
+	}
+	return nil
 }
 
 // otherPackages says how the packages of a binding differ from the planned ones, and whether all
