@@ -17,8 +17,8 @@ type Task struct {
 	Unevaluated bool
 	// Failed includes failures that are ignored or rescued.
 	Failed bool
-	// Handler is its key for DefineHandler if it only runs when it is notified, or when another task
-	// has changed something.
+	// Handler is its key for DefineHandler if it only runs when it is notified, or when another
+	// task has changed something.
 	Handler any
 	// Computes says that it does nothing but set variables.
 	Computes bool
