@@ -38,6 +38,7 @@ type Progress struct {
 	Total, Succeeded, Failed, Undone, Held, Pending, Departed int
 	RolledBack                                                int `json:"rolled_back"`
 	NotStarted                                                int `json:"not_started"`
+	PartlyUndone                                              int `json:"partly_undone"` // also in Failed
 }
 
 // describe lists the counts that are not zero.
@@ -49,10 +50,11 @@ func (n Progress) describe() string {
 		}
 	}
 	add(n.Undone, "undone")
+	add(n.PartlyUndone, "partly undone")
 	add(n.RolledBack, "rolled back")
 	add(n.Departed, "departed")
 	add(n.Succeeded, "not undone")
-	add(n.Failed, "failed")
+	add(n.Failed-n.PartlyUndone, "failed")
 	add(n.Held, "held")
 	add(n.Pending, "pending")
 	add(n.NotStarted, "not started")
@@ -116,7 +118,7 @@ func (p *Pipeline) HostSummary() string {
 		text += fmt.Sprintf(", %d not run", c.NotRun)
 	}
 	text += "."
-	if n := p.Progress; n.Undone+n.RolledBack > 0 { // the counts above are still those of the waves
+	if n := p.Progress; n.Undone+n.PartlyUndone+n.RolledBack > 0 { // the counts above are still those of the waves
 		text += " Now " + n.describe() + "."
 	} else if n.Succeeded < n.Total {
 		text += fmt.Sprintf(" %d of %d succeeded.", n.Succeeded, n.Total)

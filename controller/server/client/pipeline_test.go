@@ -12,6 +12,7 @@ func TestHostSummaryCountsUndoneHosts(t *testing.T) {
 		`{"total": 3, "undone": 3}`:                              " Now 3 undone.",
 		`{"total": 6, "undone": 3, "held": 1, "not_started": 2}`: " Now 3 undone, 1 held, 2 not started.",
 		`{"total": 3, "undone": 1, "succeeded": 1, "failed": 1}`: " Now 1 undone, 1 not undone, 1 failed.",
+		`{"total": 3, "failed": 3, "partly_undone": 2}`:          " Now 2 partly undone, 1 failed.",
 	} {
 		var p Pipeline
 		if err := json.Unmarshal([]byte(`{"host_counts": {"changed": 3}, "progress": `+progress+`}`), &p); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/internal/testkit/storetest"
 )
 
@@ -20,6 +21,9 @@ func TestPartlyUndoneCountsAllStages(t *testing.T) {
 		r.wait(10 * time.Minute)
 		r.undo(second, record.HostPartlyUndone)
 		r.undo(first, record.HostPartlyUndone)
-		r.is(id, model.PipelinePartlyUndone, "web2. The undo is also incomplete in 1 other stage.")
+		p := r.is(id, model.PipelinePartlyUndone, "web2. The undo is also incomplete in 1 other stage.")
+		if got, want := pipeline.ProgressOf(p), (pipeline.HostProgress{Total: 4, Failed: 2, PartlyUndone: 2, NotStarted: 2}); got != want {
+			t.Errorf("expected %+v, got %+v", want, got)
+		}
 	})
 }

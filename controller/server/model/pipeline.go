@@ -205,6 +205,8 @@ type Attempt struct {
 	NotRun      bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it could change a host"`
 	HandlersDue []string `json:"handlers_due,omitempty" doc:"Failed hosts on which a notified handler has not run"`
 	Lost        []string `json:"lost,omitempty" doc:"Failed hosts on which no task has failed, sorted"`
+
+	PartlyUndone []string `json:"partly_undone,omitempty" doc:"Failed hosts that an undo has partly undone"`
 }
 
 // Initiator names who has caused a request. An automatic undo has only the rights of its Requester.

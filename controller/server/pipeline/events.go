@@ -88,7 +88,8 @@ type Ended struct {
 	Departed   Departures
 	Skipped    []string // hosts that an undo has itself found to have departed
 
-	KeptUpgrades string // as in model.Pipeline
+	PartlyUndone []string // those of Failed with that result of an undo
+	KeptUpgrades string   // as in model.Pipeline
 }
 
 func (e Ended) apply(m *machine) bool {
@@ -156,6 +157,7 @@ func (m *machine) closeAttempt(e Ended) {
 	n := len(s.Attempts) - 1
 	last := &s.Attempts[n]
 	last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun
+	last.PartlyUndone = e.PartlyUndone
 	last.Lost = union(model.Without(e.Failed, union(e.TaskFailed, e.Due, failedTasks(s.Attempts[:n]))))
 }
 

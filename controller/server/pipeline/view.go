@@ -45,7 +45,12 @@ type HostProgress struct {
 	NotStarted int `json:"not_started"`
 	Departed   int `json:"departed,omitempty" doc:"Have left since they got the revision"`
 	RolledBack int `json:"rolled_back,omitempty" doc:"Have got an earlier release"`
+
+	PartlyUndone int `json:"partly_undone,omitempty" doc:"They also count as failed"`
 }
+
+// OnlyFailed counts the failed hosts that are not partly undone.
+func (n HostProgress) OnlyFailed() int { return n.Failed - n.PartlyUndone }
 
 // ProgressOf returns the progress of a pipeline. Steps have none.
 func ProgressOf(p *model.Pipeline) HostProgress {
@@ -54,6 +59,7 @@ func ProgressOf(p *model.Pipeline) HostProgress {
 	for _, counter := range counters {
 		*counter++
 	}
+	n.Failed += n.PartlyUndone
 	n.Total = len(counters) + p.Unplanned
 	return n
 }
@@ -71,6 +77,7 @@ func ProgressByStage(p *model.Pipeline) []HostProgress {
 				*counter++
 			}
 		}
+		n.Failed += n.PartlyUndone
 		stages[i] = n
 	}
 	return stages
@@ -103,6 +110,7 @@ func hostCounters(p *model.Pipeline, n *HostProgress) map[string]*int {
 		for _, a := range slices.Backward(s.Attempts) {
 			if !a.NotRun {
 				set(a.Failed, &n.Failed)
+				set(a.PartlyUndone, &n.PartlyUndone)
 				break
 			}
 		}

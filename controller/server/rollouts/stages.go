@@ -267,6 +267,7 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 		ended.Message = "The run failed on " + model.HostList(ended.Failed) + "."
 		if s.Kind == model.StageUndo {
 			ended.Message = "Not fully undone: " + model.HostList(ended.Failed) + "."
+			ended.PartlyUndone = undoHosts(r.Undone, func(u *record.Undone) bool { return u.State == record.HostPartlyUndone })
 			ended.UndoFailed = len(ended.TaskFailed) > 0
 			ended.Message += leftovers(r.Undone)
 		}

@@ -42,7 +42,8 @@ func progressShares(n pipeline.HostProgress) []share {
 	return []share{
 		{"ok", "succeeded", n.Succeeded},
 		{"waits", "in progress", n.Running},
-		{"failed", "failed", n.Failed},
+		{"failed", "failed", n.OnlyFailed()},
+		{"changed", "partly undone", n.PartlyUndone},
 		{"changed", "undone", n.Undone},
 		{"changed", "rolled back", n.RolledBack},
 		{"none", "departed", n.Departed},
@@ -84,7 +85,7 @@ func (page *pipelinePage) card(index int, hosts pipeline.HostProgress) stageCard
 		card.Label = pipelineLabels[model.PipelineUndone]
 	case hosts.RolledBack > 0 && hosts.RolledBack+hosts.Undone+hosts.Departed == hosts.Total:
 		card.Label = pipelineLabels[model.PipelineRolledBack]
-	case hosts.Undone+hosts.RolledBack > 0:
+	case hosts.Undone+hosts.PartlyUndone+hosts.RolledBack > 0:
 		card.Label = pipelineLabels[model.PipelinePartlyUndone]
 	}
 
