@@ -27,12 +27,24 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 			text = undone.Options.UndoWarning()
 		}
 	default:
+		warnings = rb.outdatedProjectWarnings(q)
 		text, err = rb.rejectionWarning(ctx, q)
 	}
 	if text == "" {
-		return nil, err
+		return warnings, err
 	}
-	return []string{text}, err
+	return append(warnings, text), err
+}
+
+// outdatedProjectWarnings says that a request has the last valid commit because the newest cannot
+// be used. It omits the errors, which may concern jobs that the requester cannot see.
+func (rb Rollbacks) outdatedProjectWarnings(q *model.Request) []string {
+	p := rb.Projects.Get(q.Project)
+	if p == nil || len(p.Errors) == 0 || p.Commit == "" || p.Commit != q.Content.Commit {
+		return nil
+	}
+	return []string{fmt.Sprintf("The project %s could not be updated, so this run uses its last valid commit, %s. For the error, see volant status.",
+		p.Name, model.ShortCommit(p.Commit))}
 }
 
 // RollbackWarnings returns the warnings for the spec of a rollback.
