@@ -53,7 +53,7 @@ const AllOffline = "All hosts are offline."
 // inventory. It is "" for other runs. The first line is a summary.
 func (r *Report) Cause() string {
 	var summary string
-	details := failureFirst(r.warnings)
+	details := withoutPluginNames(failureFirst(r.warnings))
 	switch {
 	case r.End != nil && r.End.Error != "":
 		summary = r.End.Error

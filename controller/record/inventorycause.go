@@ -61,3 +61,15 @@ func failureFirst(warnings []string) []string {
 	}
 	return slices.Concat(warnings[i:i+1], warnings[:i], warnings[i+1:])
 }
+
+// withoutPluginNames removes the introduction from the errors of the plugins for plain files. The
+// user has not chosen those, and the error itself follows it.
+func withoutPluginNames(warnings []string) (texts []string) {
+	for _, text := range warnings {
+		for _, plugin := range []string{"auto", "yaml", "ini"} {
+			text = strings.TrimPrefix(text, parseFailure+plugin+"' plugin: ")
+		}
+		texts = append(texts, text)
+	}
+	return texts
+}

@@ -13,10 +13,10 @@ import (
 func TestCauseHasOnlyTheErrorOfTheInventorysOwnPlugin(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, text, want string }{
-		{"hosts.yml", "all:\n  hosts: [a]\n", `'yaml' plugin: Invalid "hosts" entry`},
+		{"hosts.yml", "all:\n  hosts: [a]\n", `. Invalid "hosts" entry`},
 		{"hosts.yml", "all:\n  hosts: a: b\n", "hosts.yml:2)"},
 		{"hosts.yml", "plugin: absent\n", "unknown plugin 'absent'"},
-		{"hosts", "all:\n  hosts: [a]\n", "'yaml' plugin"},
+		{"hosts", "all:\n  hosts: [a]\n", `. Invalid "hosts" entry`},
 		{"hosts", "[web:kids]\na\n", "unknown type: kids"},
 	} {
 		l := harness.ProjectWith(t, map[string]string{c.name: c.text, "site.yml": "- hosts: all\n"})
@@ -31,7 +31,7 @@ func TestCauseHasOnlyTheErrorOfTheInventorysOwnPlugin(t *testing.T) {
 			t.Fatal(err)
 		}
 		summary, details, _ := strings.Cut(report.Cause(), "\n")
-		if !strings.Contains(summary, c.want) || strings.Contains(details, "plugin") {
+		if !strings.Contains(summary, c.want) || strings.Contains(summary, "' plugin") || strings.Contains(details, "plugin") {
 			t.Errorf("%q: expected only the error with %q, got:\n%s", c.text, c.want, report.Cause())
 		}
 	}
