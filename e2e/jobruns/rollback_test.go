@@ -33,7 +33,7 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	}
 	hosts := string(lab) + "\n[web]\nh1 tier=gold\n"
 	jobs := func(keys string) string {
-		return fmt.Sprintf("jobs: {site: {playbook: play.yml, vars: {root: %q}, %s}}\n", root, keys)
+		return fmt.Sprintf("jobs: {site: {playbook: play.yml, prompts: {color: {default: red}}, vars: {root: %q}, %s}}\n", root, keys)
 	}
 	commit := func(subject string, files map[string]string, options ...string) string {
 		writeTree(t, g.Dir, files)
@@ -63,7 +63,10 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 			t.Fatalf("volant %s: expected exit code %d and %q, got %d", args, code, texts, got)
 		}
 	}
-	volant("playbook infra/site", 0)
+	commit("Break the jobs", map[string]string{"volant.yml": "jobs: ["})
+	f.post("ana", "/jobs/infra", url.Values{})
+	volant("playbook infra/site", 0, "Warning: ", "its last valid commit, "+good)
+	g.Git("reset", "-q", "--hard", good)
 
 	bad := commit("Version 2", map[string]string{
 		"inventory/group_vars/web.yml": "version: 2\n",
@@ -99,7 +102,8 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	}
 	f.says("/hosts/h1", "Pending changes", "may keep changes of a rejected revision", "file "+filepath.Join(root, "extra"))
 	f.says("/jobs/infra/site", "Rolled back by")
-	volant("revisions infra/site", 0, good+"  Released", bad+"  Rejected", "Version 2")
+	volant("revisions infra/site", 0, good+"  Released", bad+"  Rejected", `Version 1 (color="red")`, `Version 2 (color="red")`)
+	volant("search infra/si", 0, "\nJob ")
 	f.says("/metrics", "volant_server_rejected_revision_hosts 0")
 	f.says("/access/log", "rollback started")
 }

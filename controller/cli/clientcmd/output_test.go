@@ -1,9 +1,12 @@
 package clientcmd
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
 )
 
 func TestListUsesSmallerPagesForLargeItems(t *testing.T) {
@@ -77,5 +80,29 @@ func TestTablesMarkChecksAndPartlyAppliedRevisions(t *testing.T) {
 	}
 	if got := answer(t, responses, RevisionsCommand, "shop/site"); !strings.Contains(got, "2 (1 in part)") {
 		t.Errorf("expected one of two hosts to have the revision in part, got:\n%s", got)
+	}
+}
+
+func TestStatusShowsAWholeFailure(t *testing.T) {
+	message := strings.Repeat("word ", 30) + "(hosts.yml:2)"
+	got := answer(t, map[string]string{
+		"queue?limit=500": "{}", "holds?limit=500": "{}", "account": "{}", "pause": "{}",
+		"fleet": `{"failures":[{"project":"shop","message":"` + message + `"}]}`,
+	}, StatusCommand)
+	if !strings.Contains(got, message) {
+		t.Errorf("expected the whole message, got:\n%s", got)
+	}
+}
+
+func TestRunInProgressNamesSlowHosts(t *testing.T) {
+	show := &cli.Command{Run: func(ctx context.Context, p *cli.Process, args []string) error {
+		return (&ServerRuns{On: args[1], Action: "show", Run: "r"}).Do(ctx, p)
+	}}
+	got := answer(t, map[string]string{
+		"runs/r/results?limit=500": "{}",
+		"runs/r":                   `{"current_task":{"name":"T","finished_host_count":5,"host_count":6,"running_hosts":["h6"]}}`,
+	}, show)
+	if !strings.Contains(got, "5 of 6") || !strings.Contains(got, "Waiting for:  h6") {
+		t.Errorf("expected the run to wait for h6, got:\n%s", got)
 	}
 }

@@ -3,8 +3,12 @@ package clientcmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/cli"
@@ -32,6 +36,19 @@ type revision struct {
 	Requested  time.Time `json:"requested_at"`
 	Hosts      []string
 	Incomplete []string `json:"incomplete_hosts"`
+	Answers    map[string]json.RawMessage
+}
+
+// description adds the values of the prompts, which distinguish the revisions of one commit.
+func (v revision) description() string {
+	if len(v.Answers) == 0 {
+		return v.Subject
+	}
+	var values []string
+	for _, name := range slices.Sorted(maps.Keys(v.Answers)) {
+		values = append(values, name+"="+firstLine(string(v.Answers[name])))
+	}
+	return strings.TrimSpace(v.Subject + " (" + strings.Join(values, ", ") + ")")
 }
 
 func (v revision) hostCount() string {
@@ -58,6 +75,6 @@ func revisionsMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	return listAll(ctx, r, path+"/revisions", url.Values{"all": {"true"}}, "REVISION\tCOMMIT\tSTATUS\tSINCE\tHOSTS\tSUBJECT", func(v revision) []string {
-		return []string{v.ID, cmp.Or(model.ShortCommit(v.Content.Commit), "-"), label(v.Status), localTime(v.Requested), v.hostCount(), v.Subject}
+		return []string{v.ID, cmp.Or(model.ShortCommit(v.Content.Commit), "-"), label(v.Status), localTime(v.Requested), v.hostCount(), v.description()}
 	})
 }

@@ -46,6 +46,25 @@ type run struct {
 	Duration         *float64       `json:"duration_seconds"`
 	Hosts            map[string]int `json:"host_counts"`
 	Summary          map[string]int `json:"summary_counts"` // only if it stopped hosts
+	Current          *currentTask   `json:"current_task"`
+}
+
+// currentTask is the task that a run in progress is at.
+type currentTask struct {
+	Name    string
+	Done    int      `json:"finished_host_count"`
+	Total   int      `json:"host_count"`
+	Running []string `json:"running_hosts"`
+}
+
+func (t *currentTask) addTo(d *details) {
+	d.add("Task", t.Name)
+	if t.Total > 0 {
+		d.add("Hosts", fmt.Sprintf("%d of %d have finished the task", t.Done, t.Total))
+	}
+	if len(t.Running) > 0 {
+		d.add("Waiting for", someHosts(t.Running))
+	}
 }
 
 const noHostsMatched = "No hosts matched"
@@ -263,7 +282,11 @@ func (r *remote) showRun(ctx context.Context, path string, v *run) error {
 	d.add("Reason", v.Reason)
 	d.add("Started", localTime(v.Started))
 	d.add("Duration", v.duration())
-	d.add("Hosts", v.hosts())
+	if v.Current != nil {
+		v.Current.addTo(&d)
+	} else {
+		d.add("Hosts", v.hosts())
+	}
 	d.add("Status", v.status())
 	d.add("Error", v.Error)
 	d.add("Incomplete", v.Incomplete)

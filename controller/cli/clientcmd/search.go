@@ -27,10 +27,10 @@ var SearchCommand = &cli.Command{
 
 // searchResults has the first matches of each kind.
 type searchResults struct {
-	Hosts, Truncated []string
-	Runs             []run
-	Findings, Tasks  []taskMatch
-	Packages         []model.FoundPackage
+	Jobs, Hosts, Truncated []string
+	Runs                   []run
+	Findings, Tasks        []taskMatch
+	Packages               []model.FoundPackage
 }
 
 // taskMatch is a task of a job, or a result of a task.
@@ -70,6 +70,9 @@ func searchMain(ctx context.Context, p *cli.Process, args []string) error {
 }
 
 func (found *searchResults) rows() (rows [][]string) {
+	for _, name := range found.Jobs {
+		rows = append(rows, []string{"Job", name, "-", "-"})
+	}
 	for _, host := range found.Hosts {
 		rows = append(rows, []string{"Host", host, "-", "-"})
 	}

@@ -73,7 +73,9 @@ func statusMain(ctx context.Context, p *cli.Process, args []string) error {
 		d.add("Holds", fmt.Sprintf("%d (see volant holds)", len(holds)))
 	}
 	for _, f := range fleet.Failures {
-		d.add("Failure", firstLine(f.String()))
+		for line := range strings.Lines(f.String()) {
+			d.add("Failure", strings.TrimSpace(line))
+		}
 	}
 	if err := d.write(r.Stdout); err != nil || len(queue) == 0 {
 		return err

@@ -61,6 +61,7 @@ type Group struct {
 
 // SearchResults are the first matches of each kind.
 type SearchResults struct {
+	Jobs      List[string]             `json:"jobs" doc:"As PROJECT/JOB"`
 	Hosts     List[string]             `json:"hosts"`
 	Runs      List[Run]                `json:"runs"`
 	Findings  List[FindingMatch]       `json:"findings"`
@@ -121,7 +122,7 @@ func (v *v2) fleet() {
 		list, _, err := v.recentChanges(ctx, in.Since, in.Group, math.MaxInt32)
 		return each(list, func(c model.Change) Change { return Change(c) }), err
 	})
-	respond(v, op("GET /search", "search", "Search hosts, runs, tasks, messages, packages and commits"), v.search)
+	respond(v, op("GET /search", "search", "Search jobs, hosts, runs, tasks, messages, packages and commits"), v.search)
 	sse.Register(v.ops, op("GET /events", "follow-updates", "Receive a server-sent event whenever runs, hosts or requests change"),
 		map[string]any{"update": Update{}}, v.updates)
 }
@@ -135,6 +136,7 @@ func (v *v2) search(ctx context.Context, in *struct {
 		return nil, err
 	}
 	return &SearchResults{
+		Jobs:  v.matchingJobs(ctx, in.Text),
 		Hosts: f.Hosts, Runs: each(f.Runs, runOf), Packages: f.Packages, Truncated: slices.Sorted(maps.Keys(f.Truncated)),
 		Tasks: each(f.Tasks, func(t model.FoundTask) TaskMatch { return TaskMatch(t) }),
 		Findings: each(f.Findings, func(f model.FoundFinding) FindingMatch {

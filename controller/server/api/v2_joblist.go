@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"volant/controller/server/jobs"
@@ -35,11 +36,8 @@ func (v *v2) listJobs(ctx context.Context, in *jobFilter) (Page[Job], error) {
 		for _, j := range p.Jobs {
 			name := p.Name + "/" + j.Name
 			last := cmp.Or(latest[name], &model.Run{})
-			status, text := runStatusOf(last.State, last.Check), name+" "+j.Description
-			for _, playbook := range j.Playbook {
-				text += " " + playbook.Value
-			}
-			if differs(in.Project, p.Name) || differs(in.Status, status) || lacks(text, in.Text) {
+			status := runStatusOf(last.State, last.Check)
+			if differs(in.Project, p.Name) || differs(in.Status, status) || lacks(jobSearchText(name, j), in.Text) {
 				continue
 			}
 			key := map[string]string{"status": string(status), "last_run": last.ID, "next_run": next[name].UTC().Format(time.RFC3339)}[order]
@@ -53,6 +51,30 @@ func (v *v2) listJobs(ctx context.Context, in *jobFilter) (Page[Job], error) {
 	found, err := pageByKey(in.Paging, list, func(e entry) string { return e.key })
 	page := Page[Job]{each(found.Items, func(e entry) Job { return definitionOf(e.project, e.job) }), found.NextCursor}
 	return page, cmp.Or(err, v.addJobState(ctx, page.Items))
+}
+
+func jobSearchText(fullName string, j *jobs.Job) string {
+	parts := []string{fullName, j.Description}
+	for _, playbook := range j.Playbook {
+		parts = append(parts, playbook.Value)
+	}
+	return strings.Join(parts, " ")
+}
+
+// matchingJobs names the visible jobs that have a text in their name, description or playbooks.
+func (v *v2) matchingJobs(ctx context.Context, text string) (names []string) {
+	text = strings.TrimSpace(text)
+	if v.Services == nil || text == "" {
+		return nil
+	}
+	for _, p := range v.Services.Projects.Visible(ctx) {
+		for _, j := range p.Jobs {
+			if name := p.Name + "/" + j.Name; !lacks(jobSearchText(name, j), text) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // inverted returns a key that sorts in the opposite order.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ type Revision struct {
 	RolledBack bool            `json:"rolled_back,omitempty" doc:"It is rejected because a rollback has replaced it"`
 	Hosts      List[string]    `json:"hosts" doc:"The hosts to which it was applied last"`
 	Incomplete List[string]    `json:"incomplete_hosts" doc:"Those on which its run failed, or was undone only in part"`
+
+	Answers map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 }
 
 // RollbackInput is the input of roll-back-job.
@@ -70,8 +73,18 @@ func (v *v2) listRevisions(ctx context.Context, in *RevisionQuery) ([]Revision, 
 		return Revision{
 			ID: r.ID, Status: r.Status, Content: r.Content, Subject: commit.Subject, Author: commit.Author, Request: r.Request, Requested: r.Requested,
 			Released: history.ReleaseOf(r).Started, RolledBack: r.RolledBack, Hosts: r.Hosts, Incomplete: r.Incomplete,
+			Answers: v.revisionAnswers(ctx, r),
 		}
 	}), nil
+}
+
+// revisionAnswers returns the values of a revision's prompts, or nil if its request cannot be read.
+func (v *v2) revisionAnswers(ctx context.Context, r *revision.Revision) map[string]json.RawMessage {
+	q, err := v.Services.Requests.Request(ctx, r.Request)
+	if err != nil || revision.ID(q.RunSpec) != r.ID {
+		return nil
+	}
+	return answersOf(q.RunSpec)
 }
 
 // rollbackOf returns the rollback of a request, or nil. It lists only the leftovers that its plan

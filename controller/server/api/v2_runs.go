@@ -62,6 +62,23 @@ type RunDetail struct {
 	Request    int64                      `json:"request_id,omitempty"`
 	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
+	Current    *CurrentTask               `json:"current_task,omitempty" doc:"Of a run in progress"`
+}
+
+// CurrentTask is the task that a run is at.
+type CurrentTask struct {
+	Name    string       `json:"name"`
+	Done    int          `json:"finished_host_count"`
+	Total   int          `json:"host_count"`
+	Running List[string] `json:"running_hosts" doc:"The hosts that the run waits for"`
+}
+
+func currentTaskOf(r *record.Report) *CurrentTask {
+	_, p := r.WithProgress()
+	if p == nil {
+		return nil
+	}
+	return &CurrentTask{Name: p.Task.Name, Done: p.Done, Total: p.Total, Running: p.Running}
 }
 
 // Progress is the progress of a run.
@@ -205,7 +222,7 @@ func runDetailOf(r *record.Report) *RunDetail {
 	s := r.Spent
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
-		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock,
+		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock, Current: currentTaskOf(r),
 		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}
 }
