@@ -17,7 +17,7 @@
   serial: "{{ patch_serial | default([1, '25%']) }}"
   vars:
     names: "{{ patch_packages | default([]) }}"
-    names_regex: "({{ (names or ['*']) | join('|') | replace('.', '[.]') | replace('+', '[+]') | replace('?', '.') | replace('*', '.*') }})$"
+    names_regex: "({{ (names or ['*']) | map('regex_replace', ':[a-z].*', '(:*|)') | join('|') | replace('.', '[.]') | replace('+', '[+]') | replace('?', '.') | replace('*', '.*') }})$"
     security_only: "{{ patch_security_only | default(false) | bool }}"
     uses_apt: "{{ ansible_facts.pkg_mgr == 'apt' }}"
     no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
@@ -26,7 +26,8 @@
     lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}\n{{ dnf_left.stdout | default('') }}"
     held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
     held_fixes: "{{ lists | regex_findall('security (.+)') | intersect(held) }}"
-    withheld: "{{ (held if names and not security_only | bool else held_fixes) | select('match', names_regex) | list }}"
+    selected: "{{ held | select('match', names_regex) | list + lists | regex_findall('(?m)^named (.+)') }}"
+    withheld: "{{ (held if names and not security_only | bool else held_fixes) | intersect(selected) }}"
     duplicates: "{{ lists | regex_findall('duplicate (.+)') | difference(ignored_packages) }}"
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
@@ -47,9 +48,10 @@
           - names is not string and no_restart is not string and ignored_units is not string and ignored_packages is not string
           - switches | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0
           - patch_packages is undefined or names | length > 0
+          - names | reject('match', '(@.+|[^ ,=<>]+)$') | list | length == 0
         fail_msg: >-
           This playbook requires apt or dnf. patch_security_only and patch_reboot must be true or false,
-          patch_no_restart, patch_ignore_failed and patch_ignore_held lists, and patch_packages a list that is not empty.
+          patch_no_restart, patch_ignore_failed and patch_ignore_held lists, and patch_packages a list of one or more names without versions.
         quiet: true
       vars:
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
@@ -148,7 +150,7 @@
 
         - name: Install security updates with apt
           ansible.builtin.apt:
-            name: "{{ fixes | select('match', names_regex) | list }}"
+            name: "{{ fixes | select('match', names_regex) | sort }}"
             state: latest
             only_upgrade: true
             fail_on_autoremove: true
@@ -199,7 +201,7 @@
     # This uses a copy of the cache, because a plan does not refresh that of the host.
     - name: Examine the package lists of dnf
       ansible.builtin.shell: |
-        # Checks the names, and prints "held NAME", "security NAME" and "no advisories".
+        # Checks the names, and prints "named NAME", "held NAME", "security NAME" and "no advisories".
         export LC_ALL=C
         case $MANAGER in
           dnf5) own=/var/cache/libdnf5 unlocked='--setopt=disable_excludes=*' ;;
@@ -216,6 +218,7 @@
         for name in $NAMES; do
           { rpm -q --whatprovides "$name" || query $unlocked list "$name"; } >/dev/null || { echo "No package matches $name" >&2; exit 1; }
         done
+        if [ -n "$NAMES" ]; then query repoquery $unlocked --upgrades --qf='named %{name}\n' $NAMES || exit; fi
 
         all=$(upgrades $unlocked) || exit
         if held=$(printf '%s\n' $all | grep . | grep -vxF "$possible"); then
@@ -322,7 +325,7 @@
           esac
           set -f  # the patterns are for units, not for files
           for pattern in $NO_RESTART; do
-            case $unit in $pattern) continue 2 ;; esac
+            case $unit in $pattern | $pattern.service) continue 2 ;; esac
           done
           case $(systemctl show -p Type -p Transient -p RefuseManualStop -- "$unit") in
             *Type=oneshot* | *Transient=yes*) continue ;;  # a job, which would run twice

@@ -227,6 +227,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.patch(2, "daemon.service. Stopped: exits.service.") // a second attempt does not excuse them
 	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits.service"]}`)
 	h.patch(2, "must be true or false", "-e", "patch_security_only=ture")
+	h.patch(2, "names without versions", "-e", `{"patch_packages": ["fixed=3"], "patch_security_only": true}`)
 	h.wantInterruptToFinishInstallation(repository)
 	h.wantTimeoutToSparePackageManager(repository)
 	h.wantContinueToFinishInstallation(repository)
@@ -291,7 +292,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	// One update lacks a dependency, one is excluded, and an upgrade has left the old version.
 	repository.Publish(harness.Package{Name: "fixed", Version: "4", Security: true, Requires: []string{"absent"}})
 	h.MustExec("h1", "rpm --install --justdb --force $(find /srv/rpm -name 'lab-tool-2.0*')")
-	h.patch(2, "not in patch_ignore_held: fixed, held. Partly installed: lab-tool.", "-e", `{"patch_packages": ["fixed", "he*"]}`)
+	h.patch(2, "not in patch_ignore_held: fixed, held. Partly installed: lab-tool.", "-e", `{"patch_packages": ["fix*", "held.noarch"]}`)
 
 	h.patch(2, "No package matches fxied", "-e", `{"patch_packages": ["held", "fxied"]}`)
 	h.MustExec("h1", "echo skip_if_unavailable=True >>/etc/yum.repos.d/test.repo")
