@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"volant/controller/change/plan"
+	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/record"
 	"volant/internal/py/value"
@@ -39,6 +40,10 @@ func (it *item) beforePlanned() error {
 	p.Environment, p.BecomeUser = value.NewDict(len(k.environment)), k.becomeUser()
 	for _, variable := range k.environment {
 		p.Environment.Set(variable.Name, variable.Value)
+	}
+	if hold := it.runner.opt.Hold; hold != nil && len(hold.OmitLaterUpdates(p)) > 0 {
+		it.args.Dict = p.Args
+		it.warn(events.Warning{Msg: "The task now names more packages than planned. Their updates need a new plan."})
 	}
 	return it.runner.opt.Plan.Before(p)
 }
