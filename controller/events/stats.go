@@ -12,7 +12,13 @@ type Counts struct {
 	OK, Failed, Unreachable, Changed, Skipped, Rescued, Ignored int
 	// Offline marks an unreachable host that a run of a job with converge has neither reached nor changed.
 	Offline bool
+	// PartlyChanged means that an item made a change in a loop that did not succeed. As in
+	// ansible-core, Changed counts such a loop only with ignore_errors.
+	PartlyChanged bool
 }
+
+// HasChanges reports whether a task or a loop item has reported a change.
+func (c Counts) HasChanges() bool { return c.Changed > 0 || c.PartlyChanged }
 
 // Stats is the recap of a run. It is owned by the coordinator.
 type Stats struct {

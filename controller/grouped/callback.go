@@ -114,7 +114,7 @@ func (c *Callback) result(e events.Result) {
 	}
 	hasItems := e.Task.Loop && e.Value != nil && e.Value.Has("results")
 	if !hasItems {
-		t.note(e.Host, textOf(e.Task, e.Outcome, c.showsOutput(e.Outcome)), "")
+		t.note(e.Host, textOf(e.Host, e.Task, e.Outcome, c.showsOutput(e.Outcome)), "")
 	}
 	t.end(e.Host, statusOf(e))
 }

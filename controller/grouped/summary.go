@@ -88,7 +88,7 @@ func (t *Tally) statuses(end Ending) map[string]status {
 			byHost[name] = notRun
 		case unfinished || allUnfinished:
 			byHost[name] = incomplete
-		case counts.Changed == 0:
+		case !counts.HasChanges():
 			byHost[name] = ok
 		case !h.changed && (h.wouldChange || end.Check):
 			byHost[name] = wouldChange

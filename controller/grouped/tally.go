@@ -79,7 +79,7 @@ func (c failureCollector) Event(e events.Event) {
 		c.tally.host(e.Host).itemError = itemText(e, false)
 	case events.Result:
 		h := c.tally.host(e.Host)
-		text := cmp.Or(h.itemError, textOf(e.Task, e.Outcome, false))
+		text := cmp.Or(h.itemError, textOf(e.Host, e.Task, e.Outcome, false))
 		h.failure = result{status: statusOf(e), task: strings.TrimSpace(e.Task.Name), text: text}
 	}
 }

@@ -17,9 +17,19 @@ func isHidden(t *events.Task, o *events.Outcome) bool {
 	return t.NoLog || isTrue(o, "_ansible_no_log")
 }
 
-// textOf returns what is shown of a result or an item: its error, or what a task such as debug
+// textOf is resultText for a host. A delegated task's error also names where the task ran.
+func textOf(host string, t *events.Task, o *events.Outcome, output bool) string {
+	text := resultText(t, o, output)
+	delegated := t.DelegateTo != "" && t.DelegateTo != host
+	if delegated && isError(o) && !isHidden(t, o) {
+		return "(delegated to " + t.DelegateTo + ") " + text
+	}
+	return text
+}
+
+// resultText returns what is shown of a result or an item: its error, or what a task such as debug
 // prints. With output, it is everything that the module returned.
-func textOf(t *events.Task, o *events.Outcome, output bool) string {
+func resultText(t *events.Task, o *events.Outcome, output bool) string {
 	switch {
 	case isHidden(t, o) && isError(o):
 		return hiddenText
@@ -77,7 +87,7 @@ func outputOf(t *events.Task, o *events.Outcome) string {
 
 // itemText is textOf with the item's label. It is "" for an unchanged item without text.
 func itemText(e events.Item, output bool) string {
-	text := textOf(e.Task, e.Outcome, output)
+	text := textOf(e.Host, e.Task, e.Outcome, output)
 	uneventful := text == "" && !isTrue(e.Outcome, "changed") && !isError(e.Outcome)
 	if uneventful || isHidden(e.Task, e.Outcome) {
 		return text

@@ -300,6 +300,8 @@ type (
 		Rescued     int    `json:"rescued,omitempty"`
 		Ignored     int    `json:"ignored,omitempty"`
 		Offline     bool   `json:"offline,omitempty"` // see events.Counts
+
+		PartlyChanged bool `json:"partly_changed,omitempty"` // see events.Counts
 	}
 	// Stopping says that the run was interrupted while these hosts were running tasks.
 	Stopping struct {

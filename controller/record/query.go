@@ -82,7 +82,7 @@ func (s *Summary) Fits(q *Query) bool {
 		return false
 	case q.Failed && !s.State.Bad():
 		return false
-	case q.Changed && (s.End == nil || !slices.ContainsFunc(s.End.Hosts, func(h *HostRecap) bool { return h.Changed > 0 })):
+	case q.Changed && (s.End == nil || !slices.ContainsFunc(s.End.Hosts, (*HostRecap).HasChanges)):
 		return false
 	}
 	return true
@@ -109,6 +109,9 @@ func (s State) Bad() bool {
 // Succeeded reports whether a run succeeded on all its hosts, except those with HostRecap.Offline.
 func (s State) Succeeded() bool { return s == StateOK || s == StateChanged }
 
+// HasChanges reports whether a task or a loop item has reported a change on the host.
+func (h *HostRecap) HasChanges() bool { return h.Changed > 0 || h.PartlyChanged }
+
 // State returns the state of a host.
 func (h *HostRecap) State() State {
 	switch {
@@ -116,7 +119,7 @@ func (h *HostRecap) State() State {
 		return StateFailed
 	case h.Unreachable > 0:
 		return StateUnreachable
-	case h.Changed > 0:
+	case h.HasChanges():
 		return StateChanged
 	}
 	return StateOK

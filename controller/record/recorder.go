@@ -294,7 +294,7 @@ func grade(hosts []*HostRecap, code int, err error) State {
 			failed++
 		case h.Unreachable > 0:
 			unreachable++
-		case h.Changed > 0:
+		case h.HasChanges():
 			changed++
 		}
 	}
@@ -339,7 +339,7 @@ func recapOf(s *events.Stats) []*HostRecap {
 		c := s.Host(h)
 		out = append(out, &HostRecap{
 			Host: h, OK: c.OK, Changed: c.Changed, Unreachable: c.Unreachable, Failed: c.Failed,
-			Skipped: c.Skipped, Rescued: c.Rescued, Ignored: c.Ignored, Offline: c.Offline,
+			Skipped: c.Skipped, Rescued: c.Rescued, Ignored: c.Ignored, Offline: c.Offline, PartlyChanged: c.PartlyChanged,
 		})
 	}
 	return out

@@ -342,6 +342,7 @@ func statsOf(l *Recap) *events.Stats {
 	for _, h := range l.Hosts {
 		*s.Host(h.Host) = events.Counts{
 			OK: h.OK, Failed: h.Failed, Unreachable: h.Unreachable, Changed: h.Changed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
+			PartlyChanged: h.PartlyChanged,
 		}
 	}
 	if custom, ok := decode(l.Custom).(*value.Dict); ok {

@@ -330,6 +330,7 @@ func (b *Builder) result(l *Result) {
 	for _, it := range items {
 		b.out.Weight -= itemWeight + len(it.Result)
 	}
+	b.noteChanges(l, items)
 	var state State
 	switch l.Outcome[0] {
 	case Failed:
@@ -337,14 +338,6 @@ func (b *Builder) result(l *Result) {
 	case Unreachable:
 		state = StateUnreachable
 		b.out.offline[l.Host] = l.Offline
-	case Changed:
-		for _, it := range items {
-			if l.ChangedBy == nil {
-				l.ChangedBy = it.ChangedBy
-			}
-		}
-		b.change(b.add(l, StateChanged, ""), append(items, l))
-		return
 	default:
 		return
 	}
@@ -358,6 +351,21 @@ func (b *Builder) result(l *Result) {
 	if !said {
 		b.noteRescue(b.add(l, state, MessageOf(l)), l)
 	}
+}
+
+// noteChanges adds what a task has changed, also in the items of a loop that did not succeed.
+func (b *Builder) noteChanges(l *Result, items []*Result) {
+	isChanged := func(r *Result) bool { return r.Outcome == string(Changed) }
+	partlyChanged := l.Outcome != string(OK) && slices.ContainsFunc(items, isChanged)
+	if !isChanged(l) && !partlyChanged {
+		return
+	}
+	for _, it := range items {
+		if l.ChangedBy == nil {
+			l.ChangedBy = it.ChangedBy
+		}
+	}
+	b.change(b.add(l, StateChanged, ""), append(items, l))
 }
 
 // noteRescue updates Finding.Rescued from the result of a whole task.

@@ -50,6 +50,9 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 			b.runner.opt.Bus.Event(result)
 		}
 	}
+	if o.Status != events.OK && slices.ContainsFunc(o.Items, succeededWithChange) {
+		n.PartlyChanged = true
+	}
 	if o.Refused() {
 		b.abort(j, o)
 		n.Failed++
@@ -81,7 +84,7 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 			b.stillReachable = nil
 			b.remove(h.name)
 			n.Unreachable++
-			o.Offline = b.runner.tasks.Offline(h.name, j.step) && n.Failed == 0 && (n.Changed == 0 || b.runner.opt.Check)
+			o.Offline = b.runner.tasks.Offline(h.name, j.step) && n.Failed == 0 && (!n.HasChanges() || b.runner.opt.Check)
 			n.Offline = o.Offline
 			if o.Offline {
 				b.runner.offline[h.name] = true
@@ -128,6 +131,11 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 		mark(b.startedRoles, b.play.CachedRole(t.Role), h.name)
 	}
 	return nil
+}
+
+// succeededWithChange excludes failed items, because a command that fails also reports a change.
+func succeededWithChange(item *task.Outcome) bool {
+	return item.Status == events.OK && task.IsChanged(item.Value)
 }
 
 func mark(m map[*playbook.Role]map[string]bool, r *playbook.Role, host string) {

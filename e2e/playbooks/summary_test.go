@@ -87,6 +87,7 @@ func TestSummaryCountsEachHostOnce(t *testing.T) {
 		{"{hosts: web2, tasks: [" + failOnWeb2 + "]}, {hosts: all, tasks: [debug: {}]}", "-l '!web5'", "4 hosts: 3 not run, 1 failed."},
 		{"{hosts: all, any_errors_fatal: true, tasks: [" + rescue + "]}", "", "\n\n5 hosts: 5 ok. Errors rescued on 1 host."},
 		{"{hosts: web2, tasks: [" + rescue + ", fail: {msg: later}]}", "", "web2  [fail]  later\n1 host: 1 failed. Errors rescued on 1 host."},
+		{"{hosts: web2, tasks: [{fail: {msg: broken}, delegate_to: web1}]}", "", "web2  [fail]  (delegated to web1) broken\n1 host: 1 failed."},
 		{"{hosts: all, ignore_errors: true, tasks: [" + failOnWeb2 + "]}", "", "\n\n5 hosts: 5 ok. Errors ignored on 1 host."},
 		{"{hosts: all, no_log: true, tasks: [" + failOnWeb2 + "]}", "", "web2  [fail]  (hidden by no_log)\n5 hosts: 4 ok, 1 failed."},
 		{"{hosts: all, tasks: [" + change + "]}, {hosts: web1, check_mode: false, tasks: [" + change + "]}", "-C", "5 hosts (check mode): 1 changed, 4 would change."},
@@ -98,6 +99,21 @@ func TestSummaryCountsEachHostOnce(t *testing.T) {
 		wantEnding(t, c.plays, onTerminal(l, "exec ./volant playbook site.yml "+c.args), c.want+"\n")
 		wantEnding(t, "the record of "+c.plays, onTerminal(l, "./volant runs show last"), c.want+"\n")
 	}
+}
+
+func TestChangesOfARescuedLoopAreReported(t *testing.T) {
+	t.Parallel()
+	l := summaryProject(t)
+	l.File("site.yml", `
+- hosts: web1,web2
+  tasks:
+    - block: [{name: Try, debug: {}, loop: [web1, other], changed_when: true, failed_when: item != inventory_hostname}]
+      rescue: [debug: {}]
+`)
+	const totals = "2 hosts: 1 ok, 1 changed."
+	l.Want(onTerminal(l, "exec ./volant playbook site.yml"), 0, 0, totals, "web1                       : ok=1    changed=0")
+	l.Want(onTerminal(l, "./volant runs show last"), 0, 0, totals, "CHANGED\n  Try on web1 (")
+	l.Want(onTerminal(l, "./volant runs --changed --csv"), 0, 0, ",changed,", "site.yml,2,1,0,0")
 }
 
 func TestPipedReportSeparatesRescuedErrors(t *testing.T) {

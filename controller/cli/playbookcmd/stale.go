@@ -182,7 +182,7 @@ func (p *runner) alreadyApplied(hold *plan.Hold) (differences []string) {
 		}
 		var hosts []string
 		for _, h := range s.End.Hosts {
-			if h.Changed > 0 && hold.Covers(h.Host) {
+			if h.HasChanges() && hold.Covers(h.Host) {
 				hosts = append(hosts, h.Host)
 			}
 		}

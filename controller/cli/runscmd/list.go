@@ -194,6 +194,9 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 			r.State = fmt.Sprintf("ended with code %d", code)
 		}
 		for _, h := range e.Hosts {
+			if h.PartlyChanged && h.Changed == 0 {
+				r.onlyPartlyChanged++
+			}
 			r.Hosts = append(r.Hosts, &journal.HostEnd{
 				Name: h.Host, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
 			})
@@ -274,7 +277,7 @@ func spreadsheet(p *cli.Session, reports []*runReport) error {
 		if r.Source != nil {
 			commit = r.Source.Commit
 		}
-		var changed, unreachable, failed int
+		changed, unreachable, failed := r.onlyPartlyChanged, 0, 0
 		for _, h := range r.Hosts {
 			if h.Changed > 0 {
 				changed++

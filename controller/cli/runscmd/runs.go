@@ -46,6 +46,8 @@ type runReport struct {
 	Tasks      int                `json:"tasks_done,omitempty"` // of one that can be resumed
 	Hosts      []*journal.HostEnd `json:"hosts,omitempty"`
 	Failures   []*journal.Failure `json:"failures,omitempty"`
+
+	onlyPartlyChanged int // hosts with changes that their recap does not count
 }
 
 // runsOptions are those of volant runs.

@@ -72,7 +72,7 @@ func affected(l *change.Listing, end *record.End) (hosts []string) {
 	}
 	if end != nil {
 		for _, h := range end.Hosts {
-			if h.Changed > 0 {
+			if h.HasChanges() {
 				hosts = append(hosts, h.Host)
 			}
 		}

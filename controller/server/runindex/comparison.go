@@ -93,7 +93,7 @@ func (x *indexer) revealDrift(ctx context.Context) error {
 func (x *indexer) driftedTasks(ctx context.Context) (map[int64][]string, error) {
 	y := &indexer{tx: x.tx, report: x.report, run: x.run, hosts: x.hosts, results: map[string]*store.HostJob{}}
 	for _, r := range x.recaps {
-		if r.Changed > 0 {
+		if r.HasChanges() {
 			y.results[r.Host] = &store.HostJob{Host: x.hosts[r.Host]}
 		}
 	}

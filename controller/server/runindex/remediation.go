@@ -107,7 +107,7 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 			return true
 		}
 		if run.Outcome == record.Unreachable { // it counts unless it left the host as it was
-			return slices.ContainsFunc(r.Recaps(), func(c *record.HostRecap) bool { return c.Host == host && c.Changed > 0 })
+			return slices.ContainsFunc(r.Recaps(), func(c *record.HostRecap) bool { return c.Host == host && c.HasChanges() })
 		}
 		a.Incomplete = endedEarly(r) || run.Outcome == record.Failed
 		return true

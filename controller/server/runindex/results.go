@@ -35,7 +35,7 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 			status = model.HostUnreachable
 		case outcome == record.StateFailed && run.Check: // often because check mode skipped what the task needs
 			status = model.HostUnknown
-			if host.Changed > 0 {
+			if host.HasChanges() {
 				differing = append(differing, host.Host)
 			}
 		case outcome == record.StateFailed:
@@ -44,7 +44,7 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 			differing = append(differing, host.Host)
 		}
 		id := x.hosts[host.Host]
-		if status == model.HostInSync && x.before[id].Status == status && (!run.Check || host.Changed == 0) {
+		if status == model.HostInSync && x.before[id].Status == status && (!run.Check || !host.HasChanges()) {
 			continue // saveResults advances these all at once
 		}
 		x.results[host.Host] = &store.HostJob{Job: run.JobID, Host: id, Status: status, Started: run.Started, Run: run.ID}
