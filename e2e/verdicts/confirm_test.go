@@ -27,6 +27,10 @@ const minClause = 20
 // confirms reports whether ansible-core prints what a warning says, in a play that does nothing but
 // reach the code of the warning.
 func (tr *trial) confirms(f finding) bool {
+	if parts := wrongOption.FindStringSubmatch(f.Text); parts != nil {
+		return tr.confirmsOption(f.File, parts[1], parts[3], parts[2] == "requires the")
+	}
+
 	original := tr.project
 	defer func() { tr.project = original }()
 	tr.project = original.Clone()
