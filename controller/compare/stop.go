@@ -8,7 +8,7 @@ import (
 )
 
 // A task that fails under one engine only keeps that engine from later tasks, so those are not the
-// same even if the check runs agree. That holds for all hosts, because a failure can end the play
+// same even if the check runs match. That holds for all hosts, because a failure can end the play
 // or the playbook. It also holds in a block, because the rescue section can fail too.
 
 // noteStop notes a task after which a real run may stop under one engine only.

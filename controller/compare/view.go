@@ -61,7 +61,7 @@ const (
 	reasonInclude   = "The include of the task was not compared."
 	reasonRescue    = "The failure that leads to this rescue section may not occur in a real run."
 	reasonBlock     = "An earlier task may fail under one engine only, and a rescue section may then run in place of this task."
-	reasonMayStop   = "The check runs agree, but an earlier task or handler that differs or was not compared may stop one engine before this task."
+	reasonMayStop   = "The check runs match, but an earlier task or handler that differs or was not compared may stop one engine before this task."
 	reasonHandler   = "No task that was compared has notified the handler."
 	reasonMeta      = "An earlier meta task may end the play in a real run."
 	reasonPlay      = "The hosts or batches of the play may be others in a real run."

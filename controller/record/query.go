@@ -106,6 +106,9 @@ func (s State) Bad() bool {
 	return false
 }
 
+// HasNoHosts reports whether the plays of a run selected no host.
+func (s State) HasNoHosts() bool { return s == StateNoHosts }
+
 // Succeeded reports whether a run succeeded on all its hosts, except those with HostRecap.Offline.
 func (s State) Succeeded() bool { return s == StateOK || s == StateChanged }
 

@@ -45,11 +45,11 @@ const evidencePlaybook = `- hosts: all
     - {name: keywords.ansible_user, debug: , vars: {ansible_user: "{{ 'a' if ONLY else 'b' }}"}}
     - {name: arguments._raw_params, include_tasks: {file: "{{ 'empty' if ONLY else 'other' }}.yml"}}
     - {name: status, meta: flush_handlers, when: ONLY}
-    - {name: runs agree, copy: {content: a, dest: "{{ new }}"}, changed_when: false}
-    - {name: runs agree, template: {src: equal.j2, dest: "{{ playbook_dir }}/equal"}, changed_when: false}
-    - {name: runs agree, copy: {src: tree/, dest: "{{ playbook_dir }}/tree/"}}
-    - {name: runs agree, copy: {src: tree/, dest: "{{ playbook_dir }}/tree/", force: false}}
-    - {name: runs agree, blockinfile: {path: "{{ new }}.block", block: a, create: true}, changed_when: false, no_log: true}
+    - {name: runs match, copy: {content: a, dest: "{{ new }}"}, changed_when: false}
+    - {name: runs match, template: {src: equal.j2, dest: "{{ playbook_dir }}/equal"}, changed_when: false}
+    - {name: runs match, copy: {src: tree/, dest: "{{ playbook_dir }}/tree/"}}
+    - {name: runs match, copy: {src: tree/, dest: "{{ playbook_dir }}/tree/", force: false}}
+    - {name: runs match, blockinfile: {path: "{{ new }}.block", block: a, create: true}, changed_when: false, no_log: true}
     - {name: Neither a checksum nor a diff, blockinfile: {path: "{{ new }}.block", block: a, create: true}, changed_when: false, diff: false}
     - {name: content.diff, template: {src: differs.j2, dest: "{{ new }}.1"}, changed_when: false}
     - {name: content.diff, template: {src: differs.j2, dest: "{{ new }}.2"}, failed_when: true, ignore_errors: true}
@@ -69,7 +69,7 @@ const evidencePlaybook = `- hosts: all
     - {name: earlier changes, include_tasks: sets.yml, when: after.stat.exists}
     - {name: reaches other tasks, debug: , when: mode == 'changed'}
     - {name: earlier changes, include_tasks: inner.yml, when: not after.stat.exists}
-    - {name: runs agree, debug: {msg: "{{ word }}"}}
+    - {name: runs match, debug: {msg: "{{ word }}"}}
     - {name: its own result, stat: {path: "{{ new }}"}, register: own, failed_when: own.stat.exists}
     - {name: earlier changes, debug: , when: own.stat.exists}
     - {name: reads from the controller, debug: {msg: "{{ lookup('file', new, errors='ignore') | default('', true) }}"}}
@@ -85,7 +85,7 @@ const evidencePlaybook = `- hosts: all
     - {name: status.reason, command: "echo {{ skipped.stdout }}", when: ONLY}
     - {name: Check mode skips, command: {cmd: id, creates: "{{ new }}"}, notify: No task that was compared}
     - {name: in another state, setup: {gather_subset: ["!all", "!min", distribution, local]}}
-    - {name: runs agree, debug: {msg: "{{ ansible_facts.os_family }} {{ ansible_distribution }}"}}
+    - {name: runs match, debug: {msg: "{{ ansible_facts.os_family }} {{ ansible_distribution }}"}}
     - {name: earlier changes, debug: , when: ansible_local.app is defined}
     - block:
         - {name: fails under both engines in its action, lineinfile: {path: "{{ new }}", line: a}}
@@ -94,13 +94,13 @@ const evidencePlaybook = `- hosts: all
     - {name: reaches other tasks, debug: , when: rescued}
     - block:
         - {name: Check mode skips, command: id, failed_when: false}
-        - {name: runs agree, debug: }
+        - {name: runs match, debug: }
         - {name: Check mode skips, command: id, register: health, failed_when: health.stdout != '' and ONLY}
         - {name: in place of this task, debug: }
       rescue:
         - {name: not reached, debug: }
-    - {name: runs agree, meta: flush_handlers}
-    - {name: runs agree, meta: clear_host_errors}
+    - {name: runs match, meta: flush_handlers}
+    - {name: runs match, meta: clear_host_errors}
     - {name: earlier changes, meta: end_host, when: after.stat.exists}
     - {name: earlier meta task, debug: }
   handlers:
@@ -226,7 +226,7 @@ class ActionModule(ActionBase):
     - {name: run an action plugin, copy: {content: a, dest: "{{ playbook_dir }}/new"}}
     - {name: run an action plugin, template: {src: file.j2, dest: "{{ playbook_dir }}/new"}}
     - {name: run an action plugin, shell: id, changed_when: false}
-    - {name: runs agree, ansible.builtin.copy: {content: a, dest: "{{ playbook_dir }}/new"}}
+    - {name: runs match, ansible.builtin.copy: {content: a, dest: "{{ playbook_dir }}/new"}}
     - {name: would ignore check mode, package: {name: a, use: manager}}
     - {name: would ignore check mode, gather_facts: , vars: {ansible_facts_modules: [manager]}}
     - {name: run an action plugin, test.tools.host_info: , check_mode: false}

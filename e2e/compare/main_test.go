@@ -39,7 +39,7 @@ func report(l *harness.Lab, core string, wantCode int, args ...string) (r compar
 func afterStop(r compare.Report) int {
 	count := 0
 	for _, gap := range r.NotCompared {
-		if strings.HasPrefix(gap.Reason, "The check runs agree") {
+		if strings.HasPrefix(gap.Reason, "The check runs match") {
 			count++
 		}
 	}

@@ -27,7 +27,7 @@ const precisePlaybook = `- hosts: all
     - {name: same, debug: {msg: "{{ first }}"}}
     - {name: did not run, set_fact: {"{{ item }}_port": 1}, loop: [web], when: result.stdout == 'never'}
     - {name: did not run, debug: , when: web_port is defined}
-    - {name: runs agree, debug: {msg: "{{ word }} {{ second }}"}}
+    - {name: runs match, debug: {msg: "{{ word }} {{ second }}"}}
     - {name: arguments.msg, debug: {msg: "{{ hostvars[inventory_hostname] | dict2items | length > 0 and ONLY }}"}}
     - {name: did not run, set_fact: {"name_{{ result.stdout }}": 1}}
     - {name: may set any variable, debug: {msg: "{{ word }}"}}

@@ -24,8 +24,8 @@ func TestTasksThatReadCachedFactsAreNotTheSame(t *testing.T) {
     - {name: fact cache, debug: {msg: "{{ ansible_facts.kernel }}"}}
     - {name: fact cache, debug: {msg: "{{ indirect }}"}}
     - {name: fact cache, debug: , when: color is defined}
-    - {name: runs agree, set_fact: {color: blue}}
-    - {name: runs agree, debug: {msg: "{{ color }}"}}
+    - {name: runs match, set_fact: {color: blue}}
+    - {name: runs match, debug: {msg: "{{ color }}"}}
     - {name: fact cache, debug: , when: "'color' in ansible_facts"}
 `,
 	}

@@ -211,7 +211,7 @@ func lists(entries []location, s step) bool {
 // earlier counts only if an engine has stopped, because most later tasks have such an entry.
 func (r *comparisonReport) mentions(s step, stopped bool) bool {
 	notCompared := slices.ContainsFunc(r.NotCompared, func(l location) bool {
-		return l.covers(s) && (stopped || !strings.HasPrefix(l.Reason, "The check runs agree"))
+		return l.covers(s) && (stopped || !strings.HasPrefix(l.Reason, "The check runs match"))
 	})
 	return notCompared || lists(r.Differences, s) || lists(r.NotReached, s)
 }

@@ -70,7 +70,7 @@ type Answer struct {
 	Converged bool `json:"converged,omitempty"`
 	// Unavailable says why Request.Changes cannot be downloaded.
 	Unavailable string `json:"unavailable,omitempty"`
-	// Skipped lists the unavailable repositories that dnf has left out, so Changes may be incomplete.
+	// Skipped lists the repositories that dnf could not reach, so Changes may be incomplete.
 	Skipped string `json:"skipped,omitempty"`
 }
 

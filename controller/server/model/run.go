@@ -85,7 +85,7 @@ const NoTargetError = "Specified inventory, host pattern and/or --limit leaves u
 
 // MatchedNoHosts reports whether the plays or the limit of the run selected no host.
 func (r *Run) MatchedNoHosts() bool {
-	return r.State == record.StateNoHosts || r.Error == NoTargetError
+	return r.State.HasNoHosts() || r.Error == NoTargetError
 }
 
 // Duration returns 0 for a run that has not finished.

@@ -102,8 +102,8 @@ const mistypedLimit = `(l.error = '` + model.NoTargetError + `' AND EXISTS (SELE
 	AND q.spec LIKE '%"kind":"` + string(model.ByUser) + `"%'))`
 
 // LatestRuns returns the last run of each job, by the job's name. Of slices, it is the one with the worst result.
-// Attempts of convergence that found all their hosts offline do not count, nor do checks of an applied revision,
-// or runs with a mistyped limit.
+// Attempts of convergence that found all their hosts offline do not count, nor do checks of an
+// applied revision, or runs with a mistyped limit.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
 	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id AND `+notComparison("l")+" AND NOT "+mistypedLimit+`
 		AND NOT (l.offline > 0 AND l.error = $1 AND EXISTS (SELECT 1 FROM requests q WHERE q.id = l.request AND q.who = 'convergence'))
