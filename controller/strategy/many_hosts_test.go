@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,8 +78,12 @@ func TestManyFreeHostsKeepTheirLimitsAndWaitForNoSlowHost(t *testing.T) {
 		{"host_pinned", "0", 7, 7},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			var begun sync.Map
 			s := &scripted{answer: func(ctx context.Context, host string, task *wire.Task) (*value.Dict, error) {
 				duration := time.Second
+				if _, second := begun.LoadOrStore(host, true); second {
+					duration /= 2 // so it ends before the next hosts arrive
+				}
 				if host == "h001" {
 					duration = time.Hour
 				}
