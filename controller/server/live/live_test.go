@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/runindex"
@@ -14,7 +15,10 @@ import (
 )
 
 func TestEmptyRecordIsListedOnlyIfItStaysEmpty(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
+	_, _ = record.DecodeFacts(nil) // creates the shared decoder outside the bubble
+	start := time.Now().Round(0)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(start)) // files have the real time
 		db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
 		if err != nil {
 			t.Fatal(err)

@@ -92,14 +92,3 @@ func TestEachStepShowsItsOwnHosts(t *testing.T) {
 	s.expect("/pipelines/1", ">5 ok<", ">1 ok, 1 failed<")
 	s.expectNone("/pipelines/1", `class="bar"`, "0 of 1 host")
 }
-
-func TestPartlyUndoneWaveShowsNoFailures(t *testing.T) {
-	hosts := []string{"a", "b"}
-	page := pipelinePage{Pipeline: &model.Pipeline{Kind: model.PipelineRollout, Stages: []model.Stage{
-		{Kind: model.StageWave, State: model.StageSucceeded, Hosts: hosts, Attempts: []model.Attempt{{}}},
-		{Kind: model.StageUndo, State: model.StageFailed, Hosts: hosts, OfUndo: true, Attempts: []model.Attempt{{Failed: hosts, PartlyUndone: hosts}}},
-	}}}
-	if card := page.Picture().Cards[0]; card.Label.Word != "Partly undone" || card.Summary != "2 partly undone" {
-		t.Errorf("expected a wave with two partly undone hosts, got %+v", card)
-	}
-}

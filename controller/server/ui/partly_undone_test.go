@@ -1,0 +1,18 @@
+package ui
+
+import (
+	"testing"
+
+	"volant/controller/server/model"
+)
+
+func TestPartlyUndoneWaveShowsNoFailures(t *testing.T) {
+	hosts := []string{"a", "b"}
+	page := pipelinePage{Pipeline: &model.Pipeline{Kind: model.PipelineRollout, Stages: []model.Stage{
+		{Kind: model.StageWave, State: model.StageSucceeded, Hosts: hosts, Attempts: []model.Attempt{{}}},
+		{Kind: model.StageUndo, State: model.StageFailed, Hosts: hosts, OfUndo: true, Attempts: []model.Attempt{{Failed: hosts, PartlyUndone: hosts}}},
+	}}}
+	if card := page.Picture().Cards[0]; card.Label.Word != "Partly undone" || card.Summary != "2 partly undone" {
+		t.Errorf("expected a wave with two partly undone hosts, got %+v", card)
+	}
+}
