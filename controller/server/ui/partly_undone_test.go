@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
+	"volant/controller/server/rollouts"
 )
 
 func TestPartlyUndoneWaveShowsNoFailures(t *testing.T) {
@@ -12,6 +13,7 @@ func TestPartlyUndoneWaveShowsNoFailures(t *testing.T) {
 		{Kind: model.StageWave, State: model.StageSucceeded, Hosts: hosts, Attempts: []model.Attempt{{}}},
 		{Kind: model.StageUndo, State: model.StageFailed, Hosts: hosts, OfUndo: true, Attempts: []model.Attempt{{Failed: hosts, PartlyUndone: hosts}}},
 	}}}
+	page.PipelineResults = &rollouts.PipelineResults{}
 	if card := page.Picture().Cards[0]; card.Label.Word != "Partly undone" || card.Summary != "2 partly undone" {
 		t.Errorf("expected a wave with two partly undone hosts, got %+v", card)
 	}
