@@ -73,18 +73,20 @@ func (v *v2) listRevisions(ctx context.Context, in *RevisionQuery) ([]Revision, 
 		return Revision{
 			ID: r.ID, Status: r.Status, Content: r.Content, Subject: commit.Subject, Author: commit.Author, Request: r.Request, Requested: r.Requested,
 			Released: history.ReleaseOf(r).Started, RolledBack: r.RolledBack, Hosts: r.Hosts, Incomplete: r.Incomplete,
-			Answers: v.revisionAnswers(ctx, r),
+			Answers: v.revisionAnswers(ctx, r.ID, r.Request, history.ReleaseOf(r).Request),
 		}
 	}), nil
 }
 
-// revisionAnswers returns the values of a revision's prompts, or nil if its request cannot be read.
-func (v *v2) revisionAnswers(ctx context.Context, r *revision.Revision) map[string]json.RawMessage {
-	q, err := v.Services.Requests.Request(ctx, r.Request)
-	if err != nil || revision.ID(q.RunSpec) != r.ID {
-		return nil
+// revisionAnswers returns the values of a revision's prompts from the first of the requests that
+// ran it, or nil. The rollback that rejected a revision ran another one.
+func (v *v2) revisionAnswers(ctx context.Context, id string, requestIDs ...int64) map[string]json.RawMessage {
+	for _, requestID := range requestIDs {
+		if q, err := v.Services.Requests.Request(ctx, requestID); err == nil && revision.ID(q.RunSpec) == id {
+			return answersOf(q.RunSpec)
+		}
 	}
-	return answersOf(q.RunSpec)
+	return nil
 }
 
 // rollbackOf returns the rollback of a request, or nil. It lists only the leftovers that its plan
