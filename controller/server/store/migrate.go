@@ -66,7 +66,7 @@ func migrate(ctx context.Context, db *sql.DB, engine goose.Dialect, words *strin
 	if err != nil {
 		return err
 	}
-	p, err := goose.NewProvider(engine, db, dialect{files, words})
+	p, err := goose.NewProvider(engine, db, dialect{files, words}, goose.WithGoMigrations(leftoversMigration()))
 	if err != nil {
 		return fmt.Errorf("reading the migrations: %w", err)
 	}

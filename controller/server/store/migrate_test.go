@@ -2,12 +2,15 @@ package store_test
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
@@ -52,6 +55,38 @@ func TestMigrationsOnlyAdd(t *testing.T) {
 			if !additive.MatchString(strings.TrimSpace(statement)) && !strings.Contains(string(text), "UPDATE compatibility") {
 				t.Errorf("%s may break the release before; see 00016_compatibility.sql: %s", file, statement)
 			}
+		}
+	}
+}
+
+func TestLeftoversOfStoredPipelinesAreMigrated(t *testing.T) {
+	t.Parallel()
+	body, err := os.ReadFile("../pipeline/testdata/leftovers-1.json")
+	must(t, err)
+	url, path := storetest.MigratedURL(t), filepath.Join(t.TempDir(), "volant.db")
+	for _, open := range []func() (*store.DB, error){
+		func() (*store.DB, error) { return storetest.OpenFile(t, path) },
+		func() (*store.DB, error) { return store.Connect(t.Context(), url, "") },
+	} {
+		db, err := open()
+		must(t, err)
+		q := &model.Request{State: model.RequestFinished}
+		q.Content.Commit = "abc"
+		must(t, db.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }))
+		must(t, exec(t, db, "INSERT INTO pipelines (id, project, job, kind, state, version, body) VALUES (8, 'infra', 'site', 'rollout', 'rolled_back', 1, $1)", string(body)))
+		must(t, exec(t, db, "UPDATE requests SET id = 8; DROP TABLE leftovers; DELETE FROM goose_db_version WHERE version_id >= 46"))
+		must(t, db.Close())
+
+		db, err = open()
+		must(t, err)
+		list, err := db.Leftovers(t.Context(), "infra", "site")
+		must(t, errors.Join(err, db.Close()))
+		revisions := map[string]string{}
+		for _, l := range list {
+			revisions[l.Host] = l.Revisions
+		}
+		if id := revision.ID(q.RunSpec); !maps.Equal(revisions, map[string]string{"a": id, "b": id}) {
+			t.Errorf("expected leftovers of revision %s on a and b, got %+v", id, list)
 		}
 	}
 }

@@ -1,4 +1,5 @@
 -- What rollbacks have left of rejected revisions on each host, until a user acknowledges it.
+-- Migration 47, in migrate_leftovers.go, adds those of earlier rollouts.
 
 -- +goose Up
 CREATE TABLE leftovers (
