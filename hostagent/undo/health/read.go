@@ -30,18 +30,24 @@ func Read(ctx context.Context, names []string) (services []system.ServiceStatus,
 	return services, nil
 }
 
-// Reader returns the Check.Read of this host.
+// Reader returns the Check.Read of this host. It reads only the services that may have changed.
 func Reader(expected []Expected) func(context.Context) ([]system.ServiceStatus, []system.Port, error) {
 	var names []string
+	var last []system.ServiceStatus
 	for _, s := range expected {
 		if !s.Unmanaged {
 			names = append(names, s.Name)
+			last = append(last, s.ServiceStatus)
 		}
 	}
 
 	listens := slices.ContainsFunc(expected, func(s Expected) bool { return len(s.Ports) > 0 })
 	return func(ctx context.Context) ([]system.ServiceStatus, []system.Port, error) {
-		services, err := Read(ctx, names)
+		unchanged := system.StillUp(ctx, last)
+		others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return Find(unchanged, name).Up() })
+		services, err := Read(ctx, others)
+		services = append(services, unchanged...)
+		last = services
 		if !listens {
 			return services, nil, err
 		}
