@@ -41,9 +41,9 @@ func (it *item) beforePlanned() error {
 	for _, variable := range k.environment {
 		p.Environment.Set(variable.Name, variable.Value)
 	}
-	if hold := it.runner.opt.Hold; hold != nil && len(hold.OmitLaterUpdates(p)) > 0 {
+	if hold := it.runner.opt.Hold; hold != nil && hold.RestorePlannedNames(p) {
 		it.args.Dict = p.Args
-		it.warn(events.Warning{Msg: "The task now names more packages than planned. Their updates need a new plan."})
+		it.warn(events.Warning{Msg: "The task now names other packages than planned. It installs the planned updates, even withdrawn ones. Others need a new plan."})
 	}
 	return it.runner.opt.Plan.Before(p)
 }

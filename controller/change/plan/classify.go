@@ -76,6 +76,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	if p.touches(it.localRepository(), true) > 0 {
 		t.Findings.Commit = ""
 	}
+	h.countUpgradeItem(it)
 	f := p.classifyVersions(it, t, c.classify(h, it, t, declaredReader))
 	f.readsOnly, f.declaredReader = readsOnly, declaredReader
 	if t.Mode == ForReal && commands[it.short()] && !it.knownReader() { // a reviewer should see it

@@ -61,6 +61,8 @@ type host struct {
 	runsOnce  bool // a task with run_once would or may change something
 	// lacksVariables says that a task was stopped which may have set any variable.
 	lacksVariables bool
+
+	upgradeItems map[string]int // by task, the number of items that only upgrade
 }
 
 type entryHosts struct {
@@ -192,6 +194,7 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 func (c *Collector) sortedBindings() []Binding {
 	var bindings []Binding
 	for b, counts := range c.bindings {
+		b.dropAmbiguousNames(counts)
 		places := map[int][]int{} // by count
 		for h, n := range counts {
 			if b.Class == ClassAtApply {

@@ -111,6 +111,7 @@ func (c *Collector) list(it *Item, t *Trial, f finding) {
 		b.Content, b.Effect = d.content(), d.effect()
 	}
 	b.bindVersions(t.Packages)
+	b.bindNames(it)
 	if f.class != ClassChange {
 		c.files.addUnread(it, c.sources.Project)
 	}

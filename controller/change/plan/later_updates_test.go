@@ -8,16 +8,21 @@ import (
 	"volant/internal/transaction"
 )
 
-func TestOnlyAddedUpgradesAreOmitted(t *testing.T) {
+func TestUpgradesKeepThePlannedNames(t *testing.T) {
 	key := NewKey(nil)
 	for _, c := range []struct {
 		planned, now, want string
 		onlyUpgrade        bool
+		items              int
 	}{
-		{"a c", "a b c", "a c", true},
-		{"", "b", "", true},
-		{"a c", "a b", "a b", true},
-		{"a", "a b", "a b", false},
+		{"a c", "a b c", "a c", true, 1},
+		{"", "b", "", true, 1},
+		{"c a", "a b", "c a", true, 1},
+		{"a c", "", "a c", true, 1},
+		{"a c", "a c", "a c", true, 1},
+		{"a", "a dependency", "a", true, 1},
+		{"a c", "a b", "a b", true, 2},
+		{"a", "a b", "a b", false, 1},
 	} {
 		item := func(names string) *Item {
 			list := value.ListOf()
@@ -26,19 +31,25 @@ func TestOnlyAddedUpgradesAreOmitted(t *testing.T) {
 			}
 			return &Item{Host: "h1", Args: value.DictOf("name", list, "state", "latest", "only_upgrade", c.onlyUpgrade)}
 		}
-		var changes []transaction.Change
+		changes := []transaction.Change{{Name: "dependency", Old: "1", New: "2"}}
 		for name := range strings.FieldsSeq(c.planned) {
 			changes = append(changes, transaction.Change{Name: name, Old: "1", New: "2"})
 		}
 		planned, now := item(c.planned), item(c.now)
 		digest := key.Digest(planned.arguments(planned.terms()), false)
 		binding := Binding{Hosts: "0", Args: digest, Versions: VersionsFixed, Packages: transaction.Format(changes)}
+		h := &host{}
+		for range c.items {
+			h.countUpgradeItem(planned)
+		}
+		binding.bindNames(planned)
+		binding.dropAmbiguousNames(map[*host]int{h: 1})
 		hold := NewHold(&Plan{Report: Report{Hosts: []string{"h1"}}, Bindings: []Binding{binding}}, key, Project{})
 
-		omitted := hold.OmitLaterUpdates(now)
+		restored := hold.RestorePlannedNames(now)
 		got := strings.Join(transaction.Arguments{Dict: now.Args}.Names(), " ")
-		if got != c.want || (len(omitted) > 0) != (c.now != c.want) {
-			t.Errorf("%+v: expected the names %q, got %q without %q", c, c.want, got, omitted)
+		if got != c.want || restored != (c.now != c.want) {
+			t.Errorf("%+v: expected the names %q, got %q (restored: %t)", c, c.want, got, restored)
 		}
 	}
 }
