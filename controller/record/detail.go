@@ -85,7 +85,7 @@ func (l *Result) shown() bool {
 
 func detailOf(t *TaskReport, l *Result) *Detail {
 	v, ok := decode(l.Result).(*value.Dict)
-	it := &Detail{Task: t, Outcome: l.Outcome[0], Message: messageOf(l, v), Hosts: []string{l.Host}}
+	it := &Detail{Task: t, Outcome: l.Outcome[0], Message: delegateNote(t, l) + messageOf(l, v), Hosts: []string{l.Host}}
 	if ok {
 		if playbook.Is(t.Action, "debug") && (it.Outcome == OK || it.Outcome == Changed) {
 			it.Message = Printable(abridge(events.DebugText(v), maxText))

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/internal/py/value"
 )
 
 // Report summarizes what happened in a recorded run.
@@ -109,6 +108,9 @@ type TaskReport struct {
 	// Outcomes has a character for each host of the play, in its order. Trailing hosts
 	// without one may be left out.
 	Outcomes []byte `json:"-"`
+
+	delegate string // unless a result names another
+	noLog    bool
 }
 
 // ByHost gives each host of the task with its outcome.
@@ -226,9 +228,10 @@ func (b *Builder) Line(l Line) {
 		}
 		t := &TaskReport{ID: l.ID, Number: len(b.out.Tasks) + 1, Name: l.Name, Action: l.Action, Path: l.Path, At: l.At, Play: b.play, Handler: l.Handler, Unjudged: clip(l.Unjudged)}
 		t.Delegated = l.Delegate != ""
+		t.delegate, t.noLog = l.Delegate, l.NoLog
 		b.tasks[l.ID] = t
 		b.out.Tasks = append(b.out.Tasks, t)
-		b.weigh(400, t.Name, t.Action, t.Path, t.Unjudged)
+		b.weigh(400, t.Name, t.Action, t.Path, t.Unjudged, t.delegate)
 		b.out.Cut = b.out.Cut || len(b.out.Tasks) >= maxTasks
 	case *Files:
 		if b.out.Files == nil {
@@ -345,11 +348,11 @@ func (b *Builder) result(l *Result) {
 	for _, it := range items {
 		if it.Outcome != "" && (it.Outcome[0] == Failed || it.Outcome[0] == Unreachable) {
 			said = true
-			b.noteRescue(b.add(it, state, MessageOf(it)), l)
+			b.noteRescue(b.add(it, state, delegateNote(b.tasks[l.Task], it)+MessageOf(it)), l)
 		}
 	}
 	if !said {
-		b.noteRescue(b.add(l, state, MessageOf(l)), l)
+		b.noteRescue(b.add(l, state, delegateNote(b.tasks[l.Task], l)+MessageOf(l)), l)
 	}
 }
 
@@ -425,47 +428,6 @@ func (b *Builder) add(l *Result, state State, message string) *Finding {
 		}
 	}
 	return f
-}
-
-// maxMessage bounds a message in a report.
-const maxMessage = 2000
-
-// MessageOf returns the error message of a result, in a few lines.
-func MessageOf(l *Result) string {
-	v, _ := decode(l.Result).(*value.Dict)
-	return messageOf(l, v)
-}
-
-// messageOf is MessageOf for a result that is decoded already.
-func messageOf(l *Result, v *value.Dict) string {
-	if v == nil {
-		v = value.NewDict(0)
-	}
-	msg, _ := v.Str("msg")
-	if msg == "" && l.Error != nil {
-		msg = l.Error.Msg
-		for c := l.Error.Cause; c != nil; c = c.Cause {
-			msg = c.Msg
-		}
-	}
-	return ErrorMessage(msg, v)
-}
-
-// ErrorMessage returns msg with the exit code and the last lines of output of the result v.
-func ErrorMessage(msg string, v *value.Dict) string {
-	msg = strings.TrimSpace(msg)
-	if rc := v.Lookup("rc"); rc != nil && rc != int64(0) {
-		msg += fmt.Sprintf(" (exit code %s)", value.Str(rc))
-	}
-	for _, k := range []string{"stderr", "module_stderr", "stdout"} {
-		text, _ := v.Str(k)
-		if text = strings.TrimSpace(text); text != "" && !strings.Contains(msg, text) {
-			lines := strings.Split(Printable(text), "\n")
-			msg += "\n" + strings.Join(lines[max(0, len(lines)-3):], "\n")
-			break
-		}
-	}
-	return Printable(abridge(msg, maxMessage))
 }
 
 // Word is an outcome as a word, "" for none.

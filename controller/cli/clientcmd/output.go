@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/internal/hostrange"
 )
 
@@ -139,6 +140,15 @@ func firstLine(text string) string {
 		return short + " ..."
 	}
 	return text
+}
+
+// errorLine is firstLine for a task's error. That of a command keeps the end of its output.
+func errorLine(message string) string {
+	headline := record.Headline(message)
+	if strings.Contains(message, headline) {
+		return firstLine(message)
+	}
+	return model.Shorten(headline, 300)
 }
 
 // printList prints items as JSON, or as a table with a row for each.

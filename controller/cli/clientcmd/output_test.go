@@ -106,3 +106,14 @@ func TestRunInProgressNamesSlowHosts(t *testing.T) {
 		t.Errorf("expected the run to wait for h6, got:\n%s", got)
 	}
 }
+
+func TestErrorLineKeepsTheOutputOfACommand(t *testing.T) {
+	for message, want := range map[string]string{
+		"non-zero return code (exit code 1)\nreading\ndisk full": "non-zero return code (exit code 1): disk full",
+		"No space left\non /var":                                 "No space left ...",
+	} {
+		if got := errorLine(message); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}

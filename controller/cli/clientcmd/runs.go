@@ -265,7 +265,7 @@ func (r *remote) showRun(ctx context.Context, path string, v *run) error {
 			if t.Outcome == "changed" && v.Check {
 				t.Outcome = "would_change"
 			}
-			return []string{label(t.Outcome), t.Task, someHosts(t.Hosts), firstLine(t.Message)}
+			return []string{label(t.Outcome), t.Task, someHosts(t.Hosts), errorLine(t.Message)}
 		})
 		if err != nil {
 			return err

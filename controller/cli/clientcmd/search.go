@@ -82,7 +82,7 @@ func (found *searchResults) rows() (rows [][]string) {
 		}
 		text := label(f.Outcome) + " on " + plural.Count(f.Hosts, "host")
 		if f.Message != "" {
-			text += ": " + firstLine(f.Message)
+			text += ": " + errorLine(f.Message)
 		}
 		rows = append(rows, []string{"Result", f.Task, f.Run, text})
 	}
