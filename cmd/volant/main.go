@@ -162,7 +162,7 @@ func start(argv []string) int {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	p := &cli.Process{App: newApp(), Stdin: os.Stdin, Getenv: os.LookupEnv, SharedCores: true, TTY: cli.OpenTTY}
 	p.OverLimit = make(chan os.Signal, 1)
-	signal.Notify(p.OverLimit, jobenv.OverLimitSignal)
+	signal.Notify(p.OverLimit, jobenv.TimeoutSignal, jobenv.MaxFailuresSignal)
 	p.UseFiles(os.Stdout, os.Stderr, cancel)
 	p.Dir, _ = os.Getwd()
 	p.Home = homeDir()

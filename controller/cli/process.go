@@ -14,6 +14,7 @@ import (
 	"volant/controller/lease"
 	"volant/controller/run"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 	"volant/internal/masking"
 	"volant/internal/py/argparse"
 )
@@ -50,7 +51,7 @@ type Process struct {
 	display  *events.Display
 	Observer Observer     // nil for commands that run no tasks
 	Lease    *lease.Lease // of a run that one of several servers started
-	// OverLimit receives jobenv.OverLimitSignal. It may be nil.
+	// OverLimit receives jobenv.TimeoutSignal and jobenv.MaxFailuresSignal. It may be nil.
 	OverLimit chan os.Signal
 	// ExitCode, unless nil, converts the exit code after the observer has seen it.
 	ExitCode func(code int) int
@@ -64,14 +65,17 @@ type Process struct {
 	warnedSettings []string // the warnings about unknown settings that were shown
 }
 
-var errOverLimit = errors.New("the server stopped the run, because it exceeded the timeout or stop_above of its job")
+var limitErrors = map[os.Signal]error{
+	jobenv.TimeoutSignal:     errors.New("the server stopped the run, because it exceeded the timeout of its job"),
+	jobenv.MaxFailuresSignal: errors.New("the server stopped the run, because more hosts failed than max_failures of its job allows"),
+}
 
 // Finish shows the error that ended a command, tells the observer, and returns the exit code.
 func (p *Process) Finish(ctx context.Context, err error) int {
 	if err != nil && p.Lease.Lost() {
 		err = &Exit{Code: run.CodeInterrupted, Err: lease.ErrLost}
 	} else if errors.Is(err, context.Canceled) && len(p.OverLimit) > 0 {
-		err = &Exit{Code: run.CodeInterrupted, Err: errOverLimit}
+		err = &Exit{Code: run.CodeInterrupted, Err: limitErrors[<-p.OverLimit]}
 	}
 	code := p.ShowResult(ctx, err)
 	if p.Observer != nil {

@@ -67,7 +67,7 @@ func TestWebhookReportsFailures(t *testing.T) {
 	f.until(at, "interrupted")
 	at = run("endless")
 	wait("infra/endless failed: The server ended it: it exceeded the timeout of 1s.")
-	if _, page := f.get("ana", at); strings.Contains(page, "User interrupted") || !strings.Contains(page, "exceeded the timeout") {
+	if _, page := f.get("ana", at); strings.Contains(page, "User interrupted") || !strings.Contains(page, "exceeded the timeout of its job") {
 		t.Errorf("expected the page to name the timeout and no user:\n%s", page)
 	}
 	if _, page := f.get("ana", "/notices"); strings.Count(page, "to ops by webhook") != 3 || !strings.Contains(page, "infra/site has recovered") {

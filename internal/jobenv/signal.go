@@ -2,6 +2,9 @@ package jobenv
 
 import "syscall"
 
-// OverLimitSignal precedes the interrupt of a run that has exceeded the timeout or stop_above of
-// its job. Runs of earlier releases ignore it.
-const OverLimitSignal = syscall.SIGUSR1
+// One of these signals precedes the interrupt of a run that has exceeded a limit of its job. Runs
+// of earlier releases ignore them.
+const (
+	TimeoutSignal     = syscall.SIGUSR1
+	MaxFailuresSignal = syscall.SIGUSR2
+)

@@ -120,7 +120,7 @@ func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) 
 		r.Timeout = cmp.Or(r.Timeout, watchTimeout)
 	}
 	if r.Timeout > 0 && dq.Now().Sub(started) > r.Timeout {
-		return "it exceeded the timeout of " + r.Timeout.String()
+		return executor.TimeoutReason + " of " + r.Timeout.String()
 	}
 
 	if p := q.Options.Parent; p != nil && p.Kind == model.StageSlice {

@@ -392,7 +392,7 @@ func TestRunWithoutApproverIsRefused(t *testing.T) {
 func TestTimeoutInterruptsOnce(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, timeout: 1h}\n")
 	heard := filepath.Join(t.TempDir(), "heard")
-	// A run survives jobenv.OverLimitSignal, which would end a shell.
+	// A run survives jobenv.TimeoutSignal, which would end a shell.
 	cmd := exec.Command("sh", "-c", `trap '' USR1; trap 'echo . >> "$0"' INT; echo; while :; do sleep 0.02; done`, heard)
 	out, err := cmd.StdoutPipe()
 	if err == nil {

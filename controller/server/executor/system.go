@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -67,10 +68,17 @@ func (e Linux) Await(q *model.Request) bool {
 	}
 }
 
+// TimeoutReason is part of the error of a request that was stopped for its timeout.
+const TimeoutReason = "it exceeded the timeout"
+
 // Interrupt implements System.
 func (e Linux) Interrupt(q *model.Request, child *os.Process) error {
 	if q.Cause == model.CauseStopped {
-		_ = e.signal(q, child, jobenv.OverLimitSignal) // it only selects the message
+		limit := jobenv.MaxFailuresSignal
+		if strings.Contains(q.Error, TimeoutReason) {
+			limit = jobenv.TimeoutSignal
+		}
+		_ = e.signal(q, child, limit) // it only selects the message
 	}
 	return e.signal(q, child, syscall.SIGINT)
 }
