@@ -151,3 +151,10 @@ func TestFindRun(t *testing.T) {
 	}
 	find(map[string]string{"last": "", "20260102-1": "20260102-1", "20260103": "20260103-1"})
 }
+
+func TestRunsRefusesALocalOptionWithOnOnce(t *testing.T) {
+	_, errs, code := own(t, t.TempDir(), "runs", "log", "last", "--on", "default", "--host", "web1")
+	if code != 2 || !strings.Contains(errs, "--host does not apply to volant runs log --on") || strings.Contains(errs, "ignored") {
+		t.Errorf("expected only a usage error, got exit code %d and %q", code, errs)
+	}
+}

@@ -34,6 +34,8 @@ func TestAPIReads(t *testing.T) {
 	for _, c := range [][3]string{
 		{"/runs?status=changed", "id", s.runs[0]},
 		{"/runs?status=failed&host=web1", "host_outcome", "changed"},
+		{"/runs?failed=true", "status", "failed"},
+		{"/runs?failed=true&status=changed", "id", ""},
 		{"/runs?status=would_change", "id", ""},
 		{"/runs?check=false", "status", "succeeded changed"},
 		{"/hosts", "name", "web1 web2 web10"},

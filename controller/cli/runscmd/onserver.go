@@ -26,7 +26,7 @@ type serverOptions struct {
 
 // serverActions has the options that each action takes besides --on.
 var serverActions = map[string]string{
-	"list": "job status host group user since until max-count json", "show": "json grouped", "log": "grouped", "changes": "host json",
+	"list": "job status failed host group user since until max-count json", "show": "json grouped", "log": "grouped", "changes": "host json",
 	"follow": "grouped", "cancel": "json", "diff": "json", "rerun": "failed unfinished host check extra-vars ignore-windows reason json",
 }
 
@@ -35,13 +35,19 @@ func (o *serverOptions) needsServer(action string) bool {
 	return o.On != nil || o.Job != nil || o.Status != nil || action == "cancel" || action == "rerun"
 }
 
+// checkServerOptions refuses the options that an action does not take with --on.
+func (o *serverOptions) checkServerOptions(p *cli.Process, action string) error {
+	options, exists := serverActions[action]
+	if o.On == nil || !exists {
+		return nil
+	}
+	return p.AllowOnly("on "+options, "to "+p.Name+" "+action+" --on")
+}
+
 // onServer carries out an action on the runs of a server.
 func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action string, names []string) error {
 	if opt.On == nil {
 		return cli.UsageError("cancel, rerun, --job and --status are for the runs of a server; add --on URL, or --on default after volant login")
-	}
-	if err := p.AllowOnly("on "+serverActions[action], "with --on"); err != nil {
-		return err
 	}
 	isEmpty := func(arg string) bool {
 		return arg == "" || (strings.HasPrefix(arg, "--") && strings.Index(arg, "=") == len(arg)-1)
@@ -64,6 +70,9 @@ func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action stri
 		if !at.IsZero() {
 			query.Set(name, at.UTC().Format(time.RFC3339))
 		}
+	}
+	if opt.Failed && action == "list" {
+		query.Set("failed", "true")
 	}
 	if q.Most == 0 && !opt.JSON {
 		q.Most = shownRuns

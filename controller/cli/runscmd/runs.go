@@ -93,6 +93,11 @@ func runsMain(ctx context.Context, p *cli.Process, args []string) error {
 	} else if guessed {
 		words = []string{"show", words[0]}
 	}
+	// This comes first, because SelectAction would report some of these options as ignored.
+	action, _ = command.Page.FindAction(words)
+	if err := opt.checkServerOptions(p, action.Name); err != nil {
+		return err
+	}
 	name, names, err := p.SelectAction(words)
 	if err != nil {
 		return err

@@ -124,6 +124,7 @@ type runFilter struct {
 	Group  string    `query:"group" doc:"An inventory group"`
 	User   string    `query:"user"`
 	Status RunStatus `query:"status"`
+	Failed bool      `query:"failed" doc:"Only runs with the status failed, error, interrupted or canceled"`
 	Commit string    `query:"commit" pattern:"^[0-9a-f]+$" doc:"A commit or its prefix"`
 	Text   string    `query:"q" maxLength:"500" doc:"Text in the title, the reason or the recorded subject of the commit"`
 	Check  string    `query:"check" enum:"true,false" doc:"Only runs in check mode, or only others"`
@@ -177,6 +178,9 @@ func (v *v2) listRuns(ctx context.Context, in *runFilter) (Page[Run], error) {
 	q.Host, q.Group, q.User, q.Commit, q.Search, q.Since, q.Until = in.Host, in.Group, in.User, in.Commit, in.Text, in.Since, in.Until
 	q.Check, q.Drift, q.States = yesNo[in.Check], yesNo[in.Drift], keysOf(runStatuses, in.Status)
 	q.Order, q.Ascending = sortOrder(in.Sort)
+	if in.Failed {
+		q.State = "bad"
+	}
 	if check, ok := map[RunStatus]string{runChanged: "no", runWouldChange: "yes"}[in.Status]; ok {
 		if differs(q.Check, check) {
 			return Page[Run]{}, nil
