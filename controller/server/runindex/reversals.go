@@ -82,6 +82,28 @@ func explain(v *model.Reversal, u *record.Undone) {
 	}
 }
 
+// hostsByReason groups the hosts that a reversal has reached by the end of their finding, which
+// says why they are not undone.
+func hostsByReason(v model.Reversal) map[string][]string {
+	reasons := map[string]string{}
+	for _, host := range v.UnknownEffects {
+		reasons[host] = ": it ran commands whose effects are unknown"
+	}
+	for _, host := range v.ChangesRemain {
+		if reasons[host] == "" {
+			reasons[host] = ": some changes remain"
+		} else {
+			reasons[host] += ", and some changes remain"
+		}
+	}
+
+	hosts := map[string][]string{}
+	for _, host := range model.Without(v.Hosts, slices.Sorted(slices.Values(v.NotReached))) {
+		hosts[reasons[host]] = append(hosts[reasons[host]], host)
+	}
+	return hosts
+}
+
 // saveReversals records the undos and lockouts that a finished run reports, and their effect on hosts.
 func (x *indexer) saveReversals(ctx context.Context) error {
 	if x.run.State == record.StateRunning {
@@ -105,9 +127,12 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 			explaining = *target
 		}
 		if effect.status != "" && !v.Check {
-			reached := model.Without(v.Hosts, slices.Sorted(slices.Values(v.NotReached)))
-			if err := x.setStatus(ctx, &explaining, reached, effect.status, "Run "+v.Target+" "+effect.text); err != nil {
-				return err
+			byReason := hostsByReason(v)
+			for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+				text := "Run " + v.Target + " " + effect.text + reason
+				if err := x.setStatus(ctx, &explaining, byReason[reason], effect.status, text); err != nil {
+					return err
+				}
 			}
 		}
 	}

@@ -101,3 +101,33 @@ func TestHostsThatAnUndoDidNotTouchKeepTheirStatus(t *testing.T) {
 		t.Errorf("expected an undo that is listed as failed, got %+v, %v", runs, err)
 	}
 }
+
+func TestPartlyUndoneHostsSayWhy(t *testing.T) {
+	f := newFixture(t)
+	applied := site(four, nil)
+	applied.Job = "infra/site"
+	run := f.run(applied)
+
+	undo := site([]string{"web1", "web2", "web3"}, nil)
+	undo.Job, undo.Command = applied.Job, "undo"
+	undo.Lines = []record.Line{
+		&record.Undone{Run: run, Host: "web1", State: record.HostPartlyUndone, UnknownEffects: true},
+		&record.Undone{Run: run, Host: "web2", State: record.HostPartlyUndone, ChangesRemain: true},
+		&record.Undone{Run: run, Host: "web3", State: record.HostPartlyUndone, UnknownEffects: true, ChangesRemain: true},
+	}
+	f.run(undo)
+
+	for name, reason := range map[string]string{
+		"web1": "it ran commands whose effects are unknown",
+		"web2": "some changes remain",
+		"web3": "it ran commands whose effects are unknown, and some changes remain",
+	} {
+		host, err := f.Host(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := host.Jobs[0].Task, "Run "+run+" was partly undone: "+reason; got != want {
+			t.Errorf("%s: expected %q, got %q", name, want, got)
+		}
+	}
+}
