@@ -114,7 +114,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 			return s.services.Requests.SubmitPush(model.Unrestricted(ctx), project, branch, record)
 		},
 	})
-	s.history = runindex.NewWithProjects(s.db, records, runindex.Projects{Own: s.projects.HasJob, Facts: s.projects.Facts})
+	s.history = runindex.NewWithProjects(s.db, records, runindex.Projects{Own: s.projects.HasJob, Removed: s.projects.LacksJob, Facts: s.projects.Facts})
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{

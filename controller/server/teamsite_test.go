@@ -55,7 +55,7 @@ func check(t *testing.T, err error) {
 func newTeamSite(t *testing.T) *teamSite {
 	t.Helper()
 	o, work := options(t), t.TempDir()
-	for project, jobs := range map[string]string{hidden: hidden + "-job: {playbook: site.yml, remediate: true, converge: true, updates: true, schedules: [{name: " + hidden + "-schedule, cron: '0 0 1 1 *', zone: UTC}]}\n  public: {playbook: site.yml}", "shop": "deploy: {playbook: site.yml, updates: true}"} {
+	for project, jobs := range map[string]string{hidden: hidden + "-job: {playbook: site.yml, remediate: true, converge: true, updates: true, schedules: [{name: " + hidden + "-schedule, cron: '0 0 1 1 *', zone: UTC}]}\n  public: {playbook: site.yml}\nadhoc: {}", "shop": "deploy: {playbook: site.yml, updates: true}"} {
 		dir := filepath.Join(work, project)
 		check(t, errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(dir+"/site.yml", []byte("[]\n"), 0o600), os.WriteFile(dir+"/volant.yml", []byte("jobs:\n  "+jobs+"\n"), 0o600)))
 	}

@@ -234,6 +234,18 @@ func (m *Manager) HasJob(name string) bool {
 	return err == nil
 }
 
+// LacksJob reports whether a project is known not to have the job PROJECT/JOB. That is never so for
+// a project with errors or without jobs, which this server may not have read.
+func (m *Manager) LacksJob(name string) bool {
+	project, job, _ := strings.Cut(name, "/")
+	p := m.Get(project)
+	if len(p.Jobs) == 0 || len(p.Errors) > 0 {
+		return false
+	}
+	_, err := p.Job(job)
+	return err != nil
+}
+
 // KnownJobs returns the jobs of a project, from the database if this process cannot read its files.
 func (m *Manager) KnownJobs(project string) []*jobs.Job {
 	if p := m.Get(project); len(p.Jobs) > 0 {

@@ -153,6 +153,8 @@ type fleetRows struct {
 	hosts       map[int64]string
 	withoutJobs []int64
 	memberships []store.Membership
+
+	ofRemovedJobs []int64 // hosts
 }
 
 func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (err error) {
@@ -180,6 +182,9 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err := h.db.View(ctx, func(db store.Reader) error { return rows.read(ctx, db, group) }); err != nil {
 		return nil, err
 	}
+	if err := rows.dropJobs(ctx, h.db.Reader, h.removedJobs(rows.jobs)); err != nil {
+		return nil, err
+	}
 	convergences, err := h.Convergences(ctx, "", "", "")
 	if err != nil {
 		return nil, err
@@ -187,7 +192,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if convergences, err = h.withUnselected(ctx, convergences, "", "", ""); err != nil {
 		return nil, err
 	}
-	f := summarize(rows.snapshot, newOverlay(convergences, rows.hosts, rows.jobs, group == ""), rows.inSync, rows.hosts, rows.withoutJobs, rows.memberships)
+	f := summarize(&rows, newOverlay(convergences, rows.hosts, rows.jobs, group == ""))
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
 	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
 	if group == "" {
@@ -206,17 +211,18 @@ type cell struct {
 type packedCell int64
 
 // summarize aggregates the results on some hosts.
-func summarize(s snapshot, o overlay, inSync map[int64][]int64, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
+func summarize(rows *fleetRows, o overlay) *Fleet {
+	s, hosts := rows.snapshot, rows.hosts
 	s.results = slices.DeleteFunc(s.results, func(r store.HostJob) bool { return o.departed[cellKey{r.Job, r.Host}] })
 	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s, overlay: o}
 	f.Findings, f.Omitted = collect(s.results, s.findings, hosts, s.jobs, fleetScope)
-	for _, host := range withoutJobs {
+	for _, host := range rows.withoutJobs {
 		if hosts[host] != "" && !o.departedHosts[host] {
 			f.byHost[host] = model.HostNew
 		}
 	}
 	statuses := o.apply(func(yield func(cell) bool) {
-		for job, ids := range inSync {
+		for job, ids := range rows.inSync {
 			for _, host := range ids {
 				if hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
 					return
@@ -232,13 +238,18 @@ func summarize(s snapshot, o overlay, inSync map[int64][]int64, hosts map[int64]
 	for c := range statuses {
 		f.byHost[c.host] = worse(f.byHost[c.host], c.status)
 	}
+	for _, host := range rows.ofRemovedJobs {
+		if hosts[host] != "" && !o.departedHosts[host] {
+			f.byHost[host] = cmp.Or(f.byHost[host], model.HostUnknown)
+		}
+	}
 	names, groups := make([]string, 0, len(f.byHost)), map[string][]string{}
 	for host, status := range f.byHost {
 		f.Hosts++
 		*f.Of(status)++
 		names = append(names, hosts[host])
 	}
-	for _, m := range memberships {
+	for _, m := range rows.memberships {
 		groups[m.Group] = append(groups[m.Group], hosts[m.Host])
 	}
 	f.Columns = Arrange(names, groups)

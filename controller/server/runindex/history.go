@@ -44,6 +44,8 @@ type History struct {
 type Projects struct {
 	// Own reports whether the server runs a job. A run that is sent under its name counts as another job.
 	Own func(job string) bool
+	// Removed reports whether a project is known to lack a job.
+	Removed func(job string) bool
 	// Facts fetches the facts that a record names.
 	Facts func(r *record.Report)
 }

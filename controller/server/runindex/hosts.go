@@ -48,11 +48,21 @@ type HostJob struct {
 	Findings []*Finding       `json:"findings,omitempty"`
 	Omitted  []Omitted        `json:"more,omitempty"`
 
+	JobRemoved bool `json:"-"` // its project no longer has the job; Removed is set too
+
 	// These repeat the first finding.
 	Task    string        `json:"task,omitempty"`
 	Message string        `json:"message,omitempty"`
 	Number  int           `json:"task_number,omitempty"`
 	By      *events.Cause `json:"changed_by,omitempty"`
+}
+
+// severity orders the results of a host. Those of removed jobs come last.
+func (j *HostJob) severity() int {
+	if j.JobRemoved {
+		return -1
+	}
+	return j.State.Severity()
 }
 
 // Host returns a host, or nil if no run and no converging job has had it.
@@ -76,6 +86,9 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 	}
 	for _, r := range s.results {
 		j := &HostJob{Job: s.jobs[r.Job].Name, State: currentStatus(&r), Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
+		if h.isRemoved(s.jobs[r.Job]) {
+			j.Removed, j.JobRemoved = true, true
+		}
 		j.Findings, j.Omitted = collect([]store.HostJob{r}, rows[r.Run], map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})
 		if len(j.Findings) > 0 {
 			first := j.Findings[0]
@@ -102,7 +115,7 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 		host.Departed = true
 	}
 	host.State = cmp.Or(status, statusWithoutResults(*row))
-	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.State.Severity()-a.State.Severity(), b.At.Compare(a.At)) })
+	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.severity()-a.severity(), b.At.Compare(a.At)) })
 	if len(host.Jobs) == 0 && !departed {
 		if withoutJobs, err := h.db.HostsWithoutJobs(ctx); err != nil {
 			return nil, err

@@ -56,7 +56,16 @@ func (h *History) newReplay(ctx context.Context, start time.Time, hosts []int64,
 	if err != nil {
 		return nil, err
 	}
+	jobs, err := h.db.IndexedJobs(ctx, 0)
+	if err != nil {
+		return nil, err
+	}
+	removed := h.removedJobs(jobs)
+	p.current = exceptJobs(current, removed)
 	for _, row := range rows {
+		if removed[row.Job] {
+			continue
+		}
 		if row.Status == store.Answered || p.follows(row.Previous) || p.follows(row.Status) {
 			p.changes = append(p.changes, statusChange{row, parseRanges(row.Members)})
 		}

@@ -125,3 +125,9 @@ func (r Reader) DriftedAndFailed(ctx context.Context, host string) (map[JobHost]
 	return selectKeyed(ctx, r, scan, "SELECT j.name, o.name, h.state"+hostJobsWithInventories+
 		" JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host"+f.where(), f.args...)
 }
+
+// HostsStillInInventories returns the hosts of some jobs that have not left their inventory.
+func (r Reader) HostsStillInInventories(ctx context.Context, jobs []int64) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], "SELECT DISTINCT h.host"+hostJobsWithInventories+
+		" JOIN hosts o ON o.id = h.host WHERE o.inventory <> '' AND h.job IN "+idList(jobs)+" AND "+currentResult)
+}
