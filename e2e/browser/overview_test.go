@@ -25,7 +25,10 @@ func TestFleetFitsOneScreen(t *testing.T) {
 	writeFiles(t, project, map[string]string{
 		"site.yml": "- hosts: all\n", "volant.yml": "defaults: {playbook: site.yml}\njobs: {" + strings.Join(overviewJobs, ": {}, ") + ": {}}\n",
 	})
-	s := newSiteWith(t, 0, func(set *settings.Settings) { set.Projects = map[string]settings.Project{"infra": {Path: project}} })
+	s := newSiteWith(t, 0, func(set *settings.Settings) {
+		set.Projects = map[string]settings.Project{"infra": {Path: project}}
+		set.Groups = map[string][]string{"leads": {"ana", "ben"}}
+	})
 	hosts := sample.Names("web", 10_000)
 	for _, job := range overviewJobs {
 		s.addRevisions(job, hosts[:10])
@@ -63,6 +66,8 @@ func TestFleetFitsOneScreen(t *testing.T) {
 	s.expectOneScreen("large", "10,000 hosts", "8,800 hosts", "21 more", "4 more in Runs")
 	s.expectNoProblems()
 	s.savePages("large")
+	s.saveChangePages("healthy", project, hosts[:10], false)
+	s.saveChangePages("large", project, hosts, true)
 }
 
 // savePages writes screenshots of the pages that depend on the size and the health of the fleet,

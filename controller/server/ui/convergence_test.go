@@ -126,7 +126,7 @@ func TestConvergenceOfManyHostsIsBounded(t *testing.T) {
 	s.converge(rows...)
 	for _, path := range []string{"/", "/jobs/infra/site"} {
 		started := time.Now()
-		page := s.expect(path, "and 9992 more", "and 4,981 more lines")
+		page := s.expect(path, "and 9,992 more", "and 4,981 more lines")
 		t.Logf("%s has %d bytes and took %v", path, len(page), time.Since(started))
 		if len(page) > 50_000 {
 			t.Errorf("%s: expected at most 50 kB, got %d bytes", path, len(page))

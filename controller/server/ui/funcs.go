@@ -164,7 +164,7 @@ func someHosts(names []string) string {
 	if len(names) <= shownHosts {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shownHosts-1], ", "), len(names)-shownHosts+1)
+	return fmt.Sprintf("%s and %s more", strings.Join(names[:shownHosts-1], ", "), thousands.Format(len(names)-shownHosts+1))
 }
 
 // maxOptions bounds the options of a select element.

@@ -160,7 +160,7 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 		if b.Action == model.PipelineUndo && pipeline.HasReleased(page.Pipeline) { // its hosts are found when it starts
 			b.Effect += " Hosts that got the release by convergence are undone first. Those that were new get the earlier release instead, if it can be reproduced."
 		} else if b.Action == model.PipelineUndo {
-			b.Label += " " + plural.Count(pipeline.HostsToUndo(page.Pipeline), "host")
+			b.Label += " " + formatCount(pipeline.HostsToUndo(page.Pipeline), "host")
 		}
 		page.Actions = append(page.Actions, b)
 		if b.Effect != "" && string(b.Action) == page.List.Value("action") {

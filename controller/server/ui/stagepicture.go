@@ -1,13 +1,13 @@
 package ui
 
 import (
-	"fmt"
 	"html/template"
 	"slices"
 	"strings"
 
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/internal/thousands"
 )
 
 // stagePicture draws the waves, slices or steps around the selected one.
@@ -96,7 +96,7 @@ func (page *pipelinePage) card(index int, hosts pipeline.HostProgress) stageCard
 	var counts []string
 	for _, s := range shares {
 		if s.n > 0 {
-			counts = append(counts, fmt.Sprint(s.n, " ", s.word))
+			counts = append(counts, thousands.Format(s.n)+" "+s.word)
 		}
 		if total <= maxCardCells {
 			card.Cells = append(card.Cells, slices.Repeat([]string{s.class}, s.n)...)
