@@ -131,7 +131,7 @@ func commandOf(cmd any) string {
 // output.
 func Headline(message string) string {
 	first, rest, _ := strings.Cut(strings.TrimSpace(message), "\n")
-	if rest = strings.TrimSpace(rest); rest != "" && strings.HasPrefix(first, "non-zero return code") {
+	if rest = strings.TrimSpace(rest); rest != "" && strings.Contains(first, "non-zero return code") {
 		first += ": " + strings.TrimSpace(rest[strings.LastIndexByte(rest, '\n')+1:])
 	}
 	return first

@@ -13,6 +13,8 @@ func TestHeadlineHasLastOutputLine(t *testing.T) {
 		"No space left\non /var":             "No space left",
 		"non-zero return code (exit code 1)": "non-zero return code (exit code 1)",
 		"non-zero return code (exit code 3)\nreading x\nline 7: no key\n": "non-zero return code (exit code 3): line 7: no key",
+
+		"The command exited with a non-zero return code. (exit code 1)\nno key": "The command exited with a non-zero return code. (exit code 1): no key",
 	} {
 		if got := record.Headline(message); got != want {
 			t.Errorf("%q: %q, want %q", message, got, want)
