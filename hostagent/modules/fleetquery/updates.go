@@ -89,9 +89,9 @@ func (q *patchQuery) updates(found updates.Packages, onlySecurity bool, part str
 	if onlySecurity {
 		noun = "security update"
 	}
-	text := "no " + noun + "s"
+	text := "no " + noun + "s" + matching(part)
 	if len(due) > 0 {
-		text = plural.Count(len(due), noun)
+		text = plural.Count(len(due), noun) + matching(part)
 		if security > 0 && !onlySecurity {
 			text += fmt.Sprintf(" (%d security)", security)
 		}
@@ -131,9 +131,17 @@ func (q *patchQuery) services(found updates.Services, part string) (termResult, 
 		}
 	}
 	if len(names) == 0 {
-		return termResult{"no outdated services", false}, nil
+		return termResult{"no outdated services" + matching(part), false}, nil
 	}
-	return termResult{plural.Count(len(names), "outdated service") + ": " + someNames(names), true}, nil
+	return termResult{plural.Count(len(names), "outdated service") + matching(part) + ": " + someNames(names), true}, nil
+}
+
+// matching qualifies a count that covers only the names that contain part.
+func matching(part string) string {
+	if part == "" {
+		return ""
+	}
+	return fmt.Sprintf(" matching %q", part)
 }
 
 // someNames returns the first of the sorted names, and how many others there are.
