@@ -22,6 +22,7 @@
     uses_apt: "{{ ansible_facts.pkg_mgr == 'apt' }}"
     no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
+    excused: "{{ ignored_units | list + ignored_units | map('regex_replace', '$', '.service') | list }}"
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
     lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}\n{{ dnf_left.stdout | default('') }}"
     held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
@@ -32,13 +33,14 @@
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
+    leftovers: "{{ found | select('match', 'leftover ') | map('replace', 'leftover ', '', 1) | list }}"
     reboot_reasons: "{{ found | select('match', 'reboot ') | map('replace', 'reboot ', '', 1) | list }}"
     reboots: "{{ patch_reboot | default(true) | bool and reboot_reasons | length > 0 }}"
     before: "{{ units_before.stdout | default('') }}"
     after: "{{ units_after.stdout | default('') }}"
     expected: "{{ before | regex_findall('(?:enabled|stopped) (.+)' if reboots | bool else '(?:running|stopped) (.+)') | unique }}"
-    failing: "{{ after | regex_findall('failed (.+)') | difference(ignored_units) }}"
-    stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | difference(ignored_units) }}"
+    failing: "{{ after | regex_findall('failed (.+)') | difference(excused) }}"
+    stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | difference(excused) }}"
 
   tasks:
     - name: Check the host and the variables
@@ -277,7 +279,7 @@
 
     - name: Find what still runs old code
       ansible.builtin.shell: &find_outdated |
-        # Prints "reboot REASON", "restart UNIT" and "reexec".
+        # Prints "reboot REASON", "restart UNIT", "leftover UNIT" and "reexec".
         export LC_ALL=C
         flavor() { echo "$1" | sed -E 's/^([0-9][^-]*-)+//; s/^[0-9][^+]*(uek|\.rt|elrepo)[^+]*/\1/; s/^[0-9][^+]*//'; }
         started() { sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20; }
@@ -331,6 +333,9 @@
             *Type=oneshot* | *Transient=yes*) continue ;;  # a job, which would run twice
             *RefuseManualStop=yes*) echo "reboot $unit cannot be restarted"; continue ;;
           esac
+          case $(systemctl is-enabled -- "$unit" 2>/dev/null) in  # older versions print nothing without a file
+            '' | not-found | masked*) echo "leftover $unit"; continue ;;
+          esac
           # A process that is older than the main one has outlived a restart.
           main=$(systemctl show -p MainPID --value -- "$unit")
           if [ "$main" != 0 ] && [ "$(started "$pid")" -ge "$(started "$main")" ]; then echo "restart $unit"; fi
@@ -371,6 +376,11 @@
       ansible.builtin.debug:
         msg: "A reboot is required: {{ reboot_reasons | join('; ') }}"
       when: not reboots | bool and reboot_reasons | length > 0
+
+    - name: Report the services that cannot be restarted
+      ansible.builtin.debug:
+        msg: "Removed or masked, but still running old code: {{ leftovers | join(', ') }}"
+      when: not reboots | bool and leftovers | length > 0
 
     # A unit that was failed before this run counts too, since an earlier attempt may have broken it.
     # One that crashes and is restarted forever never reaches the state "failed".

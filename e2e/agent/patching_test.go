@@ -62,6 +62,16 @@ func (h patchedHost) wantAutomaticMark(name string) {
 	}
 }
 
+// wantOnlyInstalledUnitsToRestart patches a host on which a purged and a masked unit still run.
+func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
+		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
+		systemctl start masked purged; systemctl mask masked; rm purged.service /opt/leftover`)
+	h.Want(h.patch(0, "changed=1 "), 0, 0, "still running old code: masked.service, purged.service")
+	h.MustExec("h1", "systemctl stop masked purged")
+}
+
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
 func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 	h.T.Helper()
@@ -202,6 +212,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 		echo 'deb [trusted=yes] file:/srv/security ./' >/etc/apt/sources.list.d/security.list; apt-get -qq update`)
 	before := h.files()
 	h.ask("security updates", 0, "yes", "1 security update: fixed")
+	h.ask("security updates contains daemon", 0, `no security updates matching "daemon"`)
 	if after := h.files(); after != before {
 		t.Errorf("expected the question to change no file, got\n%s\ninstead of\n%s", after, before)
 	}
@@ -217,7 +228,8 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.ask("updates and not security updates", 0, "yes", "2 updates: daemon, kept (kept back)")
 	h.MustExec("h1", "apt-get -qq install daemon")
 	h.ask("outdated services", 0, "yes", "1 outdated service: daemon")
-	h.patch(0, "changed=1 ")
+	h.ask("outdated services contains ssh", 0, `no outdated services matching "ssh"`)
+	h.wantOnlyInstalledUnitsToRestart()
 	h.ask("outdated services", 0, "no outdated services")
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
 
@@ -225,7 +237,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.wantOtherNamesToBeRefused()
 	h.wantBrokenServicesToFailPatch(repository)
 	h.patch(2, "daemon.service. Stopped: exits.service.") // a second attempt does not excuse them
-	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits.service"]}`)
+	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits"]}`)
 	h.patch(2, "must be true or false", "-e", "patch_security_only=ture")
 	h.patch(2, "names without versions", "-e", `{"patch_packages": ["fixed=3"], "patch_security_only": true}`)
 	h.wantInterruptToFinishInstallation(repository)

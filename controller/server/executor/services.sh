@@ -31,7 +31,7 @@ printf '%s\n' "$units" | awk -v RS= -v OFS=, -v booted="${booted#*=}" -F '\n' '{
   if (booted == 0 || unit["InactiveExitTimestampMonotonic"] <= booted) kind = "started_at_boot"
   print kind, unit["Id"], unit["ActiveExitTimestamp"], unit["InactiveExitTimestamp"]
 }' | while IFS=, read -r kind unit time started; do
-  case " $ignored " in *" $unit "*) continue ;; esac
+  case " $ignored " in *" $unit "* | *" ${unit%.service} "*) continue ;; esac
   time=$(date -d "$time" +%s)
   [ "$time" -ge "$began" ] || continue
   case $kind in
