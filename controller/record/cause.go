@@ -49,6 +49,14 @@ func (b *Builder) warning(l *Message) {
 // AllOffline is the Cause of a run whose hosts are all pending, and that had no error.
 const AllOffline = "All hosts are offline."
 
+const noTaskRan = "No task ran on any host."
+
+// RanNoTask reports whether a run with this state and Cause had hosts but no task, as when its
+// tags select none.
+func (s State) RanNoTask(cause string) bool {
+	return s == StateNoHosts && strings.HasPrefix(cause, noTaskRan)
+}
+
 // Cause explains why a run ended with an error, had no hosts, or lacked a part of its
 // inventory. It is "" for other runs. The first line is a summary.
 func (r *Report) Cause() string {
@@ -78,7 +86,7 @@ func (r *Report) Cause() string {
 	case r.Hosts != nil && len(r.Hosts.Hosts) == 0:
 		summary = "The inventory has no hosts."
 	case len(r.patterns) == 0:
-		summary = "No task ran on any host."
+		summary = noTaskRan
 	default:
 		summary = "No host matches " + strings.Join(r.patterns, ", ")
 		if r.Hosts != nil && r.Limit != "" {

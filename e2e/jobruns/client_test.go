@@ -16,10 +16,12 @@ import (
 
 const clientJobs = `defaults: {inventory: hosts}
 jobs:
-  broken: {playbook: broken.yml, prompts: {size: {type: number, default: 1}}}
+  broken: {playbook: broken.yml, launch: [tags], prompts: {size: {type: number, default: 1}}}
   slow: {playbook: slow.yml, schedules: [{name: yearly, cron: "0 0 1 7 *", zone: UTC}]}
   unchecked: {playbook: unchecked.yml}
   steps: {steps: [unchecked]}
+  guarded: {playbook: slow.yml, approve: leads}
+  gated: {steps: [guarded]}
 `
 
 func TestServerIsOperatedFromTheCommandLine(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
+	"volant/controller/server/client"
 )
 
 // job is the part of the API's job that the commands show.
@@ -30,6 +31,19 @@ type job struct {
 	Failures  []failure
 	LastRun   run       `json:"last_run"`
 	NextRun   time.Time `json:"next_run_at"`
+	Pipeline  *client.Pipeline
+	Check     bool `json:"pipeline_check"`
+}
+
+// status prefers the job's pipeline, since its last run is at most one stage of that.
+func (j *job) status() string {
+	switch {
+	case j.Pipeline == nil:
+		return j.LastRun.statusWithMode()
+	case j.Check:
+		return pipelineStatus(j.Pipeline) + " (check)"
+	}
+	return pipelineStatus(j.Pipeline)
 }
 
 type schedule struct {
@@ -92,7 +106,7 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if opt.Action == "list" {
 		return listAll(ctx, r, "jobs", filters{"project": opt.Project}.query(), "JOB\tAPPROVAL\tLAST RUN\tNEXT RUN\tDESCRIPTION", func(j job) []string {
-			return []string{j.Project + "/" + j.Name, cmp.Or(j.Rules.Approve, "-"), j.LastRun.statusWithMode(), localTime(j.NextRun), j.Description}
+			return []string{j.Project + "/" + j.Name, cmp.Or(j.Rules.Approve, "-"), j.status(), localTime(j.NextRun), j.Description}
 		})
 	}
 
@@ -182,6 +196,9 @@ func (r *remote) showJob(j job) error {
 	}
 	for _, s := range j.Schedules {
 		d.add("Schedule "+s.ID, s.String())
+	}
+	if j.Pipeline != nil {
+		d.add("Last pipeline", fmt.Sprint(j.Pipeline.ID), j.status())
 	}
 	if j.LastRun.ID != "" {
 		d.add("Last run", j.LastRun.ID, j.LastRun.statusWithMode())

@@ -88,12 +88,16 @@ func (r *remote) listPipelines(ctx context.Context, opt *itemOptions) error {
 		return err
 	}
 	return printList(r, items, "ID\tJOB\tKIND\tSTATUS\tSTARTED\tMESSAGE", func(p client.Pipeline) []string {
-		status := label(string(p.Status))
-		if p.Status == model.PipelineSucceeded && len(p.Held) > 0 {
-			status += " (hosts left out)" // its first word stays the value of --status
-		}
-		return []string{fmt.Sprint(p.ID), p.Project + "/" + p.Job, p.Kind, status, localTime(p.StartedAt), p.Message}
+		return []string{fmt.Sprint(p.ID), p.Project + "/" + p.Job, p.Kind, pipelineStatus(&p), localTime(p.StartedAt), p.Message}
 	})
+}
+
+func pipelineStatus(p *client.Pipeline) string {
+	status := label(string(p.Status))
+	if p.Status == model.PipelineSucceeded && len(p.Held) > 0 {
+		status += " (hosts left out)" // its first word stays the value of --status
+	}
+	return status
 }
 
 func (r *remote) showPipeline(ctx context.Context, id int64) error {
@@ -107,6 +111,9 @@ func (r *remote) showPipeline(ctx context.Context, id int64) error {
 	}
 	lines := []string{p.Summary()}
 	for _, s := range p.Stages {
+		if s.Number == p.Stage && p.WaitingFor != "" {
+			s.Status, s.Message = "waiting", p.WaitingFor
+		}
 		lines = append(lines, s.Summary())
 		for _, a := range s.Attempts {
 			if a.Run != "" {

@@ -21,6 +21,7 @@ type request struct {
 	RunStatus  string                `json:"run_status"`
 	UndoResult string                `json:"undo_result"`
 	NoHosts    bool                  `json:"no_hosts_matched"`
+	NoTask     bool                  `json:"no_task_ran"`
 	Requester  struct{ Name string } `json:"requested_by"`
 	Requested  time.Time             `json:"requested_at"`
 	MayApprove bool                  `json:"may_approve"`
@@ -33,6 +34,9 @@ type request struct {
 func (q *request) outcome() string {
 	if q.NoHosts && q.Pipeline == "" {
 		return noHostsMatched
+	}
+	if q.NoTask && q.Pipeline == "" {
+		return noTaskRan
 	}
 	return label(cmp.Or(q.Pipeline, q.UndoResult, q.RunStatus, q.Status))
 }

@@ -40,6 +40,7 @@ type run struct {
 
 	Check, Truncated bool
 	NoHosts          bool           `json:"no_hosts_matched"`
+	NoTask           bool           `json:"no_task_ran"`
 	UndoResult       string         `json:"undo_result"`
 	Subject          string         `json:"commit_subject"`
 	Started          time.Time      `json:"started_at"`
@@ -67,11 +68,17 @@ func (t *currentTask) addTo(d *details) {
 	}
 }
 
-const noHostsMatched = "No hosts matched"
+const (
+	noHostsMatched = "No hosts matched"
+	noTaskRan      = "No task ran"
+)
 
 func (v *run) status() string {
 	if v.NoHosts {
 		return noHostsMatched
+	}
+	if v.NoTask {
+		return noTaskRan
 	}
 	return label(cmp.Or(v.UndoResult, v.Status))
 }

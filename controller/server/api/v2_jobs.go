@@ -52,6 +52,8 @@ type Job struct {
 	InWindow     bool                    `json:"in_window" doc:"Whether a maintenance window allows changes now"`
 	NextRunAt    time.Time               `json:"next_run_at,omitzero"`
 	LastRun      *Run                    `json:"last_run,omitempty"`
+	Pipeline     *Pipeline               `json:"pipeline,omitempty" doc:"The latest pipeline, unless a run has started since it ended. Its status is that of the job"`
+	Check        bool                    `json:"pipeline_check,omitempty" doc:"That pipeline is in check mode"`
 	Failures     List[model.Failure]     `json:"failures" doc:"Current failures of the job and its project"`
 
 	job *jobs.Job
@@ -169,6 +171,7 @@ func (v *v2) addJobState(ctx context.Context, list []Job) error {
 	latest, runsErr := v.History.Index.LatestRuns(ctx)
 	failures, failuresErr := v.Services.Projects.Failures(ctx)
 	next, nextErr := v.Scheduler.NextTimes(ctx)
+	pipelines, pipelinesErr := v.Services.DB.LatestPipelines(ctx)
 	for i := range list {
 		j := &list[i]
 		name := j.Project + "/" + j.Name
@@ -179,13 +182,20 @@ func (v *v2) addJobState(ctx context.Context, list []Job) error {
 			v.describeRuns(ctx, last)
 			j.LastRun = new(runOf(last))
 		}
+		if p := model.LeadingPipeline(pipelines[name], latest[name]); p != nil {
+			q, err := v.Services.DB.Request(ctx, p.ID)
+			if err != nil {
+				return err
+			}
+			j.Pipeline, j.Check = new(pipelineOf(p)), q != nil && q.Options.Check
+		}
 		schedules, err := v.Scheduler.Schedules(ctx, j.Project, j.job, upcomingTimes)
 		if err != nil {
 			return err
 		}
 		j.Schedules = each(schedules, scheduleOf)
 	}
-	return errors.Join(runsErr, failuresErr, nextErr)
+	return errors.Join(runsErr, failuresErr, nextErr, pipelinesErr)
 }
 
 func definitionOf(project string, j *jobs.Job) Job {

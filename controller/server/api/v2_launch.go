@@ -166,5 +166,18 @@ func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*mode
 		return nil, err
 	}
 	project, job, _ := strings.Cut(f.Job, "/")
+	definition, err := v.Services.Projects.VisibleJob(ctx, project, job)
+	if err != nil {
+		return nil, err
+	}
+	var mixed []string
+	if o.Answers, mixed, err = v.Services.Requests.FindingAnswers(ctx, project, definition, o.Hosts); err != nil {
+		return nil, err
+	}
+	for _, name := range mixed {
+		if _, given := o.Values[name]; !given {
+			return nil, model.Conflict("The last runs on these hosts had different values for the prompt " + name + ". Set it, or select fewer hosts.")
+		}
+	}
 	return v.Services.Requests.Submit(ctx, project, job, o, in.Body.Reason)
 }

@@ -43,6 +43,7 @@ type Request struct {
 	RunStatus  RunStatus       `json:"run_status,omitempty" doc:"The outcome of a finished request's run, while the server has that"`
 	UndoResult string          `json:"undo_result,omitempty" doc:"As in its run"`
 	NoHosts    bool            `json:"no_hosts_matched,omitempty" doc:"As in its run"`
+	NoTask     bool            `json:"no_task_ran,omitempty" doc:"As in its run"`
 	Parameters List[Parameter] `json:"parameters,omitempty" doc:"What it runs, in the words of its page. Omitted from lists"`
 
 	PlanRequest int64  `json:"plan_request_id,omitempty" doc:"The check request that makes its plan"`
@@ -180,7 +181,7 @@ func (v *v2) addOutcomes(ctx context.Context, list []Request) error {
 	for i, q := range list {
 		if r := runs[q.Run]; r != nil && r.State != record.StateRunning { // the index may lag
 			list[i].RunStatus, list[i].UndoResult = runStatusOf(r.State, r.Check), r.UndoResult
-			list[i].NoHosts = r.MatchedNoHosts()
+			list[i].NoHosts, list[i].NoTask = r.MatchedNoHosts(), r.RanNoTask()
 		}
 	}
 	return err

@@ -30,6 +30,10 @@ type Pipeline struct {
 	Actions   []string            `json:"actions"`
 	Stages    []Stage             `json:"stages"`
 
+	// WaitingFor is why the request of the stage with the number Stage has not started.
+	WaitingFor string `json:"waiting_for"`
+	Stage      int    `json:"stage"`
+
 	UndoWarnings []string `json:"undo_warnings"`
 }
 

@@ -225,3 +225,12 @@ type Parent struct {
 	Repeat    bool      `json:"repeat,omitempty" doc:"An earlier attempt of the stage may have made some of its changes"`
 	Automatic bool      `json:"automatic,omitempty" doc:"A stage for on_failure: undo or rollback, which needs no approval and no window"`
 }
+
+// LeadingPipeline returns a job's latest pipeline if it determines the job's status, or nil if a
+// later run does.
+func LeadingPipeline(p *Pipeline, last *Run) *Pipeline {
+	if p != nil && !p.State.Open() && last != nil && last.Started.After(p.Finished) {
+		return nil
+	}
+	return p
+}

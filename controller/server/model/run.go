@@ -85,8 +85,11 @@ const NoTargetError = "Specified inventory, host pattern and/or --limit leaves u
 
 // MatchedNoHosts reports whether the plays or the limit of the run selected no host.
 func (r *Run) MatchedNoHosts() bool {
-	return r.State.HasNoHosts() || r.Error == NoTargetError
+	return (r.State.HasNoHosts() && !r.RanNoTask()) || r.Error == NoTargetError
 }
+
+// RanNoTask reports whether the run had hosts, but no task for them.
+func (r *Run) RanNoTask() bool { return r.State.RanNoTask(r.Error) }
 
 // Duration returns 0 for a run that has not finished.
 func (r *Run) Duration() time.Duration {

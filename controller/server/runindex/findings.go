@@ -276,6 +276,25 @@ func (h *History) JobFindings(ctx context.Context, job string, limit []string) (
 	return findings, omitted, nil
 }
 
+// FindingRuns returns the runs that left some hosts out of sync in a job. A Finding has only the
+// latest of its runs.
+func (h *History) FindingRuns(ctx context.Context, job string, hosts []string) ([]string, error) {
+	fleet, err := h.cachedFleet(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	hosts = slices.Sorted(slices.Values(hosts))
+	var runs []string
+	for _, r := range fleet.outOfSync.results {
+		_, wanted := slices.BinarySearch(hosts, fleet.hosts[r.Host])
+		if wanted && fleet.outOfSync.jobs[r.Job].Name == job {
+			runs = append(runs, r.Run)
+		}
+	}
+	slices.Sort(runs)
+	return slices.Compact(runs), nil
+}
+
 // RunFindings returns all findings of a run on the hosts on which it is its job's last one.
 // Those that are silenced at a time are returned separately.
 func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (open, silenced []*Finding, err error) {

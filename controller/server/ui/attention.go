@@ -169,7 +169,7 @@ func (p *fleetPages) failedJobItems(ctx context.Context, page *fleetPage) (items
 		for _, job := range project.Jobs {
 			name := project.Name + "/" + job.Name
 			run, q := runs[name], notStarted[name]
-			switch pipeline := leading(pipelines[name], run); {
+			switch pipeline := model.LeadingPipeline(pipelines[name], run); {
 			case job.Adhoc != nil, listed[name]:
 			case q != nil:
 				items = append(items, attentionItem{requestStatus(q), name + " did not start", oneLine(q.Error), fmt.Sprint("/requests/", q.ID)})

@@ -50,7 +50,7 @@ type listedJob struct {
 	Project, FullName string
 	Last              *model.Run      // nil for none
 	Next              time.Time       // by its schedules, zero for none
-	Pipeline          *model.Pipeline // see leading
+	Pipeline          *model.Pipeline // see model.LeadingPipeline
 	Strip             *strip
 	MayRun            bool
 }
@@ -122,7 +122,7 @@ func (p *jobPages) listJobs(ctx context.Context, page *jobsPage, visible []*proj
 	for _, project := range visible {
 		for _, j := range project.Jobs {
 			name := project.Name + "/" + j.Name
-			line := &listedJob{Job: j, Project: project.Name, FullName: name, Last: last[name], Next: next[name], Pipeline: leading(pipelines[name], last[name])}
+			line := &listedJob{Job: j, Project: project.Name, FullName: name, Last: last[name], Next: next[name], Pipeline: model.LeadingPipeline(pipelines[name], last[name])}
 			if (only == "" || only == project.Name) && (status == "" || status == line.status() && j.Adhoc == nil) {
 				lines = append(lines, line)
 			}

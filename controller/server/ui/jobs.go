@@ -56,7 +56,7 @@ type jobPage struct {
 	Last      *model.Run        // nil for none
 	Commit    model.Commit      // of the project
 	Pipelines []*model.Pipeline // the latest
-	Leading   *model.Pipeline   // see leading
+	Leading   *model.Pipeline   // see model.LeadingPipeline
 	Strip     *strip
 	Durations *durationChart
 	Watching  *jobWatching
@@ -222,7 +222,7 @@ func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage) (err error)
 	page.Commit = commitOf(ctx, p.Services.Projects, page.Project, p.Services.Projects.Commit(page.Project))
 	if err == nil {
 		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, model.PipelineQuery{Project: page.Project, Job: page.Job.Name, Limit: 5})
-		page.Leading = leading(cmp.Or(page.Pipelines...), page.Last)
+		page.Leading = model.LeadingPipeline(cmp.Or(page.Pipelines...), page.Last)
 	}
 	return cmp.Or(err, p.History.Index.SetParents(ctx, page.Runs))
 }

@@ -135,7 +135,7 @@ func (page *jobPage) Verbosities() []selectOption {
 }
 
 // otherPromptValues returns, as NAME=VALUE, the answers of the runs behind findings that differ from
-// the job's defaults. The form starts with the defaults, so its run would not be the one shown.
+// the job's defaults.
 func (p *jobPages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*runindex.Finding) (values []string) {
 	seen := map[string]bool{}
 	for _, f := range findings {

@@ -46,11 +46,3 @@ func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) error {
 	}
 	return p.show(w, r, http.StatusOK, "pipelines", &Page{Title: "Pipelines", Section: "pipelines", Live: "/live", Version: version, Data: page})
 }
-
-// leading returns a job's latest pipeline if it stands for the job's status, or nil if a later run does.
-func leading(p *model.Pipeline, last *model.Run) *model.Pipeline {
-	if p != nil && !p.State.Open() && last != nil && last.Started.After(p.Finished) {
-		return nil
-	}
-	return p
-}

@@ -36,6 +36,11 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 		t.Errorf("expected the page to have %s:\n%s", want, page)
 	}
 
+	const remediate = "/jobs/infra/site/remediate?limit=web1"
+	if strings.Contains(s.expect(remediate, `name="prompt.version" value="7"`), "hunter22") {
+		t.Error("expected the form to leave out the masked answer")
+	}
+
 	rerun := "/jobs/infra/site?on=all&again=" + id
 	s.expect(rerun, "the check of")
 	later := s.add(sample.Run{Begun: time.Now(), Job: "infra/site", Request: 2, Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
@@ -43,5 +48,18 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 		VALUES ('infra', 'site', 'over', '{}', 'ana', '', 0, $1)`, later)
 	if strings.Contains(s.expect(rerun, "Choose Preview"), "No changes on") {
 		t.Error("expected no prediction from a check with other prompt values")
+	}
+
+	for i, host := range []string{"web1", "web2"} {
+		run := s.add(sample.Run{Begun: time.Now().Add(time.Duration(i+1) * time.Second), Job: "infra/site", Request: int64(i + 3), Limit: host, Hosts: []string{host}, Tasks: []sample.Task{{
+			Name: "Configure",
+			On:   func(string) sample.Outcome { return sample.Outcome{Is: record.Failed} },
+		}}})
+		storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
+			VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, `{"answers": {"version": "for-`+host+`"}}`, run)
+	}
+	s.expect(remediate, `name="prompt.version" value="for-web1"`)
+	if strings.Contains(s.expect(remediate+",web2", "had different values"), "prompt.version") {
+		t.Error("expected no form for hosts with different prompt values")
 	}
 }

@@ -2,11 +2,13 @@ package ui
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
@@ -69,6 +71,7 @@ type remediatePage struct {
 	*jobPage
 	Names []string // of the hosts; none if the job has no findings on them
 	Verb  string
+	Mixed []string // see requests.Service.FindingAnswers
 }
 
 func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
@@ -97,6 +100,10 @@ func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	}
 	page.selectHosts(wanted)
 	page.Findings = p.withOwnDiffs(ctx, page.Findings)
+	if page.Launch.Answers, page.Mixed, err = p.Services.Requests.FindingAnswers(ctx, project, job, page.Names); err != nil {
+		return err
+	}
+	maps.DeleteFunc(page.Launch.Answers, func(name, _ string) bool { return record.SecretName(name) })
 	page.FoundBy = p.otherPromptValues(r, job, page.Findings)
 	page.Open = runspec.RulesOf(job).InWindow(p.Services.Now())
 	page.Admin = isAdmin(ctx)

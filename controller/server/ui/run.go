@@ -22,6 +22,7 @@ import (
 type runHead struct {
 	ID, Title, Tab string
 	State          record.State
+	Label          statusLabel
 	Check          bool
 	Sentence       string
 	Run            *record.Run
@@ -150,6 +151,10 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), runindex.StateOf(r), inCheckMode(r.Summary), r.Hosts, r.Took()
 	if r.End != nil && r.End.Error == model.NoTargetError {
 		h.State = record.StateNoHosts
+	}
+	h.Label = runLabel(h.State, h.Check)
+	if h.State.RanNoTask(r.Cause()) {
+		h.Label = noTaskLabel
 	}
 	h.StoppedHosts = runindex.StoppedHostsOf(r)
 	recaps := r.Recaps()

@@ -129,6 +129,8 @@ func hostStatus(s model.HostStatus) statusLabel {
 	return cmp.Or(hostLabels[s], hostLabels[model.HostUnknown])
 }
 
+var noTaskLabel = statusLabel{"failed", "No task ran"}
+
 // runLabel returns the label of a run. check is whether it ran in check mode.
 func runLabel(s record.State, check bool) statusLabel {
 	if s == record.StateChanged && check {
@@ -141,6 +143,9 @@ func runLabel(s record.State, check bool) statusLabel {
 func listedRunLabel(r *model.Run) statusLabel {
 	if r.UndoResult != "" {
 		return changeLabel(r.UndoResult, r.Check)
+	}
+	if r.RanNoTask() {
+		return noTaskLabel
 	}
 	if r.MatchedNoHosts() {
 		return runLabels[record.StateNoHosts]
