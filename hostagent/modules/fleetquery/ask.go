@@ -182,11 +182,20 @@ func installedVersions(ctx context.Context, c *native.Call, name string) ([]inst
 		if err != nil {
 			return nil, nil, err
 		}
+		pattern, wanted, qualified := strings.Cut(name, ":")
+		if qualified {
+			if wanted, err = dpkgArchitectureKey(ctx, c, wanted); err != nil {
+				return nil, nil, err
+			}
+		}
 		for n, architectures := range installed {
-			if ok, _ := path.Match(name, n); !ok {
+			if ok, _ := path.Match(pattern, n); !ok {
 				continue
 			}
-			for _, p := range architectures {
+			for architecture, p := range architectures {
+				if qualified && architecture != wanted {
+					continue
+				}
 				if p.State == packages.DpkgPartial {
 					return nil, nil, fmt.Errorf("%s %s is only partly installed", n, p.Version)
 				}
@@ -199,23 +208,44 @@ func installedVersions(ctx context.Context, c *native.Call, name string) ([]inst
 		return out, packages.CompareDeb, nil
 	}
 	if file, _ := packages.RPMStamp(); file != "" {
-		bin, ok := c.BinPath("rpm")
-		if !ok {
-			return nil, nil, errors.New("rpm was not found")
+		out, err := rpmVersions(ctx, c, name)
+		if i := strings.LastIndexByte(name, '.'); err == nil && len(out) == 0 && i > 0 {
+			out, err = rpmVersions(ctx, c, name[:i], "arch="+name[i+1:])
 		}
-		r, err := c.Run(ctx, &native.Command{Argv: []string{bin, "-qa", "--qf", `%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`, name}, Env: []string{"LC_ALL=C"}, Reads: true})
-		if err != nil || r.RC != 0 {
-			return nil, nil, errors.New("rpm cannot list the packages")
-		}
-		for line := range strings.Lines(string(r.Stdout)) {
-			if n, v, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t"); ok {
-				out = append(out, installedPackage{n, v})
-			}
-		}
-		return out, packages.CompareRPM, nil
+		return out, packages.CompareRPM, err
 	}
 	out, err := apkVersions(name)
 	return out, packages.CompareApk, err
+}
+
+// dpkgArchitectureKey returns the key of an architecture in packages.Dpkg: "" unless it is foreign.
+func dpkgArchitectureKey(ctx context.Context, c *native.Call, architecture string) (string, error) {
+	r, err := c.Run(ctx, &native.Command{Argv: []string{"dpkg", "--print-architecture"}, Reads: true})
+	if err != nil || r.RC != 0 {
+		return "", errors.New("dpkg cannot report the architecture")
+	}
+	if architecture == "all" || architecture == strings.TrimSpace(string(r.Stdout)) {
+		return "", nil
+	}
+	return architecture, nil
+}
+
+// rpmVersions returns the installed packages that match all selectors of `rpm -qa`.
+func rpmVersions(ctx context.Context, c *native.Call, selectors ...string) (out []installedPackage, _ error) {
+	bin, ok := c.BinPath("rpm")
+	if !ok {
+		return nil, errors.New("rpm was not found")
+	}
+	r, err := c.Run(ctx, &native.Command{Argv: append([]string{bin, "-qa", "--qf", `%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`}, selectors...), Env: []string{"LC_ALL=C"}, Reads: true})
+	if err != nil || r.RC != 0 {
+		return nil, errors.New("rpm cannot list the packages")
+	}
+	for line := range strings.Lines(string(r.Stdout)) {
+		if n, v, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t"); ok {
+			out = append(out, installedPackage{n, v})
+		}
+	}
+	return out, nil
 }
 
 const apkInstalled = "/lib/apk/db/installed"

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"volant/hostagent/modules/packages"
+	"volant/internal/updates"
 )
 
 func TestComparedAppliesEachOperator(t *testing.T) {
@@ -21,6 +22,17 @@ func TestComparedAppliesEachOperator(t *testing.T) {
 	} {
 		if got := compared(c.have, c.op, c.want, packages.CompareDeb); got != c.is {
 			t.Errorf("%s %s %s: %v", c.have, c.op, c.want, got)
+		}
+	}
+}
+
+func TestUpdatesAreSelectedByPatternAndArchitecture(t *testing.T) {
+	for part, want := range map[string]bool{
+		"": true, "ssl": true, "lib*": true, "libssl3:amd64": true, "libssl3.amd64": true,
+		"libssl3:i386": false, "amd64": false, "tool*": false, "[": false,
+	} {
+		if got := selectsUpdate(part, updates.Update{Name: "libssl3", Arch: "amd64"}); got != want {
+			t.Errorf("%q: expected %t, got %t", part, want, got)
 		}
 	}
 }

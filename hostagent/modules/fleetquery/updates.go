@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -60,8 +61,7 @@ func (q *patchQuery) updates(found updates.Packages, onlySecurity bool, part str
 		return termResult{}, unknown("%s", found.Reason)
 	}
 	selected := slices.DeleteFunc(slices.Clone(found.Updates), func(u updates.Update) bool {
-		matches := strings.Contains(u.Name, part) || strings.Contains(u.Replaces, part)
-		return (onlySecurity && !u.Security) || !matches
+		return (onlySecurity && !u.Security) || !selectsUpdate(part, u)
 	})
 	if onlySecurity && len(selected) == 0 && !found.Security.Known {
 		return termResult{}, unknown("%s", found.Security.Reason)
@@ -125,7 +125,7 @@ func (q *patchQuery) services(found updates.Services, part string) (termResult, 
 	details.Status = found.Status
 	var names []string
 	for _, service := range found.Outdated {
-		if strings.Contains(service.Name, part) {
+		if nameContains(service.Name, part) {
 			details.Outdated = append(details.Outdated, service)
 			names = append(names, strings.TrimSuffix(service.Name, ".service"))
 		}
@@ -134,6 +134,20 @@ func (q *patchQuery) services(found updates.Services, part string) (termResult, 
 		return termResult{"no outdated services" + matching(part), false}, nil
 	}
 	return termResult{plural.Count(len(names), "outdated service") + matching(part) + ": " + someNames(names), true}, nil
+}
+
+// nameContains reports whether a name contains a part, which may have wildcards.
+func nameContains(name, part string) bool {
+	matches, _ := path.Match("*"+part+"*", name) // an invalid pattern is only text
+	return matches || strings.Contains(name, part)
+}
+
+// selectsUpdate is nameContains for an update. part may end with its architecture.
+func selectsUpdate(part string, u updates.Update) bool {
+	if i := strings.LastIndexAny(part, ".:"); i > 0 && part[i+1:] == u.Arch {
+		part = part[:i]
+	}
+	return nameContains(u.Name, part) || nameContains(u.Replaces, part)
 }
 
 // matching qualifies a count that covers only the names that contain part.
