@@ -83,7 +83,7 @@ func (m *mirror) managerFiles() string {
 func TestPackageVersions(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	profiles, cases := "default,redhat", []func(*mirror){upgradeInstallsPlannedVersions, droppedVersionIsStale}
+	profiles, cases := "default,redhat", []func(*mirror){upgradeInstallsPlannedVersions, pinnedVersionIsStale, droppedVersionIsStale}
 	if *versionProfiles != "" {
 		profiles = *versionProfiles
 		cases = append(cases, heldPackageIsStale, supersededNameIsApplied, skippedRepositoryIsShown,
@@ -103,6 +103,7 @@ func TestPackageVersions(t *testing.T) {
 func upgradeInstallsPlannedVersions(m *mirror) {
 	m.Publish(pkg{Name: "demo", Version: "1"}, pkg{Name: "other", Version: "1"})
 	m.install("demo other")
+	m.volant("ask demo"+m.pick(":all", ".noarch")+" and not demo"+m.pick(":s390x", ".s390x"), 0, "1 of 1 host")
 	m.Publish(pkg{Name: "demo", Version: "2", Requires: []string{"library"}}, pkg{Name: "library", Version: "1"})
 
 	before := m.managerFiles()
@@ -119,6 +120,17 @@ func upgradeInstallsPlannedVersions(m *mirror) {
 	if manual != "demo" {
 		m.T.Fatalf("expected only demo to be marked as manually installed, got %q", manual)
 	}
+}
+
+func pinnedVersionIsStale(m *mirror) {
+	if m.isDNF {
+		return
+	}
+	m.planTasks("apt: {name: demo, state: latest}", "demo  2 -> 3")
+	m.MustExec("h1", `printf 'Package: demo\nPin: version 2\nPin-Priority: 900\n' >/etc/apt/preferences.d/demo`)
+	m.volant("apply site.plan", 6, "a pin in apt's preferences blocks demo 3")
+	m.MustExec("h1", "rm /etc/apt/preferences.d/demo")
+	m.expect("demo", "2")
 }
 
 func droppedVersionIsStale(m *mirror) {

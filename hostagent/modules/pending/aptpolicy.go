@@ -90,3 +90,17 @@ func (p *aptPolicy) update(pkg debPackage, security map[string]bool) (updates.Up
 	}
 	return update, true
 }
+
+// AptPriorities returns the priorities in the output of `apt-cache policy`, by package and version.
+func AptPriorities(output string) map[string]map[string]int {
+	all := map[string]map[string]int{}
+	for name, policy := range parsePolicies(output) {
+		all[name] = map[string]int{}
+		for _, v := range policy.versions {
+			if other, seen := all[name][v.version]; !seen || v.priority > other {
+				all[name][v.version] = v.priority
+			}
+		}
+	}
+	return all
+}

@@ -113,12 +113,16 @@ func (a *apt) restrict(ctx context.Context, t *wire.Task, changes []transaction.
 		return nil, nil, err
 	}
 	settings := []string{
-		pins, setting("Dir::Etc::preferencesparts", empty), setting("Dir::Etc::sourcelist", os.DevNull), setting("Dir::Etc::sourceparts", empty),
+		setting("Dir::Etc::sourcelist", os.DevNull), setting("Dir::Etc::sourceparts", empty),
 		setting("Dir::Cache::pkgcache", ""), setting("Dir::Cache::srcpkgcache", ""), setting("APT::Default-Release", ""),
 	}
 	for _, c := range changes {
 		settings = append(settings, setting("APT::Sources::With::", a.file(c)))
 	}
+	if err := a.checkPins(ctx, changes, strings.Join(settings, "")); err != nil {
+		return nil, nil, err
+	}
+	settings = append(settings, pins, setting("Dir::Etc::preferencesparts", empty))
 
 	t = without(t, "default_release", "default-release")
 	a.dropUninstalled(t)

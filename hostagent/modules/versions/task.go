@@ -95,14 +95,24 @@ func Run(ctx context.Context, host Host, sent *wire.Task) (*wire.Outcome, error)
 		}
 	}
 	out, err := x.run(ctx, t)
-	if unavailable, ok := errors.AsType[*unavailableError](err); ok && ctx.Err() == nil {
-		why := "the packages cannot be downloaded: " + unavailable.Error()
+	if why := whyUnavailable(err); why != "" && ctx.Err() == nil {
 		return withAnswer(failure("No package was changed, because "+why+"."), &transaction.Answer{Unavailable: why}), nil
 	}
 	if err != nil && ctx.Err() == nil {
 		return failure("The versions of the packages cannot be determined: " + err.Error()), nil
 	}
 	return out, err
+}
+
+// whyUnavailable returns the text of transaction.Answer.Unavailable for an error, or "".
+func whyUnavailable(err error) string {
+	if unavailable, ok := errors.AsType[*unavailableError](err); ok {
+		return "the packages cannot be downloaded: " + unavailable.Error()
+	}
+	if pinned, ok := errors.AsType[*pinnedError](err); ok {
+		return pinned.Error()
+	}
+	return ""
 }
 
 func (x *task) run(ctx context.Context, t *wire.Task) (_ *wire.Outcome, err error) {

@@ -100,3 +100,16 @@ func TestPurgeLeavesNoDirectory(t *testing.T) {
 		t.Errorf("expected %s to be removed", root)
 	}
 }
+
+func TestOnlyAPreferredOlderVersionBlocksAnUpgrade(t *testing.T) {
+	for _, c := range []struct {
+		version  string
+		priority int
+		want     bool
+	}{{"1", 990, false}, {"1", 1001, true}, {"2", 500, false}, {"2", 501, true}, {"3", 900, true}, {"5", 1001, false}} {
+		got := new(apt).prefersOlder(transaction.Change{Old: "2", New: "4"}, map[string]int{"4": 500, c.version: c.priority})
+		if got != c.want {
+			t.Errorf("version %s at priority %d: expected %t, got %t", c.version, c.priority, c.want, got)
+		}
+	}
+}
