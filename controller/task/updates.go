@@ -9,12 +9,12 @@ import (
 	"volant/internal/transaction"
 )
 
-// noteUpgrades tells the collector if the changes of a new plan upgrade a package.
+// noteUpgrades tells the collector which changes of a new plan upgrade a package.
 func (p *packageTask) noteUpgrades(changes []transaction.Change) {
 	opt := &p.host.runner.opt
-	replaces := func(c transaction.Change) bool { return c.Old != "" && c.New != "" }
-	if opt.Updates != nil && opt.Hold == nil && p.args.Upgrades() && slices.ContainsFunc(changes, replaces) {
-		opt.Updates.Upgradable(p.host.targetName())
+	if opt.Updates != nil && opt.Hold == nil && p.args.Upgrades() {
+		addsOrRemoves := func(c transaction.Change) bool { return c.Old == "" || c.New == "" }
+		opt.Updates.Upgradable(p.host.targetName(), slices.DeleteFunc(slices.Clone(changes), addsOrRemoves))
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"volant/controller/record"
 	"volant/internal/masking"
 	"volant/internal/py/value"
+	"volant/internal/transaction"
 	"volant/internal/updates"
 	"volant/stage"
 	"volant/wire"
@@ -37,7 +38,7 @@ type Collector struct {
 
 	mu         sync.Mutex // guards the fields below
 	logins     map[string]login
-	upgradable map[string]bool // hosts for which a plan has found an upgrade
+	upgradable map[string][]transaction.Change // the upgrades that a plan has found, by host
 }
 
 // login is a way to run a module on a host. It implements ask.Host.
@@ -51,7 +52,7 @@ type login struct {
 // record.Updates.AllHosts.
 func New(write func(record.Line), masker *masking.Masker, allHosts bool) *Collector {
 	write(&record.Updates{AllHosts: allHosts})
-	return &Collector{write: write, masker: masker, logins: map[string]login{}, upgradable: map[string]bool{}}
+	return &Collector{write: write, masker: masker, logins: map[string]login{}, upgradable: map[string][]transaction.Change{}}
 }
 
 // Reached notes that a task has run on a host. become may be nil. A login as root replaces others.
@@ -75,20 +76,37 @@ func (c *Collector) Lost(host string) {
 	c.logins[host] = login{}
 }
 
-// Upgradable notes that the run, which only makes a plan, has found an upgrade for a host.
-func (c *Collector) Upgradable(host string) {
+// Upgradable notes that the run, which only makes a plan, has found upgrades for a host.
+func (c *Collector) Upgradable(host string, upgrades []transaction.Change) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.upgradable[host] = true
+	c.upgradable[host] = append(c.upgradable[host], upgrades...)
 }
 
-// checkAgainstPlan makes "no updates" unknown if the plan contradicts it. A plan uses a fresh copy
-// of the package lists, and the answer uses those of the host.
+// checkAgainstPlan handles an answer that lacks an upgrade of the plan. A plan uses a fresh copy of
+// the package lists, and the answer uses those of the host. The updates that it has stay listed,
+// but a missing one may be a security update.
 func (c *Collector) checkAgainstPlan(host string, answer updates.Packages) updates.Packages {
-	if !c.upgradable[host] || !answer.Known || slices.ContainsFunc(answer.Updates, updates.Update.Due) {
+	if len(c.upgradable[host]) == 0 || !answer.Known {
 		return answer
 	}
-	return updates.Unknown("a plan has found updates that the host's package lists do not offer").Packages
+	unknown := updates.Unknown("a plan has found updates that the host's package lists do not offer").Packages
+	if !slices.ContainsFunc(answer.Updates, updates.Update.Due) {
+		return unknown
+	}
+
+	offered := map[[2]string]bool{}
+	for _, u := range answer.Updates {
+		for _, name := range []string{u.Name, u.Name + ":" + u.Arch, u.Name + "." + u.Arch} {
+			offered[[2]string{name, u.Available}] = true
+		}
+	}
+	for _, upgrade := range c.upgradable[host] {
+		if !offered[[2]string{upgrade.Name, upgrade.New}] {
+			answer.Security = unknown.Security
+		}
+	}
+	return answer
 }
 
 // Collect asks the hosts, after the last task has ended. A failure gives unknown answers, and never

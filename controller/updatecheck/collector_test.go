@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"volant/controller/record"
+	"volant/internal/transaction"
 	"volant/internal/updates"
 )
 
 func TestHostWithPlannedUpgradeIsNotUpToDate(t *testing.T) {
 	c := New(func(record.Line) {}, nil, true)
-	c.Upgradable("planned")
+	c.Upgradable("planned", []transaction.Change{{Name: "tool", Old: "1", New: "2"}})
 	for _, test := range []struct {
 		host    string
 		pending []updates.Update
@@ -23,6 +24,21 @@ func TestHostWithPlannedUpgradeIsNotUpToDate(t *testing.T) {
 		answer := updates.Packages{Status: updates.Status{Known: true}, Updates: test.pending}
 		if got := c.checkAgainstPlan(test.host, answer); got.Known != test.known {
 			t.Errorf("%s with %v: expected known to be %v, got %+v", test.host, test.pending, test.known, got)
+		}
+	}
+}
+
+func TestSecurityUpdatesAreUnknownIfTheListsLackAPlannedUpgrade(t *testing.T) {
+	known := updates.Status{Known: true}
+	answer := updates.Packages{Status: known, Security: known, Updates: []updates.Update{{Name: "tool", Arch: "noarch", Available: "2"}}}
+	for upgrade, want := range map[transaction.Change]bool{
+		{Name: "tool", New: "2"}: true, {Name: "tool.noarch", New: "2"}: true,
+		{Name: "tool", New: "3"}: false, {Name: "library", New: "2"}: false,
+	} {
+		c := New(func(record.Line) {}, nil, true)
+		c.Upgradable("web1", []transaction.Change{upgrade})
+		if got := c.checkAgainstPlan("web1", answer); got.Security.Known != want || len(got.Updates) != 1 {
+			t.Errorf("%v: expected one update, and Security.Known to be %t, got %+v", upgrade, want, got)
 		}
 	}
 }
