@@ -107,7 +107,7 @@ func (c *updateCatalog) continueAges(ctx context.Context, before, now []store.Pe
 		if !found {
 			continue
 		}
-		keepsAge, security := succession(c.byID[earlier.ID], update)
+		keepsAge, security := UpdateSuccession(c.byID[earlier.ID], update)
 		if keepsAge {
 			p.Since = earlier.Since
 		}
@@ -122,9 +122,9 @@ func (c *updateCatalog) continueAges(ctx context.Context, before, now []store.Pe
 	return now, nil
 }
 
-// succession compares two updates of one package on one host. It returns whether the later one has
-// the age of the earlier one, and whether it is a security update.
-func succession(earlier, later record.Update) (keepsAge, security bool) {
+// UpdateSuccession compares two updates of one package on one host. It returns whether the later
+// one has the age of the earlier one, and whether it is a security update.
+func UpdateSuccession(earlier, later record.Update) (keepsAge, security bool) {
 	switch {
 	case later.Version == earlier.Version:
 		return true, later.Security || (earlier.Security && later.Installed == earlier.Installed)

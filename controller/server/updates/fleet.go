@@ -134,19 +134,45 @@ func merge(same []*Host) *Host {
 	h.names, h.pending = nil, slices.Clone(h.pending)
 	for _, other := range same {
 		h.names = append(h.names, other.names...)
-		rest := other.pending
-		for i := range h.pending {
-			p := &h.pending[i]
-			for len(rest) > 0 && rest[0].ID < p.ID {
-				rest = rest[1:]
-			}
-			if len(rest) > 0 && rest[0].ID == p.ID {
-				p.Since = min(p.Since, rest[0].Since)
-			}
-		}
+		h.continueAges(other.pending)
 	}
 	h.countSecurity()
 	return &h
+}
+
+// continueAges gives the host's updates the ages of those that they continue in an earlier answer.
+func (h *Host) continueAges(earlier []store.PendingUpdate) {
+	var changed []*store.PendingUpdate
+	rest := earlier
+	for i := range h.pending {
+		p := &h.pending[i]
+		for len(rest) > 0 && rest[0].ID < p.ID {
+			rest = rest[1:]
+		}
+		if len(rest) > 0 && rest[0].ID == p.ID {
+			p.Since = min(p.Since, rest[0].Since)
+		} else {
+			changed = append(changed, p)
+		}
+	}
+	if len(changed) == 0 {
+		return
+	}
+
+	all := h.catalog.updates
+	byPackage := make(map[string]*store.PendingUpdate, len(changed))
+	for _, p := range changed {
+		byPackage[all[p.ID].Package] = p
+	}
+	for _, before := range earlier {
+		p := byPackage[all[before.ID].Package]
+		if p == nil {
+			continue
+		}
+		if keepsAge, _ := runindex.UpdateSuccession(all[before.ID], all[p.ID]); keepsAge {
+			p.Since = min(p.Since, before.Since)
+		}
+	}
 }
 
 // Update is a version of a package that some hosts lack.

@@ -263,3 +263,16 @@ func TestTenThousandDifferentHostsLoadInASecond(t *testing.T) {
 		t.Errorf("loading took %s of CPU time, want at most a second", loading)
 	}
 }
+
+func TestAgeContinuesWhenAnotherJobSeesAChangedUpdate(t *testing.T) {
+	s := newSite(t)
+	held := lacks("web1", "1", "2", true)
+	held.Updates[0].Note = "held"
+	s.ask("infra/audit", 5, held)
+	s.ask("infra/patch", 3, lacks("web1", "1", "2", true))
+	s.wantUpdates("openssl 2 security 1 5d")
+	s.ask("infra/patch", 2, lacks("web1", "1", "3", true))
+	s.wantUpdates("openssl 3 security 1 5d")
+	s.ask("infra/patch", 1, lacks("web1", "3", "4", true))
+	s.wantUpdates("openssl 4 security 1 1d")
+}
