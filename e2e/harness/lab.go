@@ -205,6 +205,13 @@ func (l *Lab) Exec(host, cmd string) (string, int) {
 	return l.Run(time.Minute, "volant-lab", "exec", "--dir", l.Dir, host, cmd)
 }
 
+// Prioritize gives the processes of a systemd host, and those that they start, more CPU time than
+// other tests. It is for work that the agent gives up after a few seconds.
+func (l *Lab) Prioritize(host string) {
+	l.T.Helper()
+	l.MustExec(host, `for thread in /proc/[0-9]*/task/*; do renice -n -10 -p ${thread##*/} || [ ! -e $thread ] || exit; done`)
+}
+
 // Eventually waits until a command on a host prints want.
 func (l *Lab) Eventually(host, cmd, want string) {
 	l.T.Helper()

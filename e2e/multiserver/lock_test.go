@@ -114,6 +114,10 @@ func TestLockedProjects(t *testing.T) {
 	}
 	t.Setenv("PATH", os.Getenv("PATH")+":"+filepath.Dir(python))
 	t.Setenv("VOLANT_CORE_BEHAVIOR", "2.20") // like the server's ansible-core, it must not reach a locked project
+	index := galaxytest.NewIndex(t)
+	index.PublishInstalled(testneed.OldCore(t))
+	index.PublishInstalled(testneed.NewestCore(t))
+	t.Setenv("PIP_INDEX_URL", index.URL)
 	galaxy := galaxytest.New(t)
 	publish := func(version string) {
 		galaxy.PublishCollection("acme.tools", version, nil, galaxytest.Files{"roles/version/defaults/main.yml": "tools_version: " + version + "\n"})

@@ -120,7 +120,7 @@ jobs: {plain: {}, planned: {plan: true}, sliced: {slices: 2}}
 	s.serve(l, "")
 	release := func(page string) {
 		t.Helper()
-		s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+		s.sync()
 		for _, job := range []string{"plain", "planned", "sliced"} {
 			var request struct {
 				ID  int64

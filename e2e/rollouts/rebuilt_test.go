@@ -21,7 +21,7 @@ jobs:
 		"hosts":    read(t, l.Inventory()),
 	})
 	s.serve(l, "")
-	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+	s.sync()
 	s.run("watched")
 	s.run("converging")
 	s.shows("/jobs/infra/watched", "1 host watched")

@@ -57,7 +57,7 @@ func TestEditIsFoundAndRepaired(t *testing.T) {
 
 	// A pending commit changes the same file.
 	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, ""), "app.j2": "pending\n"})
-	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+	s.sync()
 	if err := s.user.Call(s.url+"/api/v2/jobs/infra/site/launch", `{"check": true}`, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func testRemediation(t *testing.T, keys string) {
 	s.shows(strings.Replace(s.rollOut("v1"), "pipelines", "requests", 1), `"status":"finished"`)
 
 	s.commit(map[string]string{"app.j2": "v2", "site.yml": playbook + "    - command: touch " + root + "/pending\n"})
-	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+	s.sync()
 	drift := func() {
 		t.Helper()
 		l.File("hosts/h1.motd", "edited")

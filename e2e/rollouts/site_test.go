@@ -94,7 +94,7 @@ func newPrometheus(t *testing.T, labels map[string]string, fetch func(host strin
 // serve starts the server with more settings, and logs in.
 func (s *site) serve(l *harness.Lab, settings string) {
 	s.t.Helper()
-	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\n", s.git.Dir)+settings)
+	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 10s}}\n", s.git.Dir)+settings)
 	cmd := harness.ServerCommand(filepath.Dir(config))
 	cmd.Env = harness.ServerEnviron(s.t.TempDir())
 	s.server = harness.StartServer(s.t, cmd)
@@ -134,12 +134,18 @@ func (s *site) commit(files map[string]string) {
 	s.git.Git("commit", "-q", "-m", "a change")
 }
 
+// sync makes the server fetch the last commit. Frequent polls would start thousands of programs.
+func (s *site) sync() {
+	s.t.Helper()
+	s.call("projects/infra/sync", "{}", nil)
+	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+}
+
 // rollOut commits the template app.j2 and starts the job. It returns the path of the rollout in the API.
 func (s *site) rollOut(template string) string {
 	s.t.Helper()
 	s.commit(map[string]string{"app.j2": template})
-	commit := s.git.Git("rev-parse", "HEAD")
-	testwait.Until(s.t, "the server has the commit", func() bool { return strings.Contains(s.user.Get(s.url+"/api/v2/projects").Body, commit) })
+	s.sync()
 	var request struct{ ID int64 }
 	if err := s.user.Call(s.url+"/api/v2/jobs/infra/site/launch", "{}", &request); err != nil {
 		s.t.Fatal(err)

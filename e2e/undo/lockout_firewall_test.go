@@ -80,6 +80,7 @@ func TestFirewallLockouts(t *testing.T) {
 	}, []lockoutCase{
 		{"firewalld", func(g *guarded) {
 			g.install("nftables firewalld")
+			g.Prioritize(g.host) // the guard's samples include firewall-cmd
 			g.sh("systemctl start firewalld && firewall-cmd --add-port=81/tcp --add-port=1024-65535/udp")
 			g.sh("firewall-cmd --policy=allow-host-ipv6 --add-port=83/tcp")
 

@@ -153,6 +153,7 @@ func testMemory(t *testing.T, l *harness.Lab) {
 		return kib
 	}
 	onSystemdHost(l, "touch /etc/zz.conf; mkdir /etc/data; cd /etc/data; head -c 42M /dev/urandom | split -b 1M - m; head -c 42M /dev/urandom | split -b 20K -a 3 - s")
+	l.Prioritize("h1") // the time for reading those files is limited
 	off := memory("off")
 	onSystemdHost(l, "echo old >/etc/zz.conf")
 	on := memory("on")

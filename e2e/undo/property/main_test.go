@@ -19,6 +19,9 @@ func TestMain(m *testing.M) { os.Exit(sandbox.Run(m, harness.RemoveBuilt)) }
 // systemDirs are the directories that a sandbox shows whole.
 var systemDirs = []string{"/bin", "/dev", "/etc", "/home", "/lib", "/lib64", "/proc", "/run", "/sbin", "/srv", "/sys", "/tmp", "/usr", "/var"}
 
+// largeUnusedDirs are the exceptions. They can have half of the files of a build server.
+var largeUnusedDirs = []string{"/usr/include", "/usr/lib/google-cloud-sdk", "/usr/share/doc", "/usr/share/icons", "/usr/share/man"}
+
 // newSandbox returns a sandbox that has the system and what the tests need. The undo of an account
 // searches the whole host, and caches and checkouts have hundreds of thousands of files.
 func newSandbox(t *testing.T) *sandbox.Sandbox {
@@ -41,6 +44,11 @@ func newSandbox(t *testing.T) *sandbox.Sandbox {
 		needed = append(needed, path, resolved)
 	}
 	hideOthers(t, "/", needed)
+	for _, dir := range largeUnusedDirs {
+		if harness.Exists(dir) {
+			sandbox.Tmpfs(t, dir)
+		}
+	}
 
 	return box
 }
