@@ -171,7 +171,7 @@ func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*mode
 		return nil, err
 	}
 	var mixed []string
-	if o.Answers, mixed, err = v.Services.Requests.FindingAnswers(ctx, project, definition, o.Hosts); err != nil {
+	if o.Answers, mixed, err = requests.FindingAnswers(ctx, v.Services.Env, project, definition, o.Hosts); err != nil {
 		return nil, err
 	}
 	for _, name := range mixed {

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 )
@@ -14,11 +15,11 @@ import (
 // FindingAnswers returns the prompt values of the runs that gave hosts their status in a job. A
 // remediation needs them to make the changes that the findings show. The prompts in which these
 // runs differ are returned as mixed, and have no answer. Secret answers are not stored.
-func (rs *Service) FindingAnswers(ctx context.Context, project string, job *jobs.Job, hosts []string) (answers map[string]string, mixed []string, err error) {
+func FindingAnswers(ctx context.Context, env *core.Env, project string, job *jobs.Job, hosts []string) (answers map[string]string, mixed []string, err error) {
 	if len(job.Prompts) == 0 {
 		return nil, nil, nil
 	}
-	origins, err := rs.requestsBehindStatus(ctx, project+"/"+job.Name, hosts)
+	origins, err := requestsBehindStatus(ctx, env, project+"/"+job.Name, hosts)
 	if err != nil || len(origins) == 0 {
 		return nil, nil, err
 	}
@@ -53,20 +54,20 @@ func answerOf(q *model.Request, job *jobs.Job, name string) string {
 
 // requestsBehindStatus returns the requests of the runs that gave hosts their status in a job. It
 // leaves out runs that have expired, and those of other servers.
-func (rs *Service) requestsBehindStatus(ctx context.Context, job string, hosts []string) ([]*model.Request, error) {
-	ids, err := rs.History.FindingRuns(ctx, job, hosts)
+func requestsBehindStatus(ctx context.Context, env *core.Env, job string, hosts []string) ([]*model.Request, error) {
+	ids, err := env.History.FindingRuns(ctx, job, hosts)
 	if err != nil {
 		return nil, err
 	}
 	var origins []*model.Request
 	for _, id := range ids {
-		_, run, err := rs.History.Summary(ctx, id)
+		_, run, err := env.History.Summary(ctx, id)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
 			return nil, err
 		}
-		q, err := rs.DB.Request(ctx, run.Request)
+		q, err := env.DB.Request(ctx, run.Request)
 		if err != nil {
 			return nil, err
 		}

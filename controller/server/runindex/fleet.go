@@ -182,7 +182,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err := h.db.View(ctx, func(db store.Reader) error { return rows.read(ctx, db, group) }); err != nil {
 		return nil, err
 	}
-	if err := rows.dropJobs(ctx, h.db.Reader, h.removedJobs(rows.jobs)); err != nil {
+	if err := rows.dropJobs(ctx, h.db.Reader, h.projects.removedJobs(rows.jobs)); err != nil {
 		return nil, err
 	}
 	convergences, err := h.Convergences(ctx, "", "", "")

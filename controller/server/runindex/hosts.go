@@ -86,7 +86,7 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 	}
 	for _, r := range s.results {
 		j := &HostJob{Job: s.jobs[r.Job].Name, State: currentStatus(&r), Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
-		if h.isRemoved(s.jobs[r.Job]) {
+		if h.projects.isRemoved(s.jobs[r.Job]) {
 			j.Removed, j.JobRemoved = true, true
 		}
 		j.Findings, j.Omitted = collect([]store.HostJob{r}, rows[r.Run], map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})

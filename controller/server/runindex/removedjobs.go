@@ -12,16 +12,16 @@ import (
 // stay in the index, and count again if the job returns. A host without another job is Unknown,
 // until it leaves its inventory.
 
-func (h *History) isRemoved(job store.IndexedJob) bool {
+func (p Projects) isRemoved(job store.IndexedJob) bool {
 	ofServer := string(job.Owner) == job.Name // a local or reported playbook can have any name
-	return ofServer && h.projects.Removed != nil && h.projects.Removed(job.Name)
+	return ofServer && p.Removed != nil && p.Removed(job.Name)
 }
 
 // removedJobs returns the IDs of the jobs that their projects no longer have.
-func (h *History) removedJobs(jobs map[int64]store.IndexedJob) map[int64]bool {
+func (p Projects) removedJobs(jobs map[int64]store.IndexedJob) map[int64]bool {
 	removed := map[int64]bool{}
 	for id, job := range jobs {
-		if h.isRemoved(job) {
+		if p.isRemoved(job) {
 			removed[id] = true
 		}
 	}

@@ -60,7 +60,7 @@ func (h *History) newReplay(ctx context.Context, start time.Time, hosts []int64,
 	if err != nil {
 		return nil, err
 	}
-	removed := h.removedJobs(jobs)
+	removed := h.projects.removedJobs(jobs)
 	p.current = exceptJobs(current, removed)
 	for _, row := range rows {
 		if removed[row.Job] {

@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 )
@@ -71,7 +72,7 @@ type remediatePage struct {
 	*jobPage
 	Names []string // of the hosts; none if the job has no findings on them
 	Verb  string
-	Mixed []string // see requests.Service.FindingAnswers
+	Mixed []string // see requests.FindingAnswers
 }
 
 func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
@@ -100,7 +101,7 @@ func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	}
 	page.selectHosts(wanted)
 	page.Findings = p.withOwnDiffs(ctx, page.Findings)
-	if page.Launch.Answers, page.Mixed, err = p.Services.Requests.FindingAnswers(ctx, project, job, page.Names); err != nil {
+	if page.Launch.Answers, page.Mixed, err = requests.FindingAnswers(ctx, p.Services.Env, project, job, page.Names); err != nil {
 		return err
 	}
 	maps.DeleteFunc(page.Launch.Answers, func(name, _ string) bool { return record.SecretName(name) })

@@ -42,7 +42,7 @@ func (a *apt) checkPins(ctx context.Context, changes []transaction.Change, onlyD
 		return nil
 	}
 
-	// The host's lists may be older than the plan. The mirror may be down, or have dropped a version.
+	// The host's lists may be older than the plan. The mirror may be down, or lack a version.
 	if fresh, err := a.freshLists(ctx); err == nil {
 		confirmed, dropped, _ := a.findPinned(ctx, fresh, release, blocked)
 		blocked, unlisted, _ = a.findPinned(ctx, fresh, release, unlisted)
