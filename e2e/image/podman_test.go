@@ -13,6 +13,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 var archive = flag.String("archive", "", "the archive that make image wrote; by default, the test builds one with the program in VOLANT_BIN")
@@ -42,9 +43,8 @@ func loadImage(t *testing.T) *podman {
 		if out, code := p.try("", "rm", "--all", "--force", "--time", "0"); code != 0 {
 			t.Errorf("removing the containers: %s", out)
 		}
-		if err := os.RemoveAll(dir); err != nil {
-			t.Error(err)
-		}
+		// The podman process that cleans up after a container may still create its lock files.
+		testwait.Until(t, "the removal of "+dir, func() bool { return os.RemoveAll(dir) == nil })
 	})
 	if p.archive == "" {
 		bin, err := harness.Binaries()
