@@ -41,6 +41,10 @@ if [ "$(id -u)" != 0 ]; then
   exit 0
 fi
 
+# Targets that run side by side take turns, so that none removes the policy while another needs it.
+exec 9<"$0"
+flock 9
+
 echo "packages: installing ${missing[*]}"
 log=$(mktemp)
 remove=("$log")
@@ -54,7 +58,7 @@ if [ ! -e $policy ]; then
 fi
 export DEBIAN_FRONTEND=noninteractive
 apt-get update -q >"$log" 2>&1 || true # an unrelated repository may be unreachable
-apt-get install -qy --no-install-recommends -o DPkg::Lock::Timeout=300 "${missing[@]}" >>"$log" 2>&1 || {
+apt-get install -qy --no-install-recommends -o DPkg::Lock::Timeout=300 "${missing[@]}" >>"$log" 2>&1 9<&- || {
   tail -n 20 "$log" >&2
   echo "packages: installation failed" >&2
   exit 1
