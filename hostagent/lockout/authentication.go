@@ -24,8 +24,9 @@ func (h *host) mayAuthenticate(r wire.LockoutRequest, user, settings string) boo
 	}
 
 	mayUsePassword := !r.Passwordless && (r.UID != 0 || enabled("permitrootlogin"))
+	mayUseKey := h.mayHaveKeys(r, user, values) && !h.lacksRevocationList(values)
 	usable := map[string]bool{
-		"publickey":            enabled("pubkeyauthentication") && h.mayHaveKeys(r, user, values),
+		"publickey":            enabled("pubkeyauthentication") && mayUseKey,
 		"password":             enabled("passwordauthentication") && mayUsePassword,
 		"keyboard-interactive": enabled("kbdinteractiveauthentication") && mayUsePassword,
 		"gssapi-with-mic":      enabled("gssapiauthentication"),
@@ -46,6 +47,16 @@ func (h *host) mayAuthenticate(r wire.LockoutRequest, user, settings string) boo
 	return slices.ContainsFunc(alternatives, func(required string) bool {
 		return !slices.ContainsFunc(strings.Split(required, ","), unusable)
 	})
+}
+
+// lacksRevocationList reports whether the file of RevokedKeys is missing, which revokes every key.
+func (h *host) lacksRevocationList(values map[string][]string) bool {
+	files := strings.Fields(strings.Join(values["revokedkeys"], " "))
+	if len(files) != 1 || !path.IsAbs(files[0]) {
+		return false
+	}
+	_, err := os.Stat(h.path(files[0]))
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // mayHaveKeys is false if sshd takes the keys of a user only from files that do not exist, or

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -15,6 +16,7 @@ import (
 type login struct {
 	name   string
 	root   bool
+	locked bool     // see host.passwordLocked
 	groups []string // nil if they are unknown
 	client netip.Addr
 }
@@ -30,6 +32,7 @@ func (h *host) sshdSettings(ctx context.Context, r wire.LockoutRequest) (login, 
 	if l.name == "" {
 		return l, ""
 	}
+	l.locked = h.passwordLocked(l.name)
 	if out, err := h.runner(ctx, command{args: []string{"id", "-Gnz", l.name}, within: groupsWithin}); err == nil {
 		l.groups = strings.FieldsFunc(string(out), func(c rune) bool { return c == 0 })
 	}
@@ -37,6 +40,14 @@ func (h *host) sshdSettings(ctx context.Context, r wire.LockoutRequest) (login, 
 	match := fmt.Sprintf("user=%s,host=%s,addr=%[2]s,laddr=%s,lport=%d", l.name, c.Client, c.Server, c.Port)
 	settings, _ := h.run(ctx, "", append([]string{"sshd", "-T", "-C", match}, h.sshdArguments()...)...) // testSSHD reports it
 	return l, settings
+}
+
+// passwordLocked reports whether a local account has a locked password, as the logins of cloud
+// images do. Without PAM, sshd refuses such an account even with a key.
+func (h *host) passwordLocked(name string) bool {
+	const maxSize = 16 << 20
+	shadow := string(usage.Head(h.path("/etc/shadow"), maxSize))
+	return strings.Contains("\n"+shadow, "\n"+name+":!")
 }
 
 // parseSettings returns the values in the output of sshd -T, by their options in lower case.
@@ -62,6 +73,8 @@ func (l login) deniedBy(settings string) string {
 	isGroup := func(pattern string) bool {
 		return slices.ContainsFunc(l.groups, func(group string) bool { return matchesWildcards(pattern, group) })
 	}
+	refusesRoot := func(mode string) bool { return mode == "no" || mode == "forced-commands-only" }
+	confines := func(dir string) bool { return dir != "none" && dir != "/" }
 
 	switch {
 	case slices.ContainsFunc(values["denyusers"], isUser):
@@ -72,7 +85,7 @@ func (l login) deniedBy(settings string) string {
 		return "DenyGroups"
 	case values["allowgroups"] != nil && l.groups != nil && !slices.ContainsFunc(values["allowgroups"], isGroup):
 		return "AllowGroups"
-	case l.root && slices.Contains(values["permitrootlogin"], "no"):
+	case l.root && slices.ContainsFunc(values["permitrootlogin"], refusesRoot):
 		return "PermitRootLogin"
 	case slices.Contains(values["refuseconnection"], "yes"):
 		return "RefuseConnection"
@@ -80,6 +93,10 @@ func (l login) deniedBy(settings string) string {
 		return "MaxSessions"
 	case slices.ContainsFunc(values["forcecommand"], allowsNoCommand):
 		return "ForceCommand"
+	case slices.ContainsFunc(values["chrootdirectory"], confines):
+		return "ChrootDirectory"
+	case l.locked && slices.Contains(values["usepam"], "no"):
+		return "UsePAM no"
 	}
 	return ""
 }

@@ -130,9 +130,24 @@ func TestDisarmRequiresAnAuthenticationMethod(t *testing.T) {
 		{keys, keys + "forcecommand internal-sftp -R", true, true},
 		{keys, keys + "forcecommand /usr/sbin/login_duo", true, false},
 		{keys, keys + "maxsessions 0", true, true},
+		{keys, keys + "chrootdirectory %h", true, true},
+		{keys, keys + "chrootdirectory none\nrevokedkeys none\nusepam yes", true, false},
+		{keys, keys + "usepam no", true, true},
+		{keys, keys + "usepam no", false, false},
+		{keys, keys + "permitrootlogin forced-commands-only", true, true},
+		{keys, keys + "revokedkeys /absent", true, true},
+		{keys, keys + "revokedkeys /revoked", true, false},
+		{keys, keys + passwords + "revokedkeys /absent", false, false},
 	} {
 		f, settings := newFakeHost(t), c.before
 		f.must(os.WriteFile(f.path("/deploy.keys"), []byte("# ssh-ed25519 AAAA\nno-pty ssh-rsa AAAA"), 0o600))
+		f.must(os.WriteFile(f.path("/revoked"), nil, 0o600))
+		f.must(os.MkdirAll(f.path("/etc"), 0o755))
+		shadow := "old-deploy:!:1::::::\ndeploy:$y$hash:1::::::\n"
+		if c.passwordless {
+			shadow = "deploy:!:1::::::\n"
+		}
+		f.must(os.WriteFile(f.path("/etc/shadow"), []byte(shadow), 0o600))
 		f.runner = func(ctx context.Context, cmd command) ([]byte, error) {
 			switch {
 			case cmd.args[0] == "sshd":
