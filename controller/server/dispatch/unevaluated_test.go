@@ -42,6 +42,12 @@ func TestCheckThatSkipsCommandsNeedsACompleteRun(t *testing.T) {
 			r.expectHostStatus("web2", web2)
 		}
 
+		r.push("", "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n")
+		onlyCommands := sample.Run{Check: true, Tasks: []sample.Task{{Name: "Facts", Action: "gather_facts"}, check.Tasks[1]}}
+		request(model.Options{Check: true}, onlyCommands)
+		r.expectHostStatus("web1", model.HostUnknown)
+		expectAfterCheck(model.HostInSync, model.HostInSync)
+
 		r.release("1")
 		reconcile()
 		request(model.Options{}, sample.Run{Tasks: check.Tasks[:1], Unfinished: hosts[:1]})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -36,6 +37,7 @@ func (x *indexer) markUnevaluated(ctx context.Context) error {
 		stops = append(stops, newFindingRow(row))
 	}
 
+	examined := x.examinedHosts()
 	cause := Cause{Text: CauseUnevaluated, Status: model.HostUnknown}
 	for host := range hosts {
 		result := x.results[host]
@@ -45,7 +47,8 @@ func (x *indexer) markUnevaluated(ctx context.Context) error {
 		})
 		lacksRelease := !hasRun && history.Released != nil // a job without one may only check
 		predatesRestore := hasRun && applied.Started.Before(restored)
-		if applied.Incomplete || wasStopped || lacksRelease || predatesRestore {
+		lacksEvidence := !hasRun && !examined[host]
+		if applied.Incomplete || wasStopped || lacksRelease || predatesRestore || lacksEvidence {
 			result.Status = cause.Status
 			x.causes[cause] = append(x.causes[cause], result.Host)
 		}
@@ -63,6 +66,30 @@ func (x *indexer) clearedWithSkippedTasks() map[string]bool {
 		}
 		for host, outcome := range t.ByHost {
 			if r := x.results[host]; r != nil && r.Status == model.HostInSync && outcome == record.Skipped {
+				hosts[host] = true
+			}
+		}
+	}
+	return hosts
+}
+
+// preparatoryActions succeed whatever the state of a host is.
+var preparatoryActions = []string{
+	"add_host", "debug", "find", "gather_facts", "group_by", "include_role", "include_tasks", "include_vars", "meta",
+	"package_facts", "pause", "ping", "service_facts", "set_fact", "set_stats", "setup", "stat", "validate_argument_spec",
+}
+
+// examinedHosts returns the hosts on which a check has evaluated a task that could have shown a
+// difference.
+func (x *indexer) examinedHosts() map[string]bool {
+	hosts := map[string]bool{}
+	for _, t := range x.report.Tasks {
+		action := strings.TrimPrefix(strings.TrimPrefix(t.Action, "ansible.builtin."), "ansible.legacy.")
+		if slices.Contains(preparatoryActions, action) {
+			continue
+		}
+		for host, outcome := range t.ByHost {
+			if outcome != record.Skipped {
 				hosts[host] = true
 			}
 		}
