@@ -140,6 +140,9 @@ func describeRequestedPackages(d *draft, names []string) {
 	announced := record.Printable(d.entry.Observed.Packages)
 	d.Details = strings.FieldsFunc(announced, func(r rune) bool { return r == '\n' })
 	switch {
+	case d.args.takeIf("download_only", "true", "yes"): // dnf also lists what an upgrade would replace
+		d.Kind, d.attributes = "cache", []string{"download"}
+		d.Details = slices.DeleteFunc(d.Details, func(line string) bool { return strings.HasPrefix(line, "-Removed: ") })
 	case d.args.takeIf("state", "absent", "removed"):
 		d.Action = ActionRemove
 	case d.Name == "" && d.args.get("upgrade", "autoremove").name != "":

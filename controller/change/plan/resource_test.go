@@ -108,6 +108,7 @@ func TestEntriesReadAsResources(t *testing.T) {
 		},
 		"a version": {"apt", `{"name":"a=1"}`, "The following NEW packages will be installed:\n  a", Entry{}, "+ package a  name=a=1"},
 		"dnf":       {"dnf", `{"name":["a","b"]}`, "", Entry{Observed: Observed{Packages: "+Installed: a-1\n"}}, "+ package a, b\n+Installed: a-1"},
+		"download":  {"dnf", `{"name":"a","download_only":true}`, "", Entry{Observed: Observed{Packages: "-Removed: a-1\n"}}, "~ cache a  download"},
 		"latest":    {"package", `{"name":"a","state":"latest"}`, "", Entry{}, "~ package a  state=latest (undo may be incomplete)"},
 		"a cache":   {"apt", `{"update_cache":"yes"}`, "", Entry{}, "~ cache package lists  update"},
 		"a user":    {"user", `{"name":"a","groups":["sudo","adm"],"uid":null}`, "", Entry{}, "~ user a  groups=sudo,adm"},
