@@ -148,6 +148,7 @@ func (v *v2) launches() {
 }
 
 func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*model.Request, error) {
+	v.History.ExpireFleet()
 	f, err := v.History.Finding(ctx, in.ID)
 	if err != nil {
 		return nil, err

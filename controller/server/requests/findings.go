@@ -55,12 +55,12 @@ func answerOf(q *model.Request, job *jobs.Job, name string) string {
 // requestsBehindStatus returns the requests of the runs that gave hosts their status in a job. It
 // leaves out runs that have expired, and those of other servers.
 func requestsBehindStatus(ctx context.Context, env *core.Env, job string, hosts []string) ([]*model.Request, error) {
-	ids, err := env.History.FindingRuns(ctx, job, hosts)
+	fleet, err := env.History.Fleet(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	var origins []*model.Request
-	for _, id := range ids {
+	for _, id := range fleet.FindingRuns(job, hosts) {
 		_, run, err := env.History.Summary(ctx, id)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

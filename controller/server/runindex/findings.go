@@ -278,21 +278,17 @@ func (h *History) JobFindings(ctx context.Context, job string, limit []string) (
 
 // FindingRuns returns the runs that left some hosts out of sync in a job. A Finding has only the
 // latest of its runs.
-func (h *History) FindingRuns(ctx context.Context, job string, hosts []string) ([]string, error) {
-	fleet, err := h.cachedFleet(ctx, "")
-	if err != nil {
-		return nil, err
-	}
+func (f *Fleet) FindingRuns(job string, hosts []string) []string {
 	hosts = slices.Sorted(slices.Values(hosts))
 	var runs []string
-	for _, r := range fleet.outOfSync.results {
-		_, wanted := slices.BinarySearch(hosts, fleet.hosts[r.Host])
-		if wanted && fleet.outOfSync.jobs[r.Job].Name == job {
+	for _, r := range f.outOfSync.results {
+		_, wanted := slices.BinarySearch(hosts, f.hosts[r.Host])
+		if wanted && f.outOfSync.jobs[r.Job].Name == job {
 			runs = append(runs, r.Run)
 		}
 	}
 	slices.Sort(runs)
-	return slices.Compact(runs), nil
+	return slices.Compact(runs)
 }
 
 // RunFindings returns all findings of a run on the hosts on which it is its job's last one.

@@ -119,6 +119,16 @@ const (
 	maxCachedGroups = 1000
 )
 
+// ExpireFleet makes the next results reflect every change of the index so far. Otherwise they may
+// lag by seconds, which is not acceptable for deciding what a run applies.
+func (h *History) ExpireFleet() {
+	h.fleet.mu.Lock()
+	defer h.fleet.mu.Unlock()
+	if v, _ := h.Changes.Value(); v != h.fleet.version {
+		h.fleet.byGroup = nil
+	}
+}
+
 // cachedFleet is Fleet without marks.
 func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error) {
 	c := &h.fleet

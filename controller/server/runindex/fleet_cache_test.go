@@ -28,3 +28,19 @@ func TestReadersOfAStaleFleetHearOfOneMoreChange(t *testing.T) {
 		}
 	})
 }
+
+func TestExpireFleetDropsOnlyAStaleResult(t *testing.T) {
+	h := &History{}
+	h.fleet.until = time.Now().Add(time.Hour)
+	h.fleet.byGroup, _ = simplelru.NewLRU[fleetKey, *Fleet](1, nil)
+	h.ExpireFleet()
+	if h.fleet.byGroup == nil {
+		t.Fatal("expected a current result to stay")
+	}
+
+	h.Changes.count()
+	h.ExpireFleet()
+	if h.fleet.byGroup != nil {
+		t.Error("expected no cached result after a change")
+	}
+}

@@ -86,6 +86,7 @@ func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	if wanted == nil {
 		wanted = p.wantedHosts(r)
 	}
+	p.History.ExpireFleet()
 	page.Findings, page.Omitted, err = p.History.JobFindings(ctx, project+"/"+name, wanted)
 	if err == nil {
 		page.Paused, err = p.Services.DB.Pause(ctx)
