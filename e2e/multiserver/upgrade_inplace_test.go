@@ -77,6 +77,7 @@ func (u *upgrade) fromBackup() {
 	n.dir, u.program = filepath.Join(u.t.TempDir(), "restored"), program("volant")
 	n.Serve(append([]string{"restore"}, backup...)...)
 	n.Start()
+	u.awaitCommit(n)
 	n.connectSQLite()
 	u.shows(n, before)
 	for _, id := range slices.Concat(b.queued, b.approved, b.unapproved) {
