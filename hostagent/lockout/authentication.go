@@ -60,7 +60,7 @@ func (h *host) lacksRevocationList(values map[string][]string) bool {
 }
 
 // mayHaveKeys is false if sshd takes the keys of a user only from files that do not exist, or
-// accepts none of their types.
+// accepts none of them.
 func (h *host) mayHaveKeys(r wire.LockoutRequest, user string, values map[string][]string) bool {
 	otherSources := slices.Concat(values["authorizedkeyscommand"], values["trustedusercakeys"])
 	files := strings.Fields(strings.Join(values["authorizedkeysfile"], " "))
@@ -68,7 +68,7 @@ func (h *host) mayHaveKeys(r wire.LockoutRequest, user string, values map[string
 		return true
 	}
 
-	algorithms := strings.Join(slices.Concat(values["pubkeyacceptedalgorithms"], values["pubkeyacceptedkeytypes"]), ",")
+	policy := h.readKeyPolicy(r.UID, values)
 	tokens := strings.NewReplacer("%%", "%", "%h", r.LoginHome, "%u", user, "%U", strconv.Itoa(r.UID))
 	return slices.ContainsFunc(files, func(file string) bool {
 		if file = tokens.Replace(file); !path.IsAbs(file) {
@@ -78,27 +78,63 @@ func (h *host) mayHaveKeys(r wire.LockoutRequest, user string, values map[string
 		if errors.Is(err, fs.ErrNotExist) {
 			return strings.ContainsAny(file, "*?[~")
 		}
-		return mayAcceptKey(h.path(file), algorithms)
+		return policy.mayAcceptAny(h.path(file))
 	})
 }
 
-// mayAcceptKey is false if no key in a file fits a comma-separated list of signature algorithms.
-func mayAcceptKey(file, algorithms string) bool {
-	const maxSize = 1 << 20
-	keys := string(usage.Head(file, maxSize))
-	if keys == "" || len(keys) == maxSize || algorithms == "" || strings.ContainsAny(algorithms, "*?") {
-		return true
+const maxKeyFileSize = 1 << 20
+
+// keyPolicy is what sshd requires of a login's authorized keys.
+type keyPolicy struct {
+	types        []string        // nil if they are unknown
+	revoked      map[string]bool // in base64; a binary revocation list adds none
+	needsCommand bool
+}
+
+func (h *host) readKeyPolicy(uid int, values map[string][]string) keyPolicy {
+	p := keyPolicy{
+		revoked:      map[string]bool{},
+		needsCommand: uid == 0 && slices.Contains(values["permitrootlogin"], "forced-commands-only"),
 	}
 
-	keyTypes := strings.NewReplacer("rsa-sha2-256", "ssh-rsa", "rsa-sha2-512", "ssh-rsa", "webauthn-", "")
-	accepted := strings.Split(keyTypes.Replace(algorithms), ",")
-	mayFit := func(word string) bool {
-		return slices.Contains(accepted, word) || strings.Contains(word, "cert-authority")
+	algorithms := strings.Join(slices.Concat(values["pubkeyacceptedalgorithms"], values["pubkeyacceptedkeytypes"]), ",")
+	if algorithms != "" && !strings.ContainsAny(algorithms, "*?") {
+		keyTypes := strings.NewReplacer("rsa-sha2-256", "ssh-rsa", "rsa-sha2-512", "ssh-rsa", "webauthn-", "")
+		p.types = strings.Split(keyTypes.Replace(algorithms), ",")
 	}
-	for line := range strings.Lines(keys) {
-		if !strings.HasPrefix(line, "#") && slices.ContainsFunc(strings.Fields(line), mayFit) {
-			return true
+
+	for _, file := range values["revokedkeys"] {
+		for line := range strings.Lines(string(usage.Head(h.path(file), maxKeyFileSize))) {
+			words := strings.Fields(line)
+			if len(words) > 1 && !strings.HasPrefix(words[0], "#") {
+				p.revoked[words[1]] = true
+			}
 		}
 	}
-	return false
+	return p
+}
+
+// mayAcceptAny is false if no key in a file fits the policy.
+func (p keyPolicy) mayAcceptAny(file string) bool {
+	keys := string(usage.Head(file, maxKeyFileSize))
+	if keys == "" || len(keys) == maxKeyFileSize {
+		return true
+	}
+	return slices.ContainsFunc(strings.Split(keys, "\n"), p.mayAccept)
+}
+
+// mayAccept is false if a line of authorized_keys has no key that fits the policy.
+func (p keyPolicy) mayAccept(line string) bool {
+	words := strings.Fields(line)
+	if len(words) == 0 || strings.HasPrefix(words[0], "#") {
+		return false
+	}
+	if strings.Contains(line, "cert-authority") {
+		return true // the certificate has the type and the command
+	}
+
+	hasType := p.types == nil || slices.ContainsFunc(words, func(word string) bool { return slices.Contains(p.types, word) })
+	isRevoked := slices.ContainsFunc(words, func(word string) bool { return p.revoked[word] })
+	lacksCommand := p.needsCommand && !strings.Contains(strings.ToLower(line), `command="`)
+	return hasType && !isRevoked && !lacksCommand
 }

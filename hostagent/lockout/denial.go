@@ -3,6 +3,7 @@ package lockout
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"path"
 	"slices"
@@ -61,8 +62,8 @@ func parseSettings(settings string) map[string][]string {
 	return values
 }
 
-// deniedBy returns the option in the output of sshd -T that refuses the login, or "".
-func (l login) deniedBy(settings string) string {
+// deniedBy returns the options in the output of sshd -T that refuse the login.
+func (l login) deniedBy(settings string) []string {
 	values := parseSettings(settings)
 	byName := slices.Contains(values["usedns"], "yes")
 	isUser := func(pattern string) bool { return l.matches(pattern, false) }
@@ -73,32 +74,22 @@ func (l login) deniedBy(settings string) string {
 	isGroup := func(pattern string) bool {
 		return slices.ContainsFunc(l.groups, func(group string) bool { return matchesWildcards(pattern, group) })
 	}
-	refusesRoot := func(mode string) bool { return mode == "no" || mode == "forced-commands-only" }
 	confines := func(dir string) bool { return dir != "none" && dir != "/" }
 
-	switch {
-	case slices.ContainsFunc(values["denyusers"], isUser):
-		return "DenyUsers"
-	case values["allowusers"] != nil && !slices.ContainsFunc(values["allowusers"], mayBeUser):
-		return "AllowUsers"
-	case slices.ContainsFunc(values["denygroups"], isGroup):
-		return "DenyGroups"
-	case values["allowgroups"] != nil && l.groups != nil && !slices.ContainsFunc(values["allowgroups"], isGroup):
-		return "AllowGroups"
-	case l.root && slices.ContainsFunc(values["permitrootlogin"], refusesRoot):
-		return "PermitRootLogin"
-	case slices.Contains(values["refuseconnection"], "yes"):
-		return "RefuseConnection"
-	case slices.Contains(values["maxsessions"], "0"):
-		return "MaxSessions"
-	case slices.ContainsFunc(values["forcecommand"], allowsNoCommand):
-		return "ForceCommand"
-	case slices.ContainsFunc(values["chrootdirectory"], confines):
-		return "ChrootDirectory"
-	case l.locked && slices.Contains(values["usepam"], "no"):
-		return "UsePAM no"
+	denies := map[string]bool{
+		"DenyUsers":        slices.ContainsFunc(values["denyusers"], isUser),
+		"AllowUsers":       values["allowusers"] != nil && !slices.ContainsFunc(values["allowusers"], mayBeUser),
+		"DenyGroups":       slices.ContainsFunc(values["denygroups"], isGroup),
+		"AllowGroups":      values["allowgroups"] != nil && l.groups != nil && !slices.ContainsFunc(values["allowgroups"], isGroup),
+		"PermitRootLogin":  l.root && slices.Contains(values["permitrootlogin"], "no"),
+		"RefuseConnection": slices.Contains(values["refuseconnection"], "yes"),
+		"MaxSessions":      slices.Contains(values["maxsessions"], "0"),
+		"ForceCommand":     slices.ContainsFunc(values["forcecommand"], allowsNoCommand),
+		"ChrootDirectory":  slices.ContainsFunc(values["chrootdirectory"], confines),
+		"UsePAM no":        l.locked && slices.Contains(values["usepam"], "no"),
 	}
-	return ""
+	maps.DeleteFunc(denies, func(_ string, denied bool) bool { return !denied })
+	return slices.Sorted(maps.Keys(denies))
 }
 
 // allowsNoCommand reports whether a forced command is known not to run that of the client.

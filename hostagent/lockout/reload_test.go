@@ -150,7 +150,7 @@ func TestSettingsThatDenyALogin(t *testing.T) {
 		"allowgroups wheel":                        "AllowGroups",
 		"denygroups ops":                           "DenyGroups",
 	} {
-		if got := l.deniedBy(settings); got != want {
+		if got := strings.Join(l.deniedBy(settings), ", "); got != want {
 			t.Errorf("%q denies the login with %q, want %q", settings, got, want)
 		}
 	}

@@ -21,7 +21,8 @@ var sshUnits = []string{"ssh.service", "sshd.service", "ssh.socket", "sshd.socke
 type sshdState struct {
 	Valid   bool `json:"valid,omitempty"`
 	Enabled bool `json:"enabled,omitempty"`
-	Admits  bool `json:"admits,omitempty"` // see login.deniedBy
+	// Denials is the result of login.deniedBy. They are not due to the run.
+	Denials []string `json:"denials,omitempty"`
 	// Authenticates is the result of host.mayAuthenticate.
 	Authenticates bool `json:"authenticates,omitempty"`
 	// Unit is the digest of its unit files, and Listens has the addresses in its configuration.
@@ -32,7 +33,7 @@ type sshdState struct {
 func (h *host) readSSHD(ctx context.Context, r wire.LockoutRequest) sshdState {
 	l, settings := h.sshdSettings(ctx, r)
 	return sshdState{
-		Valid: h.testSSHD(ctx) == nil, Enabled: h.sshdEnabled(ctx), Admits: l.deniedBy(settings) == "",
+		Valid: h.testSSHD(ctx) == nil, Enabled: h.sshdEnabled(ctx), Denials: l.deniedBy(settings),
 		Unit: h.readSSHDUnit().digest(), Listens: listenAddresses(settings),
 		Authenticates: h.mayAuthenticate(r, l.name, settings),
 	}

@@ -134,14 +134,21 @@ func TestDisarmRequiresAnAuthenticationMethod(t *testing.T) {
 		{keys, keys + "chrootdirectory none\nrevokedkeys none\nusepam yes", true, false},
 		{keys, keys + "usepam no", true, true},
 		{keys, keys + "usepam no", false, false},
-		{keys, keys + "permitrootlogin forced-commands-only", true, true},
+		{keys, keys + "authorizedkeysfile %u.keys\npermitrootlogin forced-commands-only", true, true},
+		{keys, keys + "authorizedkeysfile wrapped\npermitrootlogin forced-commands-only", true, false},
+		{keys + "chrootdirectory /jail", keys + "chrootdirectory /jail", true, false},
+		{keys + "chrootdirectory /jail", keys + "chrootdirectory /jail\ndenyusers deploy", true, true},
+		{keys + "chrootdirectory /jail", noKeys + "chrootdirectory /jail", true, true},
+		{keys, keys + "authorizedkeysfile %u.keys\nrevokedkeys /revoked", true, true},
+		{keys, keys + "authorizedkeysfile wrapped\nrevokedkeys /revoked", true, false},
 		{keys, keys + "revokedkeys /absent", true, true},
 		{keys, keys + "revokedkeys /revoked", true, false},
 		{keys, keys + passwords + "revokedkeys /absent", false, false},
 	} {
 		f, settings := newFakeHost(t), c.before
 		f.must(os.WriteFile(f.path("/deploy.keys"), []byte("# ssh-ed25519 AAAA\nno-pty ssh-rsa AAAA"), 0o600))
-		f.must(os.WriteFile(f.path("/revoked"), nil, 0o600))
+		f.must(os.WriteFile(f.path("/revoked"), []byte("ssh-rsa AAAA old\n#ssh-rsa BBBB"), 0o600))
+		f.must(os.WriteFile(f.path("/wrapped"), []byte(`command="/bin/audit" ssh-rsa BBBB`), 0o600))
 		f.must(os.MkdirAll(f.path("/etc"), 0o755))
 		shadow := "old-deploy:!:1::::::\ndeploy:$y$hash:1::::::\n"
 		if c.passwordless {

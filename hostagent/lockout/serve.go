@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"filippo.io/age"
@@ -73,16 +74,15 @@ func (h *host) refuseDisarm(ctx context.Context, r wire.LockoutRequest) *wire.Lo
 	if err := g.checkRestart(ctx); err != nil {
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: err.Error(), CannotRestart: true}
 	}
-	if !g.SSHD.Admits {
-		return nil
-	}
 
 	l, settings := h.sshdSettings(ctx, r)
 	if err := g.checkListening(parseConnection(r.Connection), listenAddresses(settings)); err != nil {
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: err.Error(), CannotRestart: true, Denied: true}
 	}
-	if option := l.deniedBy(settings); option != "" {
-		return &wire.LockoutReply{State: wire.LockoutArmed, Error: option + " in its configuration excludes the login", CannotRestart: true, Denied: true}
+	for _, option := range l.deniedBy(settings) {
+		if !slices.Contains(g.SSHD.Denials, option) {
+			return &wire.LockoutReply{State: wire.LockoutArmed, Error: option + " in its configuration excludes the login", CannotRestart: true, Denied: true}
+		}
 	}
 	if g.SSHD.Authenticates && !h.mayAuthenticate(r, l.name, settings) {
 		const reason = "its configuration has no authentication method for which the login has a password or an accepted key"
