@@ -56,12 +56,12 @@ func (c *Context) decides(e eval, f *frame) (any, error) {
 	return v, err
 }
 
-// harmless reports whether v is certainly no text of a managed host: a number, a bool,
+// harmless reports whether v is certainly no text of a managed host: a number, a bool, omit,
 // or text that is known as the operator's. It does not look into lists and dicts, which
 // takes longer.
 func harmless(v any) bool {
 	switch v := v.(type) {
-	case nil, bool, int64, float64:
+	case nil, bool, int64, float64, value.Omitted:
 		return true
 	case string:
 		return trust.Known(v)

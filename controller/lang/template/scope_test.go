@@ -3,6 +3,7 @@ package template_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"os"
 	"path/filepath"
@@ -442,6 +443,28 @@ func TestTagged(t *testing.T) {
 		s := template.New(template.Options{}).Scope(t.Context(), varMap{d, map[string]bool{"sent": true}}, template.ScopeOptions{})
 		if got, _, err := s.Expression(op(expr)); err != nil || got != want {
 			t.Errorf("%s: %v, %v", expr, got, err)
+		}
+	}
+}
+
+func TestOmitForAMissingFactIsTrusted(t *testing.T) {
+	const optional = "{{ up }}/{{ '' | default(unset, true) | default(sent.%s) | default(omit) }}.yml"
+	for _, c := range []struct {
+		term    string
+		refused bool
+	}{
+		{fmt.Sprintf(optional, "missing"), false},
+		{fmt.Sprintf(optional, "name"), true},
+		{"{{ sent.path }}", true}, // equal to the operator's term
+		{"{{ sent.path }}{{ sent.missing | default(omit) }}", true},
+	} {
+		up := t.TempDir() + "/.."
+		sent := value.DictOf("name", "web", "path", up+"/config.yml")
+		s := scope(t, value.DictOf("up", op(up), "sent", sent), "sent")
+		_, _, err := s.With("fileglob", value.ListOf(op(c.term), op("{{ up }}/config.yml")), "files")
+		refused := err != nil && strings.Contains(err.Error(), "managed host")
+		if refused != c.refused || (err != nil && !refused) {
+			t.Errorf("%s: got the error %v, want a refusal: %v", c.term, err, c.refused)
 		}
 	}
 }
