@@ -58,7 +58,7 @@ func TestCheckWarnsAboutEachMistakeAndNothingElse(t *testing.T) {
 	for place, text := range want {
 		t.Errorf("%s: no warning, want %q", place, text)
 	}
-	if want := (findings.Unchecked{Notifications: 3, Files: 18, Options: 6, Groups: 2}); report.Unchecked != want {
+	if want := (findings.Unchecked{Notifications: 3, Files: 23, Options: 6, Groups: 2}); report.Unchecked != want {
 		t.Errorf("unchecked: got %+v, want %+v", report.Unchecked, want)
 	}
 }

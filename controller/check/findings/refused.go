@@ -16,6 +16,8 @@ const operand = `'[^']*'|"[^"]*"|\w+(?:\.\w+|\[[^\]]*\])*`
 var (
 	// printedVariable matches an expression that gives the text of a variable or of a part of it.
 	printedVariable = lazyregexp.New(`\{\{\s*(\w+)((?:\.\w+|\[[^\]]*\])*)\s*(?:\|\s*(?:lower|upper|trim|string)\s*)*\}\}`)
+	// wholeVariable matches an expression that is only the name of a variable.
+	wholeVariable = lazyregexp.New(`\{\{\s*(\w+)\s*\}\}`)
 	// untrustedFact matches common facts that are text. A run trusts others, such as os_family.
 	untrustedFact = lazyregexp.New(`^ansible_(facts\W+)?(env|local|lsb|kernel|hostname|nodename|fqdn|domain|` +
 		`user_dir|user_id|default_ipv[46]|date_time)\b`)
@@ -45,6 +47,47 @@ func (s *site) noteResult() {
 	}
 }
 
+// maxExpansions bounds the variables that are replaced in one text. They may refer to each other.
+const maxExpansions = 32
+
+// expanded returns a template in which the variables that have a known definition are replaced.
+func (s *site) expanded(text string) string {
+	remaining := maxExpansions
+	var expand func(text string) string
+	expand = func(text string) string {
+		return wholeVariable.Regexp().ReplaceAllStringFunc(text, func(printed string) string {
+			definition, known := s.definition(wholeVariable.FindStringSubmatch(printed)[1])
+			if !known || remaining == 0 {
+				return printed
+			}
+			remaining--
+			return expand(definition)
+		})
+	}
+	return expand(text)
+}
+
+// definition returns the template of a variable of the play, the task or its blocks, which no
+// inventory can override. It is unknown if the project also gives the variable another value.
+func (s *site) definition(name string) (text string, known bool) {
+	v := s.play.Vars.Lookup(name)
+	for _, d := range s.task.Chain() {
+		if d.Has(name) {
+			v = d.Lookup(name)
+		}
+	}
+	written, isWritten := v.(*value.Template)
+	_, setByTask := s.play.fromHost[name]
+	if !isWritten || setByTask || name == s.loopVariable() || strings.Contains(written.Text, "{%") {
+		return "", false
+	}
+	redefined := slices.ContainsFunc(s.variables, func(d *value.Dict) bool {
+		other, _ := value.Text(d.Lookup(name))
+		return d.Has(name) && other != written.Text
+	})
+	return written.Text, !redefined
+}
+
 // hostVariable returns a variable with text of a host that the template prints, or "". isPath says
 // that this text is known to have a slash.
 func (s *site) hostVariable(text string) (name string, isPath bool) {
@@ -52,7 +95,7 @@ func (s *site) hostVariable(text string) (name string, isPath bool) {
 		return "", false
 	}
 	trusted := playbook.TextList(s.task.Vars.Lookup("volant_trust"))
-	for _, match := range printedVariable.FindAllStringSubmatch(text, -1) {
+	for _, match := range printedVariable.FindAllStringSubmatch(s.expanded(text), -1) {
 		variable, part := match[1], match[2]
 		fromHost, set := s.play.fromHost[variable]
 		isFact := !set && untrustedFact.MatchString(variable+part)
@@ -171,7 +214,7 @@ func (s *site) refusedTerm(lookup, term string, pos value.Pos) bool {
 func (s *site) refusedName(text string, pos value.Pos) bool {
 	variable, isPath := s.hostVariable(text)
 	// With all expressions replaced by a word, the rule sees only what the playbook wrote.
-	written := expression.ReplaceAllString(text, "name")
+	written := expression.ReplaceAllString(s.expanded(text), "name")
 	parts := strings.Split(strings.TrimPrefix(written, "/"), "/")
 	unsafe := slices.ContainsFunc(parts, func(part string) bool {
 		return !template.SafeName(part)
@@ -187,7 +230,7 @@ func (s *site) refusedName(text string, pos value.Pos) bool {
 // leadingOutput reports a path whose first component is the output of a remote command. Such output
 // is usually a path itself.
 func (s *site) leadingOutput(text string, pos value.Pos) {
-	first, _, _ := strings.Cut(text, "/")
+	first, _, _ := strings.Cut(s.expanded(text), "/")
 	variable, _ := s.hostVariable(first)
 	if s.play.fromHost[variable] && printedVariable.Regexp().FindString(first) == first {
 		s.report(subject{"path", variable, pos}, "",
