@@ -20,7 +20,7 @@ func (c *comparison) cause(m mismatch, ansible, volant *view) string {
 	case volant.status == "unreachable":
 		return "Volant cannot reach the host. Run volant adhoc with -m ping -vvv for the cause."
 	case reordered:
-		return "The items are the same, in another order. If a filter such as union makes the list, add the filter sort."
+		return "The items are the same, in another order. If the list comes from fileglob or a filter such as union, add the filter sort."
 	case fromModule && !onlyOneHas && (m.field == "facts.ansible_python.executable" || m.field == "facts.ansible_python_version"):
 		return "The engines have found different interpreters. Set ansible_python_interpreter."
 	case c.isTextBefore219(m):
