@@ -51,7 +51,8 @@ func (p *Replay) Line(l Line) {
 	case *Outcomes:
 		p.outcomes(l)
 		return
-	case *Facts, *Source, *Files, *Reads, *Hosts, *Progress, *Stopping, *Stopped, *Logins, *Changes, *Undone, *Lockout, *Plan, *End: // may come at any time, and show nothing
+	case *Facts, *Source, *Files, *Reads, *Hosts, *Progress, *Stopping, *Stopped, *Logins, *Changes, *Undone, *Lockout, *Plan,
+		*Due, *Packages, *Updates, *End: // may come at any time, and show nothing
 		return
 	}
 	p.Flush()

@@ -36,7 +36,7 @@ func TestReplayShowsOneResultPerHostAfterAlternatingPolls(t *testing.T) {
 }
 
 func TestReplayIgnoresChangesAmongResults(t *testing.T) {
-	for _, between := range []Line{&Logins{}, &Changes{}, &Undone{}, &Lockout{}} {
+	for _, between := range []Line{&Logins{}, &Changes{}, &Undone{}, &Lockout{}, &Due{}, &Packages{}, &Updates{}} {
 		var seen progress
 		p := &Replay{Bus: events.NewBus(&seen)}
 		for _, l := range []Line{
