@@ -302,6 +302,9 @@ type (
 		Offline     bool   `json:"offline,omitempty"` // see events.Counts
 
 		PartlyChanged bool `json:"partly_changed,omitempty"` // see events.Counts
+		// NeverReached means that every connection failed, which ignore_unreachable hides from
+		// the counts. Report.Recaps sets it.
+		NeverReached bool `json:"-"`
 	}
 	// Stopping says that the run was interrupted while these hosts were running tasks.
 	Stopping struct {
