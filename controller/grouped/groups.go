@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"volant/internal/lazyregexp"
 )
 
 // result is what hosts must have in common to be shown together.
@@ -28,12 +30,18 @@ type groups struct {
 // minHostName is the length below which a host's name is too likely a part of other words.
 const minHostName = 3
 
-// add puts a host into the group of its result. Errors that differ only in the name of the host are
-// equal, and then have HOST in its place.
+// sshAddress matches the address in the error of a failed connection.
+var sshAddress = lazyregexp.New(`(via ssh: ssh: connect to host )\S+ port \d+`)
+
+// add puts a host into the group of its result. Errors that differ only in the name or the address
+// of the host are equal, and then have HOST in its place.
 func (g *groups) add(host string, r result) {
 	key := r
+	if r.status >= ignored && !strings.Contains(r.text, "(delegated to ") {
+		key.text = sshAddress.ReplaceAllString(r.text, "${1}HOST")
+	}
 	if r.status >= ignored && len(host) >= minHostName {
-		key.text = strings.ReplaceAll(r.text, host, "HOST")
+		key.text = strings.ReplaceAll(key.text, host, "HOST")
 	}
 	if found := g.byResult[key]; found != nil {
 		found.hosts = append(found.hosts, host)

@@ -1,6 +1,7 @@
 package grouped
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,7 +41,7 @@ func (t *Tally) Summary(d *events.Display, end Ending) string {
 		s := byHost[name]
 		counts[s]++
 		if s >= unreachable {
-			failure := t.host(name).failure
+			failure := cmp.Or(t.host(name).failure, t.host(name).missed)
 			problems.add(name, result{status: s, task: failure.task, text: failure.text})
 		} else if s >= notRun {
 			problems.add(name, result{status: s})
@@ -79,10 +80,11 @@ func (t *Tally) statuses(end Ending) map[string]status {
 	for name, h := range t.hosts {
 		counts, hasResults := end.Stats.Lookup(name)
 		_, unfinished := slices.BinarySearch(end.Stats.Unfinished, name)
+		neverReached := h.missed.status == unreachable && !h.answered && !counts.HasChanges()
 		switch {
 		case counts.Failed > 0:
 			byHost[name] = failed
-		case counts.Unreachable > 0:
+		case counts.Unreachable > 0, neverReached:
 			byHost[name] = unreachable
 		case !hasResults && !h.started:
 			byHost[name] = notRun

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/events"
+	"volant/controller/record"
 	"volant/internal/masking"
 )
 
@@ -21,6 +22,8 @@ type hostTally struct {
 	wouldChange bool   // in check mode
 	itemError   string // of the first failed item of the current task
 	failure     result // the first that was neither ignored nor rescued
+	answered    bool   // a task has connected to the host
+	missed      result // the first failed connection that was ignored
 }
 
 // NewTally returns an empty Tally that keeps none of the masker's secrets.
@@ -62,7 +65,11 @@ func (t *Tally) Event(e events.Event) {
 			h.changed = h.changed || !e.Task.Check
 			h.wouldChange = h.wouldChange || e.Task.Check
 		}
-		if Fails(e) && h.failure.status == ok {
+		connects := e.Status != events.Skipped && e.Task.DelegateTo == "" && record.NeedsConnection(e.Task.Action)
+		h.answered = h.answered || (connects && e.Status != events.Unreachable)
+		firstMiss := connects && !h.answered && !Fails(e) && h.missed.status == ok
+		firstFailure := Fails(e) && h.failure.status == ok
+		if firstFailure || firstMiss {
 			t.failures.Event(e)
 		}
 		h.started, h.itemError = true, ""
@@ -80,6 +87,11 @@ func (c failureCollector) Event(e events.Event) {
 	case events.Result:
 		h := c.tally.host(e.Host)
 		text := cmp.Or(h.itemError, textOf(e.Host, e.Task, e.Outcome, false))
-		h.failure = result{status: statusOf(e), task: strings.TrimSpace(e.Task.Name), text: text}
+		task := strings.TrimSpace(e.Task.Name)
+		if Fails(e) {
+			h.failure = result{status: statusOf(e), task: task, text: text}
+		} else {
+			h.missed = result{status: unreachable, task: task, text: "(ignored) " + text}
+		}
 	}
 }
