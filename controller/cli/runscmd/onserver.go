@@ -44,6 +44,12 @@ func (o *serverOptions) checkServerOptions(p *cli.Process, action string) error 
 	return p.AllowOnly("on "+options, "to "+p.Name+" "+action+" --on")
 }
 
+// repeatsHost reports whether --host is given more than once. Only the last would count.
+func repeatsHost(args []string) bool {
+	isHost := func(arg string) bool { return arg == "--host" || strings.HasPrefix(arg, "--host=") }
+	return slices.ContainsFunc(args[slices.IndexFunc(args, isHost)+1:], isHost)
+}
+
 // onServer carries out an action on the runs of a server.
 func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action string, names []string) error {
 	if opt.On == nil {
@@ -54,6 +60,9 @@ func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action stri
 	}
 	if slices.ContainsFunc(p.Args, isEmpty) { // as from an unset variable
 		return cli.UsageError("an argument or the value of an option is empty")
+	}
+	if action == "rerun" && repeatsHost(p.Args) {
+		return cli.UsageError("rerun takes one --host; for several hosts, use --failed, --unfinished, or volant playbook --on with --limit")
 	}
 	q, err := opt.query(time.Now())
 	if err != nil {
