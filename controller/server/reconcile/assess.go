@@ -21,7 +21,7 @@ const (
 	causeRestored   = "The server was restored from a backup, so the host may have another revision"
 	causeAgentLost  = "The resident agent is missing or was reinstalled, so the host may be another machine"
 	causeReturned   = "The host was out of the inventory, so it may be another machine"
-	causeIncomplete = "A run of another revision has failed on the host"
+	causeIncomplete = "The host may have a part of another revision, whose run or undo is incomplete"
 
 	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
 	causeUnreadableSecret = "A secret cannot be read, so it may have changed"
@@ -197,7 +197,7 @@ func (e *evidence) hasReturned(host string) bool {
 }
 
 // hasPartOfAnotherRevision reports whether a run of another revision than the released one has
-// ended without completing a host.
+// ended without completing a host, or was only partly undone there.
 func (e *evidence) hasPartOfAnotherRevision(host string) bool {
 	applied := e.history.Hosts[host]
 	r := e.results[host]

@@ -34,6 +34,7 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		"a short absence":            {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later} }, model.HostUnknown, causeReturned + "."},
 		"its first listing":          {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later, New: true} }, "", ""},
 		"a failure of a newer one":   {failsWith("b", model.HostFailed), "", causeIncomplete + "."},
+		"a stop of a newer one":      {failsWith("b", model.HostUnknown), "", "The host may have a part of another revision, whose run or undo is incomplete."},
 		"a failure of the release":   {failsWith("a", model.HostFailed), "", ""},
 		"a rebuild that a job found": {func(e *evidence) { e.results["h"] = store.HostResult{Run: "1", Started: ran, Rebuilt: later} }, model.HostNew, ""},
 	} {
