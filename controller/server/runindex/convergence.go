@@ -22,7 +22,7 @@ func convergenceStatus(c model.Convergence) model.HostStatus {
 	switch {
 	case c.State == model.ConvergenceFailed:
 		return model.HostFailed
-	case !c.Waits():
+	case !c.Waits(), c.Differs: // the finding of a host that differs has its own status
 		return ""
 	case c.Doubtful:
 		return model.HostUnknown

@@ -1,6 +1,7 @@
 package runindex_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -84,5 +85,24 @@ func TestHostsWithoutTheReleasedRevisionAreNotInSync(t *testing.T) {
 	f.wantTimeline("fresh")
 	if host, err := f.Host(ctx, ""); host != nil || err != nil {
 		t.Errorf("expected no host for the stop, got %+v, %v", host, err)
+	}
+}
+
+func TestConvergedHostKeepsTheStatusOfItsCause(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	f.hourly("infra/site", false, []string{"web1"}, nil)
+	job, jobErr := f.db.JobID(ctx, "infra/site")
+	results, resultsErr := f.db.HostResults(ctx, job)
+	causes := map[string]runindex.Cause{"web1": {Text: runindex.CauseUnevaluated, Status: model.HostUnknown}}
+	err := f.db.Update(ctx, func(tx *store.Tx) error {
+		return tx.SaveConvergence(ctx, model.Convergence{Project: "infra", Job: "site", Host: "web1", State: model.ConvergenceDone})
+	})
+	if err := errors.Join(jobErr, resultsErr, err, f.SetCauses(ctx, job, results, causes, time.Now())); err != nil {
+		t.Fatal(err)
+	}
+
+	host, err := f.Host(ctx, "web1")
+	if err != nil || host.State != model.HostUnknown || host.Convergences[0].State != model.ConvergencePending {
+		t.Errorf("expected an unknown host that has not converged, got %+v, %v", host, err)
 	}
 }
