@@ -46,6 +46,17 @@ func TestCheckThatSkipsCommandsNeedsACompleteRun(t *testing.T) {
 		onlyCommands := sample.Run{Check: true, Tasks: []sample.Task{{Name: "Facts", Action: "gather_facts"}, check.Tasks[1]}}
 		request(model.Options{Check: true}, onlyCommands)
 		r.expectHostStatus("web1", model.HostUnknown)
+		expectAfterCheck(model.HostUnknown, model.HostUnknown)
+
+		check.Files = map[string]string{"play.yml": "1", "host_vars/web1.yml": "1"}
+		request(model.Options{}, sample.Run{Files: check.Files, Tasks: []sample.Task{{Name: "Write"}, {Name: "Migrate"}}})
+		expectAfterCheck(model.HostInSync, model.HostInSync)
+		r.push("", "README", "unrelated")
+		expectAfterCheck(model.HostInSync, model.HostInSync)
+		check.Files["host_vars/web1.yml"] = "2"
+		expectAfterCheck(model.HostUnknown, model.HostInSync)
+		expectAfterCheck(model.HostUnknown, model.HostInSync)
+		check.Files["host_vars/web1.yml"] = "1"
 		expectAfterCheck(model.HostInSync, model.HostInSync)
 
 		r.release("1")

@@ -4,25 +4,27 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
 )
 
 // CauseUnevaluated is the cause of a host on which a check has found no difference, but has skipped
 // tasks that the host may lack. It ends when the host gets a revision.
 const CauseUnevaluated = "The check has skipped commands or other tasks, and no complete run shows that the host has had them. Run the job"
 
-// markUnevaluated keeps a check from bringing hosts in sync if it has skipped tasks there, and
-// their last run is incomplete, older than a restore, or missing.
+// markUnevaluated keeps a check from showing hosts as in sync if it has skipped tasks there, and
+// their last run is missing, incomplete, or older than a restore or an edit of those tasks.
 func (x *indexer) markUnevaluated(ctx context.Context) error {
 	project, job := x.serverJob()
-	if job == "" || !x.run.Check {
+	setsStatuses := x.results != nil && x.report.Variant.IsZero()
+	if job == "" || !x.run.Check || !setsStatuses {
 		return nil
 	}
-	hosts := x.clearedWithSkippedTasks()
-	if len(hosts) == 0 {
+	skipped := x.skippedOnHostsInSync()
+	if len(skipped) == 0 {
 		return nil
 	}
 
@@ -37,62 +39,92 @@ func (x *indexer) markUnevaluated(ctx context.Context) error {
 		stops = append(stops, newFindingRow(row))
 	}
 
-	examined := x.examinedHosts()
+	edited, err := x.hostsWithEditedTasks(ctx, skipped, history)
+	if err != nil {
+		return err
+	}
+
 	cause := Cause{Text: CauseUnevaluated, Status: model.HostUnknown}
-	for host := range hosts {
-		result := x.results[host]
+	for host := range skipped {
+		id := x.hosts[host]
 		applied, hasRun := history.Hosts[host]
 		wasStopped := slices.ContainsFunc(stops, func(row *findingRow) bool {
-			return row.Run >= applied.Run && row.members.has(int(result.Host))
+			return row.Run >= applied.Run && row.members.has(int(id))
 		})
-		lacksRelease := !hasRun && history.Released != nil // a job without one may only check
-		predatesRestore := hasRun && applied.Started.Before(restored)
-		lacksEvidence := !hasRun && !examined[host]
-		if applied.Incomplete || wasStopped || lacksRelease || predatesRestore || lacksEvidence {
-			result.Status = cause.Status
-			x.causes[cause] = append(x.causes[cause], result.Host)
+		hasRelease := history.Released != nil && applied.Of(history.Released.ID)
+		hasOnlySomeTags := applied.PartOf != "" && !hasRelease
+		runIsDoubtful := applied.Incomplete || wasStopped || hasOnlySomeTags || applied.Started.Before(restored)
+		wasInSync := x.before[id].Status == model.HostInSync
+		if !hasRun || edited[host] || (runIsDoubtful && !wasInSync) {
+			x.results[host] = &store.HostJob{Job: x.run.JobID, Host: id, Status: cause.Status, Started: x.run.Started, Run: x.run.ID}
+			x.causes[cause] = append(x.causes[cause], id)
 		}
 	}
 	return nil
 }
 
-// clearedWithSkippedTasks returns the hosts that a check would bring in sync, although it has
-// skipped a task there that check mode cannot evaluate.
-func (x *indexer) clearedWithSkippedTasks() map[string]bool {
-	hosts := map[string]bool{}
+// skippedOnHostsInSync returns the skipped tasks that check mode cannot evaluate, for each host
+// that would be in sync after a check.
+func (x *indexer) skippedOnHostsInSync() map[string][]*record.TaskReport {
+	tasks := map[string][]*record.TaskReport{}
 	for _, t := range x.report.Tasks {
 		if t.Unjudged == "" {
 			continue
 		}
 		for host, outcome := range t.ByHost {
-			if r := x.results[host]; r != nil && r.Status == model.HostInSync && outcome == record.Skipped {
-				hosts[host] = true
+			status := x.before[x.hosts[host]].Status
+			if r := x.results[host]; r != nil {
+				status = r.Status
+			}
+			if status == model.HostInSync && outcome == record.Skipped {
+				tasks[host] = append(tasks[host], t)
 			}
 		}
 	}
-	return hosts
+	return tasks
 }
 
-// preparatoryActions succeed whatever the state of a host is.
-var preparatoryActions = []string{
-	"add_host", "debug", "find", "gather_facts", "group_by", "include_role", "include_tasks", "include_vars", "meta",
-	"package_facts", "pause", "ping", "service_facts", "set_fact", "set_stats", "setup", "stat", "validate_argument_spec",
-}
+// hostsWithEditedTasks returns the hosts for which a file that can affect a skipped task has
+// changed since their last run. It returns none for the plan of a request, which lists those tasks
+// itself and may never be applied.
+func (x *indexer) hostsWithEditedTasks(ctx context.Context, skipped map[string][]*record.TaskReport, history revision.History) (map[string]bool, error) {
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || q.Options.PlanFor != 0 {
+		return nil, err
+	}
 
-// examinedHosts returns the hosts on which a check has evaluated a task that could have shown a
-// difference.
-func (x *indexer) examinedHosts() map[string]bool {
-	hosts := map[string]bool{}
-	for _, t := range x.report.Tasks {
-		action := strings.TrimPrefix(strings.TrimPrefix(t.Action, "ansible.builtin."), "ansible.legacy.")
-		if slices.Contains(preparatoryActions, action) {
+	checked := revision.ID(q.RunSpec)
+	hostsByRun := map[string][]string{}
+	for host := range skipped {
+		if applied, hasRun := history.Hosts[host]; hasRun && !applied.Of(checked) {
+			hostsByRun[applied.Run] = append(hostsByRun[applied.Run], host)
+		}
+	}
+	if len(hostsByRun) == 0 {
+		return nil, nil
+	}
+
+	now := contentOf(x.report)
+	now.run = x.run
+	groups := groupsByHost(x.report)
+	edited := map[string]bool{}
+	for id, hosts := range hostsByRun {
+		var c *comparison // stays nil if the run was deleted, so any file may have changed
+		run, err := x.tx.RunContent(ctx, id)
+		if run != nil {
+			c, err = compare(ctx, x.tx, run, now)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if hasSameFiles := c != nil && c.sameKey && len(c.files) == 0; hasSameFiles {
 			continue
 		}
-		for host, outcome := range t.ByHost {
-			if outcome != record.Skipped {
-				hosts[host] = true
-			}
+		for _, host := range hosts {
+			edited[host] = c == nil || slices.ContainsFunc(skipped[host], func(t *record.TaskReport) bool {
+				return c.pending(host, groups[host], &record.Finding{Task: t.Name, Path: t.Path})
+			})
 		}
 	}
-	return hosts
+	return edited, nil
 }

@@ -154,10 +154,21 @@ func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, in
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
 		run.Check = check
-		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
-			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs, unixMillis{&run.Started})
-	}, `SELECT id, state, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs, begun FROM runs
+		return scanRunContent(rows, run)
+	}, selectRunContent+`
 		WHERE job = $1 AND id < $2 AND `+same+` AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
+}
+
+// RunContent returns a run with the fields of FinishedRunsBefore, or nil.
+func (r Reader) RunContent(ctx context.Context, id string) (*IndexedRun, error) {
+	return selectOne(ctx, r, scanRunContent, selectRunContent+" WHERE id = $1 AND host_set > 0", id)
+}
+
+const selectRunContent = "SELECT id, state, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs, begun FROM runs"
+
+func scanRunContent(rows *sql.Rows, run *IndexedRun) error {
+	return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
+		&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs, unixMillis{&run.Started})
 }
 
 // RunUsers returns the users who started runs.
