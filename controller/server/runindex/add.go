@@ -287,7 +287,8 @@ func (x *indexer) saveLastSeen(ctx context.Context) error {
 // unreachable returns the hosts that never answered during the run.
 func (x *indexer) unreachable() (ids []int64) {
 	for _, host := range x.recaps {
-		if host.Unreachable > 0 && host.OK+host.Failed == 0 {
+		failedAtOnce := host.Unreachable > 0 && host.OK+host.Failed == 0
+		if failedAtOnce || host.NeverReached {
 			ids = append(ids, x.hosts[host.Host])
 		}
 	}

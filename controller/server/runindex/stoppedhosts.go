@@ -130,5 +130,8 @@ func stoppedPlaces(ctx context.Context, db store.Reader, run *store.IndexedRun) 
 	for place, host := range hosts {
 		places[place] = stopped.has(host)
 	}
+	for place, outcome := range run.StoppedOutcomes.All { // a due handler replaces the finding
+		places[place] = places[place] || outcome != store.NotStopped
+	}
 	return places, err
 }

@@ -13,7 +13,7 @@ import (
 
 // CauseUnevaluated is the cause of a host on which a check has found no difference, but has skipped
 // tasks that the host may lack. It ends when the host gets a revision.
-const CauseUnevaluated = "The check has skipped commands or other tasks, and no complete run shows that the host has had them. Run the job"
+const CauseUnevaluated = "The check has skipped commands or other tasks, and no complete run shows that the host has had them. Run the job, or give its commands the option creates"
 
 // markUnevaluated keeps a check from showing hosts as in sync if it has skipped tasks there, and
 // their last run is missing, incomplete, or older than a restore or an edit of those tasks.

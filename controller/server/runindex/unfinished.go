@@ -82,7 +82,14 @@ func (x *indexer) markStoppedInFirstTask(ctx context.Context) error {
 	var members []int
 	changes := transitions{}
 	for host := range hosts {
-		switch r := results[host]; {
+		switch r, known := results[host]; {
+		case !known: // its first run of the job
+			ids, err := x.hostIDs(ctx, []string{host})
+			if err != nil {
+				return err
+			}
+			members = append(members, int(ids[0]))
+			changes.add(ids[0], r.Status, model.HostUnknown)
 		case r.Run < x.run.ID && r.Status == model.HostInSync:
 			members = append(members, int(r.Host))
 			changes.add(r.Host, r.Status, model.HostUnknown)

@@ -78,6 +78,8 @@ func TestHostIsUnknownAfterARunThatWasStoppedInItsFirstTask(t *testing.T) {
 		}
 	}
 
+	interrupt(false, "web1", "web2")
+	f.expectFindings("its first run", "unknown", "unknown The run ended before the host's last task")
 	f.run(atCommit("1", nil))
 	interrupt(true, "web1", "web2")
 	f.expectFindings("a check", "ok")

@@ -112,8 +112,8 @@ func (tx *Tx) SetPendingMembers(ctx context.Context, finding int64, members stri
 // RunOutcomes returns a run with its start, its state, its host set and their outcomes, or nil.
 func (r Reader) RunOutcomes(ctx context.Context, id string) (*IndexedRun, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
-		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Offline, unixMillis{&run.Started})
-	}, "SELECT id, state, coalesce(host_set, 0), states, offline, begun FROM runs WHERE id = $1", id)
+		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.StoppedOutcomes, &run.Offline, unixMillis{&run.Started})
+	}, "SELECT id, state, coalesce(host_set, 0), states, stopped_states, offline, begun FROM runs WHERE id = $1", id)
 }
 
 // HostSetNames returns the names of the hosts of a set, by their places.
