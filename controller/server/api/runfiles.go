@@ -108,6 +108,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 			break // the client disconnected
 		}
 		if !going {
+			a.Live.AwaitIndex(ctx.Context(), id) // the client's next command must see the results
 			break
 		}
 		if !wait.Sleep(ctx.Context(), followInterval) || revoked() {

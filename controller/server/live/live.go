@@ -38,6 +38,8 @@ const (
 	checkInterval = 2 * time.Second
 	// lockWithin is how long a run may take to lock its new record and write the first line.
 	lockWithin = 2 * time.Second
+	// indexWithin bounds AwaitIndex, since the database may be down.
+	indexWithin = 10 * time.Second
 	// maxRetryPause bounds the pause between attempts to index records, as on a full disk.
 	maxRetryPause = time.Minute
 	// Without file notifications, these are the intervals of polling all records and of retrying the watch.
@@ -82,6 +84,25 @@ func (w *Watcher) Get(id string) *Run {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.runs[id]
+}
+
+// AwaitIndex waits until the watcher has indexed the end of a run that it follows.
+func (w *Watcher) AwaitIndex(ctx context.Context, id string) {
+	run := w.Get(id)
+	if run == nil {
+		return
+	}
+
+	run.wake()
+	ctx, cancel := context.WithTimeout(ctx, indexWithin)
+	defer cancel()
+	for known := uint64(0); ; {
+		version, over, err := run.Wait(ctx, known)
+		if over || err != nil {
+			return
+		}
+		known = version
+	}
 }
 
 // Running returns the runs in progress, the latest first.

@@ -40,3 +40,19 @@ func TestEmptyRecordIsListedOnlyIfItStaysEmpty(t *testing.T) {
 		}
 	})
 }
+
+func TestAwaitIndexEndsWithTheRunOrItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		run := &Run{}
+		w := &Watcher{runs: map[string]*Run{"id": run}}
+		time.AfterFunc(time.Second, func() { run.notifyReaders(false) })
+		time.AfterFunc(indexWithin+time.Second, func() { run.notifyReaders(true) })
+		for _, want := range []time.Duration{indexWithin, time.Second} {
+			start := time.Now()
+			w.AwaitIndex(t.Context(), "id")
+			if got := time.Since(start); got != want {
+				t.Errorf("expected to wait for %v, got %v", want, got)
+			}
+		}
+	})
+}
