@@ -9,12 +9,12 @@
 #   patch_no_restart     a list of shell patterns of units not to restart (default: see below)
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
 #   patch_ignore_held    a list of names of packages that may be blocked or installed twice
-#   patch_serial         the sizes of the batches; only with -e (default: one host, then 25%)
+#   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
 - name: Patch
   hosts: all
   become: true
   gather_subset: ["!all", "!min", pkg_mgr]
-  serial: "{{ patch_serial | default([1, '25%']) }}"
+  serial: "{{ patch_serial | default('100%' if ansible_check_mode else [1, '25%']) }}"
   vars:
     names: "{{ patch_packages | default([]) }}"
     names_regex: "({{ (names or ['*']) | map('regex_replace', ':[a-z].*', '(:*|)') | join('|') | replace('.', '[.]') | replace('+', '[+]') | replace('?', '.') | replace('*', '.*') }})$"

@@ -16,6 +16,7 @@ const (
 	UpdatesNotAsked = "no run has asked the host yet"
 
 	updatesNotReached = "no task of the run connected to an agent on the host"
+	updatesNotRun     = "the last check ended before it reached the host"
 	updatesCutShort   = "a run that may have changed the host ended without asking it"
 )
 
@@ -46,6 +47,11 @@ func (x *indexer) updateAnswers() map[string]record.HostUpdates {
 	if cutShort && !x.run.Check { // the record may lack the last tasks
 		for _, host := range x.playHosts() {
 			unknown(host, updatesCutShort)
+		}
+	}
+	if !cutShort && x.run.Check { // as after a failure in an earlier batch
+		for _, host := range StoppedHostsOf(x.report).NotRun {
+			unknown(host, updatesNotRun)
 		}
 	}
 	for _, host := range x.recaps {

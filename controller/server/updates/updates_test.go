@@ -83,6 +83,16 @@ func TestOnlyAKilledRunThatChangesHostsMakesThemUnknown(t *testing.T) {
 	}
 }
 
+func TestHostsThatAFailedCheckLeavesOutAreUnknown(t *testing.T) {
+	s := newSite(t)
+	s.ask("infra/patch", 2, host{Host: "web1"}, host{Host: "web2"})
+	run := s.run("infra/patch", 1, host{Host: "web1"})
+	run.Check, run.AllHosts, run.Unfinished = true, []string{"web1", "web2", "web3"}, []string{"web2", "web3"}
+	s.index(run)
+	const leftOut = " [unknown] the last check ended before it reached the host"
+	s.wantHosts("web1 [up_to_date]", "web2"+leftOut, "web3"+leftOut)
+}
+
 func TestALostLineGivesUnknownAnswers(t *testing.T) {
 	s := newSite(t)
 	run := s.run("infra/patch", 1, lacks("web1", "1", "2", true))
