@@ -191,6 +191,7 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 	if len(r.Changes) > 0 {
 		problem := h.runner.Collector().Hide(answer.Unavailable)
 		p.shared.noteDownload(h.Host, problem)
+		p.noteOmissions(answer)
 		if problem != "" {
 			h.runner.opt.Hold.Unfit(h.Host, problem)
 		}
@@ -211,6 +212,18 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 		p.shared.Versions.Add(p.key(), p.shareable(slices.Concat(planned.Changes, answer.Kept)))
 	}
 	return res, nil
+}
+
+// noteOmissions tells the hold why the task may omit planned changes. A rollout accepts those that
+// are already made, unless the task's handlers would then not run.
+func (p *packageTask) noteOmissions(answer *transaction.Answer) {
+	h := p.host
+	skipsHandlers := len(answer.Changes) == 0 && len(h.keywords.notify) > 0
+	var made []transaction.Change
+	if p.shared.inRollout() && !skipsHandlers {
+		made = answer.Made
+	}
+	h.runner.opt.Hold.NotePackages(h.planned, made, answer.Held)
 }
 
 func (p *packageTask) key() versions.Key {

@@ -146,7 +146,7 @@ func heldPackageIsStale(m *mirror) {
 	m.planTasks(m.pick("apt: {upgrade: dist, update_cache: true}", "dnf: {name: '*', state: latest, update_cache: true}"), "demo  2-R -> 4-R")
 	for _, name := range []string{"demo", "demo library other"} {
 		m.MustExec("h1", m.pick("apt-mark hold "+name, "echo exclude="+name+" >>/etc/yum.repos.d/test.repo"))
-		m.volant("apply site.plan", 6, "held, excluded or changed since the plan: demo")
+		m.volant("apply site.plan", 6, m.pick("blocked by apt-mark hold: demo", "held, excluded or changed since the plan: demo"))
 		m.MustExec("h1", m.pick("apt-mark unhold "+name, "sed -i /^exclude/d /etc/yum.repos.d/test.repo"))
 	}
 	m.expect("demo", "2")

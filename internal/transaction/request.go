@@ -66,6 +66,10 @@ type Answer struct {
 	Kept []Change `json:"kept,omitempty"`
 	// Behind are the upgrades in Request.Prefer that the host needs and would not get.
 	Behind []Change `json:"behind,omitempty"`
+	// Made are the Request.Changes that the host already has.
+	Made []Change `json:"made,omitempty"`
+	// Held are the Request.Changes whose packages have a hold of apt-mark.
+	Held []Change `json:"held,omitempty"`
 	// Converged says that the installed packages alone show that there is nothing to do.
 	Converged bool `json:"converged,omitempty"`
 	// Unavailable says why Request.Changes cannot be downloaded.
@@ -108,5 +112,5 @@ func DecodeAnswer(text string) (*Answer, error) {
 	}
 	a.Unavailable = fmt.Sprintf("%.1000s", a.Unavailable)
 	a.Skipped = fmt.Sprintf("%.500s", a.Skipped)
-	return a, errors.Join(Validate(a.Changes), Validate(a.Kept), Validate(a.Behind))
+	return a, errors.Join(Validate(a.Changes), Validate(a.Kept), Validate(a.Behind), Validate(a.Made), Validate(a.Held))
 }

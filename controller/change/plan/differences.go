@@ -19,6 +19,8 @@ type difference struct {
 	explained bool
 	// partlyMade says that the task needs only some of its planned packages.
 	partlyMade bool
+	// omitted are the planned changes of packages that the task no longer makes.
+	omitted []transaction.Change
 }
 
 const (
@@ -77,6 +79,11 @@ func (h *Hold) Differences(now *Plan, partial bool) (sentences []string) {
 		}
 		failed[host] = true // most hosts are in both lists
 		for _, d := range h.unexplained(host, h.compare(host, current[host]), partial) {
+			if len(d.omitted) > 0 {
+				if d.detail = h.packages[[2]string{host, d.task}].describe(d.omitted); d.detail == "" {
+					continue
+				}
+			}
 			add(host, fmt.Sprintf("on \x00, %s %s", describeTask(tasks[d.task]), d.text+d.detail))
 		}
 	}
@@ -123,13 +130,15 @@ func (h *Hold) compare(host string, now map[string][]*Binding) (found []differen
 			}
 		}
 		for _, b := range planned[task] {
+			// Differences may accept omitted packages, so they must not hide another item.
+			differs := slices.ContainsFunc(found[before:], func(d difference) bool { return len(d.omitted) == 0 })
 			switch {
-			case matched[b] || b.Class == ClassAtApply || undecided || len(found) > before:
+			case matched[b] || b.Class == ClassAtApply || undecided || differs:
 			case len(now[task]) == 0 && h.moved(task):
 				found = append(found, difference{task: task, text: otherBatch, explained: true})
 			case b.Class == ClassChange && b.Packages != "":
 				changes, _ := transaction.Parse(b.Packages) // Decode has validated them
-				found = append(found, difference{task: task, text: noPackages, detail: omittedPackages(changes), explained: true})
+				found = append(found, difference{task: task, text: noPackages, omitted: changes, explained: true})
 			case b.Class == ClassChange:
 				found = append(found, difference{task: task, text: notNeeded, explained: true})
 			default:
@@ -186,8 +195,7 @@ func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
 		case p.Class != b.Class && p.ReadsOnly && b.ReadsOnly:
 			sameRead = p
 		case p.Class == b.Class && p.Versions == b.Versions && p.Packages != b.Packages:
-			detail, fewer := otherPackages(p, b)
-			match, d = p, difference{text: otherEffect, detail: detail, explained: true, partlyMade: fewer}
+			match, d = p, otherPackages(p, b)
 		case p.Class != b.Class || p.Effect != b.Effect || p.State != b.State:
 			match, d = p, difference{text: otherEffect, explained: true}
 		case p.Count != b.Count:

@@ -23,10 +23,11 @@ type Hold struct {
 	mu   sync.Mutex // guards the fields below
 	used map[use]int
 	// These are noted for Differences.
-	within   map[string][]string // Identity.Within by task
-	shared   map[string]bool     // tasks that act on another host than their own
-	borrowed map[[2]string]bool  // host and task for which RunOnce has answered
-	unfit    map[string]string   // why a host cannot be held to the plan
+	within   map[string][]string         // Identity.Within by task
+	shared   map[string]bool             // tasks that act on another host than their own
+	borrowed map[[2]string]bool          // host and task for which RunOnce has answered
+	unfit    map[string]string           // why a host cannot be held to the plan
+	packages map[[2]string]packageStates // by host and task
 }
 
 type use struct {
@@ -39,6 +40,7 @@ func NewHold(p *Plan, k *Key, project Project) *Hold {
 	h := &Hold{
 		Plan: p, key: k, project: project, bindings: p.ByHost(), failed: map[string]bool{}, outside: map[string]string{}, used: map[use]int{},
 		within: map[string][]string{}, shared: map[string]bool{}, borrowed: map[[2]string]bool{}, unfit: map[string]string{},
+		packages: map[[2]string]packageStates{},
 	}
 	for _, f := range p.Report.Failures {
 		for _, host := range f.Hosts {

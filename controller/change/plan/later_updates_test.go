@@ -53,3 +53,32 @@ func TestUpgradesKeepThePlannedNames(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPackagesThatAreMadeMayBeOmitted(t *testing.T) {
+	type changes = []transaction.Change
+	all := changes{{Name: "a", Old: "1", New: "2"}, {Name: "b", Old: "1", New: "2"}}
+	planOf := func(items ...changes) *Plan {
+		p := &Plan{Report: Report{Hosts: []string{"h1"}}}
+		for _, item := range items {
+			p.Bindings = append(p.Bindings, Binding{Hosts: "0", Class: ClassChange, Versions: VersionsFixed, Packages: transaction.Format(item)})
+		}
+		return p
+	}
+	for name, c := range map[string]struct {
+		planned, now *Plan
+		made, held   changes
+		want         string
+	}{
+		"all made": {planOf(all), planOf(), all, nil, ""},
+		"one made": {planOf(all), planOf(all[1:]), all[:1], nil, ""},
+		"one held": {planOf(all), planOf(), all[:1], all[1:], "blocked by apt-mark hold: b 2)"},
+		"loop":     {planOf(all[:1], all[1:]), planOf(), all[:1], nil, "held, excluded or changed since the plan: b 2)"},
+	} {
+		hold := NewHold(c.planned, NewKey(nil), Project{})
+		hold.NotePackages(&Item{Host: "h1"}, c.made, c.held)
+		got := strings.Join(hold.Differences(c.now, false), "\n")
+		if (got == "") != (c.want == "") || !strings.HasSuffix(got, c.want) {
+			t.Errorf("%s: expected the detail %q, got %q", name, c.want, got)
+		}
+	}
+}

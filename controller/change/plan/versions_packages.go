@@ -212,22 +212,51 @@ func namedUpgrades(bindings []*Binding, it *Item) []transaction.Change {
 	return nil
 }
 
-// otherPackages says how the packages of a binding differ from the planned ones, and whether all
-// of them are planned.
-func otherPackages(planned, now *Binding) (detail string, fewer bool) {
+// otherPackages returns how the packages of a binding differ from the planned ones.
+func otherPackages(planned, now *Binding) difference {
 	before, _ := transaction.Parse(planned.Packages) // both are validated
 	after, _ := transaction.Parse(now.Packages)
 	for _, c := range after {
 		if !slices.Contains(before, c) {
-			return " (not planned: " + c.Name + " " + versionsText(c) + ")", false
+			return difference{text: otherEffect, detail: " (not planned: " + c.Name + " " + versionsText(c) + ")", explained: true}
 		}
 	}
-	return omittedPackages(slices.DeleteFunc(before, func(c transaction.Change) bool { return slices.Contains(after, c) })), true
+	return difference{text: otherEffect, omitted: withoutChanges(before, after), explained: true, partlyMade: true}
 }
 
-// omittedPackages is the detail of a difference for planned changes that a task no longer makes.
-func omittedPackages(changes []transaction.Change) string {
-	return " (held, excluded or changed since the plan: " + transaction.List(changes) + ")"
+func withoutChanges(changes, others []transaction.Change) []transaction.Change {
+	return slices.DeleteFunc(slices.Clone(changes), func(c transaction.Change) bool { return slices.Contains(others, c) })
+}
+
+// packageStates says why a task no longer makes some of its planned changes.
+type packageStates struct{ made, held []transaction.Change }
+
+// NotePackages notes the planned changes that an item may omit because they are already made, and
+// those that a hold of apt-mark blocks.
+func (h *Hold) NotePackages(it *Item, made, held []transaction.Change) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	key := [2]string{it.Host, it.ID}
+	states := h.packages[key]
+	h.packages[key] = packageStates{made: append(states.made, made...), held: append(states.held, held...)}
+}
+
+// describe returns the detail of a difference for omitted changes, or "" if all of them are made.
+func (s packageStates) describe(omitted []transaction.Change) string {
+	missing := withoutChanges(omitted, s.made)
+	if len(missing) == 0 {
+		return ""
+	}
+
+	var parts []string
+	others := withoutChanges(missing, s.held)
+	if held := withoutChanges(missing, others); len(held) > 0 {
+		parts = append(parts, "blocked by apt-mark hold: "+transaction.List(held))
+	}
+	if len(others) > 0 {
+		parts = append(parts, "held, excluded or changed since the plan: "+transaction.List(others))
+	}
+	return " (" + strings.Join(parts, "; ") + ")"
 }
 
 // Hide masks the secrets in a message of a host.

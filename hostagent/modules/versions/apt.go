@@ -220,14 +220,17 @@ func (a *apt) installed(ctx context.Context) (installed, error) {
 		return nil, err
 	}
 	a.architecture = strings.TrimSpace(out)
-	a.unconfigured = installed{}
+	a.unconfigured, a.held = installed{}, nil
 	return a.listInstalled(ctx, func(words []string) (name, version string) {
-		if len(words) != 4 {
+		if len(words) != 5 {
 			return "", ""
 		}
 		name, version = words[1], words[3]
 		if words[2] != a.architecture && words[2] != "all" {
 			name += ":" + words[2]
+		}
+		if words[4] == "hold" {
+			a.held = append(a.held, name)
 		}
 		switch words[0] {
 		case "installed", "triggers-awaited", "triggers-pending":
@@ -236,7 +239,7 @@ func (a *apt) installed(ctx context.Context) (installed, error) {
 			a.unconfigured[name] = []string{version}
 		}
 		return "", ""
-	}, "dpkg-query", "--show", `--showformat=${db:Status-Status} ${Package} ${Architecture} ${Version}\n`)
+	}, "dpkg-query", "--show", `--showformat=${db:Status-Status} ${Package} ${Architecture} ${Version} ${db:Status-Want}\n`)
 }
 
 func (*apt) compare(a, b string) int { return packages.CompareDeb(a, b) }

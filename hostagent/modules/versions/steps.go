@@ -87,6 +87,15 @@ func (x *task) givesPreferred(out *wire.Outcome) bool {
 // answer describes the outcome of a simulation.
 func (x *task) answer(out *wire.Outcome) *transaction.Answer {
 	a := &transaction.Answer{Changes: x.manager.changes(out.Result.Dict), Skipped: strings.Join(x.skipped, ", ")}
+	for _, c := range x.Changes {
+		keepsOtherVersion := c.New == "" && len(x.before[c.Name]) > 0
+		switch {
+		case x.before.has(c) && !keepsOtherVersion:
+			a.Made = append(a.Made, c)
+		case slices.Contains(x.held, c.Name):
+			a.Held = append(a.Held, c)
+		}
+	}
 	if !x.args.Upgrades() {
 		return a
 	}

@@ -68,6 +68,8 @@ type task struct {
 	store   *store
 	manager manager
 	before  installed
+	// held names the packages that have a hold of apt-mark.
+	held []string
 	// readOnly says that the sub-task is in check mode, and so must not change the host's lists.
 	readOnly bool
 	// skipped names the unavailable repositories that the last simulation has left out.
