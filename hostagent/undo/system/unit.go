@@ -178,6 +178,9 @@ func start(ctx context.Context, name, verb string) error {
 	if err == nil && (state == running || replacesSSHD) {
 		err = testSSHD(ctx, name)
 	}
+	if err == nil && verb == "reload" {
+		err = testNginx(ctx, name)
+	}
 	if err == nil && (outdated || name == SSHSocket) { // a generator may take its port from sshd_config
 		err = reloadManager(ctx, name)
 	}
