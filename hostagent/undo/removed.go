@@ -10,8 +10,8 @@ import (
 	"volant/wire"
 )
 
-// addRemovedNames keeps the files and working copies that stopped using a name which a task with
-// unknown effects removed. An undo does not bring a database's user or column back.
+// addRemovedNames keeps the files, releases and working copies that stopped using a name which a
+// task with unknown effects removed. An undo does not bring a database's user or column back.
 func (p *plan) addRemovedNames(ctx context.Context, rewritten []rewrittenFile) {
 	names := p.sim.req.Removed
 	names = names[:min(len(names), wire.MaxRemoved)]
@@ -26,6 +26,11 @@ func (p *plan) addRemovedNames(ctx context.Context, rewritten []rewrittenFile) {
 	for _, f := range rewritten {
 		if f.Obstacle == nil {
 			keep(f.Item, func(name string) bool { return decide.CountName(f.old, name) > decide.CountName(f.now, name) })
+		}
+	}
+	for it, chain := range p.undecided(wire.ChangeFile) {
+		if old, next, ok := switchedRelease(chain); ok {
+			keep(it, func(name string) bool { return releaseLostName(ctx, old, next, name) })
 		}
 	}
 	for it, chain := range p.undecided(wire.ChangeCheckout) {

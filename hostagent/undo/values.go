@@ -9,6 +9,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -16,6 +17,8 @@ import (
 const maxPasswords = 100
 
 const hostsFile = "/etc/hosts"
+
+const passwordElsewhere = "the run replaced a password in it, and a command may have changed that password elsewhere too"
 
 // rewrittenFile is a file of the run with the beginning of its old and its present content.
 type rewrittenFile struct {
@@ -27,8 +30,7 @@ type rewrittenFile struct {
 // and its client get the same ones. A file whose password was replaced stays if the run also had a
 // program with unknown effects, which may have given that password to a database.
 func (p *plan) addChangedValues(ctx context.Context) {
-	const reason = "the run replaced a password in it, and a command may have changed that password elsewhere too; " +
-		"it is restored only with --restore-credentials"
+	const reason = passwordElsewhere + "; it is restored only with --restore-credentials"
 	mayBeElsewhere := p.sim.req.UnknownEffects && !p.host.Credentials
 
 	rewritten := p.rewrittenFiles()
@@ -37,6 +39,7 @@ func (p *plan) addChangedValues(ctx context.Context) {
 	var gained []string
 	for _, f := range rewritten {
 		p.addNewWords(f)
+		dataSurvey{p}.addSwitchedDatabase(f)
 		passwords, replaced := decide.NewPasswords(f.old, f.now)
 		gained = append(gained, passwords...)
 		if replaced && mayBeElsewhere && f.Obstacle == nil {
@@ -51,6 +54,18 @@ func (p *plan) addChangedValues(ctx context.Context) {
 		for _, f := range rewritten {
 			if bytes.Count(f.now, []byte(password)) > bytes.Count(f.old, []byte(password)) {
 				f.NewValues = append(f.NewValues, password)
+			}
+		}
+	}
+}
+
+// addSwitchedDatabase keeps a file that the run pointed at another database of a local MariaDB or
+// MySQL. Those write their tables late, so the times of the files do not show newer rows.
+func (p dataSurvey) addSwitchedDatabase(f rewrittenFile) {
+	for _, name := range decide.SwitchedDatabases(f.old, f.now) {
+		for _, dir := range append(dataDirs(p.services()), "/var/lib/mysql") {
+			if data := dir + "/" + name; f.Obstacle == nil && usage.IsDir(dir+"/mysql") && usage.IsDir(data) {
+				keepForData(f.Item, data, "it selects a database that may have rows which the earlier one lacks")
 			}
 		}
 	}

@@ -1,0 +1,115 @@
+package undo
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
+	"volant/wire"
+)
+
+// switchedRelease returns the directories between which the changes of a link switched, if the
+// later one has a version of a program.
+func switchedRelease(chain []*entry) (old, next string, ok bool) {
+	if len(chain) == 0 || chain[0].oldTarget() == "" {
+		return "", "", false
+	}
+	next = files.Target(chain[len(chain)-1].After)
+	if next == "" {
+		return "", "", false
+	}
+	if !filepath.IsAbs(next) {
+		next = filepath.Join(filepath.Dir(chain[0].Name), next)
+	}
+
+	old, _ = usage.Follow(chain[0].oldTarget())
+	next, _ = usage.Follow(next)
+	return old, next, old != next && usage.IsDir(next) && usage.IsRelease(next)
+}
+
+// releaseLostName reports whether a file of the old release has a name more often than its
+// successor. The code of libraries does not count.
+func releaseLostName(ctx context.Context, old, next, name string) (lost bool) {
+	budget := maxMentionBytes
+	usage.Walk(ctx, old, maxDataDepth, maxDataEntries, func(path string, e fs.DirEntry) bool {
+		skipped := slices.Contains([]string{".git", "node_modules", "site-packages", "vendor"}, e.Name())
+		if lost || budget <= 0 || skipped || usage.IsCache(e.Name()) || isLog(path) {
+			return false
+		}
+
+		content := usage.Head(path, maxMentionFile)
+		budget -= len(content)
+		if count := decide.CountName(content, name); count > 0 {
+			successor := usage.Head(next+strings.TrimPrefix(path, old), maxMentionFile)
+			lost = count > decide.CountName(successor, name)
+		}
+		return true
+	})
+	return lost
+}
+
+// keepRunningReleases keeps a new release while a service runs from it that this user cannot
+// restart. Its link is restored, so the next restart frees it.
+func (s *services) keepRunningReleases(ctx context.Context) {
+	p := s.plan
+	for _, link := range p.host.Items {
+		_, release, ok := switchedRelease(p.sim.chains[subject{link.Kind, link.Name}])
+		if !ok {
+			continue
+		}
+		at := slices.IndexFunc(s.list, func(v system.ServiceStatus) bool {
+			restartedSince := link.Done && v.Unit.Started.After(changeTime(link.Name))
+			startedWithIt := v.Unit.Started.UnixNano() > link.Time && !restartedSince
+			return v.Up() && v.Unit.Resident && !mayControl(v.Name) && startedWithIt && s.inputsOf(&v).Has(link.Name)
+		})
+		if at < 0 {
+			continue
+		}
+
+		reason := "the service " + s.list[at].Name + " still runs from this release; restart it and undo again"
+		for it := range p.undecided(wire.ChangeFile) {
+			if it.New && within(it.Name, release) {
+				it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
+			}
+		}
+		p.decide(ctx)
+	}
+}
+
+// keepAfterCommands keeps what a lockout revert does not need for access, and what may no longer
+// fit the effects of a command: the passwords of servers, and the releases of users other than
+// root. See keepUntested for those of root.
+func (s *services) keepAfterCommands(ctx context.Context) {
+	p := s.plan
+	if !p.host.Lockout || !p.sim.req.UnknownEffects {
+		return
+	}
+
+	servers := s.servers()
+	for _, f := range p.rewrittenFiles() {
+		_, replaced := decide.NewPasswords(f.old, f.now)
+		reads := func(v system.ServiceStatus) bool { return servers[v.Name] && s.reads(&v, f.Name) }
+		if replaced && !f.Access && f.Obstacle == nil && slices.ContainsFunc(s.list, reads) {
+			keepForData(f.Item, "", passwordElsewhere)
+		}
+	}
+
+	for _, kind := range []wire.ChangeKind{wire.ChangeFile, wire.ChangeCheckout} {
+		for it, chain := range p.undecided(kind) {
+			_, _, switched := switchedRelease(chain)
+			isRelease := switched || kind == wire.ChangeCheckout
+			mayBeLogin := within(it.Name, "/home") && !switched // its profile may be a working copy
+			if isRelease && !mayBeLogin && os.Geteuid() != 0 {
+				keepForData(it, "", "a command may have migrated data that the old release cannot read")
+			}
+		}
+	}
+	p.decide(ctx)
+}
