@@ -43,6 +43,9 @@ type hostPlan struct {
 	listed bool   // the run's inventory had it
 	// reverted is the plan of the run, if this is that of its lockout revert.
 	reverted *hostPlan
+
+	laterRun     string   // the first later one with unknown effects
+	removedLater []string // the removedNames of such runs
 }
 
 func (h *hostPlan) changed() bool { return hasChanges(h.steps) || h.unsure && len(h.logins) > 0 }

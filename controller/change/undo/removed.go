@@ -44,5 +44,8 @@ func (h *hostPlan) removedNames() (names []string) {
 			}
 		}
 	}
+	for _, name := range h.removedLater {
+		add(name)
+	}
 	return names
 }

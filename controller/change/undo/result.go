@@ -29,6 +29,7 @@ func (u *hostUndo) result(err error) *record.Undone {
 	u.excuseCacheUpdates(out.Items)
 	out.Commands = u.explainPrograms(out.Items)
 	u.note(u.lost)
+	u.note(u.laterMigration())
 	out.Reason = strings.Join(u.gaps, "; ")
 	has := func(status wire.UndoStatus) bool {
 		return slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return it.Status == status })

@@ -107,6 +107,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	plan.AddLaterCommands(records(j))
 	call := &undoCall{opt: &opt, plan: plan, observer: o, onServer: onServer}
 	if !onServer {
 		call.notes = choiceNotes(j, &opt, plan)
