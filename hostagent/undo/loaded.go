@@ -117,8 +117,12 @@ func (s *services) refresh(v *system.ServiceStatus, reloaded bool) []serviceActi
 	}
 
 	var started, configured bool
+	left := s.releasesLeftBy(v)
 	for _, i := range s.changedInputs(v) {
 		name := s.plan.host.Items[i].Name
+		if slices.ContainsFunc(left, func(release string) bool { return within(name, release) }) {
+			continue
+		}
 		ofUnit := decide.IsServiceFile(name)
 		started = started || (s.startedWith(v, i) && (ofUnit || !reloaded))
 		configured = configured || (strings.Contains(name, "/etc/") && !ofUnit)

@@ -113,3 +113,16 @@ func (s *services) keepAfterCommands(ctx context.Context) {
 	}
 	p.decide(ctx)
 }
+
+// releasesLeftBy returns the run's releases whose links were restored before a service started.
+func (s *services) releasesLeftBy(v *system.ServiceStatus) (releases []string) {
+	for _, link := range s.plan.host.Items {
+		if !link.Link || !link.Done || !v.Unit.Started.After(changeTime(link.Name)) {
+			continue
+		}
+		if _, release, ok := switchedRelease(s.plan.sim.chains[subject{link.Kind, link.Name}]); ok {
+			releases = append(releases, release)
+		}
+	}
+	return releases
+}
