@@ -222,6 +222,9 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 	g.Ports = g.ports()
 	paths := g.loginPaths(ctx, r.LoginHome)
 	g.Permissions, _ = inTime(func() []permission { return g.readPermissions(paths) })
+	if g.Connection.isDirect() {
+		g.LoginInputs, _ = inTime(func() []string { return g.readLoginInputs(ctx, r.LoginHome) })
+	}
 
 	private := g.file(gate.Private(g.Recipient))
 	err = errors.Join(

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/undo"
 	"volant/hostagent/undo/system"
 )
 
@@ -60,6 +61,8 @@ type guard struct {
 	Connection  connection    `json:"connection,omitzero"`
 	// SSHD is from before the run. It is zero unless the host was armed through SSH.
 	SSHD sshdState `json:"sshd,omitzero"`
+	// LoginInputs is from before the run. It is empty if a login may depend on an application.
+	LoginInputs []string `json:"login_inputs,omitempty"`
 	// Server is wire.LockoutRequest.Server.
 	Server string `json:"server,omitempty"`
 	// AuditUID is the login's. See command.
@@ -69,6 +72,8 @@ type guard struct {
 
 	omitted  int      // items that the stores have left out of their replies
 	warnings []string // for the reply to arming
+
+	applications *undo.Applications // as the revert found them
 }
 
 // file returns the path of a file in the guard's directory.

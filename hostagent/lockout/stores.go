@@ -33,6 +33,8 @@ type storeCall struct {
 	Request wire.UndoRequest `cbor:"2,keyasint"`
 	Since   int64            `cbor:"3,keyasint,omitempty"` // see undo.Options
 	Scope   *wire.UndoScope  `cbor:"4,keyasint,omitempty"`
+
+	Applications *undo.Applications `cbor:"5,keyasint,omitempty"`
 }
 
 // ServeStore serves one request of a guard, as the owner of an undo store.
@@ -48,7 +50,7 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 	s := undo.Open(call.Dir)
 	defer s.Close()
 
-	opt := undo.Options{Since: call.Since, Scope: call.Scope}
+	opt := undo.Options{Since: call.Since, Scope: call.Scope, Applications: call.Applications}
 	var processes []wire.UndoItem
 	if call.Request.Stop {
 		if processes, err = s.StopRun(ctx, &call.Request, opt); err != nil {
@@ -70,8 +72,9 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 // ask has a process of the store's owner serve a request, so that root never acts on what another user wrote.
 func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.UndoReply, error) {
 	r.Run = cmp.Or(r.Run, g.Run)
+	// UnknownEffects stays unset, since its rules may keep the cause of a lockout.
 	r.Host, r.Keys, r.Credentials, r.Lockout = g.Host, s.keys, true, true
-	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s)})
+	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), Applications: g.applications})
 	if err != nil {
 		return nil, err
 	}

@@ -208,7 +208,7 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 		for _, item := range items {
 			it := &p.host.Items[item]
 			ofAccess := resource.DecidesAccess(it.Kind, it.Name) || (p.host.Lockout && it.Access)
-			if it.Origin == decide.ThisStore && !ofAccess {
+			if it.Origin == decide.ThisStore && !ofAccess && !p.sim.opt.Applications.shares(v.Name, it.Name) {
 				obstruct(p, item, notReversed(reason))
 				revised = true
 			}

@@ -55,7 +55,7 @@ type plan struct {
 // newPlan examines the host and decides. It changes nothing.
 func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	sim := &undoer{store: u.store, h: u.h, req: u.req, chains: u.chains, preview: newPreview(u.req.Previewed)}
-	sim.opt = Options{Check: true, Diff: u.opt.Diff}
+	sim.opt = Options{Check: true, Diff: u.opt.Diff, Applications: u.opt.Applications}
 	p := &plan{
 		sim: sim, foreseen: map[*entry]outcome{}, index: map[subject]int{}, read: map[int]bool{}, begun: map[int]bool{},
 		caches: map[string]bool{}, budget: maxMentionBytes, due: readDue(d, log), accounts: system.ReadAccounts(),

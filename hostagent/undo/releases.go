@@ -3,7 +3,6 @@ package undo
 import (
 	"context"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -57,8 +56,12 @@ func releaseLostName(ctx context.Context, old, next, name string) (lost bool) {
 
 // keepRunningReleases keeps a new release while a service runs from it that this user cannot
 // restart. Its link is restored, so the next restart frees it.
-func (s *services) keepRunningReleases(ctx context.Context) {
+func (s *services) keepRunningReleases(ctx context.Context, mayRestart func(service string) bool) {
 	p := s.plan
+	if p.host.Lockout { // the release may be the cause
+		return
+	}
+
 	for _, link := range p.host.Items {
 		_, release, ok := switchedRelease(p.sim.chains[subject{link.Kind, link.Name}])
 		if !ok {
@@ -67,7 +70,7 @@ func (s *services) keepRunningReleases(ctx context.Context) {
 		at := slices.IndexFunc(s.list, func(v system.ServiceStatus) bool {
 			restartedSince := link.Done && v.Unit.Started.After(changeTime(link.Name))
 			startedWithIt := v.Unit.Started.UnixNano() > link.Time && !restartedSince
-			return v.Up() && v.Unit.Resident && !mayControl(v.Name) && startedWithIt && s.inputsOf(&v).Has(link.Name)
+			return v.Up() && v.Unit.Resident && !mayRestart(v.Name) && startedWithIt && s.inputsOf(&v).Has(link.Name)
 		})
 		if at < 0 {
 			continue
@@ -81,37 +84,6 @@ func (s *services) keepRunningReleases(ctx context.Context) {
 		}
 		p.decide(ctx)
 	}
-}
-
-// keepAfterCommands keeps what a lockout revert does not need for access, and what may no longer
-// fit the effects of a command: the passwords of servers, and the releases of users other than
-// root. See keepUntested for those of root.
-func (s *services) keepAfterCommands(ctx context.Context) {
-	p := s.plan
-	if !p.host.Lockout || !p.sim.req.UnknownEffects {
-		return
-	}
-
-	servers := s.servers()
-	for _, f := range p.rewrittenFiles() {
-		_, replaced := decide.NewPasswords(f.old, f.now)
-		reads := func(v system.ServiceStatus) bool { return servers[v.Name] && s.reads(&v, f.Name) }
-		if replaced && !f.Access && f.Obstacle == nil && slices.ContainsFunc(s.list, reads) {
-			keepForData(f.Item, "", passwordElsewhere)
-		}
-	}
-
-	for _, kind := range []wire.ChangeKind{wire.ChangeFile, wire.ChangeCheckout} {
-		for it, chain := range p.undecided(kind) {
-			_, _, switched := switchedRelease(chain)
-			isRelease := switched || kind == wire.ChangeCheckout
-			mayBeLogin := within(it.Name, "/home") && !switched // its profile may be a working copy
-			if isRelease && !mayBeLogin && os.Geteuid() != 0 {
-				keepForData(it, "", "a command may have migrated data that the old release cannot read")
-			}
-		}
-	}
-	p.decide(ctx)
 }
 
 // releasesLeftBy returns the run's releases whose links were restored before a service started.

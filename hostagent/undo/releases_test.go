@@ -2,7 +2,15 @@ package undo
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"testing"
+	"time"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/system"
+	"volant/wire"
 )
 
 func TestReleaseStaysIfItsPredecessorUsesARemovedName(t *testing.T) {
@@ -16,4 +24,66 @@ func TestReleaseStaysIfItsPredecessorUsesARemovedName(t *testing.T) {
 		req.Removed = []string{name}
 		h.wantItems(h.serve(req, Options{Check: true}), want)
 	}
+}
+
+// hostWithRelease returns a host whose run has created v2 and switched the link current to it.
+func hostWithRelease(t *testing.T) *host {
+	h := newHost(t)
+	h.put("v1/app.py", "old")
+	h.check(os.Symlink("v1", h.path("current")))
+	h.mkdir("v2")
+	h.write("v2/app.py", "new")
+	h.link("current", "v2")
+	return h
+}
+
+func planOf(h *host, req wire.UndoRequest) *plan {
+	d := must(h.store.openDir(false))
+	h.Cleanup(func() { d.close() })
+	log := must(readHistory(d, logName("run", "web")))
+	h.Cleanup(func() { log.close() })
+	h.check(log.decrypt(req.Keys))
+	return newPlan(h.Context(), newUndoer(h.store, log, &req, Options{Check: true}), d, logName("run", "web"))
+}
+
+func keptBy(h *host, p *plan) string {
+	var names []string
+	for i, it := range p.host.Items {
+		if p.decided.Items[i].Verb == decide.Keep {
+			names = append(names, strings.TrimPrefix(it.Name, h.root+"/"))
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+func TestReleaseStaysUntilItsServiceHasLeftIt(t *testing.T) {
+	h := hostWithRelease(t)
+	req := h.request("run")
+	expect := func(name string, started time.Time, mayRestart bool, kept string, left ...string) {
+		app := system.ServiceStatus{Name: "volant-test-app", Condition: system.ServiceUp}
+		app.Unit = system.Unit{Resident: true, Started: started, Settings: h.path("current/app.py")}
+		s := &services{plan: planOf(h, req), list: []system.ServiceStatus{app}, inputs: map[string]*health.Inputs{}}
+		s.keepRunningReleases(t.Context(), func(string) bool { return mayRestart })
+		if got := keptBy(h, s.plan); got != kept {
+			t.Errorf("%s: expected %q to stay, got %q", name, kept, got)
+		}
+		if got := s.releasesLeftBy(&app); !slices.Equal(got, left) {
+			t.Errorf("%s: expected the service to have left %q, got %q", name, left, got)
+		}
+	}
+
+	now := time.Now()
+	expect("started with it", now, false, "v2 v2/app.py")
+	expect("can be restarted", now, true, "")
+	expect("started before the run", now.Add(-time.Hour), false, "")
+	req.Lockout = true
+	expect("lockout", now, false, "")
+	req.Lockout = false
+
+	h.check(os.Remove(h.path("current")))
+	h.check(os.Symlink("v1", h.path("current")))
+	restored := changeTime(h.path("current"))
+	expect("link restored", restored, false, "v2 v2/app.py")
+	expect("restarted since", restored.Add(time.Second), false, "", h.path("v2"))
 }

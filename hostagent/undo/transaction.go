@@ -98,7 +98,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 		return fmt.Errorf("reading the state of the services: %w", err)
 	}
 	t.services.keepDataInMemory(ctx)
-	t.services.keepAfterCommands(ctx)
+	t.opt.Applications.keepAfterCommands(ctx, t.plan)
 	t.services.keepUntested(ctx, t.Actions)
 	t.services.keepLivePasswords(ctx)
 	t.services.keepUnsavedKeys(ctx)
@@ -107,7 +107,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	t.services.keepConnections(ctx)
 	t.services.keepListeners(ctx)
 	t.services.keepReplaced(ctx)
-	t.services.keepRunningReleases(ctx)
+	t.services.keepRunningReleases(ctx, mayControl)
 	t.services.keepBusyUsers(ctx, t.Actions)
 	t.services.keepBusyGroups(ctx, t.Actions)
 	return context.Cause(ctx)

@@ -62,6 +62,10 @@ func (p *plan) addChangedValues(ctx context.Context) {
 // addSwitchedDatabase keeps a file that the run pointed at another database of a local MariaDB or
 // MySQL. Those write their tables late, so the times of the files do not show newer rows.
 func (p dataSurvey) addSwitchedDatabase(f rewrittenFile) {
+	if p.host.Lockout { // the database may have the accounts of a directory service or a VPN
+		return
+	}
+
 	for _, name := range decide.SwitchedDatabases(f.old, f.now) {
 		for _, dir := range append(dataDirs(p.services()), "/var/lib/mysql") {
 			if data := dir + "/" + name; f.Obstacle == nil && usage.IsDir(dir+"/mysql") && usage.IsDir(data) {

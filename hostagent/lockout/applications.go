@@ -1,0 +1,104 @@
+package lockout
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/hostagent/lockout/gate"
+	"volant/hostagent/undo"
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/system"
+	"volant/internal/lazyregexp"
+	"volant/wire"
+)
+
+// privilegedSetting matches the lines of a unit that give it more rights than its user has.
+var privilegedSetting = lazyregexp.New(`(?m)^\s*(Exec\w+\s*=\s*[-@:]*[+!]|PermissionsStartOnly|AmbientCapabilities|SupplementaryGroups)`)
+
+// readApplications returns nil unless the run had a command and no login needs an application.
+func (g *guard) readApplications(ctx context.Context) *undo.Applications {
+	isProgram := func(it wire.UndoItem) bool { return it.Change.Kind == wire.ChangeProgram }
+	if len(g.LoginInputs) == 0 || !slices.ContainsFunc(g.irreversibleTasks(), isProgram) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, listWithin)
+	defer cancel()
+	services, err := system.ReadServices(ctx, false)
+	if err != nil {
+		return nil
+	}
+
+	found, _ := inTime(func() *undo.Applications { // then nothing stays
+		listening, _ := system.AddPorts(services)
+		return g.findApplications(ctx, listening)
+	})
+	return found
+}
+
+func (g *guard) findApplications(ctx context.Context, services []system.ServiceStatus) *undo.Applications {
+	marked := g.marked()
+	found := &undo.Applications{NetworkChanged: marked[gate.Firewall] || marked[gate.Network]}
+	own := pathSet{}
+	shared := pathSet{}
+	for _, s := range services {
+		if g.isApplication(ctx, &s) {
+			found.Services = append(found.Services, s.Name)
+			// A revert keeps the configuration with the program only for a TCP server.
+			if slices.ContainsFunc(s.Ports, func(p system.Port) bool { return !p.UDP && !p.Ephemeral }) {
+				own.addNamed([]byte(s.Unit.Settings), 1)
+			}
+			continue
+		}
+
+		name, _, _ := strings.Cut(filepath.Base(s.Name), "@")
+		for _, path := range []string{s.Unit.File, "/etc/" + name, "/opt/" + name, "/srv/" + name} {
+			shared.add(path, maxNaming)
+		}
+		shared.addNamed([]byte(s.Unit.Settings), maxNaming)
+	}
+
+	found.Paths = slices.Sorted(maps.Keys(own))
+	found.Shared = slices.Concat(g.LoginInputs, slices.Sorted(maps.Keys(shared)))
+	return found
+}
+
+// isApplication reports whether a service ran before the run, still runs, and lacks the rights to
+// interfere with a login.
+func (g *guard) isApplication(ctx context.Context, s *system.ServiceStatus) bool {
+	const firstUnprivileged = 1024
+	user := s.Unit.User
+	keptRunning := s.Up() && s.Unit.Resident && slices.Contains(g.Services, s.Name+".service")
+	ofSystem := func(p system.Port) bool { return p.Number < firstUnprivileged || int(p.Number) == g.Connection.Port }
+	if user == "" || !keptRunning || slices.ContainsFunc(s.Ports, ofSystem) {
+		return false
+	}
+
+	output := func(args ...string) string {
+		out, _ := g.runner(ctx, command{args: args, within: commandWithin, limit: maxInputBytes}) // no output fails the tests
+		return strings.TrimSpace(string(out))
+	}
+	uid, err := strconv.Atoi(output("id", "-u", "--", user))
+	if err != nil || uid == 0 || uid == g.UID {
+		return false
+	}
+
+	onlyOwnGroup := output("id", "-Gn", "--", user) == user
+	unit := output("systemctl", "cat", "--", s.Name+".service")
+	return onlyOwnGroup && unit != "" && !privilegedSetting.MatchString(unit) && !g.mayBecome(user)
+}
+
+// mayBecome reports whether a rule of sudo or doas names a user or the group of that name.
+func (g *guard) mayBecome(user string) bool {
+	files, _ := filepath.Glob(g.path("/etc/sudoers.d/*")) // the pattern is valid
+	names := func(word string) bool { return strings.TrimPrefix(word, "%") == user }
+	return slices.ContainsFunc(append(files, g.path("/etc/sudoers"), g.path("/etc/doas.conf")), func(file string) bool {
+		rules, _ := os.ReadFile(file) // then it grants nothing
+		return slices.ContainsFunc(decide.Words(rules), names)
+	})
+}

@@ -1,0 +1,84 @@
+package lockout
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"volant/hostagent/undo/system"
+)
+
+func guardWithFiles(t *testing.T, files map[string]string) *guard {
+	g := &guard{host: &host{root: t.TempDir()}, ID: guardID, UID: 1000, Services: []string{"app.service"}}
+	for name, content := range files {
+		content = os.Expand(content, func(string) string { return g.root })
+		err := errors.Join(os.MkdirAll(filepath.Dir(g.path(name)), 0o755), os.WriteFile(g.path(name), []byte(content), 0o644))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return g
+}
+
+func TestLoginThatMayNeedAServiceHasNoInputs(t *testing.T) {
+	for _, c := range []struct {
+		file, content string
+		local         bool
+	}{
+		{"/etc/pam.d/sshd", "auth required pam_unix.so\n# auth required pam_ldap.so", true},
+		{"/etc/pam.d/sudo", "auth required /lib/pam_radius_auth.so", false},
+		{"/etc/nsswitch.conf", "group: files [SUCCESS=merge] systemd\nhosts: dns", true},
+		{"/etc/nsswitch.conf", "passwd: files ldap", false},
+		{"/etc/ssh/sshd_config.d/keys.conf", "AuthorizedKeysCommand /bin/keys", false},
+	} {
+		g := guardWithFiles(t, map[string]string{c.file: c.content})
+		if got := g.readLoginInputs(t.Context(), "/home/ops"); (len(got) > 0) != c.local {
+			t.Errorf("%+v: got the inputs %q", c, got)
+		}
+	}
+	for _, text := range []string{"", "127.0.0.1 4000 127.0.0.1 22"} {
+		if parseConnection(text).isDirect() {
+			t.Errorf("expected that %q may be a tunnel", text)
+		}
+	}
+}
+
+func TestLoginInputsIncludeWhatScriptsName(t *testing.T) {
+	for _, file := range []string{"/home/ops/.bashrc", "/etc/profile.d/app.sh", "/etc/network/if-up.d/firewall"} {
+		g := guardWithFiles(t, map[string]string{file: ". $ROOT/opt/hook.sh", "/opt/hook.sh": ". $ROOT/srv/app/env", "/srv/app/env": ""})
+		if got := g.readLoginInputs(t.Context(), "/home/ops"); !slices.Contains(got, g.path("/srv/app/env")) {
+			t.Errorf("%s: got the inputs %q", file, got)
+		}
+	}
+}
+
+func TestOnlyUnprivilegedServicesAreApplications(t *testing.T) {
+	g := guardWithFiles(t, map[string]string{"/etc/sudoers.d/vpn": "%vpn ALL=(ALL) ALL", "/srv/app/run": ""})
+	for _, c := range []struct {
+		user, uid, groups, unit string
+		port                    uint16
+		want                    bool
+	}{
+		{"app", "900", "app", "", 8000, true},
+		{"root", "0", "root", "", 8000, false},
+		{"ops", "1000", "ops", "", 8000, false},
+		{"vpn", "900", "vpn", "", 8000, false},
+		{"app", "900", "app docker", "", 8000, false},
+		{"app", "900", "app", "ExecStartPre=-+/bin/firewall", 8000, false},
+		{"app", "900", "app", "AmbientCapabilities=CAP_NET_ADMIN", 8000, false},
+		{"app", "900", "app", "", 389, false},
+	} {
+		outputs := map[string]string{"-u": c.uid, "-Gn": c.groups, "cat": "[Service]\n" + c.unit}
+		g.runner = func(_ context.Context, cmd command) ([]byte, error) { return []byte(outputs[cmd.args[1]]), nil }
+		s := system.ServiceStatus{Name: "app", Condition: system.ServiceUp, Ports: []system.Port{{Number: c.port}}}
+		s.Unit = system.Unit{User: c.user, Resident: true, Settings: g.path("/srv/app/run")}
+
+		got := g.findApplications(t.Context(), []system.ServiceStatus{s})
+		if slices.Contains(got.Paths, s.Unit.Settings) != c.want || slices.Contains(got.Shared, s.Unit.Settings) == c.want {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}

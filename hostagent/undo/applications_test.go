@@ -1,0 +1,39 @@
+package undo
+
+import (
+	"testing"
+
+	"volant/wire"
+)
+
+func TestRevertKeepsOnlyWhatBelongsToApplications(t *testing.T) {
+	h := hostWithRelease(t)
+	h.put("env", "DB_PASSWORD=oldsecret1")
+	h.put("client", "oldsecret1")
+	h.write("env", "DB_PASSWORD=newsecret2")
+	h.write("client", "newsecret2")
+	program := h.path("current/app.py")
+	all := []string{program, h.path("env"), h.path("client")}
+
+	for name, c := range map[string]struct {
+		found *Applications
+		other string // a file of another store
+		want  string
+	}{
+		"sshd changed":      {&Applications{Paths: all}, "/etc/ssh/sshd_config", "client current env v2 v2/app.py"},
+		"firewall changed":  {&Applications{Paths: all[:1], NetworkChanged: true}, "/etc/motd", "current v2 v2/app.py"},
+		"no other cause":    {&Applications{Paths: all}, "/etc/motd", ""},
+		"no command":        {nil, "/etc/ssh/sshd_config", ""},
+		"shared script":     {&Applications{Paths: all, Shared: []string{h.path("current/firewall.sh")}}, "/etc/sudoers", "client env"},
+		"password of a VPN": {&Applications{Paths: all[:2]}, "/etc/sudoers", ""},
+	} {
+		req := h.request("run")
+		req.Lockout = true
+		req.Previewed = []wire.Change{{Kind: wire.ChangeFile, Name: c.other, Before: "file"}}
+		p := planOf(h, req)
+		c.found.keepAfterCommands(t.Context(), p)
+		if got := keptBy(h, p); got != c.want {
+			t.Errorf("%s: expected %q to stay, got %q", name, c.want, got)
+		}
+	}
+}
