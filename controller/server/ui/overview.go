@@ -35,7 +35,13 @@ func (p *fleetPages) overview(ctx context.Context, page *fleetPage) (o overview,
 		case open.State == model.PipelineHalted, open.State == model.PipelinePaused:
 			stopped = append(stopped, open)
 		default:
-			running = append(running, open)
+			withStages, err := p.Services.DB.Pipeline(ctx, open.ID)
+			if err != nil {
+				return o, err
+			}
+			if withStages != nil {
+				running = append(running, withStages)
+			}
 		}
 	}
 	o.Running = firstOf(p.activities(ctx, running), shownActivities)
