@@ -100,6 +100,9 @@ func hostCounters(p *model.Pipeline, n *HostProgress) map[string]*int {
 			set(s.Hosts, &n.RolledBack)
 		case s.OfUndo:
 			set(s.Hosts, &n.Undone)
+		case s.State == model.StageRunning && !p.Gated: // a later attempt has only the failed hosts
+			set(s.Hosts, &n.Succeeded)
+			set(Hosts(s), &n.Running)
 		case s.State == model.StageRunning, s.State == model.StageBaking:
 			set(s.Hosts, &n.Running)
 		case failed(s) && len(s.Gates) > 0:

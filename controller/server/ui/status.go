@@ -116,6 +116,9 @@ func statusOf(v any) (statusLabel, error) {
 		if v.Kind == model.StageApproval && v.State == model.StageRunning {
 			return pipelineLabels[model.PipelineAwaitingApproval], nil
 		}
+		if isResumed := v.State == model.StageNotStarted && len(v.Attempts) > 0; isResumed {
+			return statusLabel{"none", "Not yet repeated"}, nil
+		}
 		return stageLabels[v.State], nil
 	case updates.Status:
 		return updateLabels[v], nil
