@@ -71,7 +71,8 @@ func (q *request) overview() *details {
 		if check.Limit != "" {
 			parts = append(parts, "limit "+check.Limit)
 		}
-		if q.Content.Commit != "" && check.Commit != q.Content.Commit {
+		bothKnown := q.Content.Commit != "" && check.Commit != ""
+		if bothKnown && check.Commit != q.Content.Commit {
 			parts = append(parts, "at another commit")
 		}
 		d.add("Last check", parts...)

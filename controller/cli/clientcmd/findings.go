@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -128,9 +129,21 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	if !opt.Silenced && !r.json {
+		r.noteSilenced(ctx, query)
+	}
 	return listAll(ctx, r, "findings", query, "ID\tSTATUS\tJOB\tTASK\tHOSTS\tMARK", func(f finding) []string {
 		return []string{f.ID, label(f.Status), cmp.Or(f.Job, "-"), cmp.Or(f.Task, "-"), someHosts(f.Hosts), cmp.Or(f.markText(), "-")}
 	})
+}
+
+// noteSilenced says if the query leaves out silenced findings, whose hosts are still not in sync.
+func (r *remote) noteSilenced(ctx context.Context, query url.Values) {
+	query = maps.Clone(query)
+	query.Set("silenced", "true")
+	if items, _, err := r.List(ctx, "findings", query, 1); err == nil && len(items) > 0 {
+		fmt.Fprintln(r.Stderr, "Some findings are silenced. Use --silenced to list them.")
+	}
 }
 
 func (r *remote) showFinding(f finding) error {

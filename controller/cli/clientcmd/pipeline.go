@@ -88,7 +88,7 @@ func (r *remote) listPipelines(ctx context.Context, opt *itemOptions) error {
 		return err
 	}
 	return printList(r, items, "ID\tJOB\tKIND\tSTATUS\tSTARTED\tMESSAGE", func(p client.Pipeline) []string {
-		return []string{fmt.Sprint(p.ID), p.Project + "/" + p.Job, p.Kind, pipelineStatus(&p), localTime(p.StartedAt), p.Message}
+		return []string{fmt.Sprint(p.ID), withMode(p.Project+"/"+p.Job, p.Check), p.Kind, pipelineStatus(&p), localTime(p.StartedAt), p.Message}
 	})
 }
 

@@ -28,6 +28,17 @@ type request struct {
 	WaitingFor string                `json:"waiting_for"`
 	PlanRun    string                `json:"plan_run_id"`
 	Pipeline   string                `json:"pipeline_status"`
+	Options    struct{ Check bool }
+}
+
+func (q *request) jobWithMode() string { return withMode(q.Project+"/"+q.Job, q.Options.Check) }
+
+// withMode keeps a check from passing for a real run.
+func withMode(text string, check bool) string {
+	if check {
+		return text + " (check)"
+	}
+	return text
 }
 
 // outcome returns the status of the request's pipeline or finished run, or else its own.
@@ -42,7 +53,7 @@ func (q *request) outcome() string {
 }
 
 func (q *request) summary() string {
-	text := fmt.Sprintf("Request %d of %s/%s: %s. %s%s", q.ID, q.Project, q.Job, strings.ToLower(q.outcome()), q.Error, q.WaitingFor)
+	text := fmt.Sprintf("Request %d of %s: %s. %s%s", q.ID, q.jobWithMode(), strings.ToLower(q.outcome()), q.Error, q.WaitingFor)
 	return record.Cell(strings.TrimSpace(text))
 }
 
@@ -98,12 +109,38 @@ func (r *remote) listRequests(ctx context.Context, opt *itemOptions) error {
 	if opt.query().Get("status") == "failed" && !r.json {
 		fmt.Fprintln(r.Stderr, "A request whose run has failed has the status finished. To list those runs, use volant runs --on "+r.URL+" --status failed")
 	}
+	if valueOf(opt.Status) == "awaiting_approval" && !r.json {
+		started, err := r.requestsOfPipelines(ctx, opt)
+		if err != nil {
+			return err
+		}
+		items = append(items, started...)
+	}
 	return r.printRequests(items)
+}
+
+// requestsOfPipelines returns the requests of the pipelines that the options select. A request has
+// the status running while its pipeline awaits approval.
+func (r *remote) requestsOfPipelines(ctx context.Context, opt *itemOptions) ([]json.RawMessage, error) {
+	items, _, err := r.List(ctx, "pipelines", opt.query(), opt.limit())
+	if err != nil {
+		return nil, err
+	}
+	for i, item := range items {
+		var p struct{ ID int64 }
+		if err := json.Unmarshal(item, &p); err != nil {
+			return nil, err
+		}
+		if items[i], err = r.get(ctx, "requests", p.ID, &request{}); err != nil {
+			return nil, err
+		}
+	}
+	return items, nil
 }
 
 func (r *remote) printRequests(items []json.RawMessage) error {
 	return printList(r, items, "ID\tJOB\tSTATUS\tREQUESTED\tBY\tREASON", func(q request) []string {
-		return []string{fmt.Sprint(q.ID), q.Project + "/" + q.Job, q.outcome(), localTime(q.Requested), q.Requester.Name, q.Reason}
+		return []string{fmt.Sprint(q.ID), q.jobWithMode(), q.outcome(), localTime(q.Requested), q.Requester.Name, q.Reason}
 	})
 }
 

@@ -33,6 +33,7 @@ type Pipeline struct {
 	Pending    List[string]       `json:"pending_hosts,omitempty" doc:"Left to convergence, because they were offline, gone or changed by convergence before their wave or slice"`
 	StartedAt  time.Time          `json:"started_at"`
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
+	Check      bool               `json:"check,omitempty" doc:"It is in check mode"`
 }
 
 // PipelineDetail is a pipeline with its stages.
@@ -92,7 +93,7 @@ type PipelineUndo struct {
 }
 
 func pipelineOf(p *model.Pipeline) Pipeline {
-	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Pending, p.Started, p.Finished}
+	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Pending, p.Started, p.Finished, p.Check}
 }
 
 func (v *v2) pipelines() {

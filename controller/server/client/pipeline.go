@@ -21,6 +21,7 @@ type Pipeline struct {
 	Job       string              `json:"job"`
 	Kind      string              `json:"kind"`
 	Status    model.PipelineState `json:"status"`
+	Check     bool                `json:"check"`
 	Message   string              `json:"message"`
 	Held      []string            `json:"held_hosts"`
 	Pending   []string            `json:"pending_hosts"`
@@ -83,7 +84,11 @@ type Stage struct {
 
 // Summary describes the state of the pipeline in one line, which is safe for a terminal.
 func (p *Pipeline) Summary() string {
-	return record.Cell(fmt.Sprintf("%s/%s %s %d: %s", p.Project, p.Job, model.PipelineKind(p.Kind).Noun(), p.ID, stateAndMessage(string(p.Status), p.Message)))
+	state := stateAndMessage(string(p.Status), p.Message)
+	if p.Check {
+		state += " This is a check run."
+	}
+	return record.Cell(fmt.Sprintf("%s/%s %s %d: %s", p.Project, p.Job, model.PipelineKind(p.Kind).Noun(), p.ID, state))
 }
 
 // Summary describes the stage in one line and each gate in another. They are safe for a terminal.
@@ -97,6 +102,9 @@ func (s *Stage) Summary() string {
 	status := s.Status
 	if s.Kind == string(model.StageApproval) && status == string(model.StageRunning) {
 		status = string(model.PipelineAwaitingApproval)
+	}
+	if isResumed := status == string(model.StageNotStarted) && len(s.Attempts) > 0; isResumed {
+		status = "not yet repeated"
 	}
 	text = record.Cell(text + ": " + stateAndMessage(status, s.Message))
 	if len(s.Departed) > 0 {

@@ -271,6 +271,7 @@ func (dq *Queue) pipelineStep(ctx context.Context, q *model.Request, spec model.
 	p := &model.Pipeline{
 		ID: q.ID, Project: q.Project, Job: q.Job, Kind: spec.PipelineKind(), State: model.PipelineRunning, Started: dq.Now(),
 		ApprovalTimeout: cmp.Or(spec.Rules.ApprovalTimeout, queue.DefaultApprovalTimeout), Converges: spec.Converges(),
+		Check: spec.Options.Check,
 	}
 	r := spec.Definition.Rollout
 	if p.Kind == model.PipelineRollout {

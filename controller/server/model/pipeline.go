@@ -30,6 +30,7 @@ type Pipeline struct {
 	MaxFailures           int  // hosts
 	Unplanned             int  // hosts, which count as failed
 	Converges             bool `json:",omitempty"` // its job has converge
+	Check                 bool `json:",omitempty"` // it was requested in check mode
 	Complete              bool // its slices have all hosts of the job
 	// Previous is the request of the release that the hosts had before the rollout, or 0.
 	Previous          int64 `json:",omitempty"`

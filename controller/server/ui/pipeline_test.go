@@ -92,3 +92,33 @@ func TestEachStepShowsItsOwnHosts(t *testing.T) {
 	s.expect("/pipelines/1", ">5 ok<", ">1 ok, 1 failed<")
 	s.expectNone("/pipelines/1", `class="bar"`, "0 of 1 host")
 }
+
+func TestFleetShowsTheStageOfAnUndo(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	s.add(sample.Run{Begun: time.Now().Add(-time.Hour), Job: "infra/site", Hosts: []string{"a"}, Tasks: failOn("")})
+	p := sample.Rollout("infra", "site", 1, 2, 1)
+	p.State, p.Undo = model.PipelineUndoing, &model.PipelineUndoRequest{First: 1}
+	p.Stages = append(p.Stages, model.Stage{Name: "Undo of Wave 1", Kind: model.StageUndo, OfUndo: true, State: model.StageRunning})
+	s.addPipeline(p)
+	s.expect("/", "Undo of Wave 1: Running")
+}
+
+func TestResumedWaveKeepsItsSuccesses(t *testing.T) {
+	for state, word := range map[model.StageState]string{model.StageNotStarted: "Not yet repeated", model.StageRunning: "1 in progress"} {
+		s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+		wave := model.Stage{Kind: model.StageWave, State: state, Hosts: []string{"a", "b", "c"}, Attempts: []model.Attempt{{Failed: []string{"b"}}}}
+		if state == model.StageRunning {
+			wave.Attempts = append(wave.Attempts, model.Attempt{})
+		}
+		s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineRollout, State: model.PipelineRunning, Stages: []model.Stage{wave}})
+		s.expect("/pipelines/1", "2 of 3 hosts succeeded", word)
+	}
+}
+
+func TestListsMarkAPipelineInCheckMode(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineSteps, State: model.PipelineSucceeded, Check: true})
+	for _, path := range []string{"/pipelines", "/jobs", "/jobs/infra/site"} {
+		s.expect(path, "check mode</span>")
+	}
+}

@@ -1,0 +1,29 @@
+package clientcmd
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestApprovalsIncludePipelines(t *testing.T) {
+	const query = "?limit=100&status=awaiting_approval"
+	got := answer(t, map[string]string{
+		"requests" + query:  `{"items":[{"id":8,"project":"p","job":"a","status":"awaiting_approval","options":{"check":true}}]}`,
+		"pipelines" + query: `{"items":[{"id":7}]}`,
+		"requests/7":        `{"id":7,"project":"p","job":"b","status":"running","pipeline_status":"awaiting_approval"}`,
+	}, RequestsCommand, "--status", "awaiting_approval")
+	if strings.Count(got, "Awaiting approval") != 2 || !strings.Contains(got, "p/a (check)") {
+		t.Errorf("expected a check and a pipeline that await approval, got:\n%s", got)
+	}
+}
+
+func TestUnknownCommitOfACheckIsNotAnother(t *testing.T) {
+	for commit, want := range map[string]bool{"": false, "a": false, "b": true} {
+		got := answer(t, map[string]string{
+			"requests/7": `{"id":7,"parameters":[{}],"content":{"commit":"a"},"review":{"last_check":{"id":"r","commit":"` + commit + `"}}}`,
+		}, RequestsCommand, "show", "7")
+		if strings.Contains(got, "at another commit") != want {
+			t.Errorf("expected another commit to be %v for %q, got:\n%s", want, commit, got)
+		}
+	}
+}
