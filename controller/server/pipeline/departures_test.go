@@ -159,6 +159,13 @@ func TestUndoOfAReleaseIsCompleteOnlyAfterItIsVerified(t *testing.T) {
 	r.run("c", Ended{}).on(Surveyed{}).is(model.PipelineUndone, "")
 }
 
+func TestPartlyUndoneHostIsNotSaidToHaveTheRevision(t *testing.T) {
+	later := Surveyed{Runs: []LaterRun{{Request: 9, Hosts: []string{"b"}}}, Others: []string{"c"}}
+	r := newRollout(t, "a").run("a", Ended{}).pass("a", nil).act(model.PipelineUndo).on(later)
+	r.run("b", Ended{Outcome: HostsFailed, Failed: []string{"b"}, PartlyUndone: []string{"b"}}).run("a", Ended{}).on(later)
+	r.is(model.PipelinePartlyUndone, "still have the revision from later runs: c. These hosts may keep a part of the revision from later runs: b.")
+}
+
 func TestStoredRollbackOpensWhole(t *testing.T) {
 	stored, err := os.ReadFile("testdata/rollback-1.json")
 	var p model.Pipeline

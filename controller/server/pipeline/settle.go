@@ -69,7 +69,11 @@ func (m *machine) finish() {
 		if len(Departed(&m.Pipeline)) > 0 {
 			hosts += " that stayed"
 		}
-		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace("It has not succeeded on "+hosts+", so nothing was released. "+m.exceptions()))
+		message := strings.TrimSpace("It has not succeeded on " + hosts + ", so nothing was released. " + m.exceptions())
+		if len(m.Pending) > 0 {
+			message += " Pending hosts were offline, or have changed since the plan. Run the job again."
+		}
+		m.end(model.PipelineFailed, model.CausePipelineFailed, message)
 	} else if m.KeptUpgrades != "" {
 		m.end(model.PipelineFailed, model.CauseUpgradesKept, strings.TrimSpace(m.KeptUpgrades+" "+m.exceptions()))
 	} else {

@@ -237,8 +237,19 @@ func undoProblems(u *model.PipelineUndoRequest, stages []model.Stage) (text stri
 			text += " It did not reach all waves."
 		}
 	}
-	if len(u.Remaining) > 0 {
-		text += " These hosts still have the revision from later runs: " + model.HostList(u.Remaining) + "."
+
+	var partly []string
+	for _, s := range left {
+		for _, attempt := range s.Attempts {
+			partly = union(partly, attempt.PartlyUndone)
+		}
+	}
+	untouched := model.Without(u.Remaining, partly)
+	if len(untouched) > 0 {
+		text += " These hosts still have the revision from later runs: " + model.HostList(untouched) + "."
+	}
+	if hosts := model.Without(u.Remaining, untouched); len(hosts) > 0 {
+		text += " These hosts may keep a part of the revision from later runs: " + model.HostList(hosts) + "."
 	}
 	if u.Verify {
 		text += " Hosts that got the revision by convergence may still have it."
