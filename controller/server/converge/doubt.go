@@ -21,6 +21,8 @@ type Doubt struct {
 	Cause string // a sentence
 	// Needs are the values that follow must have for a run to start by itself.
 	Needs []string
+	// Secrets are the names of those that have changed.
+	Secrets []string
 	// Wait says why no run may start whatever the job follows, or is "".
 	Wait string
 	// Claimed says that Wait protects an acknowledged fix. That also holds for a host that has

@@ -2,6 +2,7 @@ package converge
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"volant/controller/server/model"
@@ -49,13 +50,28 @@ func (d *decider) awaitedJob(c model.Convergence) string {
 }
 
 // earlierJobs adds to order the jobs that a job comes after, directly or not, the earliest first.
-func (d *decider) earlierJobs(name string, order []string) []string {
-	for _, earlier := range d.Others[name].After { // package jobs has refused cycles
+func (f *Facts) earlierJobs(name string, order []string) []string {
+	for _, earlier := range f.Others[name].After { // package jobs has refused cycles
 		if !slices.Contains(order, earlier) {
-			order = append(d.earlierJobs(earlier, order), earlier)
+			order = append(f.earlierJobs(earlier, order), earlier)
 		}
 	}
 	return order
+}
+
+// Pair is two jobs of which one comes after the other, directly or not.
+type Pair struct{ Earlier, Later string }
+
+// OrderedPairs returns the pairs that include a job.
+func (f *Facts) OrderedPairs(name string) (pairs []Pair) {
+	for _, later := range slices.Sorted(maps.Keys(f.Others)) {
+		for _, earlier := range f.earlierJobs(later, nil) {
+			if name == earlier || name == later {
+				pairs = append(pairs, Pair{earlier, later})
+			}
+		}
+	}
+	return pairs
 }
 
 // orderOf returns the jobs of an enrolled host in the order of its link, as far as after allows.

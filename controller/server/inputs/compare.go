@@ -95,6 +95,9 @@ func (c Change) Follow() string {
 	return model.FollowInventory
 }
 
+// Secret returns the name of the secret that has changed, or "".
+func (c Change) Secret() string { return c.input.use.secret }
+
 // MayRedirect reports whether the change can make a task read other groups than before.
 func (c Change) MayRedirect() bool { return c.input.kind == ownVariable || c.input.kind == ownGroups }
 

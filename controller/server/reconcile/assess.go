@@ -277,6 +277,9 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 		if !slices.Contains(a.doubt.Needs, change.Follow()) {
 			a.doubt.Needs = append(a.doubt.Needs, change.Follow())
 		}
+		if name := change.Secret(); name != "" {
+			a.doubt.Secrets = append(a.doubt.Secrets, name)
+		}
 		if len(e.job.Converge.SkipTags) > 0 && skippable.Reads(change) {
 			a.doubt.Wait = waitSkippable
 		}

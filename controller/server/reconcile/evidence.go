@@ -53,9 +53,10 @@ type jobMemory struct {
 	checks      map[string]*hostChecks
 
 	// Of a job that converges: what was decided and stored last.
-	decided *converge.Other
-	visible *model.VisibleHosts
-	stored  time.Time
+	decided   *converge.Other
+	secretUse secretUse
+	visible   *model.VisibleHosts
+	stored    time.Time
 
 	// Of another job: what was assessed last, and when to do that again even if nothing changes.
 	assessed  assessedState
