@@ -155,7 +155,10 @@ func term(words []word) (Term, error) {
 		return t, fmt.Errorf("a question must start with a package name, or with kernel, fact, unit, file, %s", strings.Join(patching, ", "))
 	}
 	if t, ok, err := patchingTerm(words); ok {
-		return t, err
+		if err != nil {
+			return t, err
+		}
+		return t, rejectAdvisory(t.Value)
 	}
 	first := strings.ToLower(words[0].text)
 	switch kind := kinds[first]; {
@@ -172,6 +175,9 @@ func term(words []word) (Term, error) {
 	case strings.HasPrefix(first, "/"):
 		t.Kind, t.Name, words = "file", words[0].text, words[1:]
 	default:
+		if err := rejectAdvisory(words[0].text); err != nil {
+			return t, err
+		}
 		t.Kind, t.Name, words = "package", words[0].text, words[1:]
 	}
 	if err := named(t); err != nil {
@@ -271,6 +277,21 @@ var fileKinds = []string{"file", "directory", "link", "empty"}
 // its epoch.
 var version = lazyregexp.New(`^[0-9][\w.+:~^-]*$`)
 
+// versionSuffix matches the architecture or extension that follows a version in a package's file
+// name and in the output of rpm -q. As part of a version, it would compare as a newer release.
+var versionSuffix = lazyregexp.New(`(\.(x86_64|aarch64|noarch|i686|ppc64le|s390x|riscv64)(\.rpm)?|\.src\.rpm|_[a-z0-9]+\.deb)$`)
+
+// advisoryID matches the IDs of vulnerabilities and advisories, such as CVE-2024-3094 or DSA-5649.
+var advisoryID = lazyregexp.New(`^((?i:cve|rh[sbe]a|alsa|rlsa|elsa|dsa|dla|usn)|[A-Z]*SA|ALAS[0-9]*|FEDORA(-EPEL)?)-[0-9*]`)
+
+// rejectAdvisory rejects an advisory in place of a name, for which affected hosts would answer no.
+func rejectAdvisory(name string) error {
+	if advisoryID.MatchString(name) {
+		return fmt.Errorf("%s names an advisory: ask for its package and fixed version, such as openssl older than 3.0.16", short(name))
+	}
+	return nil
+}
+
 // check rejects meaningless comparisons.
 func (t *Term) check(words int) error {
 	order := strings.ContainsAny(t.Op, "<>")
@@ -292,6 +313,8 @@ func (t *Term) check(words int) error {
 		return fmt.Errorf("invalid version %s: expected a single word", short(t.Value))
 	case comparesVersions && !version.MatchString(t.Value):
 		return fmt.Errorf("invalid version %s: expected one that starts with a digit, such as 3.0.16 or 1:9.2p1-2", short(t.Value))
+	case comparesVersions && t.Kind == "package" && versionSuffix.MatchString(t.Value):
+		return fmt.Errorf("invalid version %s: leave out the architecture, as in %s", short(t.Value), short(versionSuffix.ReplaceAllString(t.Value, "")))
 	case t.Kind == "fact" && order && !strings.ContainsAny(t.Value, "0123456789"):
 		return fmt.Errorf("invalid value %s: expected a number or a version", short(t.Value))
 	}
