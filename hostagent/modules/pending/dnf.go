@@ -18,22 +18,25 @@ import (
 type dnfDialect struct {
 	cache      string   // the default directory of the lists
 	options    []string // for every command
-	unlocked   []string // options that turn off excludes and version locks
+	unlocked   []string // options that turn off excludes, version locks and priorities
 	advisories []string // the command that lists security advisories with their dates
 }
+
+// samePriority keeps a preferred repository from hiding the newer versions of the others.
+const samePriority = "--setopt=*.priority=99"
 
 var dnfDialects = map[string]dnfDialect{
 	"dnf": {
 		cache: "/var/cache/dnf",
 		// These plugins write files or contact a server on every run.
 		options:    []string{"--disableplugin=subscription-manager,product-id,upload-profile,generate_completion_cache", "--color=never"},
-		unlocked:   []string{"--disableexcludes=all", "--disableplugin=versionlock"},
+		unlocked:   []string{"--disableexcludes=all", "--disableplugin=versionlock", samePriority},
 		advisories: []string{"--verbose", "updateinfo", "list", "--security"},
 	},
 	"dnf5": {
 		cache:      "/var/cache/libdnf5",
 		options:    []string{"--disable-plugin=rhsm,actions"},
-		unlocked:   []string{"--setopt=disable_excludes=*"},
+		unlocked:   []string{"--setopt=disable_excludes=*", samePriority},
 		advisories: []string{"advisory", "list", "--security"},
 	},
 }
@@ -92,11 +95,10 @@ func (h *Host) askDnf(ctx context.Context, dir, cache string, failures map[strin
 	}
 	var advisories []advisory
 	if len(lists.advisories) > 0 {
-		ran, err := h.run(ctx, slices.Concat(dnf, dialect.unlocked, dialect.advisories))
+		advisories, err = h.securityAdvisories(ctx, slices.Concat(dnf, dialect.unlocked), all)
 		if err != nil {
 			return found, err
 		}
-		advisories = parseAdvisories(string(ran.Stdout))
 	}
 	installed := parseInstalled(string(database.Stdout))
 	found.Updates = mergeUpdates(allowed, all, installed, advisories)
@@ -104,8 +106,38 @@ func (h *Host) askDnf(ctx context.Context, dir, cache string, failures map[strin
 	return found, nil
 }
 
-func (h *Host) checkUpdate(ctx context.Context, dnf []string) ([]rpmPackage, error) {
-	ran, err := h.run(ctx, slices.Concat(dnf, []string{"--quiet", "check-update"}), updatesFound)
+// securityAdvisories returns the advisories for installed packages and for their replacements.
+func (h *Host) securityAdvisories(ctx context.Context, dnf []string, offers []rpmPackage) ([]advisory, error) {
+	ran, err := h.run(ctx, slices.Concat(dnf, dnfDialects[h.manager].advisories))
+	if err != nil {
+		return nil, err
+	}
+	advisories := parseAdvisories(string(ran.Stdout))
+	if !slices.ContainsFunc(offers, func(p rpmPackage) bool { return p.replaces != "" }) {
+		return advisories, nil
+	}
+
+	// dnf lists advisories only for the names of installed packages.
+	fixes, err := h.checkUpdate(ctx, dnf, "--security")
+	if err != nil {
+		return nil, err
+	}
+	return append(advisories, replacementAdvisories(fixes)...), nil
+}
+
+// replacementAdvisories returns an undated advisory for each fix that replaces another package.
+func replacementAdvisories(fixes []rpmPackage) []advisory {
+	var advisories []advisory
+	for _, fix := range fixes {
+		if fix.replaces != "" {
+			advisories = append(advisories, advisory{name: fix.name, arch: fix.arch, version: fix.version})
+		}
+	}
+	return advisories
+}
+
+func (h *Host) checkUpdate(ctx context.Context, dnf []string, filters ...string) ([]rpmPackage, error) {
+	ran, err := h.run(ctx, slices.Concat(dnf, []string{"--quiet", "check-update"}, filters), updatesFound)
 	if err != nil {
 		return nil, err
 	}

@@ -65,6 +65,16 @@ FEDORA-2 bugfix   None   kernel-5.14-30.x86_64 2024-01-02 00:00:00
 	}
 }
 
+func TestReplacementCanBeASecurityUpdate(t *testing.T) {
+	const fix = "Obsoleting Packages\nnew.noarch 3-1 baseos\n    old.noarch 1-1 @System\n"
+	fixes, _ := parseCheckUpdate(fix)
+	all, _ := parseCheckUpdate(fix + "tool2.noarch 2-1 baseos\n    tool.noarch 1-1 @System\n")
+	got := mergeUpdates(all, all, nil, replacementAdvisories(fixes))
+	if len(got) != 2 || !got[0].Security || got[1].Security {
+		t.Errorf("got %+v, want two updates, and only the first for security", got)
+	}
+}
+
 func TestSecurityIsUnknownWithoutTheDistributionsAdvisories(t *testing.T) {
 	installed := parseInstalled("rpm\tx\t1-1\tCentOS\nbash\tx\t1-1\tCentOS\ndocker\tx\t1-1\tDocker\n")
 	for _, c := range []struct {
