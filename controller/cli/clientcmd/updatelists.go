@@ -152,8 +152,16 @@ func listUpdates(ctx context.Context, r *remote, opt *updatesOptions) error {
 		if err := t.print(r); err != nil {
 			return err
 		}
+		warnOfNoMatch(r, opt, len(list))
 	}
 	return warnOfUnknownHosts(ctx, r, opt)
+}
+
+// warnOfNoMatch keeps a name or version in another form from passing for an installed update.
+func warnOfNoMatch(r *remote, opt *updatesOptions, matches int) {
+	if opt.Package != nil && matches == 0 {
+		fmt.Fprintln(r.Stderr, "No pending update matches. --package takes the exact name and version that volant updates lists.")
+	}
 }
 
 // warnOfUnknownHosts keeps a short list from passing for a fleet that is up to date.
@@ -203,6 +211,7 @@ func listUpdateHosts(ctx context.Context, r *remote, opt *updatesOptions) error 
 		if err := t.print(r); err != nil {
 			return err
 		}
+		warnOfNoMatch(r, opt, len(hosts))
 	}
 	if leavesOutUnknown := opt.Package != nil || (opt.Status != nil && *opt.Status != "unknown"); leavesOutUnknown {
 		return warnOfUnknownHosts(ctx, r, opt)
