@@ -20,7 +20,7 @@
     names_regex: "({{ (names or ['*']) | map('regex_replace', ':[a-z].*', '(:*|)') | join('|') | replace('.', '[.]') | replace('+', '[+]') | replace('?', '.') | replace('*', '.*') }})$"
     security_only: "{{ patch_security_only | default(false) | bool }}"
     uses_apt: "{{ ansible_facts.pkg_mgr == 'apt' }}"
-    no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
+    no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'network.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
     excused: "{{ ignored_units | list + ignored_units | map('regex_replace', '$', '.service') | list }}"
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
@@ -33,7 +33,7 @@
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
-    leftovers: "{{ found | select('match', 'leftover ') | map('replace', 'leftover ', '', 1) | list }}"
+    leftovers: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^leftover (.+)' if ansible_check_mode else '(?m)^(?:leftover|restart) (.+)') | unique }}"
     reboot_reasons: "{{ found | select('match', 'reboot ') | map('replace', 'reboot ', '', 1) | list }}"
     reboots: "{{ patch_reboot | default(true) | bool and reboot_reasons | length > 0 }}"
     before: "{{ units_before.stdout | default('') }}"
@@ -260,6 +260,7 @@
       when: not uses_apt | bool
 
     # With best=False, dnf skips an update whose dependencies it cannot install, and succeeds.
+    # It also ignores one for a package that is in a repository with a better priority.
     # An update that is only newer than the plan is not blocked.
     - name: Find what dnf has left out
       ansible.builtin.shell: |
@@ -270,9 +271,12 @@
         [ -n "$pending" ] || exit 0
         skipped=$(dnf --assumeno --setopt=best=False upgrade |
           awk '/^[A-Z]/ { skipping = /^Skipping packages/ } skipping && /^ [^ ]/ { print $1 }' |
-          grep -xF "$pending") || exit 0
-        printf 'held %s\n' $skipped
-        dnf -qy repoquery --upgrades --security --qf='security %{name}\n' $skipped
+          grep -xF "$pending")
+        offered() { dnf -qy "$@" check-update | sed -nE 's/^([^ ]+)\.[^ .]+( .*)?$/\1/p'; }
+        hidden=$(offered '--setopt=*.priority=99' | grep -xF "$pending") && hidden=$(echo "$hidden" | grep -vxF "$(offered)")
+        [ -n "$skipped$hidden" ] || exit 0
+        printf 'held %s\n' $skipped $hidden
+        dnf -qy repoquery --upgrades --security --qf='security %{name}\n' $skipped $hidden
       register: dnf_left
       changed_when: false
       when: not uses_apt | bool and not ansible_check_mode
@@ -320,7 +324,9 @@
           if differs "$pid" ns/pid && differs "$pid" root; then continue; fi  # a container
           unit=$(sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$pid/cgroup" | head -n 1)
           case $unit in
-            '' | user@* | volant-agent*) continue ;;
+            '' | volant-agent*) continue ;;
+            user@*) sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,leftover $unit/\2,p" "/proc/$pid/cgroup"; continue ;;
+            rc-local.service) echo "leftover $unit"; continue ;;  # a script for the boot
             dbus.service | dbus-broker.service | gdm.service | gdm3.service | lightdm.service | sddm.service)
               echo "reboot $unit cannot be restarted"
               continue ;;
@@ -330,7 +336,7 @@
             case $unit in $pattern | $pattern.service) continue 2 ;; esac
           done
           case $(systemctl show -p Type -p Transient -p RefuseManualStop -- "$unit") in
-            *Type=oneshot* | *Transient=yes*) continue ;;  # a job, which would run twice
+            *Type=oneshot* | *Transient=yes*) echo "leftover $unit"; continue ;;  # a job, which would run twice
             *RefuseManualStop=yes*) echo "reboot $unit cannot be restarted"; continue ;;
           esac
           case $(systemctl is-enabled -- "$unit" 2>/dev/null) in  # older versions print nothing without a file
@@ -338,7 +344,14 @@
           esac
           # A process that is older than the main one has outlived a restart.
           main=$(systemctl show -p MainPID --value -- "$unit")
-          if [ "$main" != 0 ] && [ "$(started "$pid")" -ge "$(started "$main")" ]; then echo "restart $unit"; fi
+          if [ "$main" != 0 ]; then
+            since=$(started "$main")
+          elif [ "$(systemctl show -p SubState --value -- "$unit")" = running ]; then  # as with an init script
+            since=$(($(systemctl show -p InactiveExitTimestampMonotonic --value -- "$unit") * $(getconf CLK_TCK) / 1000000))
+          else
+            echo "leftover $unit"; continue
+          fi
+          if [ "$(started "$pid")" -ge "$since" ]; then echo "restart $unit"; else echo "leftover $unit"; fi
         done | sort -u
       environment:
         NO_RESTART: "{{ no_restart | join(' ') }}"
@@ -377,9 +390,9 @@
         msg: "A reboot is required: {{ reboot_reasons | join('; ') }}"
       when: not reboots | bool and reboot_reasons | length > 0
 
-    - name: Report the services that cannot be restarted
+    - name: Report the services that remain outdated
       ansible.builtin.debug:
-        msg: "Removed or masked, but still running old code: {{ leftovers | join(', ') }}"
+        msg: "Units that are still running old code: {{ leftovers | join(', ') }}"
       when: not reboots | bool and leftovers | length > 0
 
     # A unit that was failed before this run counts too, since an earlier attempt may have broken it.
@@ -401,7 +414,7 @@
         counts=$(restart_counts)
         if [ "$CHANGED" = yes ] || [ -n "$counts" ]; then sleep 5; fi
         list failed failed,auto-restart '*'
-        list active active,activating,reloading '*.service'
+        list active running,activating,reloading '*.service'  # an init script stays active without its daemon
         restart_counts | grep -vxF "$counts" | sed -E 's/.*Id=([^ ]+).*/failed \1/'
       environment:
         CHANGED: "{{ 'yes' if found or [all_apt, security_apt, named_apt, all_dnf] | select('changed') | list else 'no' }}"

@@ -63,13 +63,17 @@ func (h patchedHost) wantAutomaticMark(name string) {
 }
 
 // wantOnlyInstalledUnitsToRestart patches a host on which a purged and a masked unit still run.
+// A third unit has no main process, like that of an init script.
 func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
+		cp /usr/bin/sleep /opt/legacy
+		printf '[Service]\nType=forking\nGuessMainPID=no\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy infinity\n' >legacy.service
+		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/sleep /opt/legacy
 		systemctl start masked purged; systemctl mask masked; rm purged.service /opt/leftover`)
-	h.Want(h.patch(0, "changed=1 "), 0, 0, "still running old code: masked.service, purged.service")
-	h.MustExec("h1", "systemctl stop masked purged")
+	h.Want(h.patch(0, "changed=1 "), 0, 0, "item=legacy.service", "still running old code: masked.service, purged.service")
+	h.MustExec("h1", "systemctl stop masked purged legacy")
 }
 
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
@@ -305,6 +309,11 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	repository.Publish(harness.Package{Name: "fixed", Version: "4", Security: true, Requires: []string{"absent"}})
 	h.MustExec("h1", "rpm --install --justdb --force $(find /srv/rpm -name 'lab-tool-2.0*')")
 	h.patch(2, "not in patch_ignore_held: fixed, held. Partly installed: lab-tool.", "-e", `{"patch_packages": ["fix*", "held.noarch"]}`)
+
+	// A preferred repository has only the installed version.
+	repository.Publish(harness.Package{Name: "lab-tool", Version: "3", Security: true})
+	h.MustExec("h1", `sed -i '/^\[lab\]/a priority=1' /etc/yum.repos.d/*.repo && dnf -q --refresh makecache`)
+	h.ask("security updates contains lab-tool", 0, "lab-tool (held)")
 
 	h.patch(2, "No package matches fxied", "-e", `{"patch_packages": ["held", "fxied"]}`)
 	h.MustExec("h1", "echo skip_if_unavailable=True >>/etc/yum.repos.d/test.repo")
