@@ -46,6 +46,8 @@ var (
 	quotedText = lazyregexp.New(`^(?:'[^'\n]*'|"(?:[^"\\\n]|\\.)*")+`)
 	endOfWord  = lazyregexp.New(`[\s"']|\\[n"]|[&;,][\w.-]+=|</`)
 	scheme     = lazyregexp.New(`^(?i:bearer|basic|token|digest|negotiate|apikey) +`)
+	// syntaxToken matches the end of "expected token ':'" in a syntax error of a template.
+	syntaxToken = lazyregexp.New(`^token '(?:[^\w\s']{1,2}|name|in|import|end of (?:print statement|statement block))', got `)
 )
 
 // markPositions marks the values that are secrets because of what stands before them.
@@ -103,6 +105,7 @@ func (x *text) markNamed(start, end int) {
 	switch {
 	case strings.HasSuffix(before, "/") && assigns != "=": // the end of a path
 	case x.s[start:end] == "proxy_pass" && assigns == "": // a destination in nginx
+	case strings.HasSuffix(before, "expected ") && syntaxToken.MatchString(x.after(start)):
 	case assigns != "":
 		comparison := strings.HasPrefix(after[len(assigns):], "=")
 		phrase := !option && strings.ContainsAny(assigns, ": ") && !strings.ContainsAny(assigns, `"'`)

@@ -255,3 +255,16 @@ func FuzzMaskingAcceptsAnyText(f *testing.F) {
 		}
 	})
 }
+
+func TestTokensOfSyntaxErrorsAreNotSecrets(t *testing.T) {
+	for _, marked := range []string{
+		"Syntax error in template: expected token ':', got '}'",
+		"expected token 'end of print statement', got ':'",
+		"expected token '«hunter2»', got nothing",
+	} {
+		raw, want := expect(marked)
+		if got := reading("").Message(raw); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}
