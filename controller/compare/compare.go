@@ -63,6 +63,11 @@ func Compare(in Input) *Report {
 	c.secret = secretRecords(in.Volant)
 	c.compareRuns()
 	c.Hosts = len(c.hosts)
+	for host := range in.Outline.hosts {
+		if !c.hosts[host] {
+			c.hostsWithoutResults++
+		}
+	}
 	c.compareSources()
 	c.accept()
 	c.coverage()

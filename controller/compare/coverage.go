@@ -216,7 +216,7 @@ func (p *page) summary() string {
 	}
 	hosts := plural.Count(p.Hosts, "host")
 	if p.OmittedHosts > 0 {
-		hosts = fmt.Sprintf("%d of %d hosts", p.Hosts, p.Hosts+p.OmittedHosts)
+		hosts = fmt.Sprintf("%d of %d hosts", p.Hosts, p.Hosts+p.hostsWithoutResults+p.OmittedHosts)
 	}
 	return fmt.Sprintf("%s%s on %s with ansible-core %s.", line, p.verdict(), hosts, p.AnsibleCore)
 }

@@ -36,6 +36,7 @@ const maxSteps = 200_000
 type Outline struct {
 	tasks  []*outlineTask // in the order of the playbooks
 	byPath map[string]*outlineTask
+	hosts  hostSet // of all plays, even those without a result
 }
 
 // outlineTask is a task of a file, with all its uses.
@@ -59,7 +60,7 @@ func (t *Trace) Outline(run *Run, l *playbook.Loader, playbooks []string, opt co
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	o := &outliner{
-		Outline: &Outline{byPath: map[string]*outlineTask{}},
+		Outline: &Outline{byPath: map[string]*outlineTask{}, hosts: hostSet{}},
 		trace:   t, run: run, loader: l.Quiet(), options: opt, beforeStart: startAt && t.started,
 	}
 	for i, name := range playbooks {
@@ -73,6 +74,9 @@ func (t *Trace) Outline(run *Run, l *playbook.Loader, playbooks []string, opt co
 			o.play = &playTrace{}
 			if i < len(t.books) && j < len(t.books[i]) {
 				o.play = t.books[i][j]
+			}
+			for _, host := range o.play.hosts {
+				o.hosts[host] = true
 			}
 			o.walkPlay(play)
 		}

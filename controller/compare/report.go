@@ -54,6 +54,8 @@ type Report struct {
 	Errors  []string `json:"errors"`
 
 	mask func(string) string
+	// hostsWithoutResults counts the hosts of the plays on which no task ran.
+	hostsWithoutResults int
 }
 
 // Location is a task on a host.

@@ -244,3 +244,12 @@ func TestTasksOfTwoCopiesOfARoleAreMatched(t *testing.T) {
 		}
 	}
 }
+
+func TestTotalOfHostsIncludesThoseWithoutResults(t *testing.T) {
+	in := inputOf(t, nil, nil, nil)
+	in.Omitted, in.Outline = 1, &Outline{hosts: hostSet{"web1": true}}
+	const want = "on 0 of 2 hosts"
+	if got := textOf(t, Compare(in)); !strings.Contains(got, want) {
+		t.Errorf("expected %q, got:\n%s", want, got)
+	}
+}
