@@ -271,3 +271,37 @@ func TestCheckAdvisesRunningOnlyCommandsThatRead(t *testing.T) {
 		t.Error("want check not to run the lookup of a condition")
 	}
 }
+
+func TestCheckCountsGatheringOnlyWhereItIsOn(t *testing.T) {
+	dir := writeTree(t, map[string]string{"site.yml": `
+- {hosts: all}
+- {hosts: all, gather_facts: true}
+- {hosts: all, gather_facts: false, tasks: [{gather_facts: {}}]}
+`})
+	for gathering, want := range map[string]int{"implicit": 3, "explicit": 2} {
+		r := checkReport(t, dir, map[string]string{"ANSIBLE_GATHERING": gathering})
+		if len(r.Modules) != 1 || r.Modules[0].Tasks != want {
+			t.Errorf("%s: want %d tasks of gather_facts, got %+v", gathering, want, r.Modules)
+		}
+	}
+}
+
+func TestCheckAcceptsAnInventoryWithOnlyVariables(t *testing.T) {
+	dir := writeTree(t, map[string]string{"common.ini": "[all:vars]\nzone=a\n", "site.yml": "- hosts: all\n"})
+	out, errs, code := ownWith(t, nil, dir, "check", "-i", "web1,", "-i", "common.ini")
+	if code != 0 || strings.Contains(out, "common.ini") {
+		t.Errorf("want the exit code 0 and no warning about the inventory, got %d:\n%s%s", code, out, errs)
+	}
+}
+
+func TestCheckDoesNotRejectAProjectForTheTestsOfAVendoredRole(t *testing.T) {
+	dir := writeTree(t, map[string]string{
+		"site.yml":                    "- {hosts: all, roles: [galaxy/cache]}\n",
+		"galaxy/cache/tasks/main.yml": "- ping:\n",
+		"galaxy/cache/meta/main.yml":  "dependencies: []\n",
+		"galaxy/cache/tests/test.yml": "- {hosts: all, roles: [role_under_test]}\n",
+	})
+	if r := checkReport(t, dir, nil); !r.OK || r.Skipped != 1 {
+		t.Errorf("want no problem and one playbook that was not checked, got %+v", r)
+	}
+}

@@ -232,7 +232,7 @@ func (c *checker) path(path string) error {
 	hasPlaybook := role || slices.ContainsFunc(found, func(f string) bool { return !c.mayBeData(f) })
 	for _, f := range found {
 		if !hasPlaybook || !c.skipData(f) {
-			c.load(f, role)
+			c.load(f, role || isTestOfRole(f))
 		}
 	}
 	if _, err := os.Stat(filepath.Join(path, "tasks")); err != nil && len(found) == 0 {
@@ -254,6 +254,12 @@ func isRole(dir string) bool {
 		return len(found) > 0
 	}
 	return has("tasks") && (has("meta") || has("defaults"))
+}
+
+// isTestOfRole reports whether a playbook is among the tests or examples that a role ships with.
+func isTestOfRole(file string) bool {
+	dir := filepath.Dir(file)
+	return slices.Contains([]string{"test", "tests", "examples"}, filepath.Base(dir)) && isRole(filepath.Dir(dir))
 }
 
 // notPlaybooks are directories of a project that hold no playbooks.

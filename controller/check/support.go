@@ -183,7 +183,7 @@ func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
 	if name == "" {
 		name = t.ActionName()
 	}
-	if name != "" {
+	if name != "" && !w.c.isDisabledGathering(t) {
 		if w.c.tasks[name] == nil {
 			w.c.tasks[name] = &Module{Name: name, Path: w.path(t, name)}
 		}
@@ -202,6 +202,23 @@ func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
 	}
 	w.c.spelling.task(t, kw) // the conditions may use the variables that it notes
 	w.conditions(t, kw)
+}
+
+// isDisabledGathering reports whether t is the implied first task of a play without gathering.
+func (c *checker) isDisabledGathering(t *playbook.Task) bool {
+	if t.ActionName() != "gather_facts" {
+		return false
+	}
+	for _, p := range c.plans {
+		if p.Setup == nil || p.Setup.Task != t {
+			continue
+		}
+		if wanted := p.Play.Values.GatherFacts; wanted != nil {
+			return !*wanted
+		}
+		return c.Config.String("DEFAULT_GATHERING") == "explicit"
+	}
+	return false
 }
 
 // helpers are the modules that actions which are no module of their own run;

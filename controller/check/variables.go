@@ -106,17 +106,22 @@ func (w *variableWalker) project(ctx context.Context, inventories ...string) {
 	}
 }
 
-// warnUnreadInventories warns about each source that gives neither a host nor a group.
+// warnUnreadInventories warns about each source that gives no host, group or variable.
 func (c *checker) warnUnreadInventories(ctx context.Context, sources []string) {
-	const builtinGroups = 2 // all and ungrouped
 	o := c.InventoryOptions(ctx)
 	o.Sink, o.Static = nil, true
 	for _, source := range sources {
 		inv, err := inventory.Load(ctx, []string{source}, o)
-		if err != nil || (len(inv.Hosts()) == 0 && len(inv.Groups()) <= builtinGroups) {
+		if err != nil || isEmptyInventory(inv) {
 			c.warn("No host or group was read from the inventory '"+c.short(source)+"'. Only static inventories are read.", value.Pos{})
 		}
 	}
+}
+
+func isEmptyInventory(inv *inventory.Inventory) bool {
+	const builtinGroups = 2 // all and ungrouped
+	hasVariables := inv.Group("all").Vars.Len() > 0
+	return len(inv.Hosts()) == 0 && len(inv.Groups()) <= builtinGroups && !hasVariables
 }
 
 // warnInvalidVariableDirectories checks group_vars and host_vars beside the playbooks and the
