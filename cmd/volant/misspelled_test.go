@@ -305,3 +305,24 @@ func TestCheckDoesNotRejectAProjectForTheTestsOfAVendoredRole(t *testing.T) {
 		t.Errorf("want no problem and one playbook that was not checked, got %+v", r)
 	}
 }
+
+func TestCheckDoesNotAssumeThatPlaybooksRunTogether(t *testing.T) {
+	dir := writeTree(t, map[string]string{
+		"a.yml": "- {hosts: all, tasks: [{command: probe, register: zone}]}\n- {hosts: all, roles: [show]}\n",
+		"b.yml": "- {hosts: all, vars: {zone: east}, tasks: [{debug: {msg: '{{ zone }}'}}]}\n",
+
+		"roles/show/tasks/main.yml": "- include_tasks: zone.yml\n",
+		"roles/show/tasks/zone.yml": "- debug: {msg: '{{ zone }}'}\n",
+	})
+	var files []string
+	for _, f := range checkReport(t, dir, nil).Unjudged {
+		files = append(files, f.File)
+		conditional := strings.Contains(f.Text, "only if both tasks are in one run")
+		if conditional != (f.File == "b.yml") {
+			t.Errorf("want a condition only for b.yml, got %+v", f)
+		}
+	}
+	if want := []string{"a.yml", "b.yml", "roles/show/tasks/zone.yml"}; !slices.Equal(files, want) {
+		t.Errorf("want tasks that check mode cannot evaluate in %v, got %v", want, files)
+	}
+}

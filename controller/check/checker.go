@@ -120,7 +120,7 @@ type checker struct {
 	end     func() // after the last use of names
 	loader  *playbook.Loader
 	support *watching
-	mode    compile.CheckMode
+	modes   checkModes
 	plays   []*playbook.Play
 	books   []book
 	plans   map[*playbook.Play]*compile.Plan
@@ -185,7 +185,7 @@ func (c *checker) prepare(ctx context.Context, in Input) error {
 	}
 	c.names, c.end = c.Names(u, dirs...)
 	c.names.Sink = c
-	c.mode.Names = c.names
+	c.modes = newCheckModes(c.names)
 	c.loader = c.Loader(ctx, c.Store(ctx, c.Dir, nil), c.names)
 	c.loader.Sink, c.loader.LocateErrors = c, true
 	c.support = &watching{RequiredPlugins: c.uses(ctx), c: c, ctx: ctx, unknown: map[string]bool{}, mayEnd: map[*playbook.Play]bool{}}
@@ -331,6 +331,9 @@ func (c *checker) load(path string, example bool) {
 		c.unloadable(err, value.Pos{})
 		return
 	}
+	for _, p := range loaded.Plays {
+		c.modes.share(p, loaded.Plays[0])
+	}
 	c.plays = append(c.plays, loaded.Plays...)
 	c.books = append(c.books, book{plays: loaded.Plays})
 }
@@ -370,6 +373,7 @@ func (c *checker) compile(opt compile.Options) []*compile.Plan {
 
 func (c *checker) compilePlay(loaded *playbook.Play, opt compile.Options) (*compile.Plan, error) {
 	p := loaded.Clone()
+	c.modes.share(p, loaded)
 	if err := c.finishPlay(p); err != nil {
 		return nil, err
 	}

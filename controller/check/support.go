@@ -192,7 +192,7 @@ func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
 			w.c.warnOf("Cannot resolve '"+name+"' to an action or module. The task fails if it is reached.", t.Pos, w.suggestAction(t))
 		}
 	}
-	if why := w.c.mode.Unjudged(t, kw); why != "" {
+	if why := w.c.modes.reason(t, kw); why != "" {
 		if strings.HasPrefix(why, compile.SkipsCommand) && plan.WrittenCommandOnlyReads(t, kw) {
 			why = "Check mode skips it. The command is known to only read, so you can set `check_mode: false` to run it in check mode."
 		}
