@@ -90,9 +90,9 @@ func (p *compiler) expr(x expr) (eval, error) {
 	case *concatExpr:
 		return p.concat(x)
 	case *attrExpr:
-		return p.attr(x)
+		return p.accessPart(x, func() (eval, error) { return p.attr(x) })
 	case *itemExpr:
-		return p.item(x)
+		return p.accessPart(x, func() (eval, error) { return p.item(x) })
 	case *sliceExpr:
 		return nil, p.fail(x.at(), "a slice is only allowed in a subscript")
 	case *callExpr:

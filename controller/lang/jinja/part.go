@@ -9,15 +9,16 @@ import (
 	"volant/internal/py/value"
 )
 
-// Part is a filter with its input, or a for loop, that uses no local name of the code around it.
-// It can be evaluated on its own, and renders with equal inputs can share the outcome.
+// Part is a filter with its input, an attribute or item of its result, or a for loop, that uses no
+// local name of the code around it. It can be evaluated on its own, and renders with equal inputs
+// can share the outcome.
 type Part struct {
 	// State belongs to the Sharer.
 	State atomic.Value
 
 	t    *Template
 	fn   *function
-	expr eval // of a filter
+	expr eval // nil for a loop
 	loop exec
 
 	makesList bool // it is one of listFilters
@@ -39,7 +40,7 @@ type Situation struct {
 
 // Outcome is the result of a part. It must not be changed once it is shared.
 type Outcome struct {
-	// Values has the value of a filter, or the output of a loop.
+	// Values has the value of an expression, or the output of a loop.
 	Values []any
 
 	untrusted, slashes bool
@@ -163,15 +164,45 @@ func (p *compiler) filterPart(x *filterExpr, text eval) (eval, error) {
 		return e, err
 	}
 	part := &Part{t: p.t, fn: p.scope.fn, expr: e, makesList: slices.Contains(listFilters, strings.TrimPrefix(x.name, builtinPrefix))}
-	return func(c *Context, f *frame) (any, error) {
-		// The test whether a host is in a group does not count as a read of its members.
-		if c.run.onlyTested == nil {
-			if values, ok := part.shared(c); ok {
-				return ShallowCopy(values[0]), nil
-			}
+	return part.value, nil
+}
+
+// accessPart compiles an attribute or item. In (hosts | sort | first).address, renders can share
+// the address, though not the mapping that the filter returns.
+func (p *compiler) accessPart(x expr, compile func() (eval, error)) (eval, error) {
+	if !startsWithFilter(x) {
+		return compile()
+	}
+	outer := p.beginPart()
+	e, err := compile()
+	if isPart := p.endPart(outer); err != nil || !isPart {
+		return e, err
+	}
+	part := &Part{t: p.t, fn: p.scope.fn, expr: e}
+	return part.value, nil
+}
+
+// startsWithFilter reports whether a chain of attributes and items reads the result of a filter.
+func startsWithFilter(x expr) bool {
+	switch x := x.(type) {
+	case *attrExpr:
+		return startsWithFilter(x.x)
+	case *itemExpr:
+		return startsWithFilter(x.x)
+	}
+	_, isFilter := x.(*filterExpr)
+	return isFilter
+}
+
+// value is the eval of a part that is an expression.
+func (p *Part) value(c *Context, f *frame) (any, error) {
+	// The test whether a host is in a group does not count as a read of its members.
+	if c.run.onlyTested == nil {
+		if values, ok := p.shared(c); ok {
+			return ShallowCopy(values[0]), nil
 		}
-		return e(c, f)
-	}, nil
+	}
+	return p.expr(c, f)
 }
 
 // ShallowCopy returns a new list with the items of v, or v if that is no list.
