@@ -70,10 +70,8 @@ func awaitOtherRuns(ctx context.Context, task *wire.Task) (refusal *wire.Outcome
 	}
 	_, err := lockout.Await(ctx, task.Undo)
 	switch {
-	case errors.Is(context.Cause(ctx), subtask.ErrCancelled):
-		return subtask.Fault(wire.FaultCancelled, false, subtask.ErrCancelled), true
 	case ctx.Err() != nil:
-		return subtask.Fault(wire.FaultWithdrawn, false, subtask.ErrWithdrawn), true
+		return notStarted(ctx), true
 	case err != nil:
 		return subtask.Fault(wire.FaultArmed, false, err), true
 	}

@@ -47,6 +47,7 @@ type agentSession struct {
 	journal *dedup.Journal
 	client  workers.Client
 	fence   *wire.Fence // nil: the run has no lease
+	edits   editLocks
 
 	mu             sync.Mutex // guards what follows
 	link           *link
@@ -256,6 +257,11 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 	if task.Module == wire.LockoutModule {
 		return s.agent.lockout(ctx, t, task, h), nil
 	}
+	unlock, err := s.edits.lock(ctx, task)
+	if err != nil {
+		return notStarted(ctx), nil
+	}
+	defer unlock()
 	refusal, waited := awaitOtherRuns(ctx, task)
 	if refusal != nil {
 		return refusal, nil
@@ -278,6 +284,14 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 	out = s.exec.Execute(ctx, t, task, h)
 	s.agent.workers.Ran(out)
 	return out, nil
+}
+
+// notStarted returns the outcome of a sub-task whose context ended while it waited to start.
+func notStarted(ctx context.Context) *wire.Outcome {
+	if errors.Is(context.Cause(ctx), subtask.ErrCancelled) {
+		return subtask.Fault(wire.FaultCancelled, false, subtask.ErrCancelled)
+	}
+	return subtask.Fault(wire.FaultWithdrawn, false, subtask.ErrWithdrawn)
 }
 
 // encode returns out encoded. body is that encoding where it exists already. An outcome

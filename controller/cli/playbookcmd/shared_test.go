@@ -48,6 +48,9 @@ var fleetTemplates = []string{
 	`{{ groups.all | map('extract', hostvars) | selectattr('extra', 'defined') | map(attribute='extra') | join }}`,
 	`{{ groups.all | map('extract', hostvars, 'group_names') | flatten | length }}`,
 	`{% set s = namespace(l=[]) %}{% for i in [1, 2] %}{% set s.l = s.l + [groups.zone0 | sort] %}{% endfor %}{{ s.l | to_yaml }}`,
+	`{{ (groups.all | map('extract', hostvars) | sort(attribute='label') | last).settings.name }}`,
+	`{{ (groups.all | map('extract', hostvars) | list)[number % 2].extra | default('none') }} {{ (groups.all | sort)[1:3] }}`,
+	`{% for i in [0, 1] %}{{ (groups.all | sort)[i] }}{% endfor %}`,
 	`{{ hostvars | list | length }}`,
 	`{% for h in groups.all if h != inventory_hostname %}{% set p = hostvars[h] %}{{ [p.weight, p.extra | d, p.cached | d, p.ansible_facts.cached | d] }}{% endfor %}`,
 	`{% for p in (groups.all | reject('eq', inventory_hostname) | map('extract', hostvars) | list)[-2:] %}{{ [p.label, p.settings, p.group_names, p.groups.all | length, 'extra' in p, p | length, p.hostvars is defined] }}{% endfor %}`,
@@ -146,6 +149,7 @@ func TestSharedResultsCountAsReadsOfEachHost(t *testing.T) {
   tasks:
     - debug: {msg: "{{ groups.zone0 | map('extract', hostvars, 'label') | join(separator) }}"}
     - debug: {msg: "{{ (inventory_hostname in groups.zone1) | ternary('in', 'out') }}"}
+    - debug: {msg: "{{ (groups.zone1 | map('extract', hostvars) | first).number }}"}
     - debug: {msg: "{{ groups.zone2 | sort | first }}"}
     - debug: {msg: "{{ (groups.all | reject('eq', inventory_hostname) | map('extract', hostvars) | last).zone }}"}
 `})
@@ -210,5 +214,19 @@ func TestHostvarsFollowsTheDirectoryOfAnImportedPlaybook(t *testing.T) {
 	output := p.run("playbook", "-i", "hosts", "-c", "local", "site.yml").output
 	if strings.Count(output, "in-a") != sharingHosts || strings.Count(output, "in-b") != sharingHosts {
 		t.Errorf("expected each play to see the group_vars beside it:\n%s", output)
+	}
+}
+
+func TestDelegatedEditsOfOneFileAreAllKept(t *testing.T) {
+	p := newServerProject(t, map[string]string{"hosts": sharingInventory(), "group_vars/all.yml": sharingVariables, "members": "", "site.yml": `
+- hosts: all
+  tasks:
+    - lineinfile: {path: "{{ playbook_dir }}/members", line: "{{ inventory_hostname }}"}
+      delegate_to: h00
+    - debug: {msg: "{{ lookup('file', 'members').split() | length }} members"}
+      run_once: true
+`})
+	if output := p.run("playbook", "-i", "hosts", "site.yml").output; !strings.Contains(output, "18 members") {
+		t.Errorf("expected a line for each host:\n%s", output)
 	}
 }
