@@ -39,6 +39,20 @@ func (x *HostTask) watch(host, name string) {
 	x.uncertainty = x.uncertainty.Or(d)
 }
 
+// planRelevance implements template.Relevance for HostTask.watch and HostTask.planSecrets.
+type planRelevance struct{ task *HostTask }
+
+// MayBeUncertain implements template.Relevance.
+func (r planRelevance) MayBeUncertain(name string) bool {
+	return r.task.runner.Collector().MayBeUncertain(name)
+}
+
+// SecretsRead implements template.Relevance.
+func (r planRelevance) SecretsRead() int { return r.task.planSecrets().Reads() }
+
+// SecretsVersion implements template.Relevance.
+func (r planRelevance) SecretsVersion() uint64 { return r.task.planSecrets().Version() }
+
 // takeUncertainty returns the uncertainty about what was read since the last call.
 func (x *HostTask) takeUncertainty() plan.Uncertainty {
 	d := x.uncertainty

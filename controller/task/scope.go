@@ -37,7 +37,7 @@ func scopeOptions(x *HostTask, v *vars.Context, search []string) template.ScopeO
 	opt.Sink, opt.Subdir, opt.Detached = x, subdir(x.Task), true
 	opt.Trust, opt.Source = x.trusted(), x.sourceOf
 	if x.runner.Collector() != nil {
-		opt.Reads, opt.Values = x.watch, x.planSecrets()
+		opt.Reads, opt.Values, opt.Relevance = x.watch, x.planSecrets(), planRelevance{x}
 	} else if x.reads != nil {
 		opt.Reads, opt.Vaults, opt.Values = x.reads.add, vaultReads{task: x}, x.runner.opt.CompareValues
 	}

@@ -36,14 +36,20 @@ func TestCostPerHostDoesNotGrow(t *testing.T) {
 		t.Fatalf("expected forms and %d hosts, got %q and %d", sizes[2], forms, len(hosts))
 	}
 
+	type workload struct{ command, form string }
+	workloads := []workload{{"plan", "peers"}, {"plan", "table"}}
 	for _, path := range forms {
-		form := strings.TrimSuffix(filepath.Base(path), ".yml")
-		t.Run(form, func(t *testing.T) {
+		workloads = append(workloads, workload{"playbook", strings.TrimSuffix(filepath.Base(path), ".yml")})
+	}
+
+	for _, w := range workloads {
+		form := w.form
+		t.Run(w.command+" "+form, func(t *testing.T) {
 			c := c.in(t)
 			c.run("growth/prepare.sh", "/mnt/bin/volant", form, strconv.Itoa(rounds), "inventory.ini", form)
 			count := func(size int) (n counts) {
 				c.write("some.ini", strings.Join(hosts[:size], "")+"[all:vars]\nansible_python_interpreter=/usr/bin/python3\n")
-				c.run("VOLANT_DEBUG_COUNTS=counts.json", "VOLANT_READ_AHEAD=false", "/mnt/bin/volant", "playbook",
+				c.run("VOLANT_DEBUG_COUNTS=counts.json", "VOLANT_READ_AHEAD=false", "/mnt/bin/volant", w.command,
 					"-i", "some.ini", "--vault-password-file", form+"/password", form+"/site.yml")
 				readJSON(t, filepath.Join(c.dir, "counts.json"), &n)
 				return n

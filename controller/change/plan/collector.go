@@ -30,6 +30,7 @@ type Collector struct {
 	always  map[string]Uncertainty
 
 	hasUncertainty atomic.Bool // a host has an uncertain value
+	uncertainNames sync.Map    // the set of variables that have been uncertain on any host
 
 	mu       sync.RWMutex // guards what follows, and the hosts
 	hosts    map[string]*host

@@ -82,6 +82,13 @@ func (c *Collector) Read(host, name string) Uncertainty {
 	return Uncertainty{}
 }
 
+// MayBeUncertain is false if Read gives no uncertainty about a variable for any host.
+func (c *Collector) MayBeUncertain(name string) bool {
+	_, always := c.always[name]
+	_, noted := c.uncertainNames.Load(name)
+	return always || noted || strings.HasPrefix(name, template.FilePrefix)
+}
+
 // testsStatus matches a condition that asks how another task ended.
 var testsStatus = lazyregexp.New(`(\.|\bis\s+(not\s+)?|["'])(changed?|failed|failure|skipped|succeeded|success(ful)?)\b`)
 
@@ -180,6 +187,9 @@ func (c *Collector) noteUncertainty(h *host, it *Item, t *Trial, result *value.D
 		}
 		if t.setsKnownValue(it, name) {
 			own.Level = Certain
+		}
+		if own.Level > Certain {
+			c.uncertainNames.Store(name, true)
 		}
 		for _, h := range hosts {
 			if own.Level > Certain {

@@ -193,6 +193,8 @@ type ScopeOptions struct {
 	Reads func(host, name string)
 	// Values is notified of the values that templates read. May be nil.
 	Values ValueWatcher
+	// Relevance lets a scope with both Reads and Values share results. May be nil.
+	Relevance Relevance
 	// Vaults is notified of what may come from a vault. May be nil.
 	Vaults VaultWatcher
 	// Inputs is notified of the groups and environment variables that are read. May be nil.

@@ -41,13 +41,18 @@ type peerVariable struct {
 	literal bool
 }
 
+// usesPeerTable is false for a scope with watchers, which the table does not notify.
+func usesPeerTable(s *Scope) bool {
+	return s.opt.Fleet != nil && s.opt.Relevance == nil && (sharer{s}).enabled()
+}
+
 // sharedPeer returns the entry of hostvars for a host, or nil if that needs a scope.
 func sharedPeer(s *Scope, host string) *peer {
 	few := fewPeers
 	if s.state.stopwatch != nil {
 		few = stopwatch.ManyHosts // which Scope.other reports
 	}
-	if len(s.state.others) < few || s.opt.Fleet == nil || !(sharer{s}).enabled() {
+	if len(s.state.others) < few || !usesPeerTable(s) {
 		return nil
 	}
 	row := currentPeers(s).row(s.opt.Fleet, host)
@@ -160,7 +165,7 @@ func (p *peer) TypeName() string { return "HostVarsVars" }
 // Item implements jinja.Indexer.
 func (p *peer) Item(c *jinja.Context, key any) (any, bool, error) {
 	s := p.reader
-	if name, isText := value.Text(key); isText && s.opt.Fleet != nil && (sharer{s}).enabled() {
+	if name, isText := value.Text(key); isText && usesPeerTable(s) {
 		if variable := p.row.variable(s.opt.Fleet, name); variable != nil && variable.literal {
 			return private(c, p.use(&variable.variableRead)), variable.defined, nil
 		}

@@ -55,6 +55,10 @@ func record(s *Scope, p *jinja.Part, key shareKey) *sharedOutcome {
 	if s.opt.Inputs != nil {
 		opt.Inputs, _ = r.fleet.(Inputs)
 	}
+	if key.traced {
+		r.trace = &trace{}
+		opt.Reads, opt.Values = tracer{r}.read, tracer{r}
+	}
 	own := s.e.Scope(ctx, recordedVars{Vars: s.vars, recorder: r}, opt)
 	own.state.recorder, own.depth, own.inFile = r, s.depth, s.inFile
 	render := own.render(s.at)

@@ -97,6 +97,7 @@ type sharedOutcome struct {
 	deprecations   []usererr.Deprecation
 	source         string
 	missedHostvars bool
+	trace          *trace // nil unless key.traced
 }
 
 // shareKey is the state of a scope on which an outcome depends.
@@ -107,6 +108,7 @@ type shareKey struct {
 	at        value.Pos
 	depth     int
 	inFile    bool
+	traced    bool
 }
 
 // variableRead is the result of looking up a variable.
@@ -158,7 +160,9 @@ type sharer struct{ *Scope }
 
 // enabled reports whether the scope may use shared outcomes.
 func (s sharer) enabled() bool {
-	observed := s.opt.Reads != nil || s.opt.Values != nil || s.opt.Vaults != nil || s.state.guard != nil || s.e.watching()
+	watched := s.opt.Reads != nil || s.opt.Values != nil
+	untraceable := watched && s.opt.Relevance == nil
+	observed := untraceable || s.opt.Vaults != nil || s.state.guard != nil || s.e.watching()
 	ownRules := s.replace != nil || len(s.opt.Trust) > 0 || s.state.nestedHostvars || s.host != ""
 	return !s.e.opt.NoCache && !observed && !ownRules
 }
@@ -179,6 +183,7 @@ func (s sharer) Share(p *jinja.Part, at jinja.Situation) *jinja.Outcome {
 	}
 
 	key := shareKey{situation: at, fleet: s.opt.Fleet.Identity(), plugins: s.e.plugins.Load(), at: s.at, depth: s.depth, inFile: s.inFile}
+	key.traced = s.opt.Relevance != nil
 	o := s.find(part, key)
 	if o == nil && mayRecord {
 		o = s.findOrRecord(p, part, key)
@@ -188,6 +193,9 @@ func (s sharer) Share(p *jinja.Part, at jinja.Situation) *jinja.Outcome {
 	}
 
 	s.opt.Fleet.Adopt(o.fleet)
+	if key.traced {
+		o.trace.replay(s.opt)
+	}
 	for _, d := range o.deprecations {
 		s.sink().Deprecated(d)
 	}

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"volant/controller/lang/template"
 	"volant/internal/masking"
@@ -44,12 +45,26 @@ type Secrets struct {
 	weak      sync.Map // those for which isWeak holds, in lower case
 	templates sync.Map // each *value.Template that gives a secret
 	plain     sync.Map // see NotConfidential
+
+	version atomic.Uint64 // see Version
+	adding  sync.Mutex    // held from a change of templates until version has increased
 }
 
 // New returns the secrets of a plan. run may be nil. unknown is the placeholder for values that are
 // not known yet, which is never hidden.
 func New(run *masking.Masker, unknown string) *Secrets {
 	return &Secrets{run: run, named: masking.New(), unknown: unknown}
+}
+
+// Version increases after a secret, or a template that gives one, has become known.
+func (s *Secrets) Version() uint64 { return s.version.Load() }
+
+func (s *Secrets) addTemplate(source *value.Template) {
+	s.adding.Lock()
+	defer s.adding.Unlock()
+	if _, known := s.templates.LoadOrStore(source, true); !known {
+		s.version.Add(1)
+	}
 }
 
 func has(set *sync.Map, key any) bool {
@@ -76,8 +91,9 @@ func (s *Secrets) Holds(host, text string) bool {
 // one goroutine at a time.
 type Task struct {
 	*Secrets
-	host string
-	read map[string]bool // the weak secrets that the task has read
+	host  string
+	read  map[string]bool // the weak secrets that the task has read
+	reads int             // see Reads
 	// source has the task's arguments as written.
 	source *value.Dict
 }
@@ -157,7 +173,7 @@ func (t *Task) note(leaf any, secret bool) {
 	case *value.Template:
 		_, constant := template.Constant(leaf)
 		if !constant {
-			t.templates.Store(leaf, true)
+			t.addTemplate(leaf)
 			return
 		}
 		text = leaf.Text
@@ -203,12 +219,17 @@ func (t *Task) learn(secret string) {
 		data := []byte(secret)
 		t.named.AddShort(secret, base64.StdEncoding.EncodeToString(data))
 		t.named.Add(fmt.Sprintf("%x\n%x\n%x\n%x", md5.Sum(data), sha1.Sum(data), sha256.Sum256(data), sha512.Sum512(data)))
+		t.version.Add(1)
 		t.seen.Store(secret, true)
 	}
 	t.noteRead(secret)
 }
 
+// Reads returns how often the task has read a secret.
+func (t *Task) Reads() int { return t.reads }
+
 func (t *Task) noteRead(secrets ...string) {
+	t.reads += len(secrets)
 	for _, secret := range secrets {
 		if t.read == nil {
 			t.read = map[string]bool{}
