@@ -11,6 +11,7 @@
 #   sizing     memory and CPU of controller, pool and server with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
 #   fleet      the controller's cost of converged checks on simulated hosts with recorded results (root; HOSTS="1000 10000" FORMS=names BEFORE=path/volant)
 #   growth     the cost per host of everyday patterns (root; HOSTS="400 4000" FORMS=names)
+#   changes    the cost per host of plans, diffs and undo previews (root; HOSTS="20 200")
 #   undo       a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
 #   plan       a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
 #   pages      pages of the server with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
@@ -79,9 +80,9 @@ fleet)
   prepare native reference
   bench/fleet.sh ${HOSTS-}
   ;;
-growth)
+growth | changes)
   prepare native reference
-  VOLANT_ANSIBLE_CORE=$reference bench/growth.sh ${HOSTS-}
+  VOLANT_ANSIBLE_CORE=$reference "bench/$1.sh" ${HOSTS-}
   ;;
 undo | plan)
   prepare build reference

@@ -22,7 +22,7 @@ vault) "$volant" vault encrypt_string --vault-password-file password --name secr
 labels) mkdir -p group_vars && echo 'label: "{{ inventory_hostname }}:{{ ansible_port }}"' >group_vars/all.yml ;;
 hostvars)
   mkdir -p host_vars
-  grep -oE '^s[0-9]+' "$inventory" | while read -r host; do
+  grep -oE '^[sh][0-9]+' "$inventory" | while read -r host; do
     echo "rack: rack-$host" >"host_vars/$host.yml"
   done
   ;;

@@ -56,10 +56,10 @@ def cpu_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
-def run_pass(work: Path, side: str, stem: Path) -> table.Run:
+def run_pass(work: Path, side: str, stem: Path, limit: float = PASS_LIMIT) -> table.Run:
     """Runs the playbook once, with its output in stem.out and stem.err."""
     out, err = Path(f'{stem}.out'), Path(f'{stem}.err')
-    argv = ['timeout', '-k', '10', str(PASS_LIMIT), str(work / side), *(['--profile=json'] if side == 'volant' else [])]
+    argv = ['timeout', '-k', '10', str(limit), str(work / side), *(['--profile=json'] if side == 'volant' else [])]
     with out.open('w') as stdout, err.open('w') as stderr:
         cpu, start = cpu_seconds(), time.monotonic()
         code = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr).returncode
@@ -97,6 +97,22 @@ def run_side(project: Project, checkout: Path, side: str, out: Path, repeats: in
     run_side(project, checkout, side, out, repeats, retry=False)
 
 
+def run_converged(project: Project, checkout: Path, out: Path, repeats: int) -> None:
+    """Converges one host with Volant, runs a pass of every side on it, and writes out/SIDE.json."""
+    out.mkdir(parents=True, exist_ok=True)
+    for side in SIDES:
+        (out / f'{side}.json').unlink(missing_ok=True)
+    with lab.prepared(project, checkout) as work:
+        for number in 1, 2:  # DebOps still changes in its second pass.
+            if code := run_pass(work, 'volant', out / f'converge-{number}').code:
+                raise subprocess.CalledProcessError(code, 'volant')
+        volant = [run_pass(work, 'volant', out / f'volant.second-{number + 1}') for number in range(repeats)]
+        pipelining = run_pass(work, 'pipelining', out / 'pipelining.second')
+        mitogen = run_pass(work, 'mitogen', out / 'mitogen.second', limit=2 * pipelining.wall)
+    for side, runs in ('volant', volant), ('pipelining', [pipelining]), ('mitogen', [mitogen]):
+        (out / f'{side}.json').write_text(json.dumps({'second': [dataclasses.asdict(run) for run in runs]}))
+
+
 def main() -> int:
     for number in lab.SIGNALS:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
@@ -108,7 +124,7 @@ def main() -> int:
     if not repeats.isdecimal() or int(repeats) < 1:
         raise UsageError(f'RUNS takes a positive number, not "{repeats}"')
     out = Path(os.environ.get('OUT') or lab.ROOT / 'dist/bench-public').resolve()
-    for switch in 'HOLD', 'PLANS', 'COMPARE', 'LOCK':
+    for switch in 'HOLD', 'PLANS', 'COMPARE', 'LOCK', 'CONVERGED':
         if os.environ.get(switch, '') not in ('', '0', '1'):
             raise UsageError(f'{switch} takes 0 or 1, not "{os.environ[switch]}"')
     try:
@@ -123,15 +139,23 @@ def main() -> int:
         return compare.run([(projects[name], checkout) for name, checkout in found.items()], out)
     if os.environ.get('LOCK') == '1':
         return locks.run([(projects[name], checkout) for name, checkout in found.items()], out)
+    converged = os.environ.get('CONVERGED') == '1'
+    if converged and sides != ['none']:
+        if 'SIDES' in os.environ:
+            raise UsageError('CONVERGED=1 runs all sides, so SIDES can only be none')
+        sides = ['all sides']
     lines, code = [table.HEADER], 0
     for name, checkout in found.items():
         for side in (side for side in sides if side != 'none'):
             try:
-                run_side(projects[name], checkout, side, out / name, int(repeats))
+                if converged:
+                    run_converged(projects[name], checkout, out / name, int(repeats))
+                else:
+                    run_side(projects[name], checkout, side, out / name, int(repeats))
             except subprocess.CalledProcessError as error:
                 say(f'{name}: preparing the host for {side} failed with exit code {error.returncode}')
                 code = 1
-        for which in table.PASSES:
+        for which in ['second'] if converged else table.PASSES:
             line, good = table.row(projects[name].title, out / name, which)
             lines.append(line)
             code |= not good
