@@ -385,12 +385,21 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		return w.undoOverSSH(ctx, c, t, s)
 	}
 	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
-		s.Cause = chosen.Cause
-		if chosen.To == fleet.ToAgentless {
-			s.State = "agentless"
-		}
+		s.noteFallback(chosen.Cause, chosen.To == fleet.ToAgentless)
 	}
 	return nil
+}
+
+// noteFallback adds why runs use no resident agent. One that is running is still reported, because
+// it keeps serving its controllers.
+func (s *agentState) noteFallback(cause string, agentless bool) {
+	s.Cause = cause
+	switch {
+	case agentless && s.State == "running":
+		s.Cause = "(not used) " + cause
+	case agentless:
+		s.State = "agentless"
+	}
 }
 
 // look fills in the status that the agent reports.
