@@ -48,6 +48,9 @@ func (f *Fleet) Lockout(ctx context.Context, t Target, home, program string, r *
 	return CallLockout(ctx, ssh.Run, home, program, r)
 }
 
+// ErrNoProgram means that a login succeeded, but could not run the agent's program.
+var ErrNoProgram = errors.New("the agent's program was not found")
+
 // CallLockout sends a request through an SSH login. See Fleet.Lockout.
 func CallLockout(ctx context.Context, run func(context.Context, string, io.Reader) (bootstrap.Output, error), home, program string, r *wire.LockoutRequest) (*wire.LockoutReply, error) {
 	request, err := json.Marshal(r)
@@ -63,6 +66,9 @@ func CallLockout(ctx context.Context, run func(context.Context, string, io.Reade
 	if at := bytes.LastIndex(out.Stdout, []byte("\n{")); at >= 0 && out.Code == 0 {
 		line, _, _ := bytes.Cut(out.Stdout[at+1:], []byte("\n"))
 		return lockoutReply(line)
+	}
+	if out.Code == 127 && bytes.Contains(out.Stderr, []byte("/bin/volant-agent")) {
+		return nil, fmt.Errorf("%w in %s", ErrNoProgram, home)
 	}
 	return nil, fmt.Errorf("the login's command exited with status %d: %.300s", out.Code, strings.TrimSpace(string(out.Stderr)+string(out.Stdout)))
 }

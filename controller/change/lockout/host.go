@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
+	"volant/controller/fleet"
 	"volant/controller/record"
 	"volant/controller/resume/journal"
 	"volant/wire"
@@ -226,6 +227,9 @@ func (h *host) disarm(ctx context.Context, waiting func(cause error)) error {
 	line := &record.Lockout{Run: opt.Run, Host: h.name, State: record.LockoutDisarmed}
 	restart, loggedIn := errors.AsType[cannotRestart](err)
 	switch {
+	case errors.Is(err, fleet.ErrNoProgram):
+		line.State = record.LockoutUnconfirmed
+		line.Reason = fmt.Sprintf("The run cannot be confirmed: %s. If the agent was uninstalled, the changes stay. Otherwise the host reverts this run.", err)
 	case restart.denied:
 		line.State, line.Reason = record.LockoutUnconfirmed, fmt.Sprintf("sshd would refuse the login after a restart, so the host reverts this run: %s", err)
 	case loggedIn:
