@@ -16,7 +16,7 @@ report() {
   exit 0
 }
 
-# remove uninstalls the agent in d without its program.
+# remove uninstalls the agent in d without its program. Lingering stays, as services may need it.
 remove() {
   [ "$state" = running ] || ! in_use "$d" || report
   : > "$d/uninstalling"
@@ -30,7 +30,6 @@ remove() {
     systemctl "$scope" disable --quiet --now "${unit##*/}"
     rm -f "$unit" "${unit%/*}"/*.target.wants/"${unit##*/}"
     systemctl "$scope" daemon-reload
-    [ ! -e "$d/lingers" ] || loginctl disable-linger
   fi
   [ "$d" != "$r" ] || rm -f /etc/needrestart/conf.d/volant-agent.conf /etc/runlevels/default/volant-agent /run/openrc/started/volant-agent /etc/init.d/volant-agent
   for signal in TERM 0 0 0 0 0 0 0 0 0 0 0 0 0 0 KILL; do

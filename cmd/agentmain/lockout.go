@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/hostagent/become"
+	"volant/hostagent/home"
 	"volant/hostagent/lockout"
 	"volant/hostagent/proc"
 	"volant/wire"
@@ -55,5 +56,5 @@ func purgeGuards(keepUndo bool) error {
 	if keepUndo {
 		return nil
 	}
-	return lockout.Purge()
+	return lockout.Purge(home.OtherRootLogins())
 }

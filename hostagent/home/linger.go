@@ -3,10 +3,16 @@ package home
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/hostagent/proc"
 )
 
 // LingeringOff reports whether this user's services are known to end after the last logout.
@@ -36,4 +42,54 @@ func (s *Serving) canMoveTo(u *unit) bool {
 		return false
 	}
 	return s.Unit == "" && u.kind == unitUser && s.LingeringOff && !LingeringOff()
+}
+
+// releaseLingering disables the lingering that the agent has enabled, unless something else
+// depends on it by now: systemd would stop all of the user's services after the last logout.
+func (u *unit) releaseLingering(ctx context.Context) {
+	marker, err := os.Stat(u.home.Path("lingers"))
+	if err != nil || u.kind != unitUser {
+		return
+	}
+
+	enabled, _ := filepath.Glob(filepath.Join(filepath.Dir(u.file), "*.wants", "*"))
+	otherUnits := slices.ContainsFunc(enabled, func(link string) bool {
+		return !strings.HasPrefix(filepath.Base(link), "volant-agent")
+	})
+	if !otherUnits && !lingeringEnabledAfter(marker.ModTime()) && !u.managerRunsOthers() {
+		_ = u.run(ctx, "loginctl", "disable-linger")
+	}
+}
+
+// lingeringEnabledAfter relies on logind, which touches its file even if the user already lingers.
+func lingeringEnabledAfter(t time.Time) bool {
+	me, err := user.Current()
+	if err != nil {
+		return false
+	}
+	st, err := os.Stat(filepath.Join(lingerDir, me.Username))
+	return err == nil && st.ModTime().After(t)
+}
+
+// managerRunsOthers reports whether the user's service manager has processes besides the agent's.
+// They include daemons that tasks have started, which stay in the agent's control group.
+func (u *unit) managerRunsOthers() bool {
+	own := u.home.processes()
+	own = append(own, descendants(own)...)
+	for pid := range proc.Commands("/proc") {
+		cgroup, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+		isOwn := pid == os.Getpid() || slices.ContainsFunc(own, func(p process) bool { return p.pid == pid })
+		if !isOwn && needsLingering(string(cgroup), os.Getuid()) {
+			return true
+		}
+	}
+	return false
+}
+
+// needsLingering reports whether a process in cgroup ends with the service manager of uid, and is
+// neither that manager nor its bus.
+func needsLingering(cgroup string, uid int) bool {
+	_, below, managed := strings.Cut(cgroup, fmt.Sprintf("/user@%d.service/", uint32(uid)))
+	below, _, _ = strings.Cut(below, "\n")
+	return managed && !slices.Contains([]string{"init.scope", "dbus.service", "dbus-broker.service"}, filepath.Base(below))
 }

@@ -184,7 +184,7 @@ func PurgeWorker(agentHome Home, keepUndo bool) error {
 		continue // the last worker may still be ending
 	}
 	var undoErr error
-	if !keepUndo {
+	if !keepUndo && len(OtherRootLogins()) == 0 {
 		undoErr = purgeUndo()
 	}
 	if err == nil || os.Getuid() == 0 {

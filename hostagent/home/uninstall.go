@@ -58,7 +58,8 @@ func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, ke
 			errs = append(errs, err)
 		}
 	}
-	if u := h.unit(false); u != nil {
+	u := h.unit(false)
+	if u != nil {
 		errs = append(errs, u.remove(ctx))
 	}
 	errs = append(errs, h.SystemFiles().remove())
@@ -72,7 +73,15 @@ func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, ke
 	} else {
 		end(ctx, agents, started)
 	}
-	errs = append(errs, h.BecomeUsers().purgeAll(ctx, credential, keepUndo), h.removeOpen(lock))
+	errs = append(errs, h.BecomeUsers().purgeAll(ctx, credential, keepUndo))
+	if u != nil && !LingeringOff() { // the agent's tasks may have prevented it until now
+		u.releaseLingering(ctx)
+	}
+	if lock != nil && h.isSystem() && len(OtherRootLogins()) > 0 {
+		errs = append(errs, removeAgentFiles(h))
+	} else {
+		errs = append(errs, h.removeOpen(lock))
+	}
 	if os.Getuid() == 0 {
 		_ = os.Remove(idle.ReleasedFile)
 	}

@@ -225,9 +225,7 @@ func (u *unit) remove(ctx context.Context) error {
 	newSELinux().removeRule(ctx, u.home.Path("bin"))
 	if u.kind == unitUser {
 		removeEmpty(filepath.Join(filepath.Dir(u.file), "default.target.wants"), filepath.Dir(u.file), filepath.Dir(filepath.Dir(u.file)), filepath.Dir(filepath.Dir(filepath.Dir(u.file))))
-		if _, err := os.Stat(u.home.Path("lingers")); err == nil {
-			_ = u.run(ctx, "loginctl", "disable-linger")
-		}
+		u.releaseLingering(ctx)
 	}
 	return nil
 }

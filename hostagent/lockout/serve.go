@@ -281,8 +281,9 @@ func (g *guard) remove() error {
 }
 
 // Purge disarms all guards and removes all verdicts, when an agent is uninstalled. A revert in
-// progress finishes. Purge does nothing unless this process is root's.
-func Purge() error {
+// progress finishes. Purge does nothing unless this process is root's. It leaves the guards of
+// otherLogins, which are UIDs.
+func Purge(otherLogins []int) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
@@ -293,7 +294,8 @@ func Purge() error {
 		if gate.Dir(g.ID) == "" {
 			errs = append(errs, os.RemoveAll(filepath.Join(gate.Root, e.Name())))
 		} else if unlock, err := filelock.Dir(g.file(""), 0); err == nil {
-			if !g.decided() {
+			ofOtherLogin := readJSON(g.file(stateFile), g) == nil && slices.Contains(otherLogins, g.UID)
+			if !g.decided() && !ofOtherLogin {
 				errs = append(errs, g.remove())
 			}
 			unlock()

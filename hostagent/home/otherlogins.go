@@ -1,0 +1,92 @@
+package home
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"volant/hostagent/become"
+	"volant/hostagent/proc"
+)
+
+// OtherRootLogins returns the UIDs of the other accounts whose agents have become root, and so
+// share root's undo store. Only root can find them.
+func OtherRootLogins() []int {
+	if os.Getuid() != 0 {
+		return nil
+	}
+
+	dirs, _ := filepath.Glob("/home/*") // for accounts of a directory service
+	passwd, _ := os.ReadFile("/etc/passwd")
+	for line := range strings.Lines(string(passwd)) {
+		if fields := strings.Split(line, ":"); len(fields) == 7 {
+			dirs = append(dirs, fields[5])
+		}
+	}
+
+	hostname, _ := os.Hostname()
+	patterns := []string{"/var/tmp/volant-agent-*", "/dev/shm/volant-agent-*", "/tmp/volant-agent-*"}
+	for _, dir := range dirs {
+		usual := filepath.Join(dir, ".local/share/volant-agent")
+		patterns = append(patterns, usual, usual+"-"+hostname+"-*")
+	}
+	return rootLoginsIn(patterns)
+}
+
+// rootLoginsIn returns the owners of the matching homes whose workers have become root, except
+// accounts whose agent is being uninstalled.
+func rootLoginsIn(patterns []string) (uids []int) {
+	exe, _ := proc.Executable()
+	var leaving []int
+	for _, pattern := range patterns {
+		paths, _ := filepath.Glob(pattern)
+		for _, path := range paths {
+			st, err := os.Stat(path)
+			if err != nil {
+				continue
+			}
+			uid, _ := owner(st)
+			if h := Home(path); h.Uninstalled() || h.hasProgram(exe) {
+				leaving = append(leaving, uid)
+			} else if h.BecomeUsers().includeRoot() {
+				uids = append(uids, uid)
+			}
+		}
+	}
+	return slices.DeleteFunc(uids, func(uid int) bool { return slices.Contains(leaving, uid) })
+}
+
+// includeRoot reports whether a worker has become root. Unlike Records, it does not trust the
+// owner of the home.
+func (u BecomeUsers) includeRoot() bool {
+	f, err := os.OpenFile(u.home.Path("became.json"), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // nothing was written
+	if st, err := f.Stat(); err != nil || !st.Mode().IsRegular() {
+		return false
+	}
+
+	var list []BecomeRecord
+	_ = json.NewDecoder(io.LimitReader(f, 1<<20)).Decode(&list)
+	return slices.ContainsFunc(list, func(b BecomeRecord) bool { return cmp.Or(b.User, "root") == "root" })
+}
+
+// removeAgentFiles empties root's home, except for what the workers of other logins use.
+func removeAgentFiles(h Home) error {
+	entries, err := os.ReadDir(string(h))
+	err = errors.Join(err, become.RemoveCopy(become.Config{Dir: string(h)}))
+	for _, e := range entries {
+		if !slices.Contains([]string{"undo", "cache", "staging", "since"}, e.Name()) {
+			err = errors.Join(err, os.RemoveAll(h.Path(e.Name())))
+		}
+	}
+	return err
+}
