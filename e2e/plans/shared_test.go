@@ -1,10 +1,7 @@
 package plans
 
 import (
-	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"volant/e2e/harness"
 )
@@ -31,22 +28,17 @@ const sharedPlay = `
     - {name: check mode, copy: {dest: "{{ root }}/f", content: "{{ (groups.all + [ansible_check_mode]) | last }}"}}
 `
 
-func TestSharedResultsGiveTheSamePlan(t *testing.T) {
+func TestSharedResultsKeepUncertaintyAndSecrets(t *testing.T) {
 	t.Parallel()
 	s := siteOf(t, harness.ProjectWith(t, map[string]string{
 		"hosts.ini": "h[01:16] ansible_connection=local ansible_python_interpreter=/usr/bin/python3 weight=1 db_password=walnut\n",
 		"site.yml":  sharedPlay,
 	}), "hosts.ini")
-	planWith := func(fastPaths string) string {
-		s.Env = append(s.Env, "VOLANT_FAST_PATHS="+fastPaths)
-		return s.volant("plan site.yml", 0, "random value", "+join ")
-	}
-
-	separate, shared := planWith("off"), planWith("on")
-	if diff := cmp.Diff(separate, shared); diff != "" {
-		t.Errorf("expected the plan of fast_paths = off (-off +on):\n%s", diff)
-	}
-	if strings.Contains(shared, "walnut") {
-		t.Errorf("expected the password to be hidden:\n%s", shared)
-	}
+	out := s.volant("plan site.yml", 0,
+		"/a  0644  site.yml", "+1111111111111111 h01,h02,",
+		"/d  0644  content=(known at apply)",
+		"(15 hosts)\n  + file     "+s.root+"/e  0644  site.yml",
+		"h09 (1 host)\n  + file     "+s.root+"/e  0644  content=(known at apply)",
+		"+join ********", "+False")
+	s.lacks(out, "walnut", "/d  0644  site.yml", "+True")
 }
