@@ -68,8 +68,20 @@ func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
 		return nil
 	}
 	reason := "The plan runs this run_once task on " + host + ", which is outside the limit."
-	it.warn(events.Warning{Msg: "Skipping " + value.Repr(it.Shown.Name) + ". " + reason})
+	effect := skippedOnceEffect(it.Task.Handler, it.Task.Keywords.Text(playbook.Register))
+	it.warn(events.Warning{Msg: "Skipping " + value.Repr(it.Shown.Name) + ". " + reason + effect})
 	return value.DictOf("changed", false, "skipped", true, "skip_reason", reason)
+}
+
+// skippedOnceEffect returns the sentences that say what a wave lacks without a run_once task.
+func skippedOnceEffect(isHandler bool, register string) (effect string) {
+	if isHandler {
+		effect += " This handler does not stay due, so run it yourself if the changes of this wave need it."
+	}
+	if register != "" {
+		effect += " Later tasks of this wave see " + value.Repr(register) + " as skipped and unchanged."
+	}
+	return effect
 }
 
 // startHeld is start for a run that may be held to a plan. An item without a binding runs too, since
