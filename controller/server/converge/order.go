@@ -50,10 +50,12 @@ func (d *decider) awaitedJob(c model.Convergence) string {
 }
 
 // earlierJobs adds to order the jobs that a job comes after, directly or not, the earliest first.
-func (f *Facts) earlierJobs(name string, order []string) []string {
-	for _, earlier := range f.Others[name].After { // package jobs has refused cycles
-		if !slices.Contains(order, earlier) {
-			order = append(f.earlierJobs(earlier, order), earlier)
+// path has the jobs that led to it: no commit has a cycle, but Others may be from two commits.
+func (f *Facts) earlierJobs(name string, order []string, path ...string) []string {
+	path = append(path, name)
+	for _, earlier := range f.Others[name].After {
+		if !slices.Contains(order, earlier) && !slices.Contains(path, earlier) {
+			order = append(f.earlierJobs(earlier, order, path...), earlier)
 		}
 	}
 	return order
