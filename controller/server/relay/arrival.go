@@ -154,7 +154,7 @@ func (a *arrival) whyRenamed(link *model.Enrollment, name string) string {
 	case a.isReserved(a.host.Name):
 		return "The name " + a.host.Name + " is a group, has host_vars or group_vars, or is in another inventory."
 	}
-	return "Another host or a group has or had the name " + a.host.Name + "."
+	return "Another host or a group has or had the name " + a.host.Name + ". A rebuilt host keeps its name with volant agent enroll --replace."
 }
 
 func (a *arrival) isReserved(name string) bool {
