@@ -330,6 +330,11 @@ func (d *decider) lacks(c model.Convergence) bool {
 	return d.History.Lacks(c.Host)
 }
 
+const (
+	whyOffline        = "The host is offline."
+	whyOutsideWindows = "The job is outside its maintenance windows."
+)
+
 // obstacle says what a host waits for that lacks the released revision, or returns "".
 func (d *decider) obstacle(c model.Convergence) string {
 	e := d.Enrolled[c.Host]
@@ -352,9 +357,9 @@ func (d *decider) obstacle(c model.Convergence) string {
 		return "The plays and the limit of the job do not select the host."
 	case c.Enrolled && d.Connected[c.Host].IsZero():
 		d.Offline = append(d.Offline, c.Host)
-		return "The host is offline."
+		return whyOffline
 	case !c.New && !d.InWindow:
-		return "The job is outside its maintenance windows."
+		return whyOutsideWindows
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package converge
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -72,4 +73,48 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 		return "The host has another revision than the released one. Run the job to release one for all hosts."
 	}
 	return ""
+}
+
+// FollowObstacle is why a host of a job would not get a changed secret now.
+type FollowObstacle struct {
+	Job, Host, Why string
+	// NeedsUser says that it does not end by itself, and Window that it ends with the next window.
+	NeedsUser, Window bool
+}
+
+// FollowObstacles returns the obstacles by host, whether or not a secret has changed, since another
+// job may notice the change first. It leaves out offline hosts, which may never return.
+func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
+	d := &decider{Facts: f, Decision: Decision{State: state}}
+	_, stopped := state[""]
+	obstacles := map[string]FollowObstacle{}
+	for host, c := range state {
+		applied, known := d.applied(c)
+		if !known {
+			continue
+		}
+
+		c.New = false // it has been configured, so windows apply
+		why := d.obstacle(c)
+		if why == whyOffline && !d.InWindow { // its return would change nothing
+			why = whyOutsideWindows
+		}
+		doubt := d.Doubts[host]
+		if !d.lacks(c) && (why == "" || why == whyOutsideWindows) {
+			doubt.Needs = append(slices.Clone(doubt.Needs), model.FollowSecrets)
+			why = cmp.Or(d.doubtObstacle(doubt, applied), why)
+		}
+		if why == "" || why == whyOffline {
+			continue
+		}
+
+		released := d.History.Released
+		keepsOtherRevision := released != nil && !applied.Of(released.ID) && !d.lacks(c)
+		isStuck := d.Held[host] != nil || applied.Open || keepsOtherRevision || stopped || doubt.Blocked || doubt.Claimed
+		obstacles[host] = FollowObstacle{
+			Job: d.fullName(), Host: host, Why: why,
+			NeedsUser: isStuck && d.Rollout == 0, Window: why == whyOutsideWindows,
+		}
+	}
+	return obstacles
 }

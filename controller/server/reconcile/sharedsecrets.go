@@ -2,85 +2,147 @@ package reconcile
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"volant/controller/server/converge"
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
 )
 
-// The hosts of an unfinished rollout cannot follow a secret. If a job that they depend on did, such
-// as that of their database, it would lock them out. So both jobs keep the earlier value.
+// If a database followed a secret while its clients cannot, or the reverse, they would be locked
+// out. So the jobs that share a value through after keep it until all their hosts can follow.
 
-const waitSharedSecret = "Rollout %d of %s has the earlier value, which it shares with %s. Both jobs follow the secret when that rollout ends."
+const waitSharedSecret = "The secret is shared with %s, which cannot follow it yet. In %s: %s"
 
-// secretUse has the values of secrets that the hosts of a job have got, as digests by name. It is
-// empty unless the job follows secrets.
+// secretUse is what the hosts of a job have got. It is empty unless the job follows secrets.
 type secretUse struct {
-	all map[string][]string
-	// rollout is the job's unfinished rollout, or 0. latest has the values of its last wave or,
-	// before the first, those of the job's last run.
-	rollout int64
-	latest  map[string]string
-	// stalled says that the rollout waits for a user.
-	stalled bool
+	values  map[secretValue]valueUse
+	windows []string
 }
 
-func (e *evidence) secretUse(f converge.Facts) secretUse {
-	if !slices.Contains(f.Follow, model.FollowSecrets) {
-		return secretUse{}
+// secretValue has no digest for a host whose run has ended before it read the secret.
+type secretValue struct{ name, digest string }
+
+type valueUse struct {
+	// requested says that a run other than a convergence run or a repair has applied the value.
+	requested bool
+	// obstacle is that of a host with the value, or zero.
+	obstacle converge.FollowObstacle
+}
+
+func (e *evidence) secretUse(obstacles map[string]converge.FollowObstacle) secretUse {
+	use := secretUse{values: map[secretValue]valueUse{}}
+	for _, w := range e.job.Windows {
+		use.windows = append(use.windows, w.Value.String())
 	}
 
-	use := secretUse{all: map[string][]string{}, latest: map[string]string{}, rollout: f.Rollout, stalled: f.Rollout == 0}
-	runs := map[string]bool{}
-	var last revision.Applied
-	for host, applied := range e.history.Hosts {
+	for _, host := range slices.Sorted(maps.Keys(e.history.Hosts)) {
 		row, listed := e.rows[host]
-		if !listed || row.State == model.ConvergenceDeparted || applied.Incomplete {
+		if !listed || row.State == model.ConvergenceDeparted || row.Unselected {
 			continue
 		}
-		runs[applied.Run] = true
-		isFirstWave := applied.Open && !last.Open
-		isLater := applied.Open == last.Open && applied.Run > last.Run
-		if isFirstWave || isLater {
-			last = applied
-		}
-	}
-	if last.Open {
-		use.rollout = last.Rollout
-	}
 
-	for _, name := range e.memory.secrets {
-		use.latest[name] = e.snapshotOf(last.Run).SecretDigest(name)
-		for run := range runs {
-			use.all[name] = append(use.all[name], e.snapshotOf(run).SecretDigest(name))
+		applied := e.history.Hosts[host]
+		for _, name := range e.memory.secrets {
+			value := secretValue{name, e.snapshotOf(applied.Run).SecretDigest(name)}
+			hasValue := value.digest != "" && e.hasSecret(host, name)
+			if !hasValue && !applied.Incomplete {
+				continue
+			}
+
+			v := use.values[value]
+			v.requested = v.requested || (hasValue && !applied.Repeats)
+			v.obstacle = longerObstacle(v.obstacle, obstacles[host])
+			use.values[value] = v
 		}
 	}
 	return use
 }
 
-// awaitSharedSecrets makes the hosts of a job wait with the secrets that a rollout depends on.
-// present has the present digests.
-func awaitSharedSecrets(f converge.Facts, present map[string]string, memoryOf func(string) *jobMemory) {
-	own := f.Project + "/" + f.Job
-	for _, pair := range f.OrderedPairs(own) {
-		earlier := memoryOf(pair.Earlier).secretUse
-		later := memoryOf(pair.Later).secretUse
-		if later.rollout == 0 {
+// longerObstacle returns a, unless it is zero or only b needs a user.
+func longerObstacle(a, b converge.FollowObstacle) converge.FollowObstacle {
+	if a.Why == "" || (b.NeedsUser && !a.NeedsUser) {
+		return b
+	}
+	return a
+}
+
+// shareSecrets records the secretUse of a job, and makes its hosts wait for the other jobs.
+func (rc *Service) shareSecrets(e *evidence, f converge.Facts) {
+	e.memory.secretUse = secretUse{}
+	isOrdered := len(f.OrderedPairs(f.Project+"/"+f.Job)) > 0
+	if isOrdered && slices.Contains(e.job.Converge.Follow, model.FollowSecrets) {
+		obstacles := converge.FollowObstacles(e.rows, f)
+		e.memory.secretUse = e.secretUse(obstacles)
+		rc.awaitSharedSecrets(f, e.now.Secrets, obstacles)
+	}
+}
+
+// awaitSharedSecrets makes the hosts without an obstacle of their own wait with the secrets that
+// others cannot follow. present has the present digests.
+func (rc *Service) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) {
+	for _, name := range slices.Sorted(maps.Keys(present)) {
+		o := rc.sharedObstacle(f, secretValue{name, present[name]})
+		if o.Why == "" {
 			continue
 		}
-
-		isKept := func(name string) bool {
-			digest := later.latest[name]
-			isOutdated := digest != "" && digest != present[name]
-			return isOutdated && slices.Contains(earlier.all[name], digest)
-		}
 		for host, doubt := range f.Doubts {
-			if doubt.Wait == "" && slices.ContainsFunc(doubt.Secrets, isKept) {
-				doubt.Wait = fmt.Sprintf(waitSharedSecret, later.rollout, pair.Later, pair.Earlier)
-				doubt.Blocked = doubt.Blocked || later.stalled
+			if doubt.Wait == "" && own[host].Why == "" && slices.Contains(doubt.Secrets, name) {
+				doubt.Wait = fmt.Sprintf(waitSharedSecret, o.Host, o.Job, o.Why)
+				doubt.Blocked = doubt.Blocked || o.NeedsUser
 				f.Doubts[host] = doubt
 			}
 		}
 	}
+}
+
+// sharedObstacle returns what keeps a job from following a secret to its present value, or zero.
+func (rc *Service) sharedObstacle(f converge.Facts, present secretValue) (o converge.FollowObstacle) {
+	own := rc.memoryOf(f.Project + "/" + f.Job).secretUse
+	var earlier []string
+	for value := range own.values {
+		if value.name == present.name && value != present && value.digest != "" {
+			earlier = append(earlier, value.digest)
+		}
+	}
+	slices.Sort(earlier)
+
+	for _, digest := range earlier {
+		value := secretValue{present.name, digest}
+		sharing := rc.jobsSharing(f, value)
+		if len(sharing) == 1 {
+			continue
+		}
+		for _, job := range sharing {
+			use := rc.memoryOf(job).secretUse
+			if use.values[present].requested { // waiting would lock out the hosts of that run
+				return converge.FollowObstacle{}
+			}
+
+			next := longerObstacle(use.values[value].obstacle, use.values[secretValue{name: value.name}].obstacle)
+			mayNeverOverlap := len(own.windows) > 0 && !slices.Equal(own.windows, use.windows)
+			if next.Window && mayNeverOverlap {
+				next.Why += " The jobs have different windows, so run both."
+				next.NeedsUser = true
+			}
+			o = longerObstacle(o, next)
+		}
+	}
+	return o
+}
+
+// jobsSharing returns the job of f, and the jobs with a value that after connects to it.
+func (rc *Service) jobsSharing(f converge.Facts, value secretValue) []string {
+	sharing := []string{f.Project + "/" + f.Job}
+	for i := 0; i < len(sharing); i++ {
+		for _, pair := range f.OrderedPairs(sharing[i]) {
+			for _, job := range []string{pair.Earlier, pair.Later} {
+				_, hasValue := rc.memoryOf(job).secretUse.values[value]
+				if hasValue && !slices.Contains(sharing, job) {
+					sharing = append(sharing, job)
+				}
+			}
+		}
+	}
+	return sharing
 }

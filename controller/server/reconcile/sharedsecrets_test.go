@@ -6,32 +6,45 @@ import (
 	"volant/controller/server/converge"
 )
 
-func TestSharedSecretWaitsForTheRolloutThatDependsOnIt(t *testing.T) {
+func TestSharedSecretWaitsUntilAllJobsCanFollow(t *testing.T) {
+	type values = map[secretValue]valueUse
+	old, present := secretValue{"pw", "old"}, secretValue{"pw", "new"}
+	held := valueUse{obstacle: converge.FollowObstacle{Why: "Held.", NeedsUser: true}}
+	closed := valueUse{obstacle: converge.FollowObstacle{Why: "Closed.", Window: true}}
 	for _, c := range []struct {
-		name, job, changed, inRollout, inDatabase string
-		rollout                                   int64
-		waits                                     bool
+		name, job, changed string
+		db, api            values
+		waits, blocked     bool
 	}{
-		{"earlier job", "db", "pw", "old", "old", 7, true},
-		{"job of the rollout", "api", "pw", "old", "old", 7, true},
-		{"unrelated job", "mail", "pw", "old", "old", 7, false},
-		{"other secret", "db", "key", "old", "old", 7, false},
-		{"no rollout", "db", "pw", "old", "old", 0, false},
-		{"rollout has the new value", "db", "pw", "new", "old", 7, false},
-		{"a user has run the earlier job", "api", "pw", "old", "new", 7, false},
+		{"earlier job", "db", "pw", values{old: {}}, values{old: held}, true, true},
+		{"later job", "api", "pw", values{old: held}, values{old: {}}, true, true},
+		{"job of the obstacle", "api", "pw", values{old: {}}, values{old: held}, true, true},
+		{"another client", "cron", "pw", values{old: {}}, values{old: held}, true, true},
+		{"run ended early", "db", "pw", values{old: {}}, values{old: {}, {name: "pw"}: held}, true, true},
+		{"window", "db", "pw", values{old: {}}, values{old: closed}, true, false},
+		{"different windows", "cron", "pw", values{old: closed}, nil, true, true},
+		{"new host", "db", "pw", values{old: {}}, values{old: held, present: {}}, true, true},
+		{"unrelated job", "mail", "pw", values{old: {}}, values{old: held}, false, false},
+		{"other secret", "db", "key", values{old: {}}, values{old: held}, false, false},
+		{"no obstacle", "db", "pw", values{old: {}}, values{old: {}}, false, false},
+		{"rollout has the new value", "db", "pw", values{old: {}}, values{old: held, present: {requested: true}}, false, false},
+		{"a user has run the earlier job", "api", "pw", values{present: {requested: true}}, values{old: held}, false, false},
 	} {
 		rc := &Service{memories: map[string]*jobMemory{
-			"p/db":  {secretUse: secretUse{all: map[string][]string{"pw": {c.inDatabase}}}},
-			"p/api": {secretUse: secretUse{rollout: c.rollout, stalled: true, latest: map[string]string{"pw": c.inRollout}}},
+			"p/db":   {secretUse: secretUse{values: c.db}},
+			"p/api":  {secretUse: secretUse{values: c.api}},
+			"p/mail": {secretUse: secretUse{values: values{old: {}}}},
+			"p/cron": {secretUse: secretUse{values: values{old: {}}, windows: []string{"sat"}}},
 		}}
+		client := converge.Other{After: []string{"p/db"}}
 		f := converge.Facts{
 			Project: "p", Job: c.job,
-			Others: map[string]converge.Other{"p/db": {}, "p/mail": {}, "p/api": {After: []string{"p/db"}}},
+			Others: map[string]converge.Other{"p/db": {}, "p/mail": {}, "p/api": client, "p/cron": client},
 			Doubts: map[string]converge.Doubt{"h": {Secrets: []string{c.changed}}},
 		}
-		awaitSharedSecrets(f, map[string]string{"pw": "new", "key": "new"}, rc.memoryOf)
-		if got := f.Doubts["h"]; (got.Wait != "") != c.waits || got.Blocked != c.waits {
-			t.Errorf("%s: expected waiting to be %v, got %+v", c.name, c.waits, got)
+		rc.awaitSharedSecrets(f, map[string]string{"pw": "new", "key": "new"}, nil)
+		if got := f.Doubts["h"]; (got.Wait != "") != c.waits || got.Blocked != c.blocked {
+			t.Errorf("%s: expected waiting %v and blocked %v, got %+v", c.name, c.waits, c.blocked, got)
 		}
 	}
 }
