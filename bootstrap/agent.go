@@ -101,7 +101,9 @@ func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 	if out, err := c.script(ctx, probeWithin, "[ -d "+dir+" ]", nil); err != nil || out.Code != 0 {
 		return err
 	}
-	_, err := c.asRoot(ctx, e, "cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since undo && rmdir `+dir+"\n", nil)
+	// The agent of another login shares the cache if it has become another user.
+	const exitIfShared = `for f in /home/*/.local/share/volant-agent*/became.json /var/tmp/volant-agent-*/became.json; do [ ! -e "$f" ] || exit 0; done; `
+	_, err := c.asRoot(ctx, e, exitIfShared+"cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since undo && rmdir `+dir+"\n", nil)
 	if err != nil {
 		return fmt.Errorf("cannot remove root's cache in %s: %w", dir, err)
 	}

@@ -56,5 +56,5 @@ func purgeGuards(keepUndo bool) error {
 	if keepUndo {
 		return nil
 	}
-	return lockout.Purge(home.OtherRootLogins())
+	return lockout.Purge(home.OtherRootAgents())
 }

@@ -105,10 +105,10 @@ func releaseDownloads(ctx context.Context, job undo.Job) {
 	_ = versions.Release(ctx, job.Release) // otherwise they expire
 }
 
-// purgeDownloads removes the downloaded packages. An uninstall with keepUndo is caused by a run of
-// another login, which may need them.
+// purgeDownloads removes the downloaded packages, unless another agent may need them. An uninstall
+// with keepUndo is caused by a run of another login.
 func purgeDownloads(ctx context.Context, keepUndo bool) error {
-	if keepUndo {
+	if keepUndo || len(home.OtherRootAgents()) > 0 {
 		return nil
 	}
 	if err := versions.Purge(ctx); err != nil {

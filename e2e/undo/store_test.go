@@ -30,6 +30,9 @@ func TestStoresOfAllUsers(t *testing.T) {
 	}
 	const endWorkers = `for p in /proc/[0-9]*; do if tr '\0' ' ' <$p/cmdline | grep -q '^[^ ]*volant-agent[^ ]* worker --ends'; then kill -USR1 ${p#/proc/}; fi; done 2>/dev/null; true`
 	onSystemdHost(l, endWorkers)
+	const otherLogin = " -e ansible_user=root"
+	wantVolant(l, "adhoc all -m ping -b --become-user ops -i "+l.Inventory()+otherLogin, 0)
+	wantVolant(l, "agent uninstall -i "+l.Inventory()+otherLogin, 0, "removed")
 	wantVolant(l, "undo "+run, 0, "undone: h1")
 
 	l.File("ansible.cfg", "[volant]\nundo_max_age = 8s\n")

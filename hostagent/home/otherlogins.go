@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -37,6 +38,35 @@ func OtherRootLogins() []int {
 		patterns = append(patterns, usual, usual+"-"+hostname+"-*")
 	}
 	return rootLoginsIn(patterns)
+}
+
+// OtherRootAgents is OtherRootLogins, with 0 if root has an agent that this process is no part of.
+func OtherRootAgents() []int {
+	uids := OtherRootLogins()
+	root := DefaultHome(0, "")
+	exe, _ := proc.Executable()
+	if _, err := os.Lstat(root.Path("key")); err == nil && !root.hasProgram(exe) {
+		uids = append(uids, 0)
+	}
+	return uids
+}
+
+// otherAccountRunsAgent reports whether this process can see a resident agent of another account.
+func otherAccountRunsAgent() bool {
+	for pid, words := range proc.Commands("/proc") {
+		isAgent := len(words) > 1 && strings.HasPrefix(filepath.Base(words[0]), "volant-agent") && words[1] == "serve"
+		if !isAgent {
+			continue
+		}
+		st, err := os.Stat(filepath.Join("/proc", strconv.Itoa(pid)))
+		if err != nil {
+			continue
+		}
+		if uid, _ := owner(st); uid != os.Getuid() && proc.Shares(pid, "/") {
+			return true
+		}
+	}
+	return false
 }
 
 // rootLoginsIn returns the owners of the matching homes whose workers have become root, except

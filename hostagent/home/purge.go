@@ -102,12 +102,18 @@ func (u BecomeUsers) purgeAll(ctx context.Context, credential agenthome.Credenti
 	if err != nil {
 		return err
 	}
-	if keepUndo {
-		cfg.Args = append(cfg.Args, idle.KeepUndoFlag)
-	}
+	// Only root can tell which agents use its store. Any other agent may use those of other users.
+	mayBeShared := otherAccountRunsAgent()
 	var errs []error
 	var asRoot *become.Params // how this login has just become root
 	for _, b := range u.Records() {
+		isRoot := cmp.Or(b.User, "root") == "root"
+		sharedStore := mayBeShared && !isRoot
+		cfg := cfg
+		if keepUndo || sharedStore {
+			cfg.Args = append(slices.Clip(cfg.Args), idle.KeepUndoFlag)
+		}
+
 		err := errors.New("a password is needed to become that user")
 		password := ""
 		if !b.Password {
@@ -120,7 +126,7 @@ func (u BecomeUsers) purgeAll(ctx context.Context, credential agenthome.Credenti
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("cannot remove the cache and undo data of user %s: %w", b.User, err))
-		} else if cmp.Or(b.User, "root") == "root" {
+		} else if isRoot {
 			asRoot = new(b.params(password))
 		}
 	}
