@@ -137,3 +137,11 @@ func TestTextOfHostsStaysOnItsLine(t *testing.T) {
 		t.Errorf("expected no control character and no line from the host, got %q", text.String())
 	}
 }
+
+func TestWatchRemedyAfterLingeringWasEnabled(t *testing.T) {
+	o := healthy()
+	o.Trial.Unit, o.Trial.NoUnit, o.Trial.Session = "", hosttrial.NoUnitPending, true
+	if got := (diagnosis{Observations: o}).watch().Remedy; !strings.Contains(got, "agent upgrade") {
+		t.Errorf("expected an upgrade as the remedy, got %q", got)
+	}
+}

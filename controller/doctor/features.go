@@ -148,7 +148,7 @@ func (d diagnosis) watch() Finding {
 	case !t.Systemd:
 		return verdict(Limited, "Without systemd, services are not watched, and there is no root watcher.")
 	case t.Session:
-		return verdict(Limited, "The agent watches only while a login is open.").fix(enableLingering)
+		return verdict(Limited, "The agent watches only while a login is open.").fix(d.reboot().Remedy)
 	case !d.hasPackageManager("dpkg", "rpm", "apk"):
 		return verdict(Limited, "Packages are watched only with dpkg, rpm or apk.")
 	}
