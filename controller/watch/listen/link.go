@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/bootstrap"
@@ -29,12 +30,15 @@ type link struct {
 // hold connects again and again until ctx ends.
 func (l *link) hold(ctx context.Context) {
 	var b backoff
+	cancelReport := func() {}
+	defer func() { cancelReport() }()
 	for {
 		var up time.Time
 		mayLogIn := b.mayLogIn()
 		err := l.fleet.Listen(ctx, l.target, mayLogIn, l.keys, func(h wire.Hint) {
 			if up.IsZero() {
 				up = time.Now()
+				cancelReport()
 			}
 			select {
 			case <-l.retry: // the link is up
@@ -46,11 +50,12 @@ func (l *link) hold(ctx context.Context) {
 			return
 		}
 		problem, kind := classify(err)
-		// A lost link is no problem until every route has failed: the agent may be restarting.
+		// The agent may be restarting, so a loss is reported later unless every route has failed.
 		if kind == misbehaved || errors.Is(err, fleet.ErrCannotWatch) || mayLogIn && up.IsZero() || b.flaps(up) {
-			for _, host := range l.hosts {
-				l.lines.put(Line{Host: host, Problem: problem})
-			}
+			cancelReport()
+			l.report(problem)
+		} else if !up.IsZero() {
+			cancelReport = l.reportLater(problem)
 		}
 		retry := l.retry
 		if kind == misbehaved {
@@ -63,6 +68,26 @@ func (l *link) hold(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+func (l *link) report(problem string) {
+	for _, host := range l.hosts {
+		l.lines.put(Line{Host: host, Problem: problem})
+	}
+}
+
+// reportLossAfter bounds how long the hosts of a lost link count as watched. An attempt to
+// reconnect can take much longer, as when the relay waits for the agent.
+const reportLossAfter = 10 * time.Second
+
+// reportLater reports problem after reportLossAfter. No report follows the return of cancel.
+func (l *link) reportLater(problem string) (cancel func()) {
+	var once sync.Once
+	timer := time.AfterFunc(reportLossAfter, func() { once.Do(func() { l.report(problem) }) })
+	return func() {
+		timer.Stop()
+		once.Do(func() {}) // waits for a report in progress
 	}
 }
 

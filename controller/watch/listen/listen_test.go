@@ -49,6 +49,26 @@ func TestLoginsAreRare(t *testing.T) {
 	}
 }
 
+func TestOnlyALastingLossIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := link{hosts: []string{"a"}, lines: newOutput()}
+		var out strings.Builder
+		ctx, stop := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- l.lines.write(ctx, &out) }()
+		cancel := l.reportLater("Restarting.")
+		<-time.After(reportLossAfter / 2)
+		cancel()
+		l.reportLater("Down.")
+		<-time.After(reportLossAfter + time.Second)
+		stop()
+		const want = `{"host":"a","problem":"Down."}` + "\n"
+		if err := <-done; err != nil || out.String() != want {
+			t.Errorf("expected\n%sgot\n%s%v", want, out.String(), err)
+		}
+	})
+}
+
 func TestOutputKeepsTheLatestLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutput()
