@@ -83,6 +83,9 @@ func (c *joinCmd) Run() error {
 	if err != nil {
 		return err
 	}
+	if home.FapolicydRuns() {
+		fmt.Fprintln(os.Stderr, "Warning: fapolicyd is running. Its usual rules stop an outbound agent from starting its own program, which become and lockout reverts need. Manage this host over SSH instead.")
+	}
 	if hostenv.FIPS() {
 		fmt.Fprintln(os.Stderr, "Warning: this host is in FIPS mode, but the agent's cryptography is not FIPS-validated and ignores the host's crypto policy.")
 	}

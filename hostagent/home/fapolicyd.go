@@ -11,10 +11,16 @@ import (
 	"volant/hostagent/proc"
 )
 
+// FapolicydRuns reports whether fapolicyd decides which programs may run.
+func FapolicydRuns() bool {
+	_, err := os.Stat("/run/fapolicyd.pid")
+	return err == nil
+}
+
 // CheckFapolicyd fails if fapolicyd does not let the agent start its own program. Its usual rules let
 // root's shell start any program, but that agent could start no worker for become.
 func CheckFapolicyd(ctx context.Context) error {
-	if _, err := os.Stat("/run/fapolicyd.pid"); err != nil {
+	if !FapolicydRuns() {
 		return nil
 	}
 	exe, err := proc.Executable()
