@@ -3,8 +3,10 @@ package system
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"os/user"
 	"path"
 	"slices"
 	"strconv"
@@ -149,7 +151,32 @@ func readServices(ctx context.Context, user bool, selection string, names []stri
 	if err != nil {
 		return nil, err
 	}
-	return parseServices(out, scope), nil
+	list := parseServices(out, scope)
+	if user && !userLingers() {
+		markSessionUnits(list)
+	}
+	return list, nil
+}
+
+// markSessionUnits marks the units that packages add to each login, such as the socket of
+// gpg-agent. Without lingering they end at the user's last logout, which may come during an undo.
+func markSessionUnits(list []ServiceStatus) {
+	for i := range list {
+		dir := path.Dir(list[i].Unit.File)
+		if dir == "/usr/lib/systemd/user" || dir == "/lib/systemd/user" {
+			list[i].Temporary = true
+		}
+	}
+}
+
+// userLingers is also true if the name of this process's user is unknown.
+func userLingers() bool {
+	me, err := user.Current()
+	if err != nil {
+		return true
+	}
+	_, err = os.Stat("/var/lib/systemd/linger/" + me.Username)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 func userManagerRuns() bool {
