@@ -209,7 +209,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
 	f.Removed = e.removedHosts()
 	f.Doubts, _, err = rc.actOn(ctx, e, *f)
-	rc.shareSecrets(e, *f)
+	secretSharing{rc.memoryOf}.shareSecrets(e, *f)
 	return s, err
 }
 

@@ -67,22 +67,25 @@ func longerObstacle(a, b converge.FollowObstacle) converge.FollowObstacle {
 	return a
 }
 
+// secretSharing compares the secretUse of jobs, which it finds by their full names.
+type secretSharing struct{ memoryOf func(job string) *jobMemory }
+
 // shareSecrets records the secretUse of a job, and makes its hosts wait for the other jobs.
-func (rc *Service) shareSecrets(e *evidence, f converge.Facts) {
+func (s secretSharing) shareSecrets(e *evidence, f converge.Facts) {
 	e.memory.secretUse = secretUse{}
 	isOrdered := len(f.OrderedPairs(f.Project+"/"+f.Job)) > 0
 	if isOrdered && slices.Contains(e.job.Converge.Follow, model.FollowSecrets) {
 		obstacles := converge.FollowObstacles(e.rows, f)
 		e.memory.secretUse = e.secretUse(obstacles)
-		rc.awaitSharedSecrets(f, e.now.Secrets, obstacles)
+		s.awaitSharedSecrets(f, e.now.Secrets, obstacles)
 	}
 }
 
 // awaitSharedSecrets makes the hosts without an obstacle of their own wait with the secrets that
 // others cannot follow. present has the present digests.
-func (rc *Service) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) {
+func (s secretSharing) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) {
 	for _, name := range slices.Sorted(maps.Keys(present)) {
-		o := rc.sharedObstacle(f, secretValue{name, present[name]})
+		o := s.sharedObstacle(f, secretValue{name, present[name]})
 		if o.Why == "" {
 			continue
 		}
@@ -97,8 +100,8 @@ func (rc *Service) awaitSharedSecrets(f converge.Facts, present map[string]strin
 }
 
 // sharedObstacle returns what keeps a job from following a secret to its present value, or zero.
-func (rc *Service) sharedObstacle(f converge.Facts, present secretValue) (o converge.FollowObstacle) {
-	own := rc.memoryOf(f.Project + "/" + f.Job).secretUse
+func (s secretSharing) sharedObstacle(f converge.Facts, present secretValue) (o converge.FollowObstacle) {
+	own := s.memoryOf(f.Project + "/" + f.Job).secretUse
 	var earlier []string
 	for value := range own.values {
 		if value.name == present.name && value != present && value.digest != "" {
@@ -109,12 +112,12 @@ func (rc *Service) sharedObstacle(f converge.Facts, present secretValue) (o conv
 
 	for _, digest := range earlier {
 		value := secretValue{present.name, digest}
-		sharing := rc.jobsSharing(f, value)
+		sharing := s.jobsSharing(f, value)
 		if len(sharing) == 1 {
 			continue
 		}
 		for _, job := range sharing {
-			use := rc.memoryOf(job).secretUse
+			use := s.memoryOf(job).secretUse
 			if use.values[present].requested { // waiting would lock out the hosts of that run
 				return converge.FollowObstacle{}
 			}
@@ -132,12 +135,12 @@ func (rc *Service) sharedObstacle(f converge.Facts, present secretValue) (o conv
 }
 
 // jobsSharing returns the job of f, and the jobs with a value that after connects to it.
-func (rc *Service) jobsSharing(f converge.Facts, value secretValue) []string {
+func (s secretSharing) jobsSharing(f converge.Facts, value secretValue) []string {
 	sharing := []string{f.Project + "/" + f.Job}
 	for i := 0; i < len(sharing); i++ {
 		for _, pair := range f.OrderedPairs(sharing[i]) {
 			for _, job := range []string{pair.Earlier, pair.Later} {
-				_, hasValue := rc.memoryOf(job).secretUse.values[value]
+				_, hasValue := s.memoryOf(job).secretUse.values[value]
 				if hasValue && !slices.Contains(sharing, job) {
 					sharing = append(sharing, job)
 				}
