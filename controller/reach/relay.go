@@ -34,6 +34,10 @@ func (h *Host) relay(ctx context.Context) (*Target, error) {
 	if t.Fleet.Enrol.Limits, err = h.limits(ctx); err != nil {
 		return nil, err
 	}
-	t.Become, err = h.become(ctx, o.User, becomeExtraTimeout)
+	timeout, err := h.timeout(ctx, "ssh")
+	if err != nil {
+		return nil, err
+	}
+	t.Become, err = h.become(ctx, o.User, timeout+becomeExtraTimeout)
 	return t, err
 }
