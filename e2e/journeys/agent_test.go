@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )
 
@@ -122,6 +123,10 @@ func reboot(h *host) {
 		h.T.Error("expected a new boot ID")
 	}
 	h.sh("test -e /run/rebooted")
+	if h.system == fapolicydVM {
+		h.Within(h.name, harness.RunUntrusted, "126", h.limit)
+		h.wantManaged()
+	}
 	h.wantAgent()
 }
 

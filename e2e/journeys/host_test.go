@@ -33,8 +33,9 @@ type host struct {
 func startHost(t *testing.T, s setup) *host {
 	t.Helper()
 	h := &host{setup: s, name: "h1", limit: 2 * time.Minute}
-	if s.system == redhatVM {
+	if s.isVM() {
 		h.Lab, h.name, h.limit = harness.ProfileVM(t, s.profile()), harness.VM, 10*time.Minute
+		h.Env = append(h.Env, "ANSIBLE_TIMEOUT=120")
 	} else {
 		h.Lab = harness.ProfileLab(t, s.profile(), 1)
 	}
@@ -48,7 +49,10 @@ func startHost(t *testing.T, s setup) *host {
 	if s.system == hardenedCIS {
 		h.applyCISRole()
 	}
-	if s.outbound && s.system == "default" {
+	if s.system == fapolicydVM {
+		harness.StartFapolicyd(h.Lab, harness.FapolicydLoginRule+" && systemctl enable --quiet --no-reload fapolicyd")
+	}
+	if s.outbound && s.profile() == "default" {
 		h.sh("apt-get update -qq && apt-get install -qq --no-install-recommends curl")
 	}
 	if s.outbound {

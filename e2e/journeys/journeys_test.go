@@ -16,7 +16,7 @@ import (
 
 var (
 	all     = flag.Bool("journeys.all", false, "run on every profile with both kinds of agent")
-	withVM  = flag.Bool("journeys.vm", false, "also run on the virtual machine, with the profile redhat")
+	withVM  = flag.Bool("journeys.vm", false, "also run on the virtual machine, with the profile redhat and with fapolicyd")
 	cisRole = flag.String("journeys.cis", "", "also run on a host that the role ansible-lockdown/DEBIAN12-CIS in this `directory` has hardened")
 )
 
@@ -65,6 +65,7 @@ type setup struct {
 // Variants of a profile.
 const (
 	redhatVM    = "redhat-vm"
+	fapolicydVM = "default-fapolicyd" // the virtual machine, with the rule for the login
 	hardenedCIS = "hardened-cis"
 )
 
@@ -73,6 +74,8 @@ func (s setup) profile() string {
 
 	return profile
 }
+
+func (s setup) isVM() bool { return s.system == redhatVM || s.system == fapolicydVM }
 
 func (s setup) agent() string {
 	if s.outbound {
@@ -92,6 +95,7 @@ func selectSetups() []setup {
 	}
 	if *withVM {
 		systems = append(systems, redhatVM)
+		setups = append(setups, setup{fapolicydVM, false}) // its rule does not cover an outbound agent
 	}
 	if *cisRole != "" {
 		systems = append(systems, hardenedCIS)

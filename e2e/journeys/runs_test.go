@@ -88,7 +88,7 @@ func lockOut(h *host) {
 	if h.outbound {
 		playbook = "lockout-outbound.yml"
 	}
-	if h.system == redhatVM {
+	if h.isVM() {
 		within = 2 * time.Minute
 	}
 

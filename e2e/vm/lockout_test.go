@@ -35,17 +35,17 @@ func TestLockoutUnderFapolicyd(t *testing.T) {
 	}
 
 	// The rule for the login is enough while systemd may start any program.
-	startFapolicyd(l, loginRule)
+	harness.StartFapolicyd(l, harness.FapolicydLoginRule)
 	wantReverted()
 
 	l.MustExec(harness.VM, "sed -i '/uid=0 trust=1/d' /etc/fapolicyd/rules.d/* && systemctl restart fapolicyd")
-	l.Within(harness.VM, untrusted, "126", 5*time.Minute)
+	l.Within(harness.VM, harness.RunUntrusted, "126", 5*time.Minute)
 	out, code := run()
 	l.Want(out, code, 2, "cannot arm vm", "systemd cannot execute")
 	l.Within(harness.VM, changes, "0", 0)
 
 	l.MustExec(harness.VM, guardRule+" && systemctl restart fapolicyd")
-	l.Within(harness.VM, untrusted, "126", 5*time.Minute)
+	l.Within(harness.VM, harness.RunUntrusted, "126", 5*time.Minute)
 	out, code = l.Run(runLimit, "volant", "adhoc", "-i", l.Inventory(), harness.VM, "-m", "ping", "--revert-on-lockout", "5m")
 	l.Want(out, code, 0, "pong")
 }
