@@ -155,3 +155,13 @@ func TestCompletedJobIsNotStartedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewServiceTakesOverAPort(t *testing.T) {
+	s := servicesOf(&system.Running{Services: []string{"old"}, Ports: []system.Port{{Number: 80}}})
+	for name, want := range map[string]bool{"new": true, "old": false, "user@1000": false} {
+		v := serving(name, 80)
+		if got := s.isNewOnOldPort(&v); got != want {
+			t.Errorf("%s: expected %t, got %t", name, want, got)
+		}
+	}
+}

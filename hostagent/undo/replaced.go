@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
@@ -39,11 +40,16 @@ func (s *services) portTakenOver() bool {
 		return false
 	}
 
-	wasOpen := func(port system.Port) bool { return slices.Contains(s.beforeRun.Ports, port) }
 	listening, _ := system.AddPorts(slices.Clone(s.list))
-	return slices.ContainsFunc(listening, func(v system.ServiceStatus) bool {
-		return !v.Unmanaged && !s.ranBefore(&v) && s.stays(&v) && slices.ContainsFunc(v.Ports, wasOpen)
-	})
+	return slices.ContainsFunc(listening, func(v system.ServiceStatus) bool { return s.isNewOnOldPort(&v) && s.stays(&v) })
+}
+
+// isNewOnOldPort leaves out the managers of users, since beforeRun never lists them. One of them
+// may have the agent's own port.
+func (s *services) isNewOnOldPort(v *system.ServiceStatus) bool {
+	unrecorded := v.Unmanaged || strings.HasPrefix(v.Name, "user@")
+	wasOpen := func(port system.Port) bool { return slices.Contains(s.beforeRun.Ports, port) }
+	return !unrecorded && !s.ranBefore(v) && slices.ContainsFunc(v.Ports, wasOpen)
 }
 
 // stays reports whether the plan leaves a service running.
