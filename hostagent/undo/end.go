@@ -4,12 +4,14 @@ import (
 	"context"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/fileid"
 	"volant/wire"
 )
@@ -44,6 +46,7 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	if len(r.entries) == 0 && len(seen) == 0 && r.out.log == nil {
 		return changesOf(r.reported, 0)
 	}
+	interrupted := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endWithin)
 	defer cancel()
 	r.addNewPaths(ctx)
@@ -56,6 +59,9 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	r.entries = append(r.observed(seen), r.entries...)
 	r.flush(false)
 	r.entries = slices.DeleteFunc(r.entries, (*entry).unchanged)
+	if !interrupted {
+		r.reported = slices.DeleteFunc(r.reported, r.isRefusedHomeRemoval)
+	}
 	for _, e := range r.entries {
 		r.saveContent(e, e.held)
 	}
@@ -74,6 +80,18 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 		list = append(list, e.change())
 	}
 	return changesOf(append(list, r.reported...), r.out.log.storeBytes())
+}
+
+// isRefusedHomeRemoval reports whether c announced a userdel that left both the user and the home.
+func (r *Recorder) isRefusedHomeRemoval(c wire.Change) bool {
+	home, removesHome := strings.CutPrefix(c.Name, system.HomeRemoval)
+	if !removesHome {
+		return false
+	}
+
+	userChanged := slices.ContainsFunc(r.entries, func(e *entry) bool { return e.Kind == wire.ChangeUser })
+	_, err := os.Lstat(home)
+	return err == nil && !userChanged
 }
 
 // settle reads the new state of an entry.

@@ -146,13 +146,16 @@ func User(name string) []resource.Change {
 	return []resource.Change{resource.Named(wire.ChangePassword, name), resource.Named(wire.ChangeUser, name)}
 }
 
+// HomeRemoval precedes the path in the name of the change that removes a home directory.
+const HomeRemoval = "removal of the home directory "
+
 // RemovedUser describes userdel, which may also remove the user's own group. A removed home directory is only reported.
 func RemovedUser(name string, removeHome bool) []resource.Change {
 	changes := append(User(name), resource.Named(wire.ChangeGroup, name))
 	if files, err := readAccounts(); removeHome && err == nil {
 		if entry := files.parse()[passwdFile].entry(name); entry != nil {
 			if _, absent := resolved(entry[fieldHome]); absent == 0 {
-				changes = append(changes, resource.Named(wire.ChangeExternal, "removal of the home directory "+entry[fieldHome]))
+				changes = append(changes, resource.Named(wire.ChangeExternal, HomeRemoval+entry[fieldHome]))
 			}
 		}
 	}
