@@ -47,9 +47,10 @@ func (l *login) explain(err error) error {
 	return fmt.Errorf("as %s: %w", l.BecomeUser, err)
 }
 
-// lacksUser reports whether err is how sudo, su or doas say that the become user does not exist.
+// lacksUser reports whether err is how sudo, sudo-rs, su or doas say that the become user is absent.
 func (l *login) lacksUser(err error) bool {
-	return l.BecomeMethod != "" && (strings.Contains(err.Error(), "unknown user") || strings.Contains(err.Error(), "user "+l.BecomeUser+" does not exist"))
+	messages := []string{"unknown user", "user '" + l.BecomeUser + "' not found", "user " + l.BecomeUser + " does not exist"}
+	return l.BecomeMethod != "" && slices.ContainsFunc(messages, func(m string) bool { return strings.Contains(err.Error(), m) })
 }
 
 func lacksStore(err error) bool { return errors.As(err, new(actions.NoStore)) }
