@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,11 +65,6 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	if !c.Reads {
-		if err := e.actProgram(c); err != nil {
-			return nil, err
-		}
-	}
 	environ := append(slices.Clip(e.Environ), c.Env...)
 	if c.Bare {
 		environ = c.Env
@@ -78,6 +74,12 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 		path = proc.DefaultPath
 	}
 	file, err := proc.Find(c.Argv[0], path)
+	if !c.Reads {
+		missing := err != nil || filepath.IsAbs(file) && errors.Is(accessError(file), syscall.ENOENT)
+		if err := e.actProgram(c, missing); err != nil {
+			return nil, err
+		}
+	}
 	if err != nil {
 		return nil, AsOSError(err, c.Argv[0], true)
 	}
@@ -104,7 +106,11 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 }
 
 // actProgram describes the changes of a command. Its arguments may be secret, so it is named without them.
-func (e *Env) actProgram(c *Command) error {
+func (e *Env) actProgram(c *Command, missing bool) error {
+	if missing && len(c.Changes) == 0 { // it cannot start, so it has no unknown effects
+		return e.Act(resource.Scratch())
+	}
+
 	program := resource.Program(filepath.Base(c.Argv[0]))
 	program.Described = len(c.Changes) > 0
 	if err := e.ActAll(c.Changes); err != nil {
