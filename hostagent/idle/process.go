@@ -89,10 +89,12 @@ func ancestors(dir string) map[int]bool {
 }
 
 func kindOf(argv []string) kind {
-	switch name := filepath.Base(argv[0]); {
+	name := filepath.Base(argv[0])
+	isOurs := strings.HasPrefix(name, "volant") || strings.HasPrefix(name, "worker-") // a user's own copy
+	switch {
 	case strings.HasPrefix(name, "volant-agent") && len(argv) > 1 && argv[1] == "serve": // `volant serve` is the server
 		return agent
-	case strings.HasPrefix(name, "volant") && len(argv) > 2 && argv[1] == "worker" && argv[2] == WorkerFlag:
+	case isOurs && len(argv) > 2 && argv[1] == "worker" && argv[2] == WorkerFlag:
 		return worker
 	case len(argv) > 3 && slices.ContainsFunc(argv[1:], func(a string) bool { return strings.HasSuffix(a, "/python/server.py") }):
 		return server
