@@ -57,7 +57,7 @@ func (u *unit) releaseLingering(ctx context.Context) {
 		return !strings.HasPrefix(filepath.Base(link), "volant-agent")
 	})
 	if !otherUnits && !lingeringEnabledAfter(marker.ModTime()) && !u.managerRunsOthers() {
-		// The default is the owner of the session, who differs when another login removes this user.
+		// The default is the session's owner, who may be another login that removes this user.
 		_ = u.run(ctx, "loginctl", "disable-linger", fmt.Sprint(uint32(os.Getuid())))
 	}
 }

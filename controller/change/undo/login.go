@@ -47,7 +47,7 @@ func (l *login) explain(err error) error {
 	return fmt.Errorf("as %s: %w", l.BecomeUser, err)
 }
 
-// lacksUser reports whether err is how sudo, sudo-rs, su or doas say that the become user is absent.
+// lacksUser reports whether err is how a become method says that its user does not exist.
 func (l *login) lacksUser(err error) bool {
 	messages := []string{"unknown user", "user '" + l.BecomeUser + "' not found", "user " + l.BecomeUser + " does not exist"}
 	return l.BecomeMethod != "" && slices.ContainsFunc(messages, func(m string) bool { return strings.Contains(err.Error(), m) })

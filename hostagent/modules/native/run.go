@@ -75,7 +75,7 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 	}
 	file, err := proc.Find(c.Argv[0], path)
 	if !c.Reads {
-		missing := err != nil || filepath.IsAbs(file) && errors.Is(accessError(file), syscall.ENOENT)
+		missing := err != nil || (filepath.IsAbs(file) && errors.Is(accessError(file), syscall.ENOENT))
 		if err := e.actProgram(c, missing); err != nil {
 			return nil, err
 		}
