@@ -86,6 +86,9 @@ func Sysctl(name, value string) []resource.Change {
 	for _, path := range paths {
 		if now, err := os.ReadFile(path); err == nil && singleSpaced(string(now)) != singleSpaced(value) {
 			changes = append(changes, resource.Named(wire.ChangeSysctl, swapSeparators.Replace(strings.TrimPrefix(path, "/proc/sys/"))))
+			if resetsRedirects(path) {
+				changes = append(changes, resource.Named(wire.ChangeSysctl, acceptRedirects))
+			}
 		}
 	}
 	return changes

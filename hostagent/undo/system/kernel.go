@@ -43,18 +43,40 @@ func (sysctlKind) Read(_ context.Context, name string, _ io.Writer) (resource.St
 	return resource.State{Data: text, Summary: summary}, nil
 }
 
-func (sysctlKind) Restore(_ context.Context, r resource.Restoration) error {
+const acceptRedirects = "net.ipv4.conf.all.accept_redirects"
+
+// resetsRedirects reports whether the kernel sets acceptRedirects along with the parameter at path.
+func resetsRedirects(path string) bool {
+	return path == "/proc/sys/net/ipv4/ip_forward" || path == "/proc/sys/net/ipv4/conf/all/forwarding"
+}
+
+func (k sysctlKind) Restore(ctx context.Context, r resource.Restoration) error {
 	if !r.To.Exists() || !r.From.Exists() {
 		return notReversed("the parameter cannot be created or unset")
 	}
 	if r.Check {
 		return nil
 	}
-	f, err := os.OpenFile(sysctlPath(r.Name), os.O_WRONLY, 0)
+	if !resetsRedirects(sysctlPath(r.Name)) {
+		return writeSysctl(r.Name, r.To.Data)
+	}
+
+	redirects, err := k.Read(ctx, acceptRedirects, nil)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(r.To.Data)
+	if err := writeSysctl(r.Name, r.To.Data); err != nil {
+		return err
+	}
+	return writeSysctl(acceptRedirects, redirects.Data)
+}
+
+func writeSysctl(name string, data []byte) error {
+	f, err := os.OpenFile(sysctlPath(name), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
 	if err = errors.Join(err, f.Close()); errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EPERM) {
 		return notReversed("the kernel refuses the earlier value; it returns with the next boot")
 	}

@@ -191,12 +191,20 @@ func TestMountsAreRestored(t *testing.T) {
 
 func TestKernelAndCrontabsAreRestored(t *testing.T) {
 	testneed.Programs(t, "crontab")
-	const state = "hostname; cat /proc/sys/net/ipv4/ip_local_port_range /proc/sys/net/ipv4/conf/lo/log_martians; crontab -u daemon -l || true"
+	const state = "hostname; cat /proc/sys/net/ipv4/ip_local_port_range /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/all/accept_redirects /proc/sys/net/ipv4/conf/lo/log_martians; crontab -u daemon -l || true"
 	play(t, sandbox.New(t), state, []scenario{
 		{name: "host name", changes: Hostname, change: "hostname other"},
 		{
 			name: "sysctl", setup: `printf '# a = b\n-net.ipv4.conf.l*.log_martians = 1\nnet/ipv4/ip_local_port_range=2000 3000\n' >/etc/lab.conf`,
 			changes: func() []resource.Change { return SysctlFile("/etc/lab.conf") }, change: "sysctl -p /etc/lab.conf",
+		},
+		{
+			name: "forwarding without redirects", setup: "sysctl -w net.ipv4.ip_forward=0 " + acceptRedirects + "=0",
+			changes: func() []resource.Change { return Sysctl("net.ipv4.ip_forward", "1") }, change: "sysctl -w net.ipv4.ip_forward=1",
+		},
+		{
+			name: "forwarding with redirects", setup: "sysctl -w net.ipv4.ip_forward=0 " + acceptRedirects + "=1",
+			changes: func() []resource.Change { return Sysctl("net.ipv4.ip_forward", "1") }, change: "sysctl -w net.ipv4.ip_forward=1",
 		},
 		{name: "new crontab", changes: named(wire.ChangeCrontab, "daemon"), change: "echo '@daily true' | crontab -u daemon -"},
 		{
