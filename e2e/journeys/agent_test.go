@@ -159,9 +159,9 @@ func upgradeAgent(h *host) {
 	h.wantManaged()
 }
 
-// listAgentFiles prints the files of agents, but not those of the lab.
+// listAgentFiles prints the files of agents, but not those of the lab or its rule for fapolicyd.
 const listAgentFiles = `for dir in /etc /home /root /usr/local /var/lib /var/tmp /tmp /dev/shm; do
-	[ ! -d $dir ] || find $dir -name '*volant*' ! -name '*volant-lab*' -prune
+	[ ! -d $dir ] || find $dir -name '*volant*' ! -name '*volant-lab*' ! -name 25-volant.rules -prune
 done`
 
 func uninstall(h *host) {
