@@ -26,7 +26,7 @@ var errSilent = errors.New("it does not respond")
 // when users or login files changed in between, as they do while cloud-init runs.
 var errLoginOutdated = errors.New("the agent refused this controller immediately after the login (see the agent's log)")
 
-// callStarted dials an agent that SSH just spoke to.
+// callStarted dials an agent that is expected to run, as when SSH just spoke to it.
 func (d *dialer) callStarted(ctx context.Context, began func()) (*conn, error) {
 	var err error
 	until := time.Now().Add(dialBudget)

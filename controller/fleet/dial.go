@@ -161,9 +161,11 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 		}
 		return c, nil
 	}
-	return d.race(ctx, func(ctx context.Context, began func()) (*conn, error) {
+	silent := false
+	c, err := d.race(ctx, func(ctx context.Context, began func()) (*conn, error) {
 		c, err := d.callNow(ctx, dialTimeout, nil, began)
 		if err != nil {
+			silent = timedOut(err)
 			return nil, &callFailed{err}
 		}
 		return c, nil
@@ -174,6 +176,14 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 		}
 		return d.callOrBridge(ctx, ssh, info)
 	})
+	// A host that refuses SSH is up, so an agent whose port is not closed may only be busy.
+	// A link that was up before is retried anyway.
+	if firstLink := d.lastMet.Load() == nil; firstLink && silent && sshRefused(err) {
+		if c, callErr := d.callStarted(ctx, func() {}); callErr == nil {
+			return c, nil
+		}
+	}
+	return c, err
 }
 
 // callOrBridge meets an agent that SSH just spoke to: by a call, or where UDP

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"errors"
+	"net"
 	"strings"
 	"time"
 
@@ -28,9 +29,21 @@ func (f *failures) add(err error) {
 	f.agentGone = f.agentGone || errors.Is(err, errRefused)
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok {
 		text := strings.ToLower(e.Msg) // OpenSSH and jump hosts give only a message
-		f.sshClosed = e.Kind == bootstrap.KindConnect && strings.Contains(text, "connection refused")
+		f.sshClosed = sshRefused(err)
 		f.hostDown = f.hostDown || e.Kind == bootstrap.KindTimeout || strings.Contains(text, "no route to host") || strings.Contains(text, "unreachable")
 	}
+}
+
+// sshRefused reports whether a login failed because the host refused the connection.
+func sshRefused(err error) bool {
+	e, ok := errors.AsType[*bootstrap.Error](err)
+	return ok && e.Kind == bootstrap.KindConnect && strings.Contains(strings.ToLower(e.Msg), "connection refused")
+}
+
+// timedOut reports whether a call failed because no answer came.
+func timedOut(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout()
 }
 
 // justRefused reports whether the next attempt may skip the agent's port. If not, it counts as tried.
