@@ -68,17 +68,25 @@ func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
 		return nil
 	}
 	reason := "The plan runs this run_once task on " + host + ", which is outside the limit."
-	effect := skippedOnceEffect(it.Task.Handler, it.Task.Keywords.Text(playbook.Register))
+	register := it.Task.Keywords.Text(playbook.Register)
+	if register != "" {
+		without := func(places string) plan.Terms { return it.termsWithout(ctx, places) }
+		it.out.ChangedEarlier = hold.ChangesOn(host, it.planned, it.runner.opt.Check, without)
+	}
+	effect := skippedOnceEffect(it.Task.Handler, register, it.out.ChangedEarlier)
 	it.warn(events.Warning{Msg: "Skipping " + value.Repr(it.Shown.Name) + ". " + reason + effect})
 	return value.DictOf("changed", false, "skipped", true, "skip_reason", reason)
 }
 
 // skippedOnceEffect returns the sentences that say what a wave lacks without a run_once task.
-func skippedOnceEffect(isHandler bool, register string) (effect string) {
+func skippedOnceEffect(isHandler bool, register string, changed bool) (effect string) {
 	if isHandler {
 		effect += " This handler does not stay due, so run it yourself if the changes of this wave need it."
 	}
-	if register != "" {
+	switch {
+	case changed:
+		effect += " Later tasks of this wave see " + value.Repr(register) + " as changed, without its output."
+	case register != "":
 		effect += " Later tasks of this wave see " + value.Repr(register) + " as skipped and unchanged."
 	}
 	return effect

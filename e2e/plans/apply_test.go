@@ -189,3 +189,23 @@ func TestWaves(t *testing.T) {
 	s.volant("apply site.plan", 0)
 	s.has("h1/peer", "h2")
 }
+
+func TestLaterWavesSeeTheChangeOfARunOnceTask(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	s := newSite(t, "2")
+	s.plan(`
+- hosts: all
+  gather_facts: false
+  tasks:
+    - {shell: "echo migrate >> {{ root }}/log", run_once: true, register: migration}
+    - {copy: {dest: "{{ root }}/schema", content: a}, run_once: true, register: schema}
+    - {shell: "echo seed >> {{ root }}/log", run_once: true, register: seed, changed_when: "'new' in seed.stdout"}
+    - {copy: {dest: "{{ dir }}/migrated", content: a}, when: migration is changed}
+    - {copy: {dest: "{{ dir }}/schema", content: a}, when: schema is changed}
+    - {copy: {dest: "{{ dir }}/conf", content: new}, when: seed is changed}
+`)
+	s.volant("apply site.plan --limit h1", 0)
+	s.volant("apply site.plan --limit h2", 0, "run_once task on h1")
+	s.has("log", "migrate\nseed\n", "h2/migrated", "a", "h2/schema", "a", "h2/conf", "old\n")
+}

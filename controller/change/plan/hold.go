@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"volant/controller/lang/playbook"
 )
 
 // Hold decides which items of a run the plan allows to change a host. Package task enforces that.
@@ -123,6 +125,20 @@ func (h *Hold) RunOnce(it *Item) (plannedOn string) {
 		return other
 	}
 	return ""
+}
+
+// ChangesOn reports whether an item that RunOnce leaves to host is certain to report a change there.
+// In the check before an apply, as in the plan, a command reports none.
+func (h *Hold) ChangesOn(host string, it *Item, check bool, without func(places string) Terms) bool {
+	if conditions := it.Task.Keywords.List(playbook.ChangedWhen); len(conditions) > 0 {
+		if len(conditions) > 1 || conditions[0] != true {
+			return false
+		}
+	}
+	alwaysChanges := !check && commands[it.base()] && !it.Args.Has("creates") && !it.Args.Has("removes")
+	return slices.ContainsFunc(h.sameTerms(host, it, without), func(b *Binding) bool {
+		return b.Class == ClassChange || b.Class == ClassUnevaluated && alwaysChanges
+	})
 }
 
 // anyTerms returns the binding that allows a task whatever its terms, or nil.
