@@ -1,12 +1,12 @@
 # Installs updates with apt or dnf, restarts outdated services or reboots, and fails if a unit is
-# failed, keeps restarting or has stopped afterward. It also fails if a hold, pin, exclude or
-# dependency blocks a security update or a named one. It runs under Volant and ansible-core. Set
-# these variables in the inventory or with -e:
+# failed, keeps restarting, has stopped or still runs old code afterward. It also fails if a hold,
+# pin, exclude or dependency blocks a security update or a named one. It runs under Volant and
+# ansible-core. Set these variables in the inventory or with -e:
 #
 #   patch_packages       a list of names or patterns: update only these packages (default: all)
 #   patch_security_only  update only packages that have a security update (default: false)
 #   patch_reboot         reboot if that is required (default: true)
-#   patch_no_restart     a list of shell patterns of units not to restart (default: see below)
+#   patch_no_restart     a list of shell patterns of units to leave on old code (default: see below)
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
 #   patch_ignore_held    a list of names of packages that may be blocked or installed twice
 #   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
@@ -20,7 +20,7 @@
     names_regex: "({{ (names or ['*']) | map('regex_replace', ':[a-z].*', '(:*|)') | join('|') | replace('.', '[.]') | replace('+', '[+]') | replace('?', '.') | replace('*', '.*') }})$"
     security_only: "{{ patch_security_only | default(false) | bool }}"
     uses_apt: "{{ ansible_facts.pkg_mgr == 'apt' }}"
-    no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'network.*', 'networking.*', 'ifup@*', 'openvpn*']) }}"
+    no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'network.*', 'networking.*', 'ifup@*', 'openvpn*', 'user@*/dbus*']) }}"
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
     excused: "{{ ignored_units | list + ignored_units | map('regex_replace', '$', '.service') | list }}"
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
@@ -33,7 +33,8 @@
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
-    leftovers: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^leftover (.+)' if ansible_check_mode else '(?m)^(?:leftover|restart) (.+)') | unique }}"
+    leftovers: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^(?:leftover|manual) (.+)') | unique }}"
+    outdated: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^(?:manual|restart) (.+)') | unique }}"
     reboot_reasons: "{{ found | select('match', 'reboot ') | map('replace', 'reboot ', '', 1) | list }}"
     reboots: "{{ patch_reboot | default(true) | bool and reboot_reasons | length > 0 }}"
     before: "{{ units_before.stdout | default('') }}"
@@ -281,9 +282,11 @@
       changed_when: false
       when: not uses_apt | bool and not ansible_check_mode
 
+    # A "manual" unit cannot be restarted safely, and fails the host. A "leftover" is only reported:
+    # it is in patch_no_restart, or its old process is a job or a session.
     - name: Find what still runs old code
       ansible.builtin.shell: &find_outdated |
-        # Prints "reboot REASON", "restart UNIT", "leftover UNIT" and "reexec".
+        # Prints "reboot REASON", "restart UNIT", "manual UNIT", "leftover UNIT" and "reexec".
         export LC_ALL=C
         flavor() { echo "$1" | sed -E 's/^([0-9][^-]*-)+//; s/^[0-9][^+]*(uek|\.rt|elrepo)[^+]*/\1/; s/^[0-9][^+]*//'; }
         started() { sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20; }
@@ -323,24 +326,25 @@
           if [ "$pid" = 1 ]; then echo reexec; fi
           if differs "$pid" ns/pid && differs "$pid" root; then continue; fi  # a container
           unit=$(sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$pid/cgroup" | head -n 1)
+          case $unit in user@*) unit=$(sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,$unit/\2,p" "/proc/$pid/cgroup" | head -n 1) ;; esac
           case $unit in
             '' | volant-agent*) continue ;;
-            user@*) sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,leftover $unit/\2,p" "/proc/$pid/cgroup"; continue ;;
-            rc-local.service) echo "leftover $unit"; continue ;;  # a script for the boot
             dbus.service | dbus-broker.service | gdm.service | gdm3.service | lightdm.service | sddm.service)
               echo "reboot $unit cannot be restarted"
               continue ;;
           esac
           set -f  # the patterns are for units, not for files
           for pattern in $NO_RESTART; do
-            case $unit in $pattern | $pattern.service) continue 2 ;; esac
+            case $unit in $pattern | $pattern.service) echo "leftover $unit"; continue 2 ;; esac
           done
-          case $(systemctl show -p Type -p Transient -p RefuseManualStop -- "$unit") in
-            *Type=oneshot* | *Transient=yes*) echo "leftover $unit"; continue ;;  # a job, which would run twice
+          case $unit in user@* | rc-local.service) echo "manual $unit"; continue ;; esac
+          case $(systemctl show -p Type -p ActiveState -p Transient -p RefuseManualStop -- "$unit" | sort) in
+            ActiveState=activating*Type=oneshot | *Transient=yes*) echo "leftover $unit"; continue ;;  # a job in progress
+            *Type=oneshot) echo "manual $unit"; continue ;;  # its script would run twice
             *RefuseManualStop=yes*) echo "reboot $unit cannot be restarted"; continue ;;
           esac
           case $(systemctl is-enabled -- "$unit" 2>/dev/null) in  # older versions print nothing without a file
-            '' | not-found | masked*) echo "leftover $unit"; continue ;;
+            '' | not-found | masked*) echo "manual $unit"; continue ;;
           esac
           # A process that is older than the main one has outlived a restart.
           main=$(systemctl show -p MainPID --value -- "$unit")
@@ -349,11 +353,11 @@
           elif [ "$(systemctl show -p SubState --value -- "$unit")" = running ]; then  # as with an init script
             since=$(($(systemctl show -p InactiveExitTimestampMonotonic --value -- "$unit") * $(getconf CLK_TCK) / 1000000))
           else
-            echo "leftover $unit"; continue
+            echo "manual $unit"; continue
           fi
           if [ "$(started "$pid")" -ge "$since" ]; then echo "restart $unit"; else echo "leftover $unit"; fi
         done | sort -u
-      environment:
+      environment: &exceptions
         NO_RESTART: "{{ no_restart | join(' ') }}"
       register: needs
       changed_when: false
@@ -376,8 +380,9 @@
       ansible.builtin.reboot:
       when: reboots | bool
 
-    - name: Check that a reboot took effect
+    - name: Check that the restarts or the reboot took effect
       ansible.builtin.shell: *find_outdated
+      environment: *exceptions
       register: after_reboot
       changed_when: false
       check_mode: false
@@ -450,3 +455,12 @@
           Partly installed: {{ unfinished | sort | join(', ') or 'none' }}.
         quiet: true
       when: not ansible_check_mode
+
+    - name: Verify that no service runs old code
+      ansible.builtin.assert:
+        that: outdated | length == 0
+        fail_msg: >-
+          Still running old code: {{ outdated | sort | join(', ') }}.
+          Restart these units or reboot, or add them to patch_no_restart.
+        quiet: true
+      when: not ansible_check_mode and units_after.stdout is defined

@@ -62,8 +62,8 @@ func (h patchedHost) wantAutomaticMark(name string) {
 	}
 }
 
-// wantOnlyInstalledUnitsToRestart patches a host on which a purged and a masked unit still run.
-// A third unit has no main process, like that of an init script.
+// wantOnlyInstalledUnitsToRestart patches a host that runs a purged, a masked and a oneshot unit.
+// A fourth unit has no main process, like that of an init script.
 func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
@@ -71,9 +71,12 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		cp /usr/bin/sleep /opt/legacy
 		printf '[Service]\nType=forking\nGuessMainPID=no\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy infinity\n' >legacy.service
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/sleep /opt/legacy
+		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
+		systemctl start once; until pidof leftover; do sleep 0.1; done
 		systemctl start masked purged; systemctl mask masked; rm purged.service /opt/leftover`)
-	h.Want(h.patch(0, "changed=1 "), 0, 0, "item=legacy.service", "still running old code: masked.service, purged.service")
-	h.MustExec("h1", "systemctl stop masked purged legacy")
+	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e", `{"patch_no_restart": ["purged"]}`)
+	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, masked.service")
+	h.MustExec("h1", "systemctl stop masked purged legacy once")
 }
 
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
