@@ -110,18 +110,36 @@ func (r *Report) layout() *layout {
 	return l
 }
 
-// foldReads shortens the long scripts of tasks that change nothing, which would push the changes
-// off the screen.
+// foldReads omits the scripts of tasks that change nothing if, together, they push the changes
+// off the screen. The name of each resource has the first line of its script.
 func (l *layout) foldReads() {
-	const longest, kept = 20, 3
+	const maxLines = 20
+	var reads []*TaskResource
+	total := 0
 	for _, g := range l.reads {
 		for _, r := range g.resources {
-			if len(r.Details) > longest {
-				note := fmt.Sprintf("(%d more lines; -v shows them)", len(r.Details)-kept)
-				r.Details = slices.Concat(r.Details[:kept], []string{note})
-			}
+			reads = append(reads, r)
+			total += scriptLength(r.Details)
 		}
 	}
+	if total <= maxLines {
+		return
+	}
+
+	for _, r := range reads {
+		if n := scriptLength(r.Details); n > 0 {
+			r.Details = r.Details[n:]
+			r.Notes = append(r.Notes, plural.Count(n, "line")+"; -v shows them")
+		}
+	}
+}
+
+// scriptLength counts the lines of the script with which the details of a resource start.
+func scriptLength(details []string) (n int) {
+	for n < len(details) && strings.HasPrefix(details[n], "|") {
+		n++
+	}
+	return n
 }
 
 // line returns the line of a resource.

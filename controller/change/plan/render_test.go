@@ -298,11 +298,23 @@ func TestTextFoldsOnlyLongScriptsThatRead(t *testing.T) {
 	for _, c := range []struct{ reads, verbose, whole bool }{{true, false, false}, {true, true, true}, {false, false, true}} {
 		r := &plan.Report{Hosts: []string{"a"}, Unfolded: c.verbose}
 		r.Entries = []plan.Entry{{Class: plan.ClassUnevaluated, Task: plan.Task{Module: "shell"}, Hosts: r.Hosts, Args: script, ReadsOnly: c.reads}}
-		if text := rendered(t, plan.Text, r); strings.Contains(text, "| last") != c.whole || strings.Contains(text, "more lines") == c.whole {
+		if text := rendered(t, plan.Text, r); strings.Contains(text, "| last") != c.whole || strings.Contains(text, "31 lines") == c.whole {
 			t.Errorf("expected %+v, got\n%s", c, text)
 		}
 		if text := rendered(t, plan.Markdown, r); !strings.Contains(text, "| last") {
 			t.Errorf("expected the whole script in Markdown, got\n%s", text)
+		}
+	}
+}
+
+func TestTextFoldsShortScriptsThatAreLongTogether(t *testing.T) {
+	r := &plan.Report{Hosts: []string{"a"}}
+	script := `{"cmd":"first\n` + strings.Repeat(`echo\n`, 8) + `last"}`
+	for _, whole := range []bool{true, true, false} {
+		r.Entries = append(r.Entries, plan.Entry{Class: plan.ClassUnevaluated, Task: plan.Task{Module: "shell"}, Hosts: r.Hosts, Args: script, ReadsOnly: true})
+		text := rendered(t, plan.Text, r)
+		if strings.Contains(text, "| last") != whole || strings.Count(text, "first ...") != len(r.Entries) {
+			t.Errorf("expected %d scripts (whole: %t), got\n%s", len(r.Entries), whole, text)
 		}
 	}
 }
