@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 )
 
 // Other is the state of another converging job.
@@ -24,6 +26,25 @@ type Other struct {
 
 func (d *decider) fullName() string { return d.Project + "/" + d.Job }
 
+// The ends of the reasons of a host that waits for its turn.
+const (
+	comesFirst = " comes first on the host."
+	isRunning  = " is running on the host."
+)
+
+// ChangesSoon reports whether a first attempt is about to change a host that the job has configured
+// before. held says whether the host has a hold now, since its row may be older.
+func ChangesSoon(c model.Convergence, held bool) bool {
+	isRetry := c.Misses > 0 || c.Failures > 0
+	if !c.Waits() || c.New || held || isRetry {
+		return false
+	}
+
+	isDue := c.State == model.ConvergenceRunning || c.Why == ""
+	awaitsTurn := strings.HasSuffix(c.Why, comesFirst) || strings.HasSuffix(c.Why, isRunning)
+	return isDue || awaitsTurn || strings.HasSuffix(c.Why, revision.WhyHeld)
+}
+
 // awaitedJob says which other job a host has to get first, or returns "".
 func (d *decider) awaitedJob(c model.Convergence) string {
 	required := d.earlierJobs(d.fullName(), nil)
@@ -39,12 +60,12 @@ func (d *decider) awaitedJob(c model.Convergence) string {
 			break
 		}
 		if d.isAboutToRun(c, name) {
-			return fmt.Sprintf("The job %s comes first on the host.", name)
+			return "The job " + name + comesFirst
 		}
 	}
 
 	if job := d.Busy[c.Host]; job != "" {
-		return job + " is running on the host."
+		return job + isRunning
 	}
 	return ""
 }
@@ -104,7 +125,7 @@ func (d *decider) awaitRequired(c model.Convergence, name string) string {
 	case row.State == model.ConvergenceFailed && awaitsFirstRun(row):
 		return fmt.Sprintf("The job %s comes first, and has failed on the host.", name)
 	case awaitsFirstRun(row) || d.isAboutToRun(c, name):
-		return fmt.Sprintf("The job %s comes first on the host.", name)
+		return "The job " + name + comesFirst
 	}
 	return ""
 }

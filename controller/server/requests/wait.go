@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/server/cluster"
+	"volant/controller/server/converge"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
@@ -58,6 +60,9 @@ func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, er
 		return wait, err
 	}
 	if wait, err := rs.remediationWait(ctx, q); wait != "" || err != nil {
+		return wait, err
+	}
+	if wait, err := convergenceWait(ctx, rs.DB.Reader, q, rs.Now()); wait != "" || err != nil {
 		return wait, err
 	}
 	if q.Unsupported || wire.NewerRelease(q.Options.PlanRelease, rs.Version) {
@@ -223,6 +228,29 @@ func (rs *Service) remediationWait(ctx context.Context, q *model.Request) (strin
 		return "Another run of this job is in progress.", err
 	}
 	return "", err
+}
+
+// maxConvergenceWait keeps a job whose inputs change all the time from delaying its plans for good.
+const maxConvergenceWait = time.Minute
+
+// convergenceWait keeps a plan from starting just before convergence changes its hosts, as when its
+// commit has ended a hold. The plan would not be applied to those hosts.
+func convergenceWait(ctx context.Context, r store.Reader, q *model.Request, now time.Time) (string, error) {
+	isUrgent := q.Options.Force || q.Options.Rollback != nil || now.Sub(q.Requested) >= maxConvergenceWait
+	if q.Options.PlanFor == 0 || !q.Converges() || isUrgent {
+		return "", nil
+	}
+
+	rows, rowsErr := r.Convergences(ctx, q.Project, q.Job, "")
+	holds, err := r.Holds(ctx, q.Project, q.Job)
+	if err := errors.Join(rowsErr, err); err != nil {
+		return "", err
+	}
+	held := model.HoldsByHost(holds)
+	if slices.ContainsFunc(rows, func(c model.Convergence) bool { return converge.ChangesSoon(c, held[c.Host] != nil) }) {
+		return "Convergence is about to change hosts of this job.", nil
+	}
+	return "", nil
 }
 
 // withoutHiddenJob removes the name of a running job that p may not view from the reason for a wait.

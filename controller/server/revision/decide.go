@@ -97,6 +97,9 @@ func (h History) Decide(f Facts) Decision {
 	return d
 }
 
+// WhyHeld is the reason of a host with a hold, other than that of a rollback.
+const WhyHeld = "The job is held on this host after an undo, a lockout or a failed gate. Release the hold on the job's page, or commit a correction."
+
 // obstacle says why nothing may be applied, or returns "".
 func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string {
 	const remedy = " Run the job on this host to make remediation possible."
@@ -108,7 +111,7 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	case f.Hold != nil && f.Hold.ByRollback():
 		return fmt.Sprintf("Rollback %d did not select the host, so it still has the rejected revision.", f.Hold.Request)
 	case f.Hold != nil:
-		return "The job is held on this host after an undo, a lockout or a failed gate. Release the hold on the job's page, or commit a correction."
+		return WhyHeld
 	case f.Unchanged != 0 && !releasedSinceGate:
 		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and the job's files have not changed since. Only a user can request it again.", f.Unchanged)
 	case f.Trigger == Automatic && !newest.failedGate() && !newest.rolledBack(): // an undo holds its hosts instead
