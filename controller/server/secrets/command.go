@@ -45,8 +45,24 @@ func (s *Store) command(ctx context.Context, name string, words []string) (strin
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("%s was stopped: %w", words[0], ctx.Err())
 	}
+	if text != last.text {
+		s.mu.Lock()
+		last.changed = time.Now()
+		s.mu.Unlock()
+	}
 	last.text, last.err, last.at = text, err, time.Now()
 	return text, err
+}
+
+// OutputChanged returns when the command of a secret last printed something else than before, or
+// zero. It does not run the command.
+func (s *Store) OutputChanged(name string) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if last := s.cachedOutput[name]; last != nil {
+		return last.changed
+	}
+	return time.Time{}
 }
 
 // run returns the output of a program. Canceling it also ends the programs that it has started.

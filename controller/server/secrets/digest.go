@@ -17,12 +17,17 @@ func (s *Store) Digest(ctx context.Context, project, name string) (string, error
 	if err != nil {
 		return "", err
 	}
-	key, err := s.identity(undoPrefix + project + "/digests")
+	key, err := s.identity(digestKeyName(project))
 	if err != nil {
 		return "", err
 	}
+	return digestOf(key, name, text), nil
+}
 
+func digestKeyName(project string) string { return undoPrefix + project + "/digests" }
+
+func digestOf(key, name, text string) string {
 	mac := hmac.New(sha256.New, []byte(key))
 	mac.Write([]byte(name + "\x00" + text))
-	return hex.EncodeToString(mac.Sum(nil)[:digestLength]), nil
+	return hex.EncodeToString(mac.Sum(nil)[:digestLength])
 }

@@ -118,6 +118,7 @@ func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 // Change calls do to change the sealed secrets. The first change creates the key.
 func (s *Sealed) Change(do func(all map[string]Entry) error) error {
 	return s.change(func(all map[string]Entry) error {
+		defer dropKeptOfRemoved(maps.Clone(all), all)
 		defer maps.Copy(all, takeIdentities(all))
 		return do(all)
 	})

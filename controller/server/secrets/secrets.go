@@ -66,7 +66,7 @@ func (s *Store) VaultPasswords(ctx context.Context, project, name string) ([]str
 	return slices.Compact([]string{asText(raw), strings.TrimRight(raw, "\r\n")}), err
 }
 
-func (s *Store) raw(ctx context.Context, project, name string) (string, error) {
+func (s *Store) present(ctx context.Context, project, name string) (string, error) {
 	from, ok := s.settings.Current().Secrets[name]
 	if !ok {
 		return s.sealed.read(project, name)
@@ -169,4 +169,6 @@ type cachedOutput struct {
 	text  string
 	err   error
 	at    time.Time
+
+	changed time.Time // when text last changed; Store.mu guards it
 }
