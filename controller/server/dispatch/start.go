@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/requests"
+	"volant/controller/server/secrets"
 	"volant/controller/server/store"
 	"volant/internal/jobenv"
 	"volant/wire"
@@ -100,6 +101,9 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 		return nil, model.Errorf("The run was not started because the server's disk is full.")
 	}
 
+	if spec.UsesKeptSecrets() {
+		ctx = secrets.WithKept(ctx, spec.Job)
+	}
 	cmd, files, err := dq.Executor.Command(ctx, dq.confine(q, spec), p, dq.Requests.Unseal(q))
 	if err == nil {
 		err = dq.Executor.PassUndoData(ctx, spec, cmd, files)

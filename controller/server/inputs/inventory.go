@@ -3,7 +3,9 @@ package inputs
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"volant/controller/reads"
 	"volant/controller/record"
 )
 
@@ -82,6 +84,30 @@ func (inv *Inventory) GroupsWithin(hosts []string) (groups []string) {
 	}
 	slices.Sort(groups)
 	return groups
+}
+
+// Differs reports whether two inventories differ in more than their order.
+func (inv *Inventory) Differs(other *Inventory) bool {
+	return len(inv.groups) != len(other.groups) || inv.contradicts(other)
+}
+
+// contradicts reports whether other lacks a host, or gives it other groups or values.
+func (inv *Inventory) contradicts(other *Inventory) bool {
+	for host, groups := range inv.groups {
+		if !other.Has(host) || !slices.Equal(groups, other.groups[host]) {
+			return true
+		}
+	}
+	for name, values := range inv.values {
+		others, known := other.values[name]
+		if !known || strings.HasPrefix(name, reads.OrderPrefix) || len(values)+len(others) == 0 {
+			continue
+		}
+		if slices.ContainsFunc(inv.Hosts(), func(host string) bool { return values[host] != others[host] }) {
+			return true
+		}
+	}
+	return false
 }
 
 func (inv *Inventory) inGroup(group, host string) bool { return contains(inv.members[group], host) }

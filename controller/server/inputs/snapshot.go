@@ -318,11 +318,25 @@ func (s *Snapshot) HasSecret(host, name string) bool {
 	return false
 }
 
+// NamesSecret reports whether a task has read a secret, other than as a part of the whole
+// environment.
+func (s *Snapshot) NamesSecret(name string) bool {
+	for use := range s.secrets {
+		if use.secret == name && (!use.inEnv || len(s.environment[use.variable]) > 0) {
+			return true
+		}
+	}
+	return false
+}
+
 // ReadsGroups reports whether the run has read the members of a group.
 func (s *Snapshot) ReadsGroups() bool { return len(s.groups) > 0 }
 
 // ReadsGroup reports whether the run has read the members of a group by its name.
 func (s *Snapshot) ReadsGroup(group string) bool { return len(s.groups[group]) > 0 }
+
+// Contradicts reports whether the run has read hosts, groups or values that an inventory lacks.
+func (s *Snapshot) Contradicts(inv *Inventory) bool { return s.inventory.contradicts(inv) }
 
 // Had reports whether a host of the run was in its inventory.
 func (s *Snapshot) Had(host string) bool { return s.inventory.Has(host) }

@@ -13,6 +13,14 @@ func (s RunSpec) FollowsInventory() bool {
 	return s.Converges() && slices.Contains(s.Definition.Converge.Follow, FollowInventory)
 }
 
+// UsesKeptSecrets reports whether the run gets the values that its job shares with others, instead
+// of newer ones that they cannot follow yet. Checks and the runs of users get the present values.
+func (s RunSpec) UsesKeptSecrets() bool {
+	followsSecrets := s.Converges() && slices.Contains(s.Definition.Converge.Follow, FollowSecrets)
+	changesHosts := !s.Options.Check || s.Options.PlanFor != 0
+	return followsSecrets && changesHosts && s.Requester.Kind.IsTrigger()
+}
+
 // VisibleHosts divides the inventory of a job that follows it. Its JSON is stored.
 type VisibleHosts struct {
 	// Ready are the sorted hosts that the job's tasks see in groups and hostvars.

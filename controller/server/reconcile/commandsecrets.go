@@ -36,7 +36,8 @@ func commandSecrets(s *settings.Settings, j *jobs.Job, names []string) []string 
 }
 
 // recordSecrets takes the present values of some secrets from the runs. Call it before setPresent.
-func (e *evidence) recordSecrets(names []string, now time.Time) {
+// changed says when a command last printed another value, for any job.
+func (e *evidence) recordSecrets(names []string, now time.Time, changed func(name string) time.Time) {
 	r := recordedSecrets{digests: map[string]string{}}
 	for _, name := range names {
 		var latest time.Time
@@ -48,7 +49,7 @@ func (e *evidence) recordSecrets(names []string, now time.Time) {
 		}
 
 		switch end := latest.Add(commandSecretLifetime); {
-		case !now.Before(end):
+		case !now.Before(end), changed(name).After(latest):
 			r.expired = append(r.expired, name)
 		case r.expires.IsZero() || end.Before(r.expires):
 			r.expires = end

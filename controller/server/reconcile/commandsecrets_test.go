@@ -42,11 +42,20 @@ func TestSecretFromACommandIsKnownOnlyFromRecentRuns(t *testing.T) {
 			e.sets[run] = store.RunInputSet{Digest: run, Started: started}
 		}
 
-		e.recordSecrets([]string{"db"}, started.Add(c.age))
+		e.recordSecrets([]string{"db"}, started.Add(c.age), func(string) time.Time { return time.Time{} })
 		e.setPresent(survey{}, secretReading{}, nil, nil)
 		if a := e.assessHost("a", nil, nil); a.cause != c.want {
 			t.Errorf("%s: expected %+v, got %+v", name, c.want, a.cause)
 		}
+	}
+}
+
+func TestSecretFromACommandIsUnknownOnceAnotherJobHasGotAnotherValue(t *testing.T) {
+	e := evidenceOfVisits(t, []visit{{reads: record.Reads{Secrets: map[string]string{inputs.VariableKey("db", "db"): "1"}, Variables: map[string]string{"db": "0"}}}})
+	now := e.sets["1"].Started.Add(time.Second)
+	e.recordSecrets([]string{"db"}, now, func(string) time.Time { return now })
+	if got := e.unverifiedSecretOf("a"); got.Status != model.HostUnknown {
+		t.Errorf("expected an unknown host, got %+v", got)
 	}
 }
 

@@ -89,13 +89,15 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 	if !decides || jobErr != nil || !j.Converge.On {
 		m.decided = nil
 		m.visible = nil
+		m.kept = nil
 	}
 	if jobErr != nil || !j.Converge.On {
 		before, err := rc.convergence(ctx, project, job)
 		if err != nil || !decides {
 			return d, err
 		}
-		return d, errors.Join(rc.reportListing(ctx, project, job, survey{}), rc.setBlocked(ctx, project, job, ""), rc.storeConvergence(ctx, before, d, nil))
+		keptErr := secretSharing{rc.memoryOf, rc.Projects}.dropKept(ctx, project, job)
+		return d, errors.Join(keptErr, rc.reportListing(ctx, project, job, survey{}), rc.setBlocked(ctx, project, job, ""), rc.storeConvergence(ctx, before, d, nil))
 	}
 	if !decides {
 		return d, rc.keepReproducible(ctx, project, j)
@@ -208,9 +210,10 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 
 	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
 	f.Removed = e.removedHosts()
-	f.Doubts, _, err = rc.actOn(ctx, e, *f)
-	secretSharing{rc.memoryOf}.shareSecrets(e, *f)
-	return s, err
+	if f.Doubts, _, err = rc.actOn(ctx, e, *f); err != nil {
+		return s, err
+	}
+	return s, secretSharing{rc.memoryOf, rc.Projects}.shareSecrets(ctx, e, f)
 }
 
 // unconfirmedRelease says why nothing is applied by itself after a restore.

@@ -55,6 +55,7 @@ type jobMemory struct {
 	// Of a job that converges: what was decided and stored last.
 	decided   *converge.Other
 	secretUse secretUse
+	kept      map[string]string // as from secretKeeper; nil until it is read
 	visible   *model.VisibleHosts
 	stored    time.Time
 
@@ -259,11 +260,42 @@ func (e *evidence) changesSince(run string, withInventory bool) *inputs.Comparis
 			now.Inventory = nil
 		}
 		if !key.secrets {
-			now.Secrets = e.recorded.digests
+			now.Secrets = e.secretsNotOlderThan(snapshot)
 		}
 		e.memory.comparisons[key] = snapshot.Compare(now)
 	}
 	return e.memory.comparisons[key]
+}
+
+// secretsNotOlderThan returns those present digests that can be compared with a run that has
+// started after they were read. A kept value is never newer than the present one.
+func (e *evidence) secretsNotOlderThan(run *inputs.Snapshot) map[string]string {
+	digests := map[string]string{}
+	maps.Copy(digests, e.recorded.digests)
+	for name, kept := range e.memory.kept {
+		if present, known := e.now.Secrets[name]; known && run.SecretDigest(name) == kept {
+			digests[name] = present
+		}
+	}
+	return digests
+}
+
+// newerInventory returns the start of the latest run if that has read another inventory than the
+// survey before it, or zero.
+func (e *evidence) newerInventory() time.Time {
+	var latest store.RunInputSet
+	for _, set := range e.sets {
+		if set.Started.After(latest.Started) {
+			latest = set
+		}
+	}
+
+	run := e.memory.snapshots[latest.Digest]
+	isNewer := run != nil && e.now.Inventory != nil && e.survey.valid.Before(latest.Started)
+	if isNewer && run.Contradicts(e.now.Inventory) {
+		return latest.Started
+	}
+	return time.Time{}
 }
 
 // lastGroupReader returns the start of the latest run that has read the members of a group, or

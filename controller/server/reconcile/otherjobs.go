@@ -115,6 +115,9 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	state.unlisted = s.unlisted
 	state.inventoryIsNewer = s.valid.After(indexed.Started)
 	state.secrets = fmt.Sprint(secrets.digests, secrets.failed)
+	for _, name := range commandSecrets(rc.Settings, j, m.secrets) {
+		state.secrets += rc.Projects.SecretOutputChanged(name).String()
+	}
 	state.secretsAreNewer = secrets.started.After(indexed.Started)
 	if state == m.assessed && rc.Now().Before(m.next) {
 		return nil
@@ -139,7 +142,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	}
 	m.hasInputs = len(e.sets) > 0
 
-	e.recordSecrets(commandSecrets(rc.Settings, j, m.secrets), rc.Now())
+	e.recordSecrets(commandSecrets(rc.Settings, j, m.secrets), rc.Now(), rc.Projects.SecretOutputChanged)
 	e.setPresent(s, rc.secretsOf(ctx, project, j, m.secrets), nil, f.Enrolled) // the evidence may name further secrets
 	_, wantsCheck, err := rc.actOn(ctx, e, f)
 	if err != nil {
@@ -159,6 +162,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 
 // actOn assesses the hosts of a job, shows the result and requests checks. It returns the doubts.
 func (rc *Service) actOn(ctx context.Context, e *evidence, f converge.Facts) (doubts map[string]converge.Doubt, wantsCheck bool, _ error) {
+	rc.relist(e.project+"/"+e.job.Name, e.newerInventory())
 	assessments, err := rc.assess(ctx, e, f.Follow)
 	if err != nil {
 		return nil, false, err

@@ -54,7 +54,7 @@ type Service struct {
 func New(r *requests.Service) *Service {
 	return &Service{
 		Env: r.Env, Requests: r, memories: map[string]*jobMemory{},
-		surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}, requested: map[string]time.Time{}, turn: make(chan struct{}, 1)},
+		surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}, requested: map[string]time.Time{}, changed: map[string]time.Time{}, turn: make(chan struct{}, 1)},
 		secrets: secretReadings{latest: map[string]secretReading{}, running: map[string]bool{}},
 	}
 }

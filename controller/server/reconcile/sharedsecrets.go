@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,6 +37,7 @@ func (e *evidence) secretUse(obstacles map[string]converge.FollowObstacle) secre
 		use.windows = append(use.windows, w.Value.String())
 	}
 
+	names := slices.AppendSeq(slices.Clone(e.memory.secrets), maps.Keys(e.memory.kept))
 	for _, host := range slices.Sorted(maps.Keys(e.history.Hosts)) {
 		row, listed := e.rows[host]
 		if !listed || row.State == model.ConvergenceDeparted || row.Unselected {
@@ -43,11 +45,14 @@ func (e *evidence) secretUse(obstacles map[string]converge.FollowObstacle) secre
 		}
 
 		applied := e.history.Hosts[host]
-		for _, name := range e.memory.secrets {
+		for _, name := range names {
 			value := secretValue{name, e.snapshotOf(applied.Run).SecretDigest(name)}
 			hasValue := value.digest != "" && e.hasSecret(host, name)
 			if !hasValue && !applied.Incomplete {
 				continue
+			}
+			if value.digest == "" { // its run is in progress, or was interrupted
+				value.digest = e.memory.kept[name]
 			}
 
 			v := use.values[value]
@@ -68,35 +73,55 @@ func longerObstacle(a, b converge.FollowObstacle) converge.FollowObstacle {
 }
 
 // secretSharing compares the secretUse of jobs, which it finds by their full names.
-type secretSharing struct{ memoryOf func(job string) *jobMemory }
+type secretSharing struct {
+	memoryOf func(job string) *jobMemory
+	keeper   secretKeeper
+}
 
 // shareSecrets records the secretUse of a job, and makes its hosts wait for the other jobs.
-func (s secretSharing) shareSecrets(e *evidence, f converge.Facts) {
-	e.memory.secretUse = secretUse{}
+func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converge.Facts) error {
 	isOrdered := len(f.OrderedPairs(f.Project+"/"+f.Job)) > 0
-	if isOrdered && slices.Contains(e.job.Converge.Follow, model.FollowSecrets) {
-		obstacles := converge.FollowObstacles(e.rows, f)
-		e.memory.secretUse = e.secretUse(obstacles)
-		s.awaitSharedSecrets(f, e.now.Secrets, obstacles)
+	if !isOrdered || !slices.Contains(e.job.Converge.Follow, model.FollowSecrets) {
+		return s.dropKept(ctx, f.Project, f.Job)
 	}
+
+	kept, err := s.keeper.KeptSecrets(f.Project, f.Job)
+	if err == nil { // otherwise no run gets a secret, and the hosts are unknown
+		e.memory.kept = kept
+	}
+	obstacles := converge.FollowObstacles(e.rows, *f)
+	e.memory.secretUse = e.secretUse(obstacles)
+	if err == nil && s.knowsNeighbors(*f) {
+		if err := s.updateKept(ctx, e, *f); err != nil {
+			return err
+		}
+	}
+
+	e.followWithKept(*f, s.awaitSharedSecrets(*f, e.now.Secrets, obstacles))
+	s.awaitUnkept(e, f)
+	return nil
 }
 
 // awaitSharedSecrets makes the hosts without an obstacle of their own wait with the secrets that
-// others cannot follow. present has the present digests.
-func (s secretSharing) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) {
+// others cannot follow. present has the present digests. It returns those secrets by host.
+func (s secretSharing) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) map[string][]string {
+	awaited := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(present)) {
 		o := s.sharedObstacle(f, secretValue{name, present[name]})
 		if o.Why == "" {
 			continue
 		}
 		for host, doubt := range f.Doubts {
-			if doubt.Wait == "" && own[host].Why == "" && slices.Contains(doubt.Secrets, name) {
+			hasOwnObstacle := own[host].Why != "" || (doubt.Wait != "" && awaited[host] == nil)
+			if !hasOwnObstacle && slices.Contains(doubt.Secrets, name) {
+				awaited[host] = append(awaited[host], name)
 				doubt.Wait = fmt.Sprintf(waitSharedSecret, o.Host, o.Job, o.Why)
 				doubt.Blocked = doubt.Blocked || o.NeedsUser
 				f.Doubts[host] = doubt
 			}
 		}
 	}
+	return awaited
 }
 
 // sharedObstacle returns what keeps a job from following a secret to its present value, or zero.

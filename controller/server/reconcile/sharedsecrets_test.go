@@ -42,7 +42,7 @@ func TestSharedSecretWaitsUntilAllJobsCanFollow(t *testing.T) {
 			Others: map[string]converge.Other{"p/db": {}, "p/mail": {}, "p/api": client, "p/cron": client},
 			Doubts: map[string]converge.Doubt{"h": {Secrets: []string{c.changed}}},
 		}
-		secretSharing{rc.memoryOf}.awaitSharedSecrets(f, map[string]string{"pw": "new", "key": "new"}, nil)
+		secretSharing{memoryOf: rc.memoryOf}.awaitSharedSecrets(f, map[string]string{"pw": "new", "key": "new"}, nil)
 		if got := f.Doubts["h"]; (got.Wait != "") != c.waits || got.Blocked != c.blocked {
 			t.Errorf("%s: expected waiting %v and blocked %v, got %+v", c.name, c.waits, c.blocked, got)
 		}

@@ -85,6 +85,8 @@ type surveys struct {
 	latest    map[string]survey
 	running   map[string]bool
 	requested map[string]time.Time // see relist
+	// changed has the start of the last survey that found a change, by surveyOrder.sourcesKey.
+	changed map[string]time.Time
 	// turn lets the jobs that do not converge list their inventories one at a time.
 	turn chan struct{}
 }
@@ -96,6 +98,11 @@ func (rc *Service) newOrder(project string, j *jobs.Job, variables []string) sur
 		o.inventories = rc.Inventories.Load()
 	}
 	return o
+}
+
+// sourcesKey is equal for the jobs of a project that have the same inventory.
+func (o surveyOrder) sourcesKey() string {
+	return o.project + "\n" + strings.Join(runspec.Values(o.job.Inventory), "\n")
 }
 
 // relist asks for a survey of PROJECT/JOB that starts after a time.
@@ -124,7 +131,8 @@ func (rc *Service) surveyOf(ctx context.Context, o surveyOrder) survey {
 	}
 
 	age := now.Sub(last.ended).Abs()
-	requested := last.valid.Before(s.requested[name]) && age >= requestedRest
+	outdated := last.valid.Before(s.requested[name]) || last.started.Before(s.changed[o.sourcesKey()])
+	requested := outdated && age >= requestedRest
 	due := requested || o.isDue(last, now)
 	if due && !s.running[name] {
 		s.running[name] = true
@@ -193,7 +201,12 @@ func (rc *Service) runSurvey(ctx context.Context, o surveyOrder, last survey, re
 
 	name := o.project + "/" + o.job.Name
 	s := &rc.surveys
+	foundChange := next.differsFrom(last)
 	s.mu.Lock()
+	// Otherwise jobs would prompt each other without end if a variable differs in each listing.
+	if wasPrompted := last.started.Before(s.changed[o.sourcesKey()]); foundChange && !wasPrompted {
+		s.changed[o.sourcesKey()] = next.started
+	}
 	s.latest[name] = next
 	delete(s.running, name)
 	s.mu.Unlock()
@@ -289,6 +302,13 @@ func (s *survey) reuse(last survey) bool {
 	s.sources = last.sources
 	s.valid = s.started
 	return true
+}
+
+// differsFrom reports whether a dynamic inventory has changed by itself since the last survey.
+func (s *survey) differsFrom(last survey) bool {
+	bothListed := s.inventory != nil && last.inventory != nil
+	sameSources := s.content == last.content && s.inventories == last.inventories
+	return bothListed && sameSources && !s.static && s.currentInventory().Differs(last.currentInventory())
 }
 
 func (s *survey) take(listed requests.Listed) {

@@ -154,6 +154,15 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// Such a run may have got a kept secret, or its inputs may have changed again since its start.
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if err != nil {
+		return err
+	}
+	followsInputs := q != nil && q.Options.Converge != nil && q.Options.Converge.Inputs
+	mayBeOutdated := !x.run.Check && (followsInputs || (q != nil && q.UsesKeptSecrets()))
+
 	before, err := x.tx.HostResults(ctx, x.run.JobID)
 	for _, host := range cleared {
 		was := before[host]
@@ -164,7 +173,7 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 		appliesNothing := was.Caused && (x.run.Check || was.Run == x.run.ID)
 		awaitsHandler := strings.HasSuffix(was.Cause, CauseOfHandler) && !confirmed[host]
 		outlastsRuns := awaitsHandler || strings.HasPrefix(was.Cause, CauseLeftovers)
-		if appliesNothing || outlastsRuns {
+		if appliesNothing || outlastsRuns || mayBeOutdated {
 			cause := Cause{Text: was.Cause, Status: model.HostPending}
 			x.results[host].Status = cause.Status
 			x.causes[cause] = append(x.causes[cause], was.Host)

@@ -131,6 +131,9 @@ func (w *world) mismatch(job, host string) string {
 		maps.DeleteFunc(inv, func(member string, _ entry) bool { return !listed[member] && !w.serves(member) })
 	}
 	wanted := render(job, v, host, inv, w.password)
+	if job == lb && !w.rules.shared {
+		wanted[secret] = ""
+	}
 	for _, name := range tasks[job] {
 		if text, exists := held[name]; !exists {
 			return fmt.Sprintf("it has no %s", name)

@@ -36,6 +36,7 @@ type rules struct {
 	follow            map[string]bool // by job
 	onFailure         string          // of the rollout of web, or "" if it has none
 	watch             bool            // of base
+	shared            bool            // lb has the secret too, and web comes after it
 }
 
 func (r rules) yaml() string {
@@ -57,13 +58,15 @@ func (r rules) yaml() string {
 		default:
 			keys = append(keys, "converge: true")
 		}
-		if job == web || job == tools {
+		if job == web || job == tools || (job == lb && r.shared) {
 			keys = append(keys, "secrets: {"+secret+": "+secret+"}")
 		}
 		if job == base && r.watch {
 			keys = append(keys, "watch: true")
 		}
-		if job == web {
+		if job == web && r.shared {
+			keys = append(keys, "after: [base, lb]")
+		} else if job == web {
 			keys = append(keys, "after: [base]")
 		}
 		if job == web && r.onFailure != "" {
@@ -141,7 +144,7 @@ const (
 var tasks = map[string][]string{
 	base:  {release, role, zone},
 	web:   {release, secret, port},
-	lb:    {release, backends},
+	lb:    {release, secret, backends},
 	tools: {release, secret, zone},
 }
 

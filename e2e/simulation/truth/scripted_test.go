@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/e2e/simulation"
@@ -81,6 +82,26 @@ var scripts = []struct {
 		w.settle()
 		w.requireTruth(web)
 		w.expectHeld(web, "web1", "web2")
+	}},
+	{"scaling while a shared secret waits", sharedSecret, scaleWhileSecretWaits},
+	{"schedule and retry while a shared secret waits", sharedSecret, runAutomaticallyWhileSecretWaits},
+	{"arrival after the removal of a shared secret", sharedSecret, arriveWithoutSharedValue},
+	{"correction that ends a hold", rules{enrolled: true, follow: followAll, onFailure: "halt"}, correctAfterHold},
+	{"changed inventory that another job has listed", rules{dynamic: true}, func(w *world) {
+		w.settle()
+		w.setVariable("web1", zone)
+		w.settle()
+		w.requireTruth(tools)
+	}},
+	{"changed inventory that a run has read", rules{dynamic: true}, func(w *world) {
+		w.settle()
+		w.setVariable("web1", zone)
+		w.setVariable("web2", zone)
+		_, err := w.server.Requests.Submit(w.ana(), project, tools, model.Options{Hosts: []string{"web1"}}, "")
+		w.must(err)
+		w.finishRequests()
+		w.wait(7 * time.Second)
+		w.requireTruth(tools)
 	}},
 	{"changed inventory", rules{dynamic: true}, changeInventory},
 	{"changed inventory that is followed", rules{dynamic: true, follow: followAll}, changeInventory},

@@ -1,0 +1,114 @@
+package truth
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/secrets"
+	"volant/controller/server/store"
+)
+
+var sharedSecret = rules{enrolled: true, follow: followAll, onFailure: "halt", shared: true}
+
+// holdWeb undoes a release, which keeps the web hosts from following a secret.
+func (w *world) holdWeb() {
+	w.push(web, good)
+	w.finishRequests()
+	w.expect(w.undoLast(web), "the undo to be accepted")
+	w.settle()
+}
+
+// expectPassword checks that the load balancer and some web hosts can talk to each other.
+func (w *world) expectPassword(want string, hosts ...string) {
+	w.t.Helper()
+	balancer := w.machines["lb1"].files[lb]
+	w.expect(balancer[secret] == want, "lb1 to have "+want)
+	w.expect(len(balancer.backendHosts()) == len(hosts), "other backends than "+balancer[backends])
+	for _, host := range hosts {
+		w.expect(w.machines[host].files[web][secret] == want, host+" to have "+want)
+		w.expect(balancer.backendHosts()[host], "lb1 to list "+host)
+	}
+}
+
+func scaleWhileSecretWaits(w *world) {
+	shared := w.password
+	w.holdWeb()
+	w.rotate()
+	w.enroll("web3", web)
+	w.settle()
+	w.expectPassword(shared, "web1", "web2", "web3")
+
+	w.crash(time.Second)
+	w.rotate()
+	w.settle()
+	w.leave("web2")
+	w.enroll("web4", web)
+	for range 300 {
+		w.wait(100 * time.Millisecond)
+		w.expect(w.status(lb, "lb1") != model.HostInSync, "lb1 not to be In sync at any time")
+		w.expect(w.status(web, "web4") != model.HostInSync, "web4 not to be In sync at any time")
+	}
+	w.settle()
+	w.expectPassword(shared, "web1", "web3", "web4")
+
+	w.push(web, good)
+	w.await("the canary to get the version", func() bool { return w.machines["web1"].files[web].version() == w.head[web] })
+	w.expectPassword(w.password, "web1", "web3", "web4")
+	w.finishRequests()
+	w.expectRollout(model.PipelineSucceeded)
+}
+
+func runAutomaticallyWhileSecretWaits(w *world) {
+	shared := w.password
+	w.holdWeb()
+	w.rotate()
+	q, err := w.server.Requests.NewRequest(model.RunSpec{Project: project, Job: lb, Requester: model.Trigger(model.BySchedule)}, nil)
+	w.must(err)
+	w.update(func(ctx context.Context, tx *store.Tx) error { return tx.AddRequest(ctx, q) })
+	w.server.Wake()
+	w.settle()
+	w.expect(w.request(q.ID).State == model.RequestFinished, "the schedule to run")
+	w.expectPassword(shared, "web1", "web2")
+
+	balancer := w.machines["lb1"]
+	balancer.reloadFails = true
+	w.leave("web2")
+	w.await("the reload to fail", func() bool { return balancer.unloaded[lb] })
+	balancer.reloadFails = false
+	w.settle()
+	w.expect(!balancer.unloaded[lb], "the failed run to be repeated")
+	w.expectPassword(shared, "web1")
+
+	w.run(lb)
+	w.finishRequests()
+	w.expect(balancer.files[lb][secret] == w.password, "the run of a user to apply the secret")
+	w.push(web, good)
+}
+
+func arriveWithoutSharedValue(w *world) {
+	shared := w.password
+	w.holdWeb()
+	w.must(secrets.NewSealed(w.dir, w.settings).Change(func(all map[string]secrets.Entry) error {
+		delete(all, secret)
+		return nil
+	}))
+	w.rotate()
+	w.settle()
+	w.enroll("web3", web)
+	w.settle()
+	w.expectPassword(shared, "web1", "web2")
+	w.expect(strings.Contains(w.why(web, "web3"), "no longer has"), "web3 to wait with the reason")
+	w.push(web, good)
+}
+
+func correctAfterHold(w *world) {
+	w.holdWeb()
+	w.rotate()
+	w.settle()
+	w.push(web, good)
+	w.finishRequests()
+	w.expectRollout(model.PipelineSucceeded)
+	w.expectHeld(web, "web1", "web2")
+}
