@@ -95,4 +95,17 @@ func TestCommandHandlersRunOnlyOnRequest(t *testing.T) {
 	if got := h.summary(h.serve(req, opt)); got != "load restored" || ran != "load --token" {
 		t.Errorf("got %q after running %q, want the handler run once", got, ran)
 	}
+
+	h.scope.Handler = false
+	h.put("conf", "one")
+	h.write("conf", "two")
+	req = h.request("run")
+	req.Handlers = true
+	for content, runs := range map[string]bool{"edited": false, "one": true} {
+		ran = ""
+		h.put("conf", content)
+		if got := h.summary(h.serve(req, opt)); (ran != "") != runs {
+			t.Errorf("with the content %q, got %q after running %q", content, got, ran)
+		}
+	}
 }
