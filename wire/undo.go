@@ -140,6 +140,11 @@ type UndoRequest struct {
 	// Removed are up to MaxRemoved names that such tasks removed or renamed, such as those of
 	// database users and columns.
 	Removed []string `cbor:"23,keyasint,omitempty"`
+	// AskSites has the check include the host's web sites, as it always does with Lockout.
+	AskSites bool `cbor:"24,keyasint,omitempty"`
+	// OthersPending says that hosts with other changes have yet to be undone. A site may depend on
+	// those, so its errors are only reported.
+	OthersPending bool `cbor:"25,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.

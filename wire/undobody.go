@@ -154,6 +154,8 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Bool(21, r.Killed)
 	f.Bool(22, r.UnknownEffects)
 	f.Texts(23, r.Removed)
+	f.Bool(24, r.AskSites)
+	f.Bool(25, r.OthersPending)
 	return f.B, nil
 }
 
@@ -223,6 +225,10 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.UnknownEffects)
 		case 23:
 			return p.texts(&r.Removed)
+		case 24:
+			return p.Bool(&r.AskSites)
+		case 25:
+			return p.Bool(&r.OthersPending)
 		}
 		return p.Skip()
 	})

@@ -32,6 +32,9 @@ func (t *transaction) check(ctx context.Context) {
 	if !reversible || !health.Broken(t.Failures) {
 		t.Failures = t.watch(ctx, t.remaining(), t.h.beforeRun())
 	}
+	if t.enforcesSites() && !health.Broken(t.Failures) {
+		t.Failures = append(t.Failures, t.brokenSites(ctx)...)
+	}
 	t.reply.Broken = reversible && health.Broken(t.Failures)
 }
 

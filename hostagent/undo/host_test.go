@@ -15,6 +15,7 @@ import (
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/sites"
 	"volant/wire"
 )
 
@@ -39,6 +40,7 @@ func must[T any](v T, err error) T {
 func openStore(dir string) *Store {
 	s := Open(dir)
 	s.settle = 0
+	s.findSites = func([]string) []sites.Site { return nil }
 	s.searched = map[string]int{}
 	return s
 }

@@ -43,6 +43,7 @@ type journal struct {
 	Ended      bool       `cbor:"11,keyasint,omitempty"`
 	// RuntimeRules are the rules of firewalld that were in no file when the undo began.
 	RuntimeRules []system.FirewalldRule `cbor:"12,keyasint,omitempty"`
+	Sites        websites               `cbor:"13,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.

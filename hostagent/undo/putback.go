@@ -141,6 +141,7 @@ func (t *transaction) abort(ctx context.Context) {
 		}
 	}
 
+	down = append(down, t.brokenSites(ctx)...)
 	t.reportState(ctx)
 	for _, f := range t.Failures {
 		reason := t.describeFailure(f)

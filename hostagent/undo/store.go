@@ -12,6 +12,7 @@ import (
 
 	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/observe"
+	"volant/hostagent/undo/sites"
 	"volant/hostagent/undo/space"
 )
 
@@ -34,6 +35,8 @@ type Store struct {
 	searched map[string]int // see searchedDirs
 	required pendingRequirements
 
+	findSites func(services []string) []sites.Site
+
 	mu       sync.Mutex // guards what follows, and runLog.users and runLog.session
 	logs     map[string]*runLog
 	lastTime int64
@@ -47,6 +50,7 @@ type Store struct {
 // Changes in the other directories, which are the agent's own, are not observed. The first is observe.Options.Private.
 func Open(dir string, own ...string) *Store {
 	s := &Store{path: dir, uid: os.Geteuid(), settle: health.Settle, searched: searchedDirs, logs: map[string]*runLog{}}
+	s.findSites = sites.Find
 	s.required.runs = map[string]*requirements{}
 	opt := observe.Options{Exclude: append([]string{dir}, own...)}
 	if len(own) > 0 {

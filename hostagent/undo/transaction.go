@@ -137,6 +137,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 
 	if !open {
 		t.Expected = t.expected(ctx, down)
+		t.Sites = t.readSites(ctx)
 		t.Reloaded = t.reloaded()
 		t.RuntimeRules = readRuntimeRules(ctx, t.plan)
 	}
@@ -238,6 +239,7 @@ func (t *transaction) commit(ctx context.Context) error {
 	t.checkUnresolved(ctx)
 	t.reportDifferences(ctx)
 	t.checkFinished(ctx)
+	t.reportSites(ctx)
 	t.noteOutstanding(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/sites"
 	"volant/hostagent/undo/system"
 )
 
@@ -21,9 +22,13 @@ type unresolved struct {
 	Differing []health.Reloaded `cbor:"3,keyasint,omitempty"`
 	// Time is when the Actions were last found to be outstanding, in Unix nanoseconds.
 	Time int64 `cbor:"4,keyasint,omitempty"`
+	// Sites are those that answered with a server error.
+	Sites []sites.Site `cbor:"5,keyasint,omitempty"`
 }
 
-func (u *unresolved) empty() bool { return len(u.Down)+len(u.Actions)+len(u.Differing) == 0 }
+func (u *unresolved) empty() bool {
+	return len(u.Down)+len(u.Actions)+len(u.Differing)+len(u.Sites) == 0
+}
 
 // outstanding returns the Actions whose services still have the same process, unless one of the
 // planned actions takes care of that.

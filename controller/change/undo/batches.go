@@ -2,8 +2,11 @@ package undo
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"volant/controller/record"
+	"volant/wire"
 )
 
 // useBatches numbers the batches of the hosts. A single batch has no number.
@@ -16,6 +19,47 @@ func (u *undoing) useBatches(batches [][]string) {
 			}
 		}
 	}
+}
+
+// awaitingOthers returns the hosts that are undone together with or before a host with work that
+// they lack. Until that host is undone, the two may not fit together. Replicas have the same work.
+func (u *undoing) awaitingOthers(batches [][]string) map[string]bool {
+	awaiting := map[string]bool{}
+	pending := map[work]bool{}
+	for _, hosts := range slices.Backward(batches) {
+		own := map[string]int{}
+		for _, name := range hosts {
+			if !u.departed[name] {
+				found := u.plan.hosts[name].undoWork(u.opt.Handlers)
+				own[name] = len(found)
+				maps.Copy(pending, found)
+			}
+		}
+		for name, count := range own {
+			awaiting[name] = count < len(pending)
+		}
+	}
+	return awaiting
+}
+
+// work is a task with changes that an undo reverses. name is empty for files, since replicas may
+// have other names for their releases and certificates.
+type work struct{ path, task, name string }
+
+func (h *hostPlan) undoWork(handlers bool) map[work]bool {
+	found := map[work]bool{}
+	for _, s := range h.steps {
+		for _, c := range s.Changes {
+			switch {
+			case c.Reversal == wire.ReversalNone, c.Kind == wire.ChangeProgram && !handlers:
+			case c.Kind == wire.ChangeFile:
+				found[work{s.Path, s.Task, ""}] = true
+			default:
+				found[work{s.Path, s.Task, c.Name}] = true
+			}
+		}
+	}
+	return found
 }
 
 // notReached returns the result of a host whose batch must not start because an earlier one has failed, or nil.

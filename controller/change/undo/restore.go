@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"volant/wire"
 	"volant/wire/multistore"
@@ -31,7 +32,8 @@ type hostUndo struct {
 	ask    ask
 	unwrap func(file []byte) ([]byte, error)
 	// answered, unless nil, is set when the host replies. Copies for a preview share it.
-	answered *bool
+	answered      *bool
+	othersPending bool // see wire.UndoRequest
 
 	stores   []*store
 	accounts []string // of the logins that work
@@ -54,7 +56,7 @@ func (u *hostUndo) undo(ctx context.Context) error {
 
 	// An undo that removed a user left that user's store, which can be read now.
 	first := u.items
-	*u = hostUndo{hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered}
+	*u = hostUndo{hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered, othersPending: u.othersPending}
 	err = u.undoStores(ctx)
 	for i, it := range u.items {
 		j := slices.IndexFunc(first, func(was wire.UndoItem) bool { return was.Change == it.Change && was.Status == wire.UndoRestored })
@@ -82,8 +84,15 @@ func (u *hostUndo) undoStores(ctx context.Context) error {
 	err := multistore.Undo(ctx, stores)
 	if u.aborted {
 		u.note(describePutBack(u.items, u.omitted))
+		if slices.ContainsFunc(u.items, isFailedSite) {
+			u.note("to undo it despite HTTP errors, add --skip-http-check")
+		}
 	}
 	return err
+}
+
+func isFailedSite(it wire.UndoItem) bool {
+	return it.Action == wire.UndoChecked && strings.Contains(it.Change.Name, "://")
 }
 
 // describePutBack says how much of the run's state was put back. Changes of access never are.
@@ -179,6 +188,8 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.SaveLimit = u.opt.SaveLimit
 	req.UnknownEffects = u.hasUnknownEffects()
 	req.Removed = u.removedNames()
+	req.AskSites = !u.opt.SkipHTTPCheck
+	req.OthersPending = u.othersPending
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)

@@ -30,6 +30,7 @@ type Options struct {
 	// Given are the login options that take precedence over the recorded logins.
 	Given                        reach.Login
 	Credentials, Handlers, Purge bool // see wire.UndoRequest
+	SkipHTTPCheck                bool // see wire.UndoRequest.AskSites
 	// Exact leaves mixed hosts alone, except those of AllowMixed.
 	Exact      bool
 	AllowMixed []string
@@ -57,7 +58,8 @@ type undoing struct {
 	plays    plays
 	added    map[string]bool // hosts that the inventory lacks
 	departed map[string]bool
-	batchOf  map[string]int // see record.Undone.Batch
+	batchOf  map[string]int  // see record.Undone.Batch
+	awaiting map[string]bool // see awaitingOthers
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -76,6 +78,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	u.findDeparted(p.Inventory)
 	r, batches := opt.Request, plan.listing.UndoBatches(names)
 	u.useBatches(batches)
+	u.awaiting = u.awaitingOthers(batches)
 	r.RevertOnLockout = plan.lockoutWithin()
 	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
@@ -162,6 +165,7 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	}
 	plan := u.plan.hosts[r.Hostname]
 	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays), answered: new(false)}
+	h.othersPending = u.awaiting[plan.name]
 	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return u.opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
 	var leftAlone *record.Undone

@@ -84,7 +84,7 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	how := &undo.Options{
 		Request: r, Keys: keys, Given: cli.Login(c.given.ConnectOptions, c.given.BecomeOptions),
 		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
-		Exact: opt.Exact, AllowMixed: opt.AllowMixed,
+		Exact: opt.Exact, AllowMixed: opt.AllowMixed, SkipHTTPCheck: opt.SkipHTTPCheck,
 	}
 	if err := c.noteDepartures(j, how); err != nil {
 		return false, err

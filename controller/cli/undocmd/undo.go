@@ -31,6 +31,7 @@ type undoOptions struct {
 	RestoreCredentials bool     `help:"Also restore the passwords and SSH keys that the run revoked."`
 	RunHandlers        bool     `help:"Also repeat the run's handlers that are commands."`
 	Purge              bool     `help:"Also delete the configuration files and data of the packages that are removed."`
+	SkipHTTPCheck      bool     `name:"skip-http-check" help:"Do not check web sites for server errors."`
 	Directory          string   `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
 	Forks              *int     `short:"f" help:"Number of hosts to process in parallel."`
 	MetricsFile        string   `help:"Write the metrics of the undo to this file in Prometheus text format."`
@@ -160,7 +161,7 @@ func (o *undoOptions) resolveLimit(j *cli.Session) {
 // recorded is the command line with the inherited options, so that the undo can itself be undone.
 func (o *undoOptions) recorded(id string) []string {
 	var args []string
-	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge, "--exact": o.Exact} {
+	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge, "--exact": o.Exact, "--skip-http-check": o.SkipHTTPCheck} {
 		if on {
 			args = append(args, name)
 		}

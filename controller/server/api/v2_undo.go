@@ -20,6 +20,8 @@ type Undo struct {
 
 	Exact      bool         `json:"exact,omitempty" doc:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects"`
 	AllowMixed List[string] `json:"allow_mixed,omitempty" maxItems:"100000" doc:"With exact: the hosts to undo even if they are mixed"`
+
+	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`
 }
 
 // ChosenUndo is the undo of a request.
@@ -33,6 +35,8 @@ type ChosenUndo struct {
 
 	Exact      bool     `json:"exact"`
 	AllowMixed []string `json:"allow_mixed,omitempty"`
+
+	SkipHTTPCheck bool `json:"skip_http_check,omitempty"`
 }
 
 // RunChange is a change that a task made on some hosts.
@@ -107,6 +111,7 @@ func (v *v2) undo() {
 		o.Undo.SetTarget(in.Run)
 		o.Undo.Exact = in.Body.Exact
 		o.Undo.AllowMixed = in.Body.AllowMixed
+		o.Undo.SkipHTTPCheck = in.Body.SkipHTTPCheck
 		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)

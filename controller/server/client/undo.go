@@ -22,6 +22,8 @@ type Undo struct {
 	Purge       bool     `json:"purge,omitempty"`
 	Exact       bool     `json:"exact,omitempty"`
 	AllowMixed  []string `json:"allow_mixed,omitempty"`
+
+	SkipHTTPCheck bool `json:"skip_http_check,omitempty"`
 }
 
 // ChangingRunsSince returns the IDs of the latest finished runs since a time that may have changed a host, the latest first.

@@ -29,6 +29,9 @@ func undoArgs(u *model.Undo) []string {
 	if u.Handlers {
 		args = append(args, "--run-handlers")
 	}
+	if u.SkipHTTPCheck {
+		args = append(args, "--skip-http-check")
+	}
 	if u.Purge {
 		args = append(args, "--purge")
 	}

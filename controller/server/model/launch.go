@@ -40,6 +40,9 @@ func (o Options) Launch() (parts []string) {
 		if u.Exact {
 			add("mixed hosts are", u.MixedHosts())
 		}
+		if u.SkipHTTPCheck {
+			parts = append(parts, "skips the HTTP check")
+		}
 		if u.Purge {
 			parts = append(parts, "purges packages and their data")
 		}

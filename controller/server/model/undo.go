@@ -19,6 +19,8 @@ type Undo struct {
 
 	Exact      bool     `json:"exact,omitempty" doc:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects"`
 	AllowMixed []string `json:"allow_mixed,omitempty" doc:"With exact: the hosts to undo even if they are mixed"`
+
+	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`
 }
 
 // MixedHosts says what the undo does with mixed hosts.

@@ -38,6 +38,9 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 		add("Repeats command handlers", yesNo[u.Handlers])
 		add("Purges packages and their data", yesNo[u.Purge])
 		add("Mixed hosts", u.MixedHosts())
+		if u.SkipHTTPCheck {
+			add("Skips the HTTP check", "yes")
+		}
 	}
 	if o.Remediation != nil {
 		add("Repeats run", o.Remediation.Run)

@@ -117,6 +117,7 @@ func (page *undoPage) read(form url.Values) error {
 		return page.readConsent(form.Get("mixed"))
 	}
 	o.Undo.Credentials, o.Undo.Handlers, o.Undo.Purge = form.Get("credentials") != "", form.Get("handlers") != "", form.Get("purge") != ""
+	o.Undo.SkipHTTPCheck = form.Get("skip_http_check") != ""
 	s, err := decodeSelection(form["host"])
 	if err == nil {
 		o.Hosts = s.Hosts

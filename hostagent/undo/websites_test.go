@@ -1,0 +1,71 @@
+package undo
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"volant/hostagent/undo/sites"
+	"volant/wire"
+)
+
+// serveSite gives a host a site that works only with one content of the file conf.
+func serveSite(h *host, accepted string) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if conf, _ := os.ReadFile(h.path("conf")); string(conf) != accepted {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	h.Cleanup(server.Close)
+	socket := netip.MustParseAddrPort(server.Listener.Addr().String())
+	h.store.findSites = func([]string) []sites.Site {
+		return []sites.Site{{Address: socket.Addr().String(), Port: socket.Port()}}
+	}
+}
+
+func TestFailingSite(t *testing.T) {
+	for name, c := range map[string]struct {
+		req               wire.UndoRequest
+		accepted          string
+		isNew             bool
+		putBack, reported bool
+	}{
+		"broken by the undo":  {req: wire.UndoRequest{AskSites: true}, accepted: "two", putBack: true, reported: true},
+		"broken before":       {req: wire.UndoRequest{AskSites: true}, accepted: "three"},
+		"application removed": {req: wire.UndoRequest{AskSites: true}, accepted: "two", isNew: true, reported: true},
+		"other hosts pending": {req: wire.UndoRequest{AskSites: true, OthersPending: true}, accepted: "two", reported: true},
+		"lockout":             {req: wire.UndoRequest{Lockout: true}, accepted: "two", reported: true},
+		"check skipped":       {accepted: "two"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHost(t)
+			if !c.isNew {
+				h.put("conf", "one")
+			}
+			h.write("conf", "two")
+			serveSite(h, c.accepted)
+
+			req := c.req
+			req.Op = wire.UndoRestore
+			req.Run = h.scope.Run
+			req.Keys = h.unwrap(h.serve(wire.UndoRequest{Op: wire.UndoList, Run: req.Run}, Options{}).Keys)
+			req.Planned = true
+			req.Finish = true
+			req.Stores = 1
+			for _, id := range []string{"first", "repeated"} {
+				scope := h.scope
+				scope.Run = id
+				reply := h.serve(req, Options{Scope: &scope})
+				reported := slices.ContainsFunc(reply.Items, func(it wire.UndoItem) bool { return strings.Contains(it.Reason, "HTTP 500") })
+				conf, _ := os.ReadFile(h.path("conf"))
+				if reported != c.reported || reply.Aborted != c.putBack || (string(conf) == "two") != c.putBack {
+					t.Errorf("the %s undo left %q: %+v", id, conf, reply.Items)
+				}
+			}
+		})
+	}
+}
