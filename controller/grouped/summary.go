@@ -80,11 +80,10 @@ func (t *Tally) statuses(end Ending) map[string]status {
 	for name, h := range t.hosts {
 		counts, hasResults := end.Stats.Lookup(name)
 		_, unfinished := slices.BinarySearch(end.Stats.Unfinished, name)
-		neverReached := h.missed.status == unreachable && !h.answered && !counts.HasChanges()
 		switch {
 		case counts.Failed > 0:
 			byHost[name] = failed
-		case counts.Unreachable > 0, neverReached:
+		case counts.Unreachable > 0, h.missed.status == unreachable:
 			byHost[name] = unreachable
 		case !hasResults && !h.started:
 			byHost[name] = notRun

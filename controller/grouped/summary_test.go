@@ -26,6 +26,8 @@ func TestSummaryOfManyErrorsIsShortAndKeepsUnreachableHosts(t *testing.T) {
 	report("db3", &events.Task{Action: "debug"}, events.OK, "").OK++
 	report("db4", &events.Task{IgnoreUnreachable: true}, events.Unreachable, "db4 is down").Ignored++
 	report("db4", task, events.OK, "").OK++
+	report("db5", task, events.OK, "").Changed++
+	report("db5", &events.Task{IgnoreUnreachable: true}, events.Unreachable, "lost").Ignored++
 
 	const want = `failed       web0000  [Deploy]  error ?0
 failed       web0001  [Deploy]  error ?1
@@ -33,7 +35,8 @@ failed       web0002  [Deploy]  error ?2
 failed       web[0003:2999]  (2,997 other errors)
 unreachable  db1, db2  [Deploy]  HOST is down
 unreachable  db3  (ignored) db3 is down
-3,004 hosts in 1 min 30 s: 1 ok, 3 unreachable, 3,000 failed. Errors ignored on 2 hosts.
+unreachable  db5  (ignored) lost
+3,005 hosts in 1 min 30 s: 1 ok, 4 unreachable, 3,000 failed. Errors ignored on 3 hosts.
 `
 	display := events.NewDisplay(io.Discard, io.Discard, nil)
 	if got := tally.Summary(display, Ending{Stats: stats, Duration: 90 * time.Second}); got != want {

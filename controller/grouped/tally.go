@@ -22,8 +22,7 @@ type hostTally struct {
 	wouldChange bool   // in check mode
 	itemError   string // of the first failed item of the current task
 	failure     result // the first that was neither ignored nor rescued
-	answered    bool   // a task has connected to the host
-	missed      result // the first failed connection that was ignored
+	missed      result // the first failed connection that was ignored since the host last answered
 }
 
 // NewTally returns an empty Tally that keeps none of the masker's secrets.
@@ -66,8 +65,10 @@ func (t *Tally) Event(e events.Event) {
 			h.wouldChange = h.wouldChange || e.Task.Check
 		}
 		connects := e.Status != events.Skipped && e.Task.DelegateTo == "" && record.NeedsConnection(e.Task.Action)
-		h.answered = h.answered || (connects && e.Status != events.Unreachable)
-		firstMiss := connects && !h.answered && !Fails(e) && h.missed.status == ok
+		if connects && e.Status != events.Unreachable {
+			h.missed = result{}
+		}
+		firstMiss := connects && e.Status == events.Unreachable && !Fails(e) && h.missed.status == ok
 		firstFailure := Fails(e) && h.failure.status == ok
 		if firstFailure || firstMiss {
 			t.failures.Event(e)

@@ -302,8 +302,9 @@ type (
 		Offline     bool   `json:"offline,omitempty"` // see events.Counts
 
 		PartlyChanged bool `json:"partly_changed,omitempty"` // see events.Counts
-		// NeverReached means that every connection failed, which ignore_unreachable hides from
-		// the counts. Report.Recaps sets it.
+		// Lost means that the last connection failed, and NeverReached that all did. The counts
+		// show neither with ignore_unreachable. Report.Recaps sets them.
+		Lost         bool `json:"-"`
 		NeverReached bool `json:"-"`
 	}
 	// Stopping says that the run was interrupted while these hosts were running tasks.

@@ -120,7 +120,7 @@ func (h *HostRecap) State() State {
 	switch {
 	case h.Failed > 0:
 		return StateFailed
-	case h.Unreachable > 0, h.NeverReached:
+	case h.IsUnreachable():
 		return StateUnreachable
 	case h.HasChanges():
 		return StateChanged

@@ -51,7 +51,7 @@ func (r *Report) Lockouts() []*Lockout {
 // Recaps are how the hosts did: as the end of the run says, or as far as it went. A host whose
 // timer was not disarmed, or that was not fully undone, has not succeeded.
 func (r *Report) Recaps() []*HostRecap {
-	recaps, bad := r.markNeverReached(r.recaps()), map[string]bool{}
+	recaps, bad := r.markLost(r.recaps()), map[string]bool{}
 	for _, l := range r.Lockouts() {
 		bad[l.Host] = bad[l.Host] || l.Run == r.ID
 	}

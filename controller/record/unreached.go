@@ -17,34 +17,47 @@ func NeedsConnection(action string) bool {
 	return !slices.Contains(controllerActions, short)
 }
 
-// markNeverReached returns recaps with NeverReached set. A host that has answered once is not
-// marked, because a task such as a reboot may end the connection on purpose.
-func (r *Report) markNeverReached(recaps []*HostRecap) []*HostRecap {
+// disconnectingActions may end the connection on purpose, as for a reboot.
+var disconnectingActions = []string{
+	"command", "nmcli", "raw", "reboot", "script", "service", "shell", "shutdown", "systemd", "systemd_service",
+}
+
+// IsUnreachable reports whether the run could not reach the host, even if it ignored that.
+func (h *HostRecap) IsUnreachable() bool { return h.Unreachable > 0 || h.Lost }
+
+// markLost returns recaps with Lost and NeverReached set. A host is not lost if it has missed only
+// its last task, and that task may have ended the connection.
+func (r *Report) markLost(recaps []*HostRecap) []*HostRecap {
 	hasUnreachableResults := len(r.offline) > 0
 	hasIgnoredErrors := func(h *HostRecap) bool { return h.Ignored > 0 }
 	if r.Cut || !hasUnreachableResults || !slices.ContainsFunc(recaps, hasIgnoredErrors) {
 		return recaps
 	}
 
-	missed, answered := map[string]bool{}, map[string]bool{}
+	type contact struct{ answered, missedLast, lost bool }
+	contacts := map[string]contact{}
 	for _, t := range r.Tasks {
 		if t.Delegated || !NeedsConnection(t.Action) {
 			continue
 		}
+		mayDisconnect := slices.Contains(disconnectingActions, t.Action[strings.LastIndexByte(t.Action, '.')+1:])
 		for host, outcome := range t.ByHost {
 			if outcome == Unreachable {
-				missed[host] = true
+				before := contacts[host]
+				contacts[host] = contact{answered: before.answered, missedLast: true, lost: before.missedLast || !mayDisconnect}
 			} else if outcome != Skipped {
-				answered[host] = true
+				contacts[host] = contact{answered: true}
 			}
 		}
 	}
 
 	recaps = slices.Clone(recaps)
 	for i, h := range recaps {
-		if missed[h.Host] && !answered[h.Host] && !h.HasChanges() {
+		c := contacts[h.Host]
+		neverReached := c.missedLast && !c.answered && !h.HasChanges()
+		if c.lost || neverReached {
 			recaps[i] = new(*h)
-			recaps[i].NeverReached = true
+			recaps[i].Lost, recaps[i].NeverReached = true, neverReached
 		}
 	}
 	return recaps

@@ -25,3 +25,19 @@ func TestHostThatNeverAnsweredIsUnreachableDespiteIgnoreUnreachable(t *testing.T
 		}
 	}
 }
+
+func TestHostThatMissesItsLastTasksIsLost(t *testing.T) {
+	for outcomes, want := range map[string]bool{".uss": true, "..uu": true, "...u": false, ".uu.": false} {
+		b := NewBuilder(&Summary{Run: &Run{}})
+		b.Line(&Play{Hosts: []string{"a"}})
+		for i, action := range []string{"ping", "copy", "shell", "ansible.builtin.shell"} {
+			b.Line(&Task{ID: uint64(i + 1), Action: action})
+			b.Line(&Result{Task: uint64(i + 1), Host: "a", Outcome: outcomes[i : i+1]})
+			b.Line(&Outcomes{Task: uint64(i + 1), Outcomes: outcomes[i : i+1]})
+		}
+		b.Line(&End{Hosts: []*HostRecap{{Host: "a", OK: 2, Changed: 1, Ignored: 1}}})
+		if h := b.Report().Recaps()[0]; h.IsUnreachable() != want || h.NeverReached {
+			t.Errorf("%s: expected lost to be %t, got %+v", outcomes, want, h)
+		}
+	}
+}

@@ -94,7 +94,7 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 		switch which {
 		case All, "":
 		case Undone:
-			if h.Failed+h.Unreachable == 0 {
+			if h.State().Succeeded() {
 				continue
 			}
 		case Unfinished:
@@ -106,7 +106,7 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 				continue
 			}
 		case Unreachable:
-			if h.Unreachable == 0 {
+			if !h.IsUnreachable() {
 				continue
 			}
 		default:

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"volant/controller/record"
 )
 
 // TestMarkedIsShortAndRoundTrips: the encoding is short enough for a URL, and decodes to the same hosts.
@@ -40,3 +42,13 @@ func TestMarkedIsShortAndRoundTrips(t *testing.T) {
 
 // many is how many hosts a rerun must support.
 const many = 10_000
+
+func TestRerunIncludesAHostWhoseLossWasIgnored(t *testing.T) {
+	end := &record.End{Hosts: []*record.HostRecap{{Host: "a", OK: 1}, {Host: "b", OK: 1, Lost: true}}}
+	for _, which := range []Which{Undone, Unreachable, Unfinished} {
+		got, err := Chosen(&record.Report{Summary: &record.Summary{Run: &record.Run{}, End: end}}, which)
+		if err != nil || !slices.Equal(got, []string{"b"}) {
+			t.Errorf("%s: expected b, got %q and %v", which, got, err)
+		}
+	}
+}

@@ -224,7 +224,7 @@ func oneLine(text string) string {
 // evaluateRun completes the outcome of a stage from the record of its run.
 func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesPending bool) {
 	for _, h := range r.Recaps() {
-		if h.Failed+h.Unreachable > 0 && !h.Offline {
+		if !h.State().Succeeded() && !h.Offline {
 			ended.Failed = append(ended.Failed, h.Host)
 		}
 		if h.Failed > 0 {

@@ -56,7 +56,7 @@ func (x *indexer) updateAnswers() map[string]record.HostUpdates {
 	}
 	for _, host := range x.recaps {
 		switch {
-		case host.Unreachable > 0:
+		case host.IsUnreachable():
 			unknown(host.Host, record.UpdatesUnreachable)
 		case !cutShort:
 			unknown(host.Host, updatesNotReached)

@@ -53,7 +53,7 @@ func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
 		if h.Failed > 0 {
 			page.Failed++
 		}
-		if h.Unreachable > 0 {
+		if h.IsUnreachable() {
 			page.Unreachable++
 		}
 	}
