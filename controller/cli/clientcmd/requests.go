@@ -109,33 +109,7 @@ func (r *remote) listRequests(ctx context.Context, opt *itemOptions) error {
 	if opt.query().Get("status") == "failed" && !r.json {
 		fmt.Fprintln(r.Stderr, "A request whose run has failed has the status finished. To list those runs, use volant runs --on "+r.URL+" --status failed")
 	}
-	if valueOf(opt.Status) == "awaiting_approval" && !r.json {
-		started, err := r.requestsOfPipelines(ctx, opt)
-		if err != nil {
-			return err
-		}
-		items = append(items, started...)
-	}
 	return r.printRequests(items)
-}
-
-// requestsOfPipelines returns the requests of the pipelines that the options select. A request has
-// the status running while its pipeline awaits approval.
-func (r *remote) requestsOfPipelines(ctx context.Context, opt *itemOptions) ([]json.RawMessage, error) {
-	items, _, err := r.List(ctx, "pipelines", opt.query(), opt.limit())
-	if err != nil {
-		return nil, err
-	}
-	for i, item := range items {
-		var p struct{ ID int64 }
-		if err := json.Unmarshal(item, &p); err != nil {
-			return nil, err
-		}
-		if items[i], err = r.get(ctx, "requests", p.ID, &request{}); err != nil {
-			return nil, err
-		}
-	}
-	return items, nil
 }
 
 func (r *remote) printRequests(items []json.RawMessage) error {

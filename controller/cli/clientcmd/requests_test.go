@@ -8,9 +8,8 @@ import (
 func TestApprovalsIncludePipelines(t *testing.T) {
 	const query = "?limit=100&status=awaiting_approval"
 	got := answer(t, map[string]string{
-		"requests" + query:  `{"items":[{"id":8,"project":"p","job":"a","status":"awaiting_approval","options":{"check":true}}]}`,
-		"pipelines" + query: `{"items":[{"id":7}]}`,
-		"requests/7":        `{"id":7,"project":"p","job":"b","status":"running","pipeline_status":"awaiting_approval"}`,
+		"requests" + query: `{"items":[{"id":8,"project":"p","job":"a","status":"awaiting_approval","options":{"check":true}},
+			{"id":7,"project":"p","job":"b","status":"running","pipeline_status":"awaiting_approval"}]}`,
 	}, RequestsCommand, "--status", "awaiting_approval")
 	if strings.Count(got, "Awaiting approval") != 2 || !strings.Contains(got, "p/a (check)") {
 		t.Errorf("expected a check and a pipeline that await approval, got:\n%s", got)

@@ -210,11 +210,11 @@ func (v *v2) requests() {
 		func(ctx context.Context, in *struct {
 			Paging
 			OfJob
-			Status RequestStatus `query:"status"`
+			Status RequestStatus `query:"status" doc:"awaiting_approval also matches pipeline_status"`
 		},
 		) ([]Request, error) {
 			open, err := v.Services.DB.OpenRequests(ctx)
-			open = slices.DeleteFunc(open, func(q *model.Request) bool { return !in.has(q.FullName()) || differs(in.Status, requestStatusOf(q)) })
+			open = slices.DeleteFunc(open, func(q *model.Request) bool { return !in.has(q.FullName()) || !in.Status.selects(q) })
 			return each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), err
 		})
 	respond(v, op("GET /requests/{id}", "get-request", "Get a request"), func(ctx context.Context, in *ByID[int64]) (Request, error) {
@@ -252,7 +252,7 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 	Text   string        `query:"q" maxLength:"500" doc:"Text in the job, the requester or the reason"`
 	Sort   string        `query:"sort" default:"-requested" enum:"requested,-requested,job,-job,status,-status,user,-user" doc:"A minus sign sorts in descending order"`
 	User   string        `query:"requested_by"`
-	Status RequestStatus `query:"status"`
+	Status RequestStatus `query:"status" doc:"awaiting_approval also matches pipeline_status"`
 },
 ) (Page[Request], error) {
 	q := model.RequestQuery{Project: in.Project, Job: in.Job, Requester: in.User, Text: in.Text, State: append(keysOf(requestStatuses, in.Status), "")[0]}
@@ -267,7 +267,7 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 			list, err := v.Services.DB.Requests(ctx, q)
 			for _, r := range list {
 				q.After = r.ID
-				if !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
+				if in.Status.selects(r) { // several statuses share a stored state
 					out = append(out, v.listedRequest(ctx, r))
 				}
 			}

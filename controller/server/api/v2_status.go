@@ -107,6 +107,14 @@ func requestStatusOf(q *model.Request) RequestStatus {
 	return cmp.Or(canceledStatuses[q.Cause], failedStatuses[q.Cause], requestStatuses[q.State])
 }
 
+// selects reports whether a filter by this status includes a request.
+func (s RequestStatus) selects(q *model.Request) bool {
+	if s == requestStatuses[model.RequestAwaitingApproval] {
+		return q.AwaitsApproval()
+	}
+	return !differs(s, requestStatusOf(q))
+}
+
 // DeliveryStatus is the status of a notification.
 type DeliveryStatus string
 

@@ -123,13 +123,18 @@ type Pause struct {
 	Since       time.Time
 }
 
+// AwaitsApproval reports whether the request or its pipeline waits for an approver.
+func (q *Request) AwaitsApproval() bool {
+	return q.State == RequestAwaitingApproval || q.Pipeline == PipelineAwaitingApproval
+}
+
 // RequestQuery selects requests. Zero fields do not filter.
 type RequestQuery struct {
 	Project   string
 	Job       string // PROJECT/JOB or JOB
 	Requester string
-	State     RequestState
-	Text      string // in the job, the requester or the reason
+	State     RequestState // RequestAwaitingApproval selects by Request.AwaitsApproval
+	Text      string       // in the job, the requester or the reason
 
 	Order     string // "job", "user" or "status"; otherwise by ID
 	Ascending bool

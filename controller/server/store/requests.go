@@ -219,9 +219,13 @@ func (r Reader) requestFilter(q model.RequestQuery) (f filter) {
 	f.addIf("project = ?", q.Project)
 	f.addIf("? IN (job, project || '/' || job)", q.Job)
 	f.addIf("who = ?", q.Requester)
-	if q.State == model.RequestRunning {
+	switch q.State {
+	case model.RequestRunning:
 		f.add("state IN ('running', 'pipeline')")
-	} else {
+	case model.RequestAwaitingApproval:
+		f.add(requestIsOpen)
+		f.add("(state = 'asked' OR state = 'pipeline' AND id IN (SELECT p.id FROM pipelines p WHERE p.state = 'awaiting_approval'))")
+	default:
 		f.addIf("state = ?", string(q.State))
 	}
 	f.addIf(r.matches("project || '/' || job || ' ' || who || ' ' || reason", "?"), containing(q.Text))

@@ -158,7 +158,11 @@ func (p *jobPages) listQueue(ctx context.Context, page *jobsPage) error {
 	open, err := p.Services.DB.OpenRequests(ctx)
 	l := page.QueueList
 	page.AllQueued, l.Size, l.Anchor = len(open), 10, "queue"
-	if state := model.RequestState(l.choose("state", "Status", requestStates[:8]...)); state != "" {
+	switch state := model.RequestState(l.choose("state", "Status", requestStates[:8]...)); state {
+	case "":
+	case model.RequestAwaitingApproval:
+		open = slices.DeleteFunc(open, func(q *model.Request) bool { return !q.AwaitsApproval() })
+	default:
 		open = slices.DeleteFunc(open, func(q *model.Request) bool { return q.State != state })
 	}
 	page.Queue = pageOf(l, open, func(q *model.Request) string { return q.FullName() + " " + q.Requester.Name + " " + q.Reason },
