@@ -46,6 +46,25 @@ func TestStoppedHostsAreCountedAndRerun(t *testing.T) {
 	}
 }
 
+func TestHostsHistoryHasARunThatWasStoppedInItsFirstTask(t *testing.T) {
+	s := newTeamSite(t)
+	run, err := sample.Begin(s.dir+"/records", sample.Run{Job: "shop/deploy", Hosts: []string{"a"}, Others: []string{"b"}, Unfinished: []string{"a", "b"}})
+	check(t, err)
+	check(t, run.Interrupt())
+	s.awaitIndex(run.ID(), true)
+	for path, want := range map[string]string{
+		"/api/v2/runs?host=a":     `"host_outcome":"incomplete"`,
+		"/api/v2/runs?host=b":     `"items":[]`,
+		"/api/v1/runs/ID/hosts/a": "",
+		"/hosts/a":                ">Incomplete<",
+		"/runs?host=a":            ">Incomplete<",
+	} {
+		if got := s.want(200, "GET "+strings.Replace(path, "ID", run.ID(), 1), ""); !strings.Contains(got, want) {
+			t.Errorf("%s: expected %s, got %s", path, want, got)
+		}
+	}
+}
+
 func TestOnlyAUsersMistypedLimitIsNotTheJobsLastRun(t *testing.T) {
 	ctx := t.Context()
 	db, err := storetest.Open(t, filepath.Join(t.TempDir(), "volant.db"))

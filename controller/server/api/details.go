@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // detail is the result of a task on the hosts where it was the same.
@@ -65,7 +66,10 @@ func (a *API) hostDetails(ctx context.Context, run, host string) (*record.Report
 		return nil, nil, err
 	}
 	r, details, err := dir.HostDetails(run, host)
-	if err == nil && len(details) == 0 && !slices.ContainsFunc(r.Recaps(), func(h *record.HostRecap) bool { return h.Host == host }) {
+	if err != nil || len(details) > 0 {
+		return r, details, err
+	}
+	if !slices.ContainsFunc(runindex.StoppedHostsOf(r).AddTo(r.Recaps()), func(h *record.HostRecap) bool { return h.Host == host }) {
 		err = model.NotFoundError("The run has no such host.")
 	}
 	return r, details, err

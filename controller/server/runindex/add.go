@@ -119,7 +119,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
+		x.saveInventory, x.saveHostSets, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
 		x.markUnfinished, x.keepGateFailures, x.keepCauses, x.markUnevaluated, x.saveStatuses, x.saveCaused,
 		x.markStoppedInFirstTask, x.saveMachines, x.saveReversals, x.revealDrift, x.saveUpdates,
 	} {
@@ -223,31 +223,44 @@ func (x *indexer) saveInventory(ctx context.Context) error {
 	return x.tx.SetInventoryOwner(ctx, id, digest, x.run.Owner, hosts, x.run.Started)
 }
 
-// saveHostSet finds or adds the set of the run's hosts, which most runs share with others.
-func (x *indexer) saveHostSet(ctx context.Context) (err error) {
+// saveHostSets sets the HostSet and the StartedSet of the run.
+func (x *indexer) saveHostSets(ctx context.Context) (err error) {
+	if x.run.HostSet, err = x.hostSet(ctx, x.recaps); err != nil || x.run.Stopped.Incomplete == 0 {
+		return err
+	}
+	started := StoppedHosts{Incomplete: StoppedHostsOf(x.report).Incomplete}.AddTo(x.recaps)
+	if len(started) > len(x.recaps) {
+		x.run.StartedSet, err = x.hostSet(ctx, started)
+	}
+	return err
+}
+
+// hostSet finds or adds a set of hosts, which most runs share with others. It returns 0 for none.
+func (x *indexer) hostSet(ctx context.Context, recaps []*record.HostRecap) (int64, error) {
 	var names []string
-	for _, host := range x.recaps {
+	for _, host := range recaps {
 		names = append(names, host.Host)
 	}
 	if len(names) == 0 {
-		return nil
+		return 0, nil
 	}
 	digest := store.Digest(names...)
-	if x.run.HostSet, err = x.tx.HostSet(ctx, digest); err != nil {
-		return err
+	set, err := x.tx.HostSet(ctx, digest)
+	if err != nil {
+		return 0, err
 	}
-	var ids []int64
-	if x.run.HostSet == 0 {
-		if ids, err = x.hostIDs(ctx, names); err == nil {
-			x.run.HostSet, err = x.tx.AddHostSet(ctx, digest, ids)
+	if set == 0 {
+		ids, err := x.hostIDs(ctx, names)
+		if err != nil {
+			return 0, err
 		}
-		return err
+		return x.tx.AddHostSet(ctx, digest, ids)
 	}
-	ids, err = x.tx.HostSetMembers(ctx, x.run.HostSet)
+	ids, err := x.tx.HostSetMembers(ctx, set)
 	for i := range min(len(ids), len(names)) {
 		x.hosts[names[i]] = ids[i]
 	}
-	return err
+	return set, err
 }
 
 func (x *indexer) saveJob(ctx context.Context) (err error) {

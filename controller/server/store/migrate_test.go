@@ -74,7 +74,7 @@ func TestLeftoversOfStoredPipelinesAreMigrated(t *testing.T) {
 		q.Content.Commit = "abc"
 		must(t, db.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }))
 		must(t, exec(t, db, "INSERT INTO pipelines (id, project, job, kind, state, version, body) VALUES (8, 'infra', 'site', 'rollout', 'rolled_back', 1, $1)", string(body)))
-		must(t, exec(t, db, "UPDATE requests SET id = 8; DROP TABLE leftovers; DELETE FROM goose_db_version WHERE version_id >= 46"))
+		must(t, exec(t, db, "UPDATE requests SET id = 8; DROP TABLE leftovers; ALTER TABLE runs DROP COLUMN started_set; DELETE FROM goose_db_version WHERE version_id >= 46"))
 		must(t, db.Close())
 
 		db, err = open()

@@ -16,8 +16,9 @@ const (
 	// runIsDriftCheck is the condition of the index runs_automatic_checks.
 	runIsDriftCheck = "(r.checked AND (r.who = 'schedule' OR r.who = 'watch'))"
 	runReason       = "coalesce((SELECT q.reason FROM requests q WHERE q.id = r.request AND q.run = r.id), '')"
-	runInGroup      = "r.host_set IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
-	runsWithHosts   = " JOIN set_hosts s ON s.host_set = r.host_set"
+	runHostSet      = "coalesce(r.started_set, r.host_set)"
+	runInGroup      = runHostSet + " IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
+	runsWithHosts   = " CROSS JOIN set_hosts s" // see runFilter; SQLite keeps runs as the outer loop
 )
 
 // runOrders has what the values of RunQuery.Order sort by, before the ID.
@@ -66,7 +67,7 @@ func (r Reader) CountRuns(ctx context.Context, q model.RunQuery) (int, error) {
 }
 
 func (r Reader) runFilter(q model.RunQuery) (f filter) {
-	f.addIf("s.host = (SELECT id FROM hosts WHERE name = ?)", q.Host)
+	f.addIf("s.host_set = "+runHostSet+" AND s.host = (SELECT id FROM hosts WHERE name = ?)", q.Host)
 	if q.Adhoc {
 		f.addIf("r.job IS NULL AND r.origin = '' AND "+endsWith("'/' || r.owner", "/"+q.Job), "/"+q.Job)
 	} else {

@@ -31,6 +31,9 @@ type IndexedRun struct {
 	// StoppedOutcomes has the places of Outcomes, and then the stopped hosts without a result.
 	// It is empty if the run stopped no host.
 	StoppedOutcomes Outcomes
+	// StartedSet has the hosts of HostSet, and then those that were stopped in their first task.
+	// It is 0 if there are none of the latter.
+	StartedSet int64
 }
 
 // RunContent identifies the project content that a run used. All but Controller are digests.
@@ -190,7 +193,7 @@ func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, er
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
 	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
-	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline, stopped_states`)
+	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline, stopped_states, started_set`)
 
 // upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
 func upsert(table, key, columns string) string {
@@ -208,7 +211,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
 		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline,
-		string(r.StoppedOutcomes))
+		string(r.StoppedOutcomes), nullID(r.StartedSet))
 }
 
 // DeleteRun removes a run and its findings.

@@ -325,6 +325,7 @@ func (g *ActiveRun) Fail(code int, err error) error { return g.r.Close(code, nil
 // Interrupt ends the run during a task of which no host has a result.
 func (g *ActiveRun) Interrupt() error {
 	g.bus.Event(events.TaskStart{Task: g.task("Wait", "command", g.run.Playbook+":1")})
+	g.stats.Unfinished = g.run.Unfinished
 	return g.r.Close(99, g.stats, nil, record.StateInterrupted)
 }
 
