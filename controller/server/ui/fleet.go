@@ -71,9 +71,22 @@ const (
 type jobLine struct {
 	*runindex.JobLine
 	Cells      template.HTML
-	Last       *model.Run // nil if its runs were deleted
+	Last       *model.Run      // nil if its runs were deleted
+	Pipeline   *model.Pipeline // see model.LeadingPipeline
 	Strip      *strip
 	Configured bool // a project of the server defines it
+}
+
+// Mode qualifies the status if it is not that of an ordinary run. Otherwise it returns "".
+func (j jobLine) Mode() string {
+	showsRun := j.Pipeline == nil && j.Last != nil
+	switch {
+	case j.Pipeline != nil && j.Pipeline.Check, showsRun && j.Last.Check:
+		return "check mode"
+	case showsRun && j.Last.Undo:
+		return "undo"
+	}
+	return ""
 }
 
 // URL returns the address of the job or, for a playbook that is no job, of its runs.
@@ -174,11 +187,19 @@ func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period run
 	for _, j := range jobs {
 		names = append(names, j.Name)
 	}
+	pipelines, err := p.Services.DB.LatestPipelines(ctx)
+	if err != nil {
+		return err
+	}
 	runs, err := p.History.Index.RecentRuns(ctx, names, stripRuns)
 	for _, j := range jobs {
 		project, job, _ := strings.Cut(j.Name, "/")
 		_, missing := p.Services.Projects.VisibleJob(ctx, project, job)
-		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States), cmp.Or(runs[j.Name]...), newStrip(runs[j.Name]), missing == nil})
+		last := cmp.Or(runs[j.Name]...)
+		page.Lines = append(page.Lines, jobLine{
+			JobLine: j, Cells: page.Grid.line(j.States), Last: last, Pipeline: model.LeadingPipeline(pipelines[j.Name], last),
+			Strip: newStrip(runs[j.Name]), Configured: missing == nil,
+		})
 	}
 	return err
 }

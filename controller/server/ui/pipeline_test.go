@@ -122,3 +122,16 @@ func TestListsMarkAPipelineInCheckMode(t *testing.T) {
 		s.expect(path, "check mode</span>")
 	}
 }
+
+func TestFleetAndJobsShowTheSameStatus(t *testing.T) {
+	for ago, want := range map[time.Duration]int{time.Minute: 1, 2 * time.Hour: 0} {
+		s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+		s.add(sample.Run{Begun: time.Now().Add(-time.Hour), Job: "infra/site", Hosts: []string{"a"}, Tasks: failOn("")})
+		s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineRollout, State: model.PipelineUndone, Finished: time.Now().Add(-ago)})
+		for path, lists := range map[string]int{"/jobs": 1, "/": 2} {
+			if got := strings.Count(s.get(path, http.StatusOK), ">Undone<"); got != want*lists {
+				t.Errorf("%s, %s after the undo: expected Undone %d times, got %d", path, ago, want*lists, got)
+			}
+		}
+	}
+}
