@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
@@ -107,5 +108,23 @@ func TestApprovalIsForOneCommit(t *testing.T) {
 		e.expect(t, approved.ID, model.RequestFailed, "project has changed since ben approved")
 		submit(t, e, model.ScheduledRun{})
 		e.expect(t, 3, model.RequestCanceled, "Superseded by request 4")
+	})
+}
+
+func TestPlanTokenCannotCheckTheCommitBeforeABrokenOne(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _, push := inGit(t, "")
+		ci := auth.With(t.Context(), &model.User{Name: "ana", Role: model.Operator, Scope: model.ScopePlan})
+		check := model.Options{Check: true}
+
+		push("limit: [")
+		if _, err := e.Requests.Submit(ci, "infra", "site", check, ""); err == nil || !strings.Contains(err.Error(), "could not be updated") {
+			t.Errorf("expected a refusal, got %v", err)
+		}
+		if warnings, err := e.Requests.Rollbacks().Warnings(ana, ask(ana, t, e, check)); len(warnings) != 1 {
+			t.Errorf("expected a warning for a user, got %q and %v", warnings, err)
+		}
+		push("")
+		ask(ci, t, e, check)
 	})
 }

@@ -48,13 +48,14 @@ func (s *state) setErrors(r results) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := *s.current
-	p.Errors = nil
+	p.Errors, p.Outdated = nil, false
 	for _, kind := range model.FailureKinds {
 		if text := r[kind].Message; text != "" && kind != model.FailureLFS {
 			p.Errors = append(p.Errors, strings.Split(text, "\n")...)
+			p.Outdated = p.Outdated || r[kind].Commit != p.Commit
 		}
 	}
-	if !slices.Equal(p.Errors, s.current.Errors) {
+	if !slices.Equal(p.Errors, s.current.Errors) || p.Outdated != s.current.Outdated {
 		s.current = &p
 	}
 }

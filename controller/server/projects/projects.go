@@ -30,6 +30,7 @@ type Project struct {
 	// Errors say why the newest content is not used. Meanwhile, Jobs are the last valid ones.
 	Errors   []string
 	Warnings []string // names in volant.yml that the server's settings lack
+	Outdated bool     // the head of Ref could not be fetched, or cannot be used
 
 	root         string   // the checkout
 	text         []byte   // the volant.yml that has Jobs

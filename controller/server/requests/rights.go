@@ -8,6 +8,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 )
 
@@ -38,6 +39,19 @@ func requirePlainCheck(job string, o model.Options) error {
 		return model.ForbiddenError("This token cannot change hosts. Request a plan or a check run.")
 	case !reflect.DeepEqual(o, allowed):
 		return model.ForbiddenError("This token can only choose hosts and prompt values. It cannot use launch options or override a pause.")
+	}
+	return nil
+}
+
+// requireNewestContent keeps CI from passing a broken commit by checking an earlier one. It omits
+// the errors, which may concern jobs that the requester cannot see.
+func requireNewestContent(p *projects.Project) error {
+	if p == nil || len(p.Jobs) == 0 { // the request fails with its own error
+		return nil
+	}
+	isBrokenDirectory := p.Commit == "" && len(p.Errors) > 0
+	if p.Outdated || isBrokenDirectory {
+		return model.Conflict("The project " + p.Name + " could not be updated, and this token cannot check its earlier content. For the error, see volant status.")
 	}
 	return nil
 }

@@ -84,6 +84,11 @@ func (rs *Service) Draft(ctx context.Context, project, job string, o model.Optio
 	if err := rs.RequireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {
 		return nil, err
 	}
+	if user.Scope == model.ScopePlan {
+		if err := requireNewestContent(rs.Projects.Get(project)); err != nil {
+			return nil, err
+		}
+	}
 	reason, err := runspec.CleanReason(reason)
 	if err != nil {
 		return nil, err

@@ -40,7 +40,7 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 // be used. It omits the errors, which may concern jobs that the requester cannot see.
 func (rb Rollbacks) outdatedProjectWarnings(q *model.Request) []string {
 	p := rb.Projects.Get(q.Project)
-	if p == nil || len(p.Errors) == 0 || p.Commit == "" || p.Commit != q.Content.Commit {
+	if p == nil || !p.Outdated || p.Commit == "" || p.Commit != q.Content.Commit {
 		return nil
 	}
 	return []string{fmt.Sprintf("The project %s could not be updated, so this run uses its last valid commit, %s. For the error, see volant status.",
