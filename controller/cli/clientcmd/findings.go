@@ -55,6 +55,15 @@ type finding struct {
 	} `json:"changed_by"`
 }
 
+// cause returns the task and its error in one line. It leaves out a diff.
+func (f finding) cause() string {
+	hasDiff := f.Status == "drifted" || f.Status == "pending_changes"
+	if hasDiff || f.Message == "" || f.Task == "" {
+		return cmp.Or(f.Task, errorLine(f.Message))
+	}
+	return f.Task + ": " + errorLine(f.Message)
+}
+
 // markText also names the hosts that the mark does not cover, since remediation continues there.
 func (f finding) markText() string {
 	if others := without(f.Hosts, f.Mark.Hosts); f.Mark.ID != 0 && len(others) > 0 {

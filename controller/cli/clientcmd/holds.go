@@ -37,6 +37,8 @@ type hold struct {
 	Since        time.Time `json:"held_at"`
 }
 
+func (h hold) holder() string { return cmp.Or(h.By, "a lockout") }
+
 func holdsMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		actionOptions
@@ -59,6 +61,6 @@ func holdsMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	return listAll(ctx, r, "holds", query, "ID\tJOB\tHOSTS\tSINCE\tBY\tRUN", func(h hold) []string {
-		return []string{fmt.Sprint(h.ID), h.Project + "/" + h.Job, someHosts(h.Hosts), localTime(h.Since), cmp.Or(h.By, "a lockout"), h.Run}
+		return []string{fmt.Sprint(h.ID), h.Project + "/" + h.Job, someHosts(h.Hosts), localTime(h.Since), h.holder(), h.Run}
 	})
 }

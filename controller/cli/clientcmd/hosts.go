@@ -43,6 +43,8 @@ type host struct {
 		Since       time.Time
 		Run         string `json:"run_id"`
 		Removed     bool
+		Findings    []finding
+		Truncated   bool `json:"findings_truncated"`
 	}
 }
 
@@ -52,6 +54,9 @@ func (h *host) status() string {
 	}
 	return label(h.Status)
 }
+
+// convergence is the state of a host in a job with converge.
+type convergence struct{ Project, Job, Status, Reason, Cause string }
 
 type enrolledHost struct {
 	Name, Project string
@@ -73,7 +78,7 @@ func hostsMain(ctx context.Context, p *cli.Process, args []string) error {
 	path := "hosts/" + url.PathEscape(opt.Name)
 	switch opt.Action {
 	case "show":
-		return printResult(ctx, r, http.MethodGet, path, nil, r.showHost)
+		return printResult(ctx, r, http.MethodGet, path, nil, func(h host) error { return r.showHost(ctx, h) })
 	case "facts":
 		r.Printable(true)
 		return printResult(ctx, r, http.MethodGet, path+"/facts", nil, func(facts json.RawMessage) error { return r.PrintJSON(facts) })
@@ -92,7 +97,16 @@ func hostsMain(ctx context.Context, p *cli.Process, args []string) error {
 	})
 }
 
-func (r *remote) showHost(h host) error {
+func (r *remote) showHost(ctx context.Context, h host) error {
+	holds, err := itemsOfHost[hold](ctx, r, "holds", h.Name)
+	if err != nil {
+		return err
+	}
+	convergences, err := itemsOfHost[convergence](ctx, r, "convergence", h.Name)
+	if err != nil {
+		return err
+	}
+
 	var d details
 	d.add("Host", h.Name)
 	d.add("Status", h.status())
@@ -106,6 +120,29 @@ func (r *remote) showHost(h host) error {
 			text += "; the job no longer includes the host"
 		}
 		d.add("Job "+j.Job, text)
+		for _, f := range j.Findings {
+			d.add("  Cause", f.cause())
+		}
+		if j.Truncated {
+			d.add("  Note", "The run has further findings.")
+		}
+	}
+	for _, c := range convergences {
+		if why := cmp.Or(c.Reason, c.Cause); why != "" {
+			d.add("Convergence of "+c.Project+"/"+c.Job, label(c.Status)+": "+firstLine(why))
+		}
+	}
+	for _, held := range holds {
+		d.add(fmt.Sprint("Hold ", held.ID), held.Project+"/"+held.Job+" since "+localTime(held.Since), "by "+held.holder(), "run "+held.Run)
 	}
 	return d.write(r.Stdout)
+}
+
+// itemsOfHost returns the items of a collection that concern a host.
+func itemsOfHost[T any](ctx context.Context, r *remote, collection, name string) ([]T, error) {
+	items, _, err := r.List(ctx, collection, url.Values{"host": {name}}, 0)
+	if err != nil {
+		return nil, err
+	}
+	return decodeAll[T](items)
 }

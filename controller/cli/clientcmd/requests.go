@@ -28,10 +28,23 @@ type request struct {
 	WaitingFor string                `json:"waiting_for"`
 	PlanRun    string                `json:"plan_run_id"`
 	Pipeline   string                `json:"pipeline_status"`
-	Options    struct{ Check bool }
+	Options    struct {
+		Check bool
+		Undo  *struct{}
+	}
 }
 
-func (q *request) jobWithMode() string { return withMode(q.Project+"/"+q.Job, q.Options.Check) }
+func (q *request) jobWithMode() string {
+	return withMode(withUndo(q.Project+"/"+q.Job, q.Options.Undo != nil), q.Options.Check)
+}
+
+// withUndo keeps an undo from passing for a run of its job.
+func withUndo(text string, undo bool) string {
+	if undo {
+		return text + " (undo)"
+	}
+	return text
+}
 
 // withMode keeps a check from passing for a real run.
 func withMode(text string, check bool) string {

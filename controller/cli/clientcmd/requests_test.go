@@ -26,3 +26,13 @@ func TestUnknownCommitOfACheckIsNotAnother(t *testing.T) {
 		}
 	}
 }
+
+func TestUndoDoesNotPassForARunOfItsJob(t *testing.T) {
+	v := run{Job: "p/a", Status: "changed", Undo: true}
+	list := answer(t, map[string]string{"requests?limit=100": `{"items":[{"id":8,"options":{"undo":{}}}]}`}, RequestsCommand)
+	for _, got := range []string{list, v.name(), v.statusWithMode()} {
+		if !strings.Contains(got, " (undo)") {
+			t.Errorf("expected the mark of an undo, got %q", got)
+		}
+	}
+}

@@ -39,6 +39,7 @@ type run struct {
 	ID, Job, Title, Status, User, Reason, Commit, Limit, Error, Incomplete string
 
 	Check, Truncated bool
+	Undo             bool
 	NoHosts          bool           `json:"no_hosts_matched"`
 	NoTask           bool           `json:"no_task_ran"`
 	UndoResult       string         `json:"undo_result"`
@@ -83,19 +84,16 @@ func (v *run) status() string {
 	return label(cmp.Or(v.UndoResult, v.Status))
 }
 
-// statusWithMode marks the status of a check, which says nothing about the last real run.
+// statusWithMode marks the status of a check or an undo, neither of which applies the job.
 func (v *run) statusWithMode() string {
-	if v.Check && v.Status != "would_change" {
-		return v.status() + " (check)"
-	}
-	return v.status()
+	return withMode(withUndo(v.status(), v.Undo && v.UndoResult == ""), v.Check && v.Status != "would_change")
 }
 
 func (v *run) name() string {
-	if v.Check {
-		return cmp.Or(v.Job, v.Title) + " (check)"
+	if v.Job == "" {
+		return withMode(v.Title, v.Check)
 	}
-	return cmp.Or(v.Job, v.Title)
+	return withMode(withUndo(v.Job, v.Undo), v.Check)
 }
 
 func (v *run) duration() string {

@@ -1,0 +1,19 @@
+package clientcmd
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestHostShowsItsCausesAndHolds(t *testing.T) {
+	got := answer(t, map[string]string{
+		"hosts/a":                      `{"name":"a","jobs":[{"job":"p/j","findings":[{"status":"failed","task":"Copy","message":"disk full"}]}]}`,
+		"holds?host=a&limit=500":       `{"items":[{"id":4,"project":"p","job":"j","held_by":"ana"}]}`,
+		"convergence?host=a&limit=500": `{"items":[{"project":"p","job":"k","status":"pending","reason":"The host is offline."}]}`,
+	}, HostsCommand, "show", "a")
+	for _, want := range []string{"Copy: disk full", "Hold 4:", "by ana", "Pending: The host is offline."} {
+		if !strings.Contains(got, want) {
+			t.Errorf("expected %q, got:\n%s", want, got)
+		}
+	}
+}
