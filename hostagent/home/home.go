@@ -22,6 +22,7 @@ import (
 //	revoked.json   controller keys that no voucher lets in
 //	fences.json    leases of servers that have expired
 //	host           the host that it belongs to, if it is in a home directory
+//	fingerprint    identifies that host after a rename, if others may share the directory
 //	port           UDP port, chosen once
 //	login.json     the environment of a login, from the last SSH contact
 //	agent.json     who serves now: pid, start time, port, version

@@ -28,6 +28,12 @@ func identify(home string) (id string, owned bool, err error) {
 	return id, owned, err
 }
 
+// fingerprint returns what identifies this host after a rename, or "" if nothing does.
+func fingerprint(home string) string {
+	out, _ := runLocate(`identify "$1"; fingerprint`, home)
+	return out
+}
+
 func runLocate(command, dir string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), locateTimeout)
 	defer cancel()

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"volant/internal/agenthome"
 )
 
 // hostFile has the ID of the host that a home belongs to. See package agenthome.
@@ -59,10 +61,26 @@ func (h Home) claim() error {
 		return nil
 	}
 	id, err := h.identify()
-	if err != nil || id == h.hostID() {
+	if err != nil {
 		return err
 	}
+	if id != agenthome.Local {
+		h.saveFingerprint()
+	}
+	if id == h.hostID() {
+		return nil
+	}
 	return writeFile(h.Path(hostFile), []byte(id+"\n"))
+}
+
+// saveFingerprint lets this host find h after a rename. A failure must not prevent a login, as on
+// a full disk.
+func (h Home) saveFingerprint() {
+	path := h.Path("fingerprint")
+	saved, _ := os.ReadFile(path)
+	if current := fingerprint(string(h)); current != "" && current+"\n" != string(saved) {
+		_ = writeFile(path, []byte(current+"\n"))
+	}
 }
 
 // removeParents removes the directories that may have been created for h, if they are empty.

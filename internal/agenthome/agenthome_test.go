@@ -19,6 +19,15 @@ type host struct{ name, machineID, arch, mount string }
 // homeIn runs home_in as on h, and returns the name of the home.
 func (h host) homeIn(t *testing.T, dir string) string {
 	t.Helper()
+	return strings.TrimPrefix(h.run(t, dir, "", `home_in "$1"`), dir+"/.local/share/")
+}
+
+// run runs a command of the script as on h, with the MAC address mac.
+func (h host) run(t *testing.T, dir, mac, command string) string {
+	t.Helper()
+	network := t.TempDir()
+	write(t, network+"/route", "Iface\tDestination\neth0\t00000000\n")
+	write(t, network+"/eth0/address", mac+"\n")
 	idFile := filepath.Join(t.TempDir(), "machine-id")
 	write(t, idFile, h.machineID+"\n")
 	mounts := filepath.Join(t.TempDir(), "mounts")
@@ -28,12 +37,13 @@ func (h host) homeIn(t *testing.T, dir string) string {
 	}
 	write(t, mounts, table)
 	script := strings.NewReplacer("/etc/machine-id /var/lib/dbus/machine-id", idFile, "/proc/self/mounts", mounts).Replace(shellscript.Line(Script))
-	uname := fmt.Sprintf(`; uname() { if [ "$1" = -n ]; then echo %s; else echo %[1]s %s; fi; }; `, h.name, h.arch)
-	out, err := exec.CommandContext(t.Context(), "/bin/sh", "-c", script+uname+`home_in "$1"`, "sh", dir).CombinedOutput()
+	script = strings.NewReplacer("/proc/net", network, "/sys/class/net", network).Replace(script)
+	uname := fmt.Sprintf(`; uname() { case $1 in -n) echo %s;; -m) echo %s;; *) echo %[1]s %s;; esac; }; `, h.name, h.arch)
+	out, err := exec.CommandContext(t.Context(), "/bin/sh", "-c", script+uname+command, "sh", dir).CombinedOutput()
 	if err != nil {
-		t.Fatalf("home_in failed: %v: %s", err, out)
+		t.Fatalf("%s failed: %v: %s", command, err, out)
 	}
-	return strings.TrimPrefix(strings.TrimSpace(string(out)), dir+"/.local/share/")
+	return strings.TrimSpace(string(out))
 }
 
 func write(t *testing.T, path, text string) {
@@ -106,4 +116,28 @@ func TestExistingHomeStaysWithItsHost(t *testing.T) {
 	t.Cleanup(func() { _, _ = input.Close(), agent.Wait() })
 	write(t, home+"/agent.json", fmt.Sprintf("{\n  \"pid\": %d,\n", agent.Process.Pid))
 	expect("a renamed host on which the agent runs", owner, true)
+}
+
+func TestRenamedHostFindsItsStoppedAgent(t *testing.T) {
+	const mac, dockerMAC = "52:54:00:00:00:01", "02:42:ac:11:00:02"
+	for name, c := range map[string]struct {
+		oldID, newID, oldMAC, newMAC string
+		found                        bool
+	}{
+		"renamed":         {idA, idA, mac, mac, true},
+		"clone":           {idA, idA, mac, "52:54:00:00:00:02", false},
+		"another machine": {idA, idB, mac, mac, false},
+		"no machine ID":   {"", "", mac, mac, false},
+		"no MAC address":  {idA, idA, "", "", false},
+		"Docker":          {idA, idA, dockerMAC, dockerMAC, false},
+	} {
+		dir := t.TempDir()
+		home := dir + "/.local/share/volant-agent-old-1"
+		before, after := host{"old", c.oldID, "x86_64", "nfs"}, host{"new", c.newID, "x86_64", "nfs"}
+		write(t, home+"/host", "old-1\n")
+		write(t, home+"/fingerprint", before.run(t, dir, c.oldMAC, `identify "$1"; fingerprint || :`)+"\n")
+		if got := after.run(t, dir, c.newMAC, `home_in "$1"`); (got == home) != c.found {
+			t.Errorf("%s: got %s, expected the existing home: %v", name, got, c.found)
+		}
+	}
 }

@@ -24,7 +24,7 @@ mount_of() {
 # a change of the host name. In a container, any mount but the root may be shared.
 identify() {
   mount_of "$1"
-  machine_id=
+  machine_id='' host_print=''
   for machine_file in /etc/machine-id /var/lib/dbus/machine-id; do
     [ "${#machine_id}" -ge 16 ] || [ ! -r "$machine_file" ] || read -r machine_id < "$machine_file"
   done
@@ -35,6 +35,19 @@ identify() {
     ext[234]:* | xfs:* | btrfs:* | zfs:* | f2fs:* | bcachefs:* | ecryptfs:* | tmpfs:*) [ -e /run/systemd/container ] || [ -e /.dockerenv ] || [ -e /run/.containerenv ] || return 0;;
   esac
   host_id=$(uname -n | tr -cd 'A-Za-z0-9.-')-$(echo "$machine_id $(uname -nm)" | cksum | cut -d ' ' -f 1)
+}
+
+# fingerprint prints what tells this host from others whatever its name is, or fails. Clones may
+# have the same machine ID, so it includes the MAC address of the first route's interface. Docker
+# assigns the same addresses, 02:42:*, on every machine. It follows identify.
+fingerprint() {
+  [ "${#machine_id}" -ge 16 ] && [ -r /proc/net/route ] || return 1
+  mac=$(sed -n 2p /proc/net/route | cut -f 1)
+  mac=$(cat "/sys/class/net/$mac/address" 2> /dev/null)
+  case $mac in
+    "" | 00:00:00:* | 02:42:*) return 1;;
+  esac
+  echo "$mac-$(echo "$machine_id $(uname -m)" | cksum | cut -d ' ' -f 1)"
 }
 
 # runs_here HOME tells whether the agent that serves HOME is a process of this host.
@@ -49,12 +62,19 @@ in_use() {
   [ -f "$1/lock" ] && command -v flock > /dev/null 2>&1 && ! flock -ns 9 2> /dev/null 9< "$1/lock"
 }
 
+# renamed HOME tells whether this host used HOME under another ID, and no agent serves it now.
+renamed() {
+  [ -r "$1/fingerprint" ] && read -r home_print < "$1/fingerprint" || return 1
+  host_print=${host_print:-$(fingerprint || echo none)}
+  [ "$home_print" = "$host_print" ] && ! in_use "$1"
+}
+
 # owns HOME tells whether an existing home belongs to the host that identify described. Earlier
 # releases wrote no file "host", but their key file has a hash of the machine ID.
 owns() {
   if [ -r "$1/host" ]; then
     read -r home_owner < "$1/host"
-    [ "$home_owner" = "$host_id" ] || runs_here "$1"
+    [ "$home_owner" = "$host_id" ] || runs_here "$1" || renamed "$1"
     return
   fi
   [ -r "$1/key" ] || return 1
