@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -73,9 +74,10 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 	if !ok {
 		path = proc.DefaultPath
 	}
+	dir := cmp.Or(c.Dir, e.Cwd)
 	file, err := proc.Find(c.Argv[0], path)
 	if !c.Reads {
-		missing := err != nil || (filepath.IsAbs(file) && errors.Is(accessError(file), syscall.ENOENT))
+		missing := err != nil || errors.Is(accessError(at(dir, file)), syscall.ENOENT)
 		if err := e.actProgram(c, missing); err != nil {
 			return nil, err
 		}
@@ -89,10 +91,6 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 		}
 	}
 	defer forgetNames()
-	dir := c.Dir
-	if dir == "" {
-		dir = e.Cwd
-	}
 	idle.Before(ctx, c.Argv, dir)
 	argv := c.Argv
 	if e.Umask >= 0 && e.Umask != proc.Umask() {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -42,5 +43,15 @@ func TestFactsWithoutPython(t *testing.T) {
 	const want = "The module interpreter '/nonexistent/python' was not found. The module setup needs Python for this task: unknown subset nosuch."
 	if out := setup(value.DictOf("gather_subset", "nosuch")); out.Result.Lookup("msg") != want {
 		t.Errorf("got %s, want %q", value.Repr(out.Result.Dict), want)
+	}
+}
+
+func TestModuleWithoutPythonIsNoChange(t *testing.T) {
+	rig := newRunnerRig(t, Options{})
+	rig.env.Describe = func(c resource.Change) { t.Errorf("expected no change, got %+v", c) }
+	task := rig.task(t, "command", "", value.DictOf("_raw_params", "true"))
+	task.Native, task.Python.Interpreter = false, "/nonexistent/python"
+	if out := rig.run(t, task); out.Result.Lookup("rc") != int64(127) {
+		t.Errorf("expected status 127, got %s", value.Repr(out.Result.Dict))
 	}
 }

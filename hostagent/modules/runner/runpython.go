@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"volant/controller/compat"
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
+	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
 	"volant/wire"
@@ -55,9 +57,6 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 			return nil, err
 		}
 	}
-	if err := describeModule(r.env(henv, t, environ), t, args, filepath.Join(extra, t.Python.File)); err != nil {
-		return nil, err
-	}
 	interp := interpreter(t.Python, found.Path)
 	if found.resolved != nil {
 		interp = found.resolved.Path
@@ -68,6 +67,11 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
 		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Censor: censors(t), Launch: found.launch(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
 		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions, Replay: back.replay,
+	}
+	if !lacksInterpreter(req) {
+		if err := describeModule(r.env(henv, t, environ), t, args, filepath.Join(extra, t.Python.File)); err != nil {
+			return nil, err
+		}
 	}
 	starting := stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter")
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
@@ -98,6 +102,16 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	o := &wire.Outcome{Result: wire.Dict{Dict: res}, Path: path}
 	o.Timings.Work = int64(out.Work)
 	return o, nil
+}
+
+// lacksInterpreter reports whether a module is certain not to start, and so changes nothing.
+func lacksInterpreter(req *python.Request) bool {
+	literalPath := filepath.IsAbs(req.Interpreter) && shlex.Quote(req.Interpreter) == req.Interpreter
+	if !literalPath || !req.Launch.Plain() {
+		return false
+	}
+	_, err := os.Stat(req.Interpreter)
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // interpreter is what runs the module: the host's Python where its first line
