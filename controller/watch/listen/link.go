@@ -18,6 +18,9 @@ import (
 // NoAgent is the problem of a host without a resident agent.
 const NoAgent = "The host has no resident agent."
 
+// notConnected is the problem of a host whose first attempt to connect takes long.
+const notConnected = "The agent has not answered yet."
+
 // link is the connection to one agent, which several inventory hosts may share.
 type link struct {
 	fleet       *fleet.Fleet
@@ -30,7 +33,7 @@ type link struct {
 // hold connects again and again until ctx ends.
 func (l *link) hold(ctx context.Context) {
 	var b backoff
-	cancelReport := func() {}
+	cancelReport := l.reportLater(notConnected) // the server still shows the last listener's status
 	defer func() { cancelReport() }()
 	for {
 		var up time.Time

@@ -2,12 +2,14 @@ package listen
 
 import (
 	"context"
+	"crypto/ed25519"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"volant/bootstrap"
+	"volant/controller/fleet"
 	"volant/wire"
 )
 
@@ -65,6 +67,29 @@ func TestOnlyALastingLossIsReported(t *testing.T) {
 		const want = `{"host":"a","problem":"Down."}` + "\n"
 		if err := <-done; err != nil || out.String() != want {
 			t.Errorf("expected\n%sgot\n%s%v", want, out.String(), err)
+		}
+	})
+}
+
+func TestSlowFirstAttemptIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hang := func(ctx context.Context, _ bootstrap.Options) (bootstrap.Session, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+		f, err := fleet.New(fleet.Config{Key: key, StateDir: t.TempDir(), Dial: hang})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close() //nolint:errcheck // it has no connection
+		ctx, stop := context.WithTimeout(t.Context(), reportLossAfter+time.Second)
+		defer stop()
+		l := link{fleet: f, hosts: []string{"a"}, lines: newOutput()}
+		go l.hold(ctx) // ends with ctx
+		var out strings.Builder
+		if err := l.lines.write(ctx, &out); err != nil || !strings.Contains(out.String(), notConnected) {
+			t.Errorf("expected %q, got %q and error %v", notConnected, out.String(), err)
 		}
 	})
 }
