@@ -21,6 +21,7 @@ import (
 type authenticator struct {
 	s       *settings
 	notes   []string    // lines for the message when the host refuses us
+	reason  string      // the host's own explanation of a refusal
 	offered []string    // methods that the host allows
 	changed func() bool // the host's key is not the known one, which is accepted: it gets nothing that it could use elsewhere
 	used    usedKey
@@ -360,8 +361,20 @@ func (a *authenticator) certified(path string, signer ssh.Signer) []ssh.Signer {
 	return append(out, signer)
 }
 
+// banner keeps what PAM says about an attempt, such as the text of /etc/nologin. The banner that
+// every client gets comes before the host offers its methods.
+func (a *authenticator) banner(text string) error {
+	if len(a.offered) > 0 {
+		a.reason = clip(strings.Join(strings.Fields(text), " "), 300)
+	}
+	return nil
+}
+
 // denied is the message when the host refused all of it.
 func (a *authenticator) denied(err error) *Error {
 	lines := append(a.notes, fmt.Sprintf("%s@%s: Permission denied (%s).", a.s.user, a.s.hostName, strings.Join(a.offered, ",")))
+	if a.reason != "" {
+		lines = append(lines, "Message from the host: "+a.reason)
+	}
 	return viaSSH(KindAuth, err, "%s", strings.Join(lines, "\r\n"))
 }

@@ -173,7 +173,7 @@ func login(ctx context.Context, o Options, s *settings, via *Client) (c *Client,
 	defer stop()
 	config := &ssh.ClientConfig{
 		User: s.user, Auth: auth.methods(), AuthCallback: auth.next, HostKeyCallback: check.callback, HostKeyAlgorithms: check.algorithms(),
-		ClientVersion: "SSH-2.0-volant",
+		ClientVersion: "SSH-2.0-volant", BannerCallback: auth.banner,
 	}
 	config.KeyExchanges, config.Ciphers, config.MACs = s.offer.kex.offered, s.offer.ciphers.offered, s.offer.macs.offered
 	began := &firstByte{Conn: conn}

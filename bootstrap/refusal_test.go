@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,5 +138,18 @@ func TestRefusedPasswordsAreNotTriedAgain(t *testing.T) {
 				t.Errorf("%d tries, want %d: %v", len(b), tc.tries, err)
 			}
 		})
+	}
+}
+
+func TestRefusalHasTheHostsReason(t *testing.T) {
+	a := authenticator{s: &settings{}}
+	_ = a.banner("Authorized users only.\n")
+	a.offered = []string{publicKey}
+	if got := a.denied(nil).Msg; strings.Contains(got, "Authorized") {
+		t.Errorf("expected no general banner, got %q", got)
+	}
+	_ = a.banner("Down for\nmaintenance.\a\n")
+	if got := a.denied(nil).Msg; !strings.HasSuffix(got, "Message from the host: Down for maintenance.") {
+		t.Errorf("expected the reason, got %q", got)
 	}
 }

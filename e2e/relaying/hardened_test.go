@@ -32,7 +32,12 @@ func TestCommandDownloadsUnderEachTLSPolicy(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.stop()
-	s.web = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("the script")) })
+	s.web = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/enrol/token" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		_, _ = w.Write([]byte("the script"))
+	})
 	s.start(s.Hosts, s.address)
 	download := func(line string) string { return strings.TrimSuffix(line, "| $sudo sh") }
 	current, err := relay.Command(s.address, s.id, "token")
@@ -52,6 +57,7 @@ func TestCommandDownloadsUnderEachTLSPolicy(t *testing.T) {
 		"FIPS without TLS 1.3": {current, fipsPolicy + "MaxProtocol = TLSv1.2\n", "the script"},
 		"command of 0.4.0":     {onlyEd25519, "", "the script"},
 		"FIPS, only Ed25519":   {onlyEd25519, fipsPolicy, "does not match pinned"},
+		"expired token":        {strings.Replace(current, "/enrol/token", "/enrol/old", 1), "", "used up, expired or revoked"},
 		"another server":       {otherServer, "", "does not match pinned"},
 		"FIPS, another server": {otherServer, fipsPolicy, "does not match pinned"},
 	} {

@@ -261,7 +261,7 @@ func (t *transaction) describeFailure(f health.Failure) string {
 		return "it is down again, as it was before the undo that this one reverses"
 	}
 	if t.leftDown(f.Name) {
-		return "it still does not work, as after the earlier undo: " + f.Reason
+		return "it has not worked since an earlier undo of this run: " + f.Reason
 	}
 	if f.Reason == health.NotRunning {
 		return "it ran before the run and is still down"

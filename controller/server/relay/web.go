@@ -50,13 +50,17 @@ func pins(id *session.Identity) (string, error) {
 	return strings.Join(list, ";"), nil
 }
 
+// explainRefusal follows a curl that has failed, and keeps its exit status. 22 is that of an HTTP
+// error, whose body curl does not show.
+const explainRefusal = `{ r=$?; [ $r != 22 ] || echo 'Status 403 means that the token is used up, expired or revoked.' >&2; exit $r; }`
+
 // Command returns the shell line that installs the agent on a host with a token. The token is not a program
 // argument, so other users on the host cannot see it. The pinned key authenticates the server, and the line
 // fails without a response. sudo drops the proxy variables, and logs those that it is told to keep, so they
 // are passed with the script. Root does not use sudo, which may be absent or require a terminal.
 func Command(address string, id *session.Identity, token string) (string, error) {
 	p, err := pins(id)
-	download := `s=$(printf 'url="https://` + address + `/enrol/` + token + `"' | curl -fsSk --pinnedpubkey '` + p + `' -K -)`
+	download := `s=$(printf 'url="https://` + address + `/enrol/` + token + `"' | curl -fsSk --pinnedpubkey '` + p + `' -K - || ` + explainRefusal + `)`
 	return strings.Join([]string{
 		download,
 		`s="proxies='$(env | grep -i _proxy= | base64 || :)';$s"`,
