@@ -18,10 +18,17 @@ put 644 /etc/needrestart/conf.d/ubuntu.conf <<'END'
 $nrconf{restart} = 'a';
 END
 
-# A socket starts sshd. Debian's build then fails at a reload, until the next connection.
-# Source: https://discourse.ubuntu.com/t/30189
+# A socket starts sshd. Source: https://discourse.ubuntu.com/t/30189
 systemctl disable -q ssh.service
 systemctl enable -q ssh.socket
+
+# Unlike Ubuntu's sshd, Debian's loses that socket at SIGHUP and exits, so a reload restarts it.
+put 644 /etc/systemd/system/ssh.service.d/reload.conf <<END
+[Service]
+ExecReload=
+ExecReload=/usr/sbin/sshd -t
+ExecReload=/usr/bin/systemctl --no-block restart ssh.service
+END
 
 # The package lock is busy after each boot, as while unattended-upgrades runs. Stop or restart the
 # unit to release or take the lock. Source: ansible/ansible, issue 51663.
@@ -77,3 +84,13 @@ for program in $(dpkg-query --listfiles coreutils | grep '^/usr/bin/' | grep -vx
     gnuln -s "/usr/lib/cargo/bin/coreutils/$name" "$program"
   fi
 done
+
+# Debian's version of uutils lacks mkdir -Z, which the installation of openssh-server uses.
+put 755 /usr/bin/mkdir.new <<'END'
+#!/bin/sh
+case $1 in
+  -*Z*) exec /usr/bin/gnumkdir "$@";;
+esac
+exec /usr/lib/cargo/bin/coreutils/mkdir "$@"
+END
+mv /usr/bin/mkdir.new /usr/bin/mkdir
