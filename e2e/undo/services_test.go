@@ -22,6 +22,7 @@ for job in backup report 'web 8099'; do
   printf '[Service]\nExecStart=/usr/local/bin/until-file %s\n[Install]\nWantedBy=multi-user.target\n' "$job" >"${job% *}.service"
 done
 mkdir -p ssh.service.d ssh.socket.d
+rm ssh.service.d/reload.conf # a reload now ends sshd, as on Debian
 printf '[Service]\nExecStartPost=-/bin/mv /run/armed /run/end-backup\n' >ssh.service.d/backup.conf
 systemctl enable --now backup report web
 until test -s /run/starts-backup -a -s /run/starts-report -a -s /run/starts-web; do sleep 0.2; done`
@@ -55,6 +56,11 @@ func TestUndoWithJobsAndASocketActivatedSSHD(t *testing.T) {
 	l.Want(out, code, 2, "Unable to restart service ssh.socket")
 	wantVolant(l, "undo last", 0, "Hosts: 1 undone.")
 	onSystemdHost(l, sshdWorks)
+
+	// timedated caches the zone until it exits.
+	run = applyAsRoot(l, "command: timedatectl set-timezone Europe/Berlin")
+	wantVolant(l, "undo "+run, 2, "partly undone: h1")
+	onSystemdHost(l, "timedatectl show -P Timezone | grep UTC")
 
 	// A server that exits with 0 is still reported.
 	run = applyAsRoot(l, "copy: {dest: /etc/unrelated, content: x}")

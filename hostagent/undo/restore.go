@@ -242,6 +242,9 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		results[e] = shown
 		if acted(errs[i]) {
 			u.preview.restored(e, todo[i].From)
+			if e.Kind == wire.ChangeFile && !u.opt.Check {
+				system.FileRestored(ctx, e.Name)
+			}
 		}
 	}
 	return results

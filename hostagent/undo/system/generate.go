@@ -54,3 +54,12 @@ func LoadProfiles(ctx context.Context, restored, removed []string, check bool) e
 	}
 	return notReversed("the connection of %s stays active until `nmcli connection reload`", strings.Join(active, ", "))
 }
+
+// FileRestored stops systemd-timedated if it has cached the file. It would report the run's time
+// zone for as long as it gets requests. The next request starts it again.
+func FileRestored(ctx context.Context, file string) {
+	cached := file == "/etc/localtime" || file == "/etc/adjtime"
+	if cached && systemdRuns() {
+		_ = act(ctx, control("systemd-timedated", "stop")...) // it may not be installed
+	}
+}
