@@ -98,12 +98,21 @@ func (c *Client) Uninstall(ctx context.Context, become *wire.Become) error {
 // It leaves root's own agent, and a cache that is in use.
 func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 	const dir = "/var/lib/volant-agent"
-	if out, err := c.script(ctx, probeWithin, "[ -d "+dir+" ]", nil); err != nil || out.Code != 0 {
+	out, err := c.script(ctx, probeWithin, "[ -d "+dir+` ] && echo "VOLANT-UID $(id -u)"`, nil)
+	if err != nil || out.Code != 0 {
 		return err
 	}
+	var uid uint32
+	_, answer, _ := strings.Cut(string(out.Stdout), "VOLANT-UID ")
+	if _, err := fmt.Sscan(answer, &uid); err != nil {
+		return fmt.Errorf("reading the login's UID: %w", err)
+	}
+
+	leave := fmt.Sprintf("rm -f %s/undo/%d%s; ", dir, uid, agenthome.LoginSuffix)
 	// The agent of another login shares the cache if it has become another user.
-	const exitIfShared = `for f in /home/*/.local/share/volant-agent*/became.json /var/tmp/volant-agent-*/became.json; do [ ! -e "$f" ] || exit 0; done; `
-	_, err := c.asRoot(ctx, e, exitIfShared+"cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since undo && rmdir `+dir+"\n", nil)
+	const exitIfShared = "for f in " + dir + "/undo/*" + agenthome.LoginSuffix +
+		` /home/*/.local/share/volant-agent*/became.json /var/tmp/volant-agent-*/became.json; do [ ! -e "$f" ] || exit 0; done; `
+	_, err = c.asRoot(ctx, e, leave+exitIfShared+"cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since undo && rmdir `+dir+"\n", nil)
 	if err != nil {
 		return fmt.Errorf("cannot remove root's cache in %s: %w", dir, err)
 	}

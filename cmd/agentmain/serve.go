@@ -186,6 +186,7 @@ type workerCmd struct {
 
 	UndoJob   string `hidden:"" help:"Remove data from the undo store of this user as this job says, and print the result."`
 	AgentHome string `hidden:"" help:"The directory of a transient agent, or of root's agent if it is not the usual one."`
+	AgentUID  string `name:"agent-uid" hidden:"" help:"The UID of the agent."`
 }
 
 // Run implements the command.
@@ -201,6 +202,7 @@ func (c workerCmd) Run() error {
 		return nil
 	}
 	if c.Purge {
+		home.LeaveUndo(c.AgentUID)
 		err := errors.Join(purgeGuards(c.KeepUndo), home.PurgeWorker(home.Home(c.AgentHome), c.KeepUndo), purgeDownloads(context.Background(), c.KeepUndo))
 		if err != nil {
 			fmt.Println(err) // the agent reads it there
@@ -216,7 +218,7 @@ func (c workerCmd) Run() error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, home.Home(c.AgentHome), newRunner(log), log, in, out)
+	return workers.Run(ctx, home.Home(c.AgentHome), c.AgentUID, newRunner(log), log, in, out)
 }
 
 type releaseCmd struct {

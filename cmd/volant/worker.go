@@ -45,7 +45,7 @@ func workerMain(_ context.Context, _ *cli.Process, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, "", runner.New(runner.Options{Log: log, Shims: pyshim.NewCache()}), log, in, out)
+	return workers.Run(ctx, "", "", runner.New(runner.Options{Log: log, Shims: pyshim.NewCache()}), log, in, out)
 }
 
 // releaseMain ends idle workers that would be in the way of a command that a

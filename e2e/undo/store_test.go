@@ -31,7 +31,10 @@ func TestStoresOfAllUsers(t *testing.T) {
 	const endWorkers = `for p in /proc/[0-9]*; do if tr '\0' ' ' <$p/cmdline | grep -q '^[^ ]*volant-agent[^ ]* worker --ends'; then kill -USR1 ${p#/proc/}; fi; done 2>/dev/null; true`
 	onSystemdHost(l, endWorkers)
 	const otherLogin = " -e ansible_user=root"
-	wantVolant(l, "adhoc all -m ping -b --become-user ops -i "+l.Inventory()+otherLogin, 0)
+	wantVolant(l, "adhoc all -a id -b --become-user ops -i "+l.Inventory()+otherLogin, 0)
+	// The stores stay for an agent that does not run.
+	onSystemdHost(l, "systemctl stop user@$(id -u deploy); pkill -u deploy -f ' [s]erve --home' || true")
+	l.Eventually("h1", "pgrep -u deploy -f ' [s]erve --home' || echo stopped", "stopped")
 	wantVolant(l, "agent uninstall -i "+l.Inventory()+otherLogin, 0, "removed")
 	wantVolant(l, "undo "+run, 0, "undone: h1")
 

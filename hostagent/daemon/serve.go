@@ -18,6 +18,7 @@ import (
 	"volant/hostagent/limits"
 	"volant/hostagent/proc"
 	"volant/hostagent/rootwatch"
+	"volant/hostagent/unitfile"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/session"
@@ -97,7 +98,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		Agent: id.Public(), Listen: opt.Listen, Since: time.Now().UTC().Truncate(time.Second), Unit: opt.Unit, Boot: a.bootID,
 	}
 	s.Exe, _ = proc.Executable()
-	s.Scope, s.Limits, s.LingeringOff = home.CurrentScope(), limits.Current(), home.LingeringOff()
+	s.Scope, s.Limits, s.LingeringOff = home.CurrentScope(), limits.Current(), unitfile.LingeringOff()
 	if opt.Unit != "" {
 		if err := h.SystemFiles().ExemptFromNeedrestart(); err != nil {
 			a.log.Warn("needrestart may restart the agent", "err", err)

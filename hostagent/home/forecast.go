@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"volant/hostagent/unitfile"
 )
 
 // Forecast is what Enrol would do in a home.
@@ -73,7 +75,7 @@ func (u *unit) mayLinger(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	if _, err := os.Stat(filepath.Join(lingerDir, me.Username)); err == nil {
+	if _, err := os.Stat(filepath.Join(unitfile.LingerDir, me.Username)); err == nil {
 		return true
 	}
 	const action = "org.freedesktop.login1.set-self-linger"

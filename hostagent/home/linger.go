@@ -2,9 +2,7 @@ package home
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -13,20 +11,11 @@ import (
 	"time"
 
 	"volant/hostagent/proc"
+	"volant/hostagent/unitfile"
 )
 
-// LingeringOff reports whether this user's services are known to end after the last logout.
-func LingeringOff() bool {
-	me, err := user.Current()
-	if err != nil {
-		return false
-	}
-	_, err = os.Stat(filepath.Join(lingerDir, me.Username))
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 // lostLingering reports whether systemd will stop a unit of this kind after the last logout.
-func lostLingering(kind string) bool { return kind == unitUser && LingeringOff() }
+func lostLingering(kind string) bool { return kind == unitUser && unitfile.LingeringOff() }
 
 // cannotLinger reports whether the unit is installed, but lingering was disabled since and cannot
 // be enabled again.
@@ -41,7 +30,7 @@ func (s *Serving) canMoveTo(u *unit) bool {
 	if s == nil || u == nil {
 		return false
 	}
-	return s.Unit == "" && u.kind == unitUser && s.LingeringOff && !LingeringOff()
+	return s.Unit == "" && u.kind == unitUser && s.LingeringOff && !unitfile.LingeringOff()
 }
 
 // releaseLingering disables the lingering that the agent has enabled, unless something else
@@ -68,7 +57,7 @@ func lingeringEnabledAfter(t time.Time) bool {
 	if err != nil {
 		return false
 	}
-	st, err := os.Stat(filepath.Join(lingerDir, me.Username))
+	st, err := os.Stat(filepath.Join(unitfile.LingerDir, me.Username))
 	return err == nil && st.ModTime().After(t)
 }
 

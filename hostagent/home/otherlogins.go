@@ -13,16 +13,68 @@ import (
 	"syscall"
 
 	"volant/hostagent/become"
+	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/internal/agenthome"
 )
 
-// OtherRootLogins returns the UIDs of the other accounts whose agents have become root, and so
-// share root's undo store. Only root can find them.
-func OtherRootLogins() []int {
-	if os.Getuid() != 0 {
+// sharedStores returns where the workers of all agents save undo data as this process's user.
+func sharedStores() []string {
+	if os.Getuid() == 0 {
+		return []string{idle.UndoOf(0), DefaultHome(0, "").Undo()}
+	}
+	return []string{idle.UndoOf(os.Getuid())}
+}
+
+// LeaveUndo records that the agent of a login no longer needs this user's undo store.
+func LeaveUndo(agentUID string) {
+	for _, dir := range sharedStores() {
+		if ownsDirectory(dir) {
+			_ = os.Remove(filepath.Join(dir, agentUID+agenthome.LoginSuffix)) // or the store stays
+		}
+	}
+}
+
+func ownsDirectory(path string) bool {
+	st, err := os.Lstat(path)
+	if err != nil || !st.IsDir() {
+		return false
+	}
+	uid, known := owner(st)
+	return known && uid == os.Getuid()
+}
+
+// loginsOf returns the UIDs whose agents have data in a store. See agenthome.LoginSuffix.
+func loginsOf(store string) (uids []int) {
+	if !ownsDirectory(store) {
 		return nil
 	}
+	files, _ := filepath.Glob(filepath.Join(store, "*"+agenthome.LoginSuffix))
+	for _, file := range files {
+		name := strings.TrimSuffix(filepath.Base(file), agenthome.LoginSuffix)
+		if uid, err := strconv.ParseUint(name, 10, 32); err == nil {
+			uids = append(uids, int(uid))
+		}
+	}
+	return uids
+}
 
+// otherLogins returns the UIDs whose agents still use this user's undo store after LeaveUndo. For
+// root's store, it leaves out root.
+func otherLogins() (uids []int) {
+	for _, store := range sharedStores() {
+		uids = append(uids, loginsOf(store)...)
+	}
+	if os.Getuid() != 0 {
+		return uids
+	}
+	uids = slices.DeleteFunc(uids, func(uid int) bool { return uid == 0 })
+	return append(uids, visibleRootLogins()...)
+}
+
+// visibleRootLogins searches the usual homes for other agents that have become root. A store does
+// not name those of 0.4.0 and older, nor those that have only a lockout guard or downloads.
+func visibleRootLogins() []int {
 	dirs, _ := filepath.Glob("/home/*") // for accounts of a directory service
 	passwd, _ := os.ReadFile("/etc/passwd")
 	for line := range strings.Lines(string(passwd)) {
@@ -40,9 +92,13 @@ func OtherRootLogins() []int {
 	return rootLoginsIn(patterns)
 }
 
-// OtherRootAgents is OtherRootLogins, with 0 if root has an agent that this process is no part of.
+// OtherRootAgents is otherLogins, with 0 if root has an agent that this process is no part of.
+// Only root can find them.
 func OtherRootAgents() []int {
-	uids := OtherRootLogins()
+	if os.Getuid() != 0 {
+		return nil
+	}
+	uids := otherLogins()
 	root := DefaultHome(0, "")
 	exe, _ := proc.Executable()
 	if _, err := os.Lstat(root.Path("key")); err == nil && !root.hasProgram(exe) {

@@ -102,7 +102,7 @@ func (u BecomeUsers) purgeAll(ctx context.Context, credential agenthome.Credenti
 	if err != nil {
 		return err
 	}
-	// Only root can tell which agents use its store. Any other agent may use those of other users.
+	// A store does not name agents of 0.4.0 and older, and only root can search for their homes.
 	mayBeShared := otherAccountRunsAgent()
 	var errs []error
 	var asRoot *become.Params // how this login has just become root
@@ -190,7 +190,7 @@ func PurgeWorker(agentHome Home, keepUndo bool) error {
 		continue // the last worker may still be ending
 	}
 	var undoErr error
-	if !keepUndo && len(OtherRootLogins()) == 0 {
+	if !keepUndo && len(otherLogins()) == 0 {
 		undoErr = purgeUndo()
 	}
 	if err == nil || os.Getuid() == 0 {

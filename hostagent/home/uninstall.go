@@ -16,6 +16,7 @@ import (
 
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/hostagent/unitfile"
 	"volant/internal/agenthome"
 	"volant/stage"
 )
@@ -74,10 +75,10 @@ func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, ke
 		end(ctx, agents, started)
 	}
 	errs = append(errs, h.BecomeUsers().purgeAll(ctx, credential, keepUndo))
-	if u != nil && !LingeringOff() { // the agent's tasks may have prevented it until now
+	if u != nil && !unitfile.LingeringOff() { // the agent's tasks may have prevented it until now
 		u.releaseLingering(ctx)
 	}
-	if lock != nil && h.isSystem() && len(OtherRootLogins()) > 0 {
+	if lock != nil && h.isSystem() && len(otherLogins()) > 0 {
 		errs = append(errs, removeAgentFiles(h))
 	} else {
 		errs = append(errs, h.removeOpen(lock))

@@ -22,7 +22,6 @@ import (
 const (
 	unitName    = "volant-agent.service"
 	unitCommand = 30 * time.Second // for one systemctl or loginctl
-	lingerDir   = "/var/lib/systemd/linger"
 )
 
 // ExitOtherHost is the exit status of an agent that was started for another host's home. Its
@@ -244,7 +243,7 @@ func (u *unit) linger(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("installing the unit: %w", err)
 	}
-	file := filepath.Join(lingerDir, me.Username)
+	file := filepath.Join(unitfile.LingerDir, me.Username)
 	if _, err := os.Stat(file); err == nil {
 		return nil
 	}

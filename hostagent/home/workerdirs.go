@@ -29,13 +29,18 @@ func (h Home) workerDirs(release func()) WorkerDirs {
 	return WorkerDirs{Cache: h.Path("cache"), Staging: h.Path("staging"), Release: release}
 }
 
-// WorkerArgs returns the arguments with which a transient agent, or root's agent in an unusual
-// home, tells its workers of its home.
+// WorkerArgs returns the arguments with which an agent tells its workers of its UID. A transient
+// agent, or root's agent in an unusual home, adds its home.
 func (h Home) WorkerArgs() []string {
-	if !h.Transient() && (os.Getuid() != 0 || h == "" || h == DefaultHome(0, "")) {
+	if h == "" {
 		return nil
 	}
-	return []string{"--agent-home", string(h)}
+	args := []string{"--agent-uid", fmt.Sprint(uint32(os.Getuid()))}
+	unusualRootHome := os.Getuid() == 0 && h != DefaultHome(0, "")
+	if h.Transient() || unusualRootHome {
+		args = append(args, "--agent-home", string(h))
+	}
+	return args
 }
 
 // NewWorkerDirs finds the directories of a worker that runs as this process's user. Root's

@@ -57,6 +57,7 @@ type Config struct {
 	CacheDir   string            // union files and their layouts, shared by all runs
 	StagingDir string            // of this process, and what earlier processes left
 	UndoDir    string            // the undo store; empty: none
+	UndoLogin  string            // see undo.Store.SetLogin
 	Login      func() home.Login // nil: the environment of this process
 	Log        *slog.Logger
 	Become     bool // the process is a become user's
@@ -87,6 +88,7 @@ func NewExecutor(cfg Config) (*Executor, error) {
 	x := &Executor{runner: cfg.Runner, area: area, store: store, undoDir: cfg.UndoDir, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log, abandoned: new(atomic.Int64)}
 	if cfg.UndoDir != "" {
 		x.undo = undo.Open(cfg.UndoDir, filepath.Dir(cfg.CacheDir))
+		x.undo.SetLogin(cfg.UndoLogin)
 	}
 	return x, nil
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/system"
+	"volant/internal/agenthome"
 	"volant/wire"
 )
 
@@ -104,6 +105,9 @@ func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
 		return nil, err
 	}
 	if l.key == nil {
+		if login := l.store.login; login != "" {
+			_ = l.dir.markWith(login+agenthome.LoginSuffix, "") // the data is useful without it
+		}
 		if l.key, err = newKey(); err != nil {
 			return nil, err
 		}

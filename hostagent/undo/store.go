@@ -29,6 +29,7 @@ const maxOpenLogs = 64
 type Store struct {
 	path     string
 	uid      int
+	login    string // see SetLogin
 	observer *observe.Observer
 	space    space.Watcher
 	settle   time.Duration  // see health.Settle
@@ -60,6 +61,10 @@ func Open(dir string, own ...string) *Store {
 	s.expireIn(time.Minute)
 	return s
 }
+
+// SetLogin names the UID of the agent that a worker saves data for, before the store's first use.
+// See agenthome.LoginSuffix.
+func (s *Store) SetLogin(uid string) { s.login = uid }
 
 // logName is the file name of a run's log. Neither argument need be safe in a path.
 func logName(run, host string) string {

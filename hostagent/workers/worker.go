@@ -22,8 +22,8 @@ import (
 // Run is the worker's side: it sends a Worker message to w and then runs one sub-task at a
 // time, as this process's user, until r ends. A running sub-task is finished first. Without
 // a sub-task, idle.Signal also ends the worker. So does a change of sudo's rules. agent is the
-// home of root's agent if that started the worker, else empty.
-func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.Logger, r io.Reader, w io.Writer) error {
+// home of root's agent if that started the worker, else empty. agentUID is empty without an agent.
+func Run(ctx context.Context, agent home.Home, agentUID string, runner subtask.Runner, log *slog.Logger, r io.Reader, w io.Writer) error {
 	startDir, _ := os.Getwd()
 	login, rulesChanged := home.CurrentLogin(), watchHiddenRules()
 	_ = os.Chdir("/") // sub-tasks start in the directory of the login; an idle worker must not keep it from being unmounted
@@ -43,7 +43,10 @@ func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.
 		l.Cwd = home.WorkingDir(startDir, l.Home) // the directories or their modes may have changed
 		return l
 	}
-	x, err := subtask.NewExecutor(subtask.Config{Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, UndoDir: home.WorkerUndo(agent), Login: current, Log: log})
+	x, err := subtask.NewExecutor(subtask.Config{
+		Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging,
+		UndoDir: home.WorkerUndo(agent), UndoLogin: agentUID, Login: current, Log: log,
+	})
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,11 @@ import (
 	"volant/internal/plural"
 )
 
+// LoginSuffix follows a UID in the name of an empty file in a become user's undo store. The file
+// says that the agent of that login has data there. An uninstall removes its own file, and removes
+// the store only if no other is left.
+const LoginSuffix = ".login"
+
 // UndoStore is what `volant-agent drop-undo --json` prints, in a list, for each undo store.
 type UndoStore struct {
 	Dir        string `json:"dir,omitempty"`

@@ -3,10 +3,8 @@ package system
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"os/user"
 	"path"
 	"slices"
 	"strconv"
@@ -14,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/hostagent/unitfile"
 )
 
 // Condition is what a service is doing. The zero value is that of one that is not installed.
@@ -152,7 +152,7 @@ func readServices(ctx context.Context, user bool, selection string, names []stri
 		return nil, err
 	}
 	list := parseServices(out, scope)
-	if user && !userLingers() {
+	if user && unitfile.LingeringOff() {
 		markSessionUnits(list)
 	}
 	return list, nil
@@ -167,16 +167,6 @@ func markSessionUnits(list []ServiceStatus) {
 			list[i].Temporary = true
 		}
 	}
-}
-
-// userLingers is also true if the name of this process's user is unknown.
-func userLingers() bool {
-	me, err := user.Current()
-	if err != nil {
-		return true
-	}
-	_, err = os.Stat("/var/lib/systemd/linger/" + me.Username)
-	return !errors.Is(err, os.ErrNotExist)
 }
 
 func userManagerRuns() bool {
