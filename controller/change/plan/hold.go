@@ -127,8 +127,8 @@ func (h *Hold) RunOnce(it *Item) (plannedOn string) {
 	return ""
 }
 
-// ChangesOn reports whether an item that RunOnce leaves to host is certain to report a change there.
-// In the check before an apply, as in the plan, a command reports none.
+// ChangesOn reports whether an item that RunOnce leaves to host is certain to report a change
+// there. In the check before an apply, as in the plan, a command reports none.
 func (h *Hold) ChangesOn(host string, it *Item, check bool, without func(places string) Terms) bool {
 	if conditions := it.Task.Keywords.List(playbook.ChangedWhen); len(conditions) > 0 {
 		if len(conditions) > 1 || conditions[0] != true {
@@ -137,7 +137,7 @@ func (h *Hold) ChangesOn(host string, it *Item, check bool, without func(places 
 	}
 	alwaysChanges := !check && commands[it.base()] && !it.Args.Has("creates") && !it.Args.Has("removes")
 	return slices.ContainsFunc(h.sameTerms(host, it, without), func(b *Binding) bool {
-		return b.Class == ClassChange || b.Class == ClassUnevaluated && alwaysChanges
+		return b.Class == ClassChange || (b.Class == ClassUnevaluated && alwaysChanges)
 	})
 }
 
