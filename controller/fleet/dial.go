@@ -60,6 +60,8 @@ type dialer struct {
 	strayed atomic.Bool
 	// demoted says that no resident agent can be started, so one is started for the run.
 	demoted atomic.Bool
+	// mayBeBusy says that this attempt's call failed, but was not refused.
+	mayBeBusy atomic.Bool
 	// installed says that the agent was installed, and that no Answer has told so yet.
 	installed atomic.Bool
 	// trial is the upgrade that Link has yet to confirm.
@@ -71,6 +73,10 @@ func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
 	for logins := 1; logins < maxLogins && errors.Is(err, errLoginOutdated); logins++ {
 		d.renew.Store(true)
 		c, err = d.reach(ctx, attempt)
+	}
+	// A host that refuses SSH is up. A link that was up before is retried by its caller.
+	if firstLink := d.lastMet.Load() == nil; d.mayBeBusy.Swap(false) && firstLink && sshRefused(err) {
+		c, err = d.callBusy(ctx, err)
 	}
 	if p := d.pin.Load(); err == nil && p != nil {
 		d.lastMet.Store(&enrol.Met{Boot: c.hello.BootID, Home: p.Home, At: time.Now()})
@@ -132,6 +138,18 @@ func (d *dialer) reach(ctx context.Context, attempt int) (*conn, error) {
 	return d.callOrBridge(ctx, ssh, info)
 }
 
+// callBusy gives an agent more time to answer. If it does not, the error is loginErr.
+func (d *dialer) callBusy(ctx context.Context, loginErr error) (*conn, error) {
+	c, err := d.callStarted(ctx, func() {})
+	if err != nil {
+		return nil, loginErr
+	}
+	if d.outdated(c) {
+		return d.upgrade(ctx, c)
+	}
+	return c, nil
+}
+
 // load reads the pin, once.
 func (d *dialer) load() {
 	d.once.Do(func() {
@@ -161,11 +179,10 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 		}
 		return c, nil
 	}
-	silent := false
-	c, err := d.race(ctx, func(ctx context.Context, began func()) (*conn, error) {
+	return d.race(ctx, func(ctx context.Context, began func()) (*conn, error) {
 		c, err := d.callNow(ctx, dialTimeout, nil, began)
 		if err != nil {
-			silent = timedOut(err)
+			d.mayBeBusy.Store(!agentRefused(err))
 			return nil, &callFailed{err}
 		}
 		return c, nil
@@ -176,14 +193,6 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 		}
 		return d.callOrBridge(ctx, ssh, info)
 	})
-	// A host that refuses SSH is up, so an agent whose port is not closed may only be busy.
-	// A link that was up before is retried anyway.
-	if firstLink := d.lastMet.Load() == nil; firstLink && silent && sshRefused(err) {
-		if c, callErr := d.callStarted(ctx, func() {}); callErr == nil {
-			return c, nil
-		}
-	}
-	return c, err
 }
 
 // callOrBridge meets an agent that SSH just spoke to: by a call, or where UDP

@@ -2,11 +2,11 @@ package fleet
 
 import (
 	"errors"
-	"net"
 	"strings"
 	"time"
 
 	"volant/bootstrap"
+	"volant/wire/session"
 )
 
 // probeEvery is how often the agent's port is tried on a host that refuses connections. Its
@@ -40,10 +40,10 @@ func sshRefused(err error) bool {
 	return ok && e.Kind == bootstrap.KindConnect && strings.Contains(strings.ToLower(e.Msg), "connection refused")
 }
 
-// timedOut reports whether a call failed because no answer came.
-func timedOut(err error) bool {
-	e, ok := errors.AsType[net.Error](err)
-	return ok && e.Timeout()
+// agentRefused reports whether a call got an answer that waiting does not change.
+func agentRefused(err error) bool {
+	otherAgent := errors.Is(err, session.ErrPin) || errors.As(err, new(*versionError))
+	return otherAgent || errors.Is(err, errRefused) || errors.Is(err, session.ErrNotServed)
 }
 
 // justRefused reports whether the next attempt may skip the agent's port. If not, it counts as tried.

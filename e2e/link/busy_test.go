@@ -2,6 +2,8 @@ package link
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -10,22 +12,35 @@ import (
 	"volant/hostagent/sim"
 )
 
-func TestBusyAgentIsReachedOnAHostThatRefusesSSH(t *testing.T) {
+// The first calls fail after their parallel login. The more calls there are, the later that login
+// starts, so the last ones fail before it.
+func TestBusyAgentsAreReachedOnHostsThatRefuseSSH(t *testing.T) {
 	t.Parallel()
-	agent := startSim(t, sim.Options{Agents: 1}).Agents[0]
-	r := newRelay(t, agent.Addr)
+	const hosts, longerThanAHandshake = 100, 5500 * time.Millisecond
+	agents := startSim(t, sim.Options{Agents: hosts, Memory: true}).Agents
+	var relays []*relay
 	f := newFleet(t, sshTo{}, func(cfg *fleet.Config) {
-		if err := fleet.SavePin(cfg.StateDir, "127.0.0.1", 22, "h", agent.Key, r.addr()); err != nil {
-			t.Fatal(err)
+		for i, agent := range agents {
+			relays = append(relays, newRelay(t, agent.Addr))
+			if err := fleet.SavePin(cfg.StateDir, "127.0.0.1", 22, fmt.Sprint("h", i), agent.Key, relays[i].addr()); err != nil {
+				t.Fatal(err)
+			}
 		}
+		cfg.MaxDials = hosts
 		cfg.Dial = func(context.Context, bootstrap.Options) (bootstrap.Session, error) {
 			return nil, &bootstrap.Error{Kind: bootstrap.KindConnect, Msg: "Connection refused"}
 		}
 	})
-	const longerThanAHandshake = 5500 * time.Millisecond
-	r.cut.Store(true)
-	defer time.AfterFunc(longerThanAHandshake, func() { r.cut.Store(false) }).Stop()
-	if _, err := link(t, f).Run(t.Context(), pingTask(1)); err != nil {
-		t.Fatalf("expected an answer after the pause, got %v", err)
+
+	var all sync.WaitGroup
+	for i, r := range relays {
+		all.Go(func() {
+			r.cut.Store(true)
+			defer time.AfterFunc(longerThanAHandshake, func() { r.cut.Store(false) }).Stop()
+			if _, err := f.Link(t.Context(), target(fmt.Sprint("h", i))); err != nil {
+				t.Errorf("host %d: expected a link after the pause, got %v", i, err)
+			}
+		})
 	}
+	all.Wait()
 }
