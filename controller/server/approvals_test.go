@@ -13,7 +13,8 @@ func TestApprovalFiltersIncludeManualGates(t *testing.T) {
 	s := newTeamSite(t)
 	for reason, state := range map[string]model.PipelineState{"at-a-gate": model.PipelineAwaitingApproval, "after-a-failure": model.PipelineHalted} {
 		p := sample.Rollout("shop", "deploy", 2, 1, 1)
-		if p.State = state; state == model.PipelineAwaitingApproval {
+		p.State = state
+		if state == model.PipelineAwaitingApproval {
 			p.Stages[0] = model.Stage{Kind: model.StageApproval, State: model.StageRunning, Team: "ops", Started: time.Now()}
 			p.ApprovalTimeout = time.Hour
 		}

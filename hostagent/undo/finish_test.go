@@ -104,7 +104,8 @@ func TestCommandHandlersRunOnlyOnRequest(t *testing.T) {
 	for content, runs := range map[string]bool{"edited": false, "one": true} {
 		ran = ""
 		h.put("conf", content)
-		if got := h.summary(h.serve(req, opt)); (ran != "") != runs {
+		got := h.summary(h.serve(req, opt))
+		if (ran != "") != runs {
 			t.Errorf("with the content %q, got %q after running %q", content, got, ran)
 		}
 	}
