@@ -123,10 +123,14 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	hasEmptyLimit := opt.Limit != "" && j.Inventory.EmptyLimit()
+	if hasEmptyLimit && opt.removes() {
+		return errors.New("the limit is empty, so nothing was changed; omit it to select all hosts")
+	}
 	if opt.ListHosts && opt.Action != "status" {
 		return listHosts(j, targets, opt.JSON)
 	}
-	if opt.Action == dropUndo && (opt.Limit != "" && j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
+	if opt.Action == dropUndo && len(targets)+len(agentless) == 0 {
 		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
 	}
 	if opt.Action == disarm && len(targets) == 0 {

@@ -26,13 +26,18 @@ const (
 
 func (o *agentOptions) onUndoStores() bool { return o.Action == dropUndo || o.Action == releaseUndo }
 
+// removes reports whether the action removes agents, keys, undo data or lockout timers.
+func (o *agentOptions) removes() bool {
+	return slices.Contains([]string{dropUndo, disarm, "uninstall"}, o.Action) || o.Revoke != ""
+}
+
 // checkRemovalOptions refuses an empty selection, as from an unset shell variable, so that it never means all hosts.
 // words are the positional arguments.
 func checkRemovalOptions(opt *agentOptions, args, words []string) error {
 	if opt.Action == releaseUndo && opt.Rollout == "" || len(opt.Rollout) > wire.MaxText {
 		return cli.UsageError("volant agent release-undo requires --rollout with the ID of a rollout")
 	}
-	if !slices.Contains([]string{dropUndo, disarm, "uninstall", "doctor"}, opt.Action) && opt.Revoke == "" {
+	if !opt.removes() && opt.Action != "doctor" {
 		return nil
 	}
 	blank := func(text string) bool { return strings.Trim(text, " \t\n,:") == "" }
