@@ -21,6 +21,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/idle"
 	"volant/hostagent/limits"
+	"volant/hostagent/modules/packages"
 	"volant/hostagent/proc"
 	"volant/hostagent/undo"
 	"volant/hostagent/workers"
@@ -249,6 +250,10 @@ func (c *uninstallCmd) Run() error {
 		return err
 	}
 	if err := h.CheckHost(); err != nil {
+		return err
+	}
+	rpmDatabase, _ := packages.RPMStamp()
+	if err := h.CheckPackageTasks(rpmDatabase); err != nil {
 		return err
 	}
 	return errors.Join(purgeGuards(c.KeepUndo), h.Uninstall(ctx, credential, c.KeepUndo), purgeDownloads(ctx, c.KeepUndo))
