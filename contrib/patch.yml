@@ -291,12 +291,31 @@
         flavor() { echo "$1" | sed -E 's/^([0-9][^-]*-)+//; s/^[0-9][^+]*(uek|\.rt|elrepo)[^+]*/\1/; s/^[0-9][^+]*//'; }
         started() { sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20; }
         differs() { [ "$(stat -L -c %d:%i "/proc/$1/$2")" != "$(stat -L -c %d:%i "/proc/1/$2")" ]; }
+        booted=$(sed -n 's/^btime //p' /proc/stat)
+        with_old_program() {
+          grep -HsE '^[^ ]+ ..x. .* \(deleted\)$' /proc/[0-9]*/maps | sed -E 's,^/proc/([0-9]+)/[^/]*(.*) \(deleted\)$,\1 \2,' | while read -r pid file; do
+            case $file in
+              /tmp/* | /var/tmp/* | /dev/* | /run/* | */[#]*) ;;
+              /usr/* | /lib/* | /lib32/* | /lib64/* | /bin/* | /sbin/* | /opt/*) echo "$pid" ;;
+              /*) if [ -e "/proc/$pid/root$file" ]; then echo "$pid"; fi ;;  # temporary code has no successor
+            esac
+          done
+        }
+        with_old_script() {
+          interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
+          grep -lszE "$interpreter" /proc/[0-9]*/cmdline | cut -d / -f 3 | while read -r pid; do
+            file=$(tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" 'NR == 1 && $0 !~ name { exit } NR > 1 && !/^-/ { print; exit }')
+            case $file in [!/]* | /tmp/* | /var/tmp/* | /dev/* | /run/*) continue ;; esac
+            ticks=$(started "$pid")
+            [ -f "/proc/$pid/root$file" ] && created=$(stat -L -c %W "/proc/$pid/root$file") || continue
+            if [ "$created" -gt $((booted + ticks / $(getconf CLK_TCK) + 1)) ] && [ "$created" -le "$(date +%s)" ]; then echo "$pid"; fi
+          done
+        }
 
         if [ -e /run/reboot-required ]; then echo 'reboot /run/reboot-required exists'; fi
 
         if [ ! -e /run/systemd/container ] && [ ! -e /run/.containerenv ] && [ ! -e /.dockerenv ]; then
           running=$(uname -r)
-          booted=$(sed -n 's/^btime //p' /proc/stat)
           newest=$(for image in /boot/vmlinu[xz]-*; do
             if [ -e "$image" ] && [ "$(flavor "${image#*-}")" = "$(flavor "$running")" ]; then echo "$image"; fi
           done | grep -v rescue | sort -V | tail -n 1)
@@ -322,7 +341,7 @@
         fi
 
         [ -d /run/systemd/system ] || exit 0
-        grep -lsE '^[^ ]+ ..x. [^/]*/(usr|lib|lib32|lib64|bin|sbin|opt)/.* \(deleted\)$' /proc/[0-9]*/maps | cut -d / -f 3 | while read -r pid; do
+        { with_old_program; with_old_script; } | sort -u | while read -r pid; do
           if [ "$pid" = 1 ]; then echo reexec; fi
           if differs "$pid" ns/pid && differs "$pid" root; then continue; fi  # a container
           unit=$(sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$pid/cgroup" | head -n 1)

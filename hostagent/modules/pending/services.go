@@ -133,7 +133,8 @@ func unitOf(groups string) string {
 	return ""
 }
 
-// replacedFile returns a program or library that the process in dir runs although it was deleted.
+// replacedFile returns a deleted program, library or script that the process in dir still runs.
+// contrib/patch.yml has the same rules.
 func replacedFile(dir string) (string, error) {
 	f, err := os.Open(dir + "/maps")
 	if err != nil {
@@ -151,17 +152,20 @@ func replacedFile(dir string) (string, error) {
 		if words := strings.Fields(columns); len(words) < 2 || !strings.Contains(words[1], "x") {
 			continue // data, not code
 		}
-		inside := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 		unnamed := strings.HasPrefix(filepath.Base(path), "#") // opened with O_TMPFILE
-		if unnamed || slices.ContainsFunc(temporaryDirs, inside) {
+		if unnamed || isBelow(path, temporaryDirs) {
 			continue
 		}
 		// Elsewhere, only a successor tells an old program from a temporary one.
-		if slices.ContainsFunc(systemDirs, inside) || firstFile(dir+"/root", path) != "" {
+		if isBelow(path, systemDirs) || firstFile(dir+"/root", path) != "" {
 			return path, nil
 		}
 	}
-	return "", lines.Err()
+	return replacedScript(dir), lines.Err()
+}
+
+func isBelow(path string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path, dir) })
 }
 
 // isContained reports whether the process in dir runs in a container. A service may have its own
