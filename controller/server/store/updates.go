@@ -137,8 +137,23 @@ func (tx *Tx) SaveHostUpdates(ctx context.Context, h *HostUpdates) error {
 		h.Project, h.Job, h.Host, h.Run, millisOrZero(h.At), h.Machine, h.Hostname, string(answers), encodePending(h.Pending))
 }
 
-// DeleteHostUpdates removes the answer of a host in a job.
+// UpdatesSuperseded is the reason for an answer that is older than one that no longer counts.
+const UpdatesSuperseded = "the job with the latest answer no longer asks the host"
+
+// DeleteHostUpdates removes the answer of a host in a job. The older answers of its machine in
+// other jobs become unknown, because they would otherwise count again.
 func (tx *Tx) DeleteHostUpdates(ctx context.Context, project, job, host string) error {
+	unknown, err := json.Marshal(record.UnknownUpdates(UpdatesSuperseded))
+	if err != nil {
+		return err
+	}
+	err = tx.execute(ctx, `UPDATE host_updates SET answers = $4 WHERE (project, job, host) IN (
+		SELECT o.project, o.job, o.host FROM host_updates u JOIN host_updates o ON o.machine = u.machine AND o.hostname = u.hostname
+		WHERE u.project = $1 AND u.job = $2 AND u.host = $3 AND u.machine <> '' AND o.at < u.at AND (o.project <> u.project OR o.job <> u.job))`,
+		project, job, host, string(unknown))
+	if err != nil {
+		return err
+	}
 	return tx.execute(ctx, "DELETE FROM host_updates WHERE project = $1 AND job = $2 AND host = $3", project, job, host)
 }
 

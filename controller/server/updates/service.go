@@ -76,6 +76,7 @@ func (s *Service) load(ctx context.Context, host string) (*Fleet, error) {
 			visible = append(visible, &Job{Project: row.Project, Name: row.Job, Inventory: row.Job, MaxAge: jobs.DefaultUpdatesAge})
 		}
 	}
+	markSuperseded(ctx, visible, rows)
 	for _, j := range visible {
 		unasked, err := s.unaskedHosts(ctx, j)
 		if err != nil {
@@ -89,6 +90,29 @@ func (s *Service) load(ctx context.Context, host string) (*Fleet, error) {
 		return nil, err
 	}
 	return combine(visible, rows, catalog, time.Now()), nil
+}
+
+// markSuperseded makes an answer unknown if its machine gave a later one to a job that the caller
+// may view, and that no longer collects updates.
+func markSuperseded(ctx context.Context, visible []*Job, rows []store.HostUpdates) {
+	collects := map[[2]string]bool{}
+	for _, j := range visible {
+		collects[[2]string{j.Project, j.Name}] = j.MaxAge > 0
+	}
+	may := model.PermissionsFrom(ctx)
+	latest := map[identity]time.Time{}
+	for _, row := range rows {
+		id := identity{machine: row.Machine, hostname: row.Hostname}
+		dropped := !collects[[2]string{row.Project, row.Job}] && may.May(model.RightView, row.Project, row.Job)
+		if dropped && row.Machine != "" && row.At.After(latest[id]) {
+			latest[id] = row.At
+		}
+	}
+	for i, row := range rows {
+		if row.At.Before(latest[identity{machine: row.Machine, hostname: row.Hostname}]) {
+			rows[i].Answers = record.UnknownUpdates(store.UpdatesSuperseded)
+		}
+	}
 }
 
 // jobs returns the jobs with playbooks that the caller may view, and the projects without known

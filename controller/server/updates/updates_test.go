@@ -286,3 +286,18 @@ func TestAgeContinuesWhenAnotherJobSeesAChangedUpdate(t *testing.T) {
 	s.ask("infra/patch", 1, lacks("web1", "3", "4", true))
 	s.wantUpdates("openssl 4 security 1 1d")
 }
+
+func TestASupersededAnswerDoesNotReturn(t *testing.T) {
+	s := newSite(t)
+	a, b := on("m1", host{Host: "a"}), on("m2", host{Host: "b"})
+	s.ask("infra/audit", 5, a, b)
+	s.ask("infra/patch", 3, a, on("m2", lacks("b", "1", "2", true)))
+	s.ask("infra/patch", 2, on("m1", lacks("a", "1", "2", true)))
+	const superseded = " [unknown] the job with the latest answer no longer asks the host"
+	s.wantHosts("a [security updates]", "b"+superseded)
+
+	s.projects["infra"] = s.projects["infra"][:1]
+	s.wantHosts("a"+superseded, "b"+superseded)
+	s.ask("infra/audit", 1, a, b)
+	s.wantHosts("a [up_to_date]", "b [up_to_date]")
+}
