@@ -64,7 +64,7 @@ func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warn
 	}
 	hasPackages, packagesErr := rb.involvesPackages(ctx, s)
 	if hasPackages {
-		warnings = append(warnings, "A rollback does not downgrade packages, unless the playbook names their versions. "+
+		warnings = append(warnings, "A rollback does not downgrade packages, unless the playbook names their versions and sets allow_downgrade. "+
 			"It leaves out upgrades to other versions than that release installed.")
 	}
 	return warnings, errors.Join(olderErr, err, packagesErr)
