@@ -37,6 +37,10 @@ func checkRemovalOptions(opt *agentOptions, args, words []string) error {
 	if opt.Action == releaseUndo && opt.Rollout == "" || len(opt.Rollout) > wire.MaxText {
 		return cli.UsageError("volant agent release-undo requires --rollout with the ID of a rollout")
 	}
+	namesRevoke := slices.Contains(args, "--revoke") || slices.Contains(args, "--revoke=")
+	if opt.Action == "keys" && namesRevoke && opt.Revoke == "" {
+		return cli.UsageError("--revoke requires the fingerprint or name of a controller, or all")
+	}
 	if !opt.removes() && opt.Action != "doctor" {
 		return nil
 	}
