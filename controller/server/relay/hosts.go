@@ -25,7 +25,7 @@ import (
 type Hosts struct {
 	DB  *store.DB
 	Log *slog.Logger
-	// Changed is called after hosts were added or removed.
+	// Changed is called after hosts were added, changed or removed.
 	Changed func()
 	// Projects has the projects and jobs that links and hosts can name. It may be nil if they name none.
 	Projects *projects.Manager
@@ -154,6 +154,11 @@ func (h *Hosts) update(ctx context.Context, known, host model.EnrolledHost) {
 		err := h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
 		if stored = err == nil; !stored {
 			h.Log.Warn("Updating an enrolled host failed and will be retried", "host", known.Name, "error", err)
+		}
+
+		variablesDiffer := known.Address != host.Address || known.System != host.System
+		if stored && variablesDiffer {
+			h.Changed()
 		}
 	}
 	h.mu.Lock()

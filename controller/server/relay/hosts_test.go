@@ -50,8 +50,13 @@ func TestEnrolledHostIsAdmittedWhileTheDatabaseIsBusy(t *testing.T) {
 				if err := db.Update(t.Context(), func(*store.Tx) error { connect("192.0.2.2:1"); return nil }); err != nil {
 					t.Fatal(err)
 				}
+				announced := false
+				h.Changed = func() { announced = true }
 				if c.later != "" {
 					connect(c.later)
+				}
+				if moved := c.want == "192.0.2.3"; announced != moved {
+					t.Errorf("expected an inventory update: %v, got %v", moved, announced)
 				}
 				canceled, cancel := context.WithCancel(t.Context())
 				cancel()
