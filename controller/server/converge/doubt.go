@@ -83,7 +83,8 @@ type FollowObstacle struct {
 }
 
 // FollowObstacles returns the obstacles by host, whether or not a secret has changed, since another
-// job may notice the change first. It leaves out offline hosts, which may never return.
+// job may notice the change first. It leaves out hosts that are only offline, which may never
+// return. Their other obstacles count, since all hosts are offline when the server starts.
 func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 	d := &decider{Facts: f, Decision: Decision{State: state}}
 	_, stopped := state[""]
@@ -99,8 +100,13 @@ func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 		if why == whyOffline && !d.InWindow { // its return would change nothing
 			why = whyOutsideWindows
 		}
+
 		doubt := d.Doubts[host]
-		if !d.lacks(c) && (why == "" || why == whyOutsideWindows) {
+		released := d.History.Released
+		keepsOtherRevision := released != nil && !applied.Of(released.ID) && !d.lacks(c)
+		waitsForUser := keepsOtherRevision || doubt.Blocked || doubt.Claimed
+		waitsAfterReturn := why == whyOffline && waitsForUser
+		if !d.lacks(c) && (why == "" || why == whyOutsideWindows || waitsAfterReturn) {
 			doubt.Needs = append(slices.Clone(doubt.Needs), model.FollowSecrets)
 			why = cmp.Or(d.doubtObstacle(doubt, applied), why)
 		}
@@ -108,9 +114,7 @@ func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 			continue
 		}
 
-		released := d.History.Released
-		keepsOtherRevision := released != nil && !applied.Of(released.ID) && !d.lacks(c)
-		isStuck := d.Held[host] != nil || applied.Open || keepsOtherRevision || stopped || doubt.Blocked || doubt.Claimed
+		isStuck := d.Held[host] != nil || applied.Open || stopped || waitsForUser
 		obstacles[host] = FollowObstacle{
 			Job: d.fullName(), Host: host, Why: why,
 			NeedsUser: isStuck && d.Rollout == 0, Window: why == whyOutsideWindows,

@@ -255,3 +255,18 @@ func TestHostIsVisibleOnceItHasConvergedAndWhileItServes(t *testing.T) {
 		}
 	}
 }
+
+func TestOfflineHostKeepsItsFollowObstacle(t *testing.T) {
+	j := newJob(t)
+	j.Follow = []string{model.FollowSecrets}
+	j.enroll("canary", "plain")
+	j.expect(0, "canary", "plain")
+	j.end()
+	j.run(revision.Event{Revision: "b", Applied: []string{"canary"}})
+	j.expect(0)
+
+	clear(j.Connected)
+	if got := FollowObstacles(j.state, j.Facts); len(got) != 1 || !got["canary"].NeedsUser {
+		t.Errorf("expected only canary to wait for a user, got %+v", got)
+	}
+}

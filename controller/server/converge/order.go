@@ -22,6 +22,9 @@ type Other struct {
 	Rejected map[string]bool
 	// After are the jobs that it comes after, as PROJECT/JOB.
 	After []string
+	// UnreleasedSecrets are those that it will follow once it has a release. Its hosts may have
+	// them already, as after the job was renamed.
+	UnreleasedSecrets []string
 }
 
 func (d *decider) fullName() string { return d.Project + "/" + d.Job }
