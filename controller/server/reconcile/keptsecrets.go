@@ -137,8 +137,10 @@ func (e *evidence) followWithKept(f converge.Facts, awaited map[string][]string)
 func (s secretSharing) awaitUnkept(e *evidence, f *converge.Facts) {
 	for _, name := range slices.Sorted(maps.Keys(e.now.Secrets)) {
 		present := secretValue{name, e.now.Secrets[name]}
-		_, inOwnJob := e.memory.secretUse.values[present]
-		isInUse := inOwnJob || len(s.jobsSharing(*f, present)) > 1
+		isInUse := slices.ContainsFunc(s.jobsSharing(*f, present), func(job string) bool {
+			_, hasValue := s.memoryOf(job).secretUse.values[present]
+			return hasValue
+		})
 		lacksValue := !isInUse && !e.keepsEarlier(name) && e.namesSecret(name)
 		if !lacksValue || s.sharedObstacle(*f, present).Why == "" {
 			continue

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,6 +25,9 @@ func otherOf(project string, j *jobs.Job, state converge.State, history revision
 	}
 	for _, earlier := range j.After {
 		o.After = append(o.After, project+"/"+earlier.Value)
+	}
+	if len(history.Releases) == 0 && slices.Contains(j.Converge.Follow, model.FollowSecrets) {
+		o.UnreleasedSecrets = slices.Sorted(maps.Values(j.Secrets))
 	}
 	return o
 }

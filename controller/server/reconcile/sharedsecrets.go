@@ -15,6 +15,8 @@ import (
 
 const waitSharedSecret = "The secret is shared with %s, which cannot follow it yet. In %s: %s"
 
+const whyUnreleased = "The job has no release. Run it."
+
 // secretUse is what the hosts of a job have got. It is empty unless the job follows secrets.
 type secretUse struct {
 	values  map[secretValue]valueUse
@@ -40,7 +42,8 @@ func (e *evidence) secretUse(obstacles map[string]converge.FollowObstacle) secre
 	names := slices.AppendSeq(slices.Clone(e.memory.secrets), maps.Keys(e.memory.kept))
 	for _, host := range slices.Sorted(maps.Keys(e.history.Hosts)) {
 		row, listed := e.rows[host]
-		if !listed || row.State == model.ConvergenceDeparted || row.Unselected {
+		isGone := !listed && len(e.history.Releases) > 0 // only a release lists the hosts
+		if isGone || row.State == model.ConvergenceDeparted || row.Unselected {
 			continue
 		}
 
@@ -148,6 +151,9 @@ func (s secretSharing) sharedObstacle(f converge.Facts, present secretValue) (o 
 			}
 
 			next := longerObstacle(use.values[value].obstacle, use.values[secretValue{name: value.name}].obstacle)
+			if mayHaveSecret(f, job, value.name) {
+				next = converge.FollowObstacle{Job: job, Host: "a new or renamed job", Why: whyUnreleased, NeedsUser: true}
+			}
 			mayNeverOverlap := len(own.windows) > 0 && !slices.Equal(own.windows, use.windows)
 			if next.Window && mayNeverOverlap {
 				next.Why += " The jobs have different windows, so run both."
@@ -159,14 +165,20 @@ func (s secretSharing) sharedObstacle(f converge.Facts, present secretValue) (o 
 	return o
 }
 
-// jobsSharing returns the job of f, and the jobs with a value that after connects to it.
+// mayHaveSecret reports whether the hosts of a job may have any value of a secret.
+func mayHaveSecret(f converge.Facts, job, name string) bool {
+	return slices.Contains(f.Others[job].UnreleasedSecrets, name)
+}
+
+// jobsSharing returns the job of f, and the jobs that after connects to it and may have a value.
 func (s secretSharing) jobsSharing(f converge.Facts, value secretValue) []string {
 	sharing := []string{f.Project + "/" + f.Job}
 	for i := 0; i < len(sharing); i++ {
 		for _, pair := range f.OrderedPairs(sharing[i]) {
 			for _, job := range []string{pair.Earlier, pair.Later} {
 				_, hasValue := s.memoryOf(job).secretUse.values[value]
-				if hasValue && !slices.Contains(sharing, job) {
+				shares := hasValue || mayHaveSecret(f, job, value.name)
+				if shares && !slices.Contains(sharing, job) {
 					sharing = append(sharing, job)
 				}
 			}

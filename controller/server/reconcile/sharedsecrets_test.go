@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"volant/controller/server/converge"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
 )
 
 func TestSharedSecretWaitsUntilAllJobsCanFollow(t *testing.T) {
@@ -46,5 +49,31 @@ func TestSharedSecretWaitsUntilAllJobsCanFollow(t *testing.T) {
 		if got := f.Doubts["h"]; (got.Wait != "") != c.waits || got.Blocked != c.blocked {
 			t.Errorf("%s: expected waiting %v and blocked %v, got %+v", c.name, c.waits, c.blocked, got)
 		}
+	}
+}
+
+func TestSharedSecretWaitsForRenamedJob(t *testing.T) {
+	use := secretUse{values: map[secretValue]valueUse{{"pw", "old"}: {}, {"key", "old"}: {}}}
+	rc := &Service{memories: map[string]*jobMemory{"p/lb": {secretUse: use}}}
+	renamed := &jobs.Job{Secrets: map[string]string{"password": "pw"}}
+	renamed.Converge.Follow = []string{model.FollowSecrets}
+	f := converge.Facts{Project: "p", Job: "lb", Others: map[string]converge.Other{
+		"p/lb":  {After: []string{"p/app"}},
+		"p/app": otherOf("p", renamed, nil, revision.History{}, survey{}),
+	}}
+
+	for name, waits := range map[string]bool{"pw": true, "key": false} {
+		got := secretSharing{memoryOf: rc.memoryOf}.sharedObstacle(f, secretValue{name, "new"})
+		if got.NeedsUser != waits {
+			t.Errorf("%s: expected waiting %v, got %+v", name, waits, got)
+		}
+	}
+}
+
+func TestUnreleasedJobHasSecretUse(t *testing.T) {
+	e := &evidence{job: &jobs.Job{}, memory: &jobMemory{secrets: []string{"pw"}}}
+	e.history.Hosts = map[string]revision.Applied{"h": {Incomplete: true}}
+	if got := e.secretUse(nil).values; len(got) != 1 {
+		t.Errorf("expected the host of the first rollout to count, got %v", got)
 	}
 }
