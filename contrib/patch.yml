@@ -225,9 +225,9 @@
 
         all=$(upgrades $unlocked) || exit
         if held=$(printf '%s\n' $all | grep . | grep -vxF "$possible"); then
-          fixes=$(upgrades $unlocked --security $held) || exit
+          fixes=$(query $unlocked updateinfo list --security $held) || exit
           printf 'held %s\n' $held
-          for name in $fixes; do echo "security $name"; done
+          echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/security \1/p'
         fi
 
         # Without advisories, as on CentOS Stream, dnf finds no security update and reports success.
@@ -277,7 +277,8 @@
         hidden=$(offered '--setopt=*.priority=99' | grep -xF "$pending") && hidden=$(echo "$hidden" | grep -vxF "$(offered)")
         [ -n "$skipped$hidden" ] || exit 0
         printf 'held %s\n' $skipped $hidden
-        dnf -qy repoquery --upgrades --security --qf='security %{name}\n' $skipped $hidden
+        fixes=$(dnf -qy updateinfo list --security $skipped $hidden) || exit  # repoquery also counts installed fixes
+        echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/security \1/p'
       register: dnf_left
       changed_when: false
       when: not uses_apt | bool and not ansible_check_mode

@@ -288,9 +288,10 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	if after := h.MustExec("h1", listCache); after != cache {
 		t.Errorf("expected the plan to leave dnf's cache, got\n%s\ninstead of\n%s", after, cache)
 	}
+	// The advisory for the installed version of "held" does not make its update a security update.
 	repository.Publish(
 		harness.Package{Name: "fixed", Version: "2", Security: true}, harness.Package{Name: "fixed", Version: "3"},
-		harness.Package{Name: "held", Version: "2"},
+		harness.Package{Name: "held", Version: "1", Security: true}, harness.Package{Name: "held", Version: "2"},
 	)
 	h.MustExec("h1", "dnf -q --refresh makecache")
 	before := h.files()
