@@ -304,9 +304,15 @@
         }
         with_old_script() {
           interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
+          with_value='(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$'
           grep -lszE "$interpreter" /proc/[0-9]*/cmdline | cut -d / -f 3 | while read -r pid; do
-            file=$(tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" 'NR == 1 && $0 !~ name { exit } NR > 1 && !/^-/ { print; exit }')
-            case $file in [!/]* | /tmp/* | /var/tmp/* | /dev/* | /run/*) continue ;; esac
+            file=$(tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" -v with_value="$with_value" '
+              NR == 1 { if ($0 !~ name) exit; program = $0; next }
+              $0 == "-m" || $0 == "-" { exit }
+              (program " " $0) ~ with_value { getline; next }
+              !/^-/ { print; exit }')
+            case $file in [!/]*) file=$(realpath -ms "$(readlink "/proc/$pid/cwd")/$file") ;; esac
+            case $file in /tmp/* | /var/tmp/* | /dev/* | /run/*) continue ;; esac
             ticks=$(started "$pid")
             [ -f "/proc/$pid/root$file" ] && created=$(stat -L -c %W "/proc/$pid/root$file") || continue
             if [ "$created" -gt $((booted + ticks / $(getconf CLK_TCK) + 1)) ] && [ "$created" -le "$(date +%s)" ]; then echo "$pid"; fi

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +19,9 @@ const (
 )
 
 var interpreter = regexp.MustCompile(`^((platform-)?python|perl|ruby|node|php|java)[0-9.]*$`)
+
+// optionWithValue matches an interpreter and an option whose value is the next argument.
+var optionWithValue = regexp.MustCompile(`(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$`)
 
 // replacedScript returns the script or JAR file of the process in dir if that file was created
 // after the process started. Interpreters do not map these files as code.
@@ -43,18 +45,38 @@ func replacedScript(dir string) string {
 	return ""
 }
 
-// scriptOf returns the first operand of an interpreter if it is an absolute path, or else "".
+// scriptOf returns the absolute path of the script of the process in dir, or "" if it has none.
 func scriptOf(dir string) string {
 	command, err := readHead(dir + "/cmdline")
 	args := strings.Split(command, "\x00")
 	if err != nil || !interpreter.MatchString(filepath.Base(args[0])) {
 		return ""
 	}
-	operands := slices.DeleteFunc(args[1:], func(arg string) bool { return strings.HasPrefix(arg, "-") })
-	if len(operands) == 0 || !filepath.IsAbs(operands[0]) {
+	script := firstOperand(args)
+	if script == "" || filepath.IsAbs(script) {
+		return script
+	}
+	workingDir, err := os.Readlink(dir + "/cwd")
+	if err != nil {
 		return ""
 	}
-	return operands[0]
+	return filepath.Join(workingDir, script)
+}
+
+// firstOperand returns the argument after the options in the command line of an interpreter. It
+// returns "" if the interpreter runs a module or its standard input.
+func firstOperand(args []string) string {
+	for i := 1; i < len(args); i++ {
+		switch arg := args[i]; {
+		case arg == "-m", arg == "-":
+			return ""
+		case optionWithValue.MatchString(args[0] + " " + arg):
+			i++
+		case !strings.HasPrefix(arg, "-"):
+			return arg
+		}
+	}
+	return ""
 }
 
 // startTime returns when the process in dir started, in seconds since 1970.
