@@ -158,6 +158,9 @@ func term(words []word) (Term, error) {
 		if err != nil {
 			return t, err
 		}
+		if strings.Contains(t.Value, ",") {
+			return t, fmt.Errorf("%s is a list: ask for one name at a time", short(t.Value))
+		}
 		return t, rejectAdvisory(t.Value)
 	}
 	first := strings.ToLower(words[0].text)

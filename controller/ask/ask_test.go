@@ -47,6 +47,7 @@ func TestParseReturnsTermsOrError(t *testing.T) {
 		"x at least 1-1.el9.x86_64":     "leave out the architecture",
 		"x < 1-1_amd64.deb":             "leave out the architecture",
 		"updates contains CVE-2024-1":   "names an advisory",
+		"updates contains curl,openssl": "is a list",
 		"RHSA-2024:1 is there":          "names an advisory",
 		"x is 3.*":                      "starts with a digit",
 		"nginx is not running":          "starts with a digit",
