@@ -354,7 +354,7 @@
           unit=$(sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$pid/cgroup" | head -n 1)
           case $unit in user@*) unit=$(sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,$unit/\2,p" "/proc/$pid/cgroup" | head -n 1) ;; esac
           case $unit in
-            '' | volant-agent*) continue ;;
+            '' | volant-agent* | user@*/volant-agent*) continue ;;
             dbus.service | dbus-broker.service | gdm.service | gdm3.service | lightdm.service | sddm.service)
               echo "reboot $unit cannot be restarted"
               continue ;;
