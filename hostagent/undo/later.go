@@ -28,6 +28,8 @@ type laterChange struct {
 	// incidental says that a package or another process made it, and not a task.
 	incidental bool
 	stamp      [3]int64 // of a file
+	// overrides says that it replaced the change of another later run.
+	overrides bool
 }
 
 // readLater reads from the plain parts of the logs what other runs changed after a time.
@@ -59,9 +61,12 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64, 
 				return
 			}
 			add := func(s subject, stamp [3]int64, incidental bool) {
-				if changes[s].time <= h.Time {
+				if last := changes[s]; last.time <= h.Time {
 					undo := h.Undo || strings.HasPrefix(h.Author.Task, "Undo run ") // the task of an undo in 0.3.0
-					changes[s] = laterChange{run: h.Author.Run, time: h.Time, undo: undo, incidental: incidental, stamp: stamp}
+					changes[s] = laterChange{
+						run: h.Author.Run, time: h.Time, undo: undo, incidental: incidental, stamp: stamp,
+						overrides: last.run != "" && last.run != h.Author.Run && !last.undo,
+					}
 				}
 			}
 			for _, b := range h.Files {
@@ -91,6 +96,9 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	for s, c := range changes {
 		if s.kind == wire.ChangeFile && !c.incidental {
 			p.runs[c.run].standing = true
+			if c.overrides { // even if it went back to the state that this run left
+				keepForLater(p, s, c.run)
+			}
 		}
 	}
 	rank := func(s subject) int { // services and configuration come first, since only so many are examined

@@ -69,16 +69,21 @@ func (all runSummaries) rewriters(own string) map[subject]string {
 // equal the one that this run left, yet it is the later run's.
 func keepRewritten(p *plan) {
 	for s, run := range p.runs.rewriters(p.sim.req.Run) {
-		i, ok := p.index[s]
-		if !ok || p.host.Lockout {
-			continue
-		}
+		keepForLater(p, s, run)
+	}
+}
 
-		it := &p.host.Items[i]
-		restorable := it.Origin == decide.ThisStore && !it.Done && it.Obstacle == nil
-		if restorable && !it.Cycled && !it.Packaged {
-			obstruct(p, i, conflict("the later run "+run+" changed it"))
-			it.Run = run
-		}
+// keepForLater makes a resource that could be restored a conflict with a later run.
+func keepForLater(p *plan, s subject, run string) {
+	i, ok := p.index[s]
+	if !ok || p.host.Lockout {
+		return
+	}
+
+	it := &p.host.Items[i]
+	restorable := it.Origin == decide.ThisStore && !it.Done && it.Obstacle == nil
+	if restorable && !it.Cycled && !it.Packaged {
+		obstruct(p, i, conflict("the later run "+run+" changed it"))
+		it.Run = run
 	}
 }

@@ -50,3 +50,18 @@ func TestRepeatedUndoLeavesWhatALaterRunWroteAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestUndoLeavesWhatLaterRunsChangedAndChangedBack(t *testing.T) {
+	h := newHost(t)
+	h.put("conf", "old")
+	for _, step := range [][2]string{{"run", "one"}, {"second", "two"}, {"third", "one"}} {
+		h.next(step[0])
+		h.write("conf", step[1])
+	}
+	h.next("")
+
+	h.undo("run", "conf conflict")
+	for _, run := range []string{"third", "second", "run"} {
+		h.undo(run, "conf restored")
+	}
+}
