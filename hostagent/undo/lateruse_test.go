@@ -106,3 +106,37 @@ func TestServiceWithoutIPv6LoopbackHasNotMoved(t *testing.T) {
 		}
 	}
 }
+
+func TestLastSudoRuleStays(t *testing.T) {
+	const rule = "root ALL=(ALL) NOPASSWD: ALL"
+	for later, want := range map[string]string{"": "", rule: "", "# " + rule: "sudoers.d/new", "root ALL=(ALL) ALL": "sudoers.d/new"} {
+		h := newHost(t)
+		h.put("sudoers.d/old", "")
+		h.write("sudoers.d/new", rule)
+		if later != "" {
+			time.Sleep(20 * time.Millisecond) // the times of files are coarse
+			h.put("sudoers.d/old", later)
+		}
+		req := h.request("run")
+		req.Logins = []string{"root"}
+		p := planOf(h, req)
+		addLastSudoRules(p, h.path("sudoers"))
+		p.decide(t.Context())
+		if got := keptBy(h, p); got != want {
+			t.Errorf("%q: expected %q to stay, got %q", later, want, got)
+		}
+	}
+}
+
+func TestNewerConfigurationUsesAModule(t *testing.T) {
+	for later, want := range map[string]bool{"location / { echo hi; }": true, "# echo hi;": false, "listen 80;": false} {
+		h := newHost(t)
+		h.put("echo.so", "\x00echo\x00")
+		h.put("web/later", later)
+		h.write("web/own", "echo hi;")
+		got := userOfModule(planOf(h, h.request("run")), h.path("echo.so"), h.path("web"), 0)
+		if (got != "") != want {
+			t.Errorf("%q: expected a user: %v, got %q", later, want, got)
+		}
+	}
+}

@@ -81,6 +81,8 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	if u.h.isUndo() { // after other runs, a service that stays down has to stop the later batches
 		addUninstalledServices(p)
 	}
+	addUsedWebModules(ctx, p)
+	addLastSudoRules(p, "/etc/sudoers")
 	p.addEvidence(ctx)
 	p.addUnproven()
 	p.addLaterNeeds(ctx, d, log)
