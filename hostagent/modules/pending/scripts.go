@@ -3,12 +3,13 @@ package pending
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/lazyregexp"
 )
 
 const (
@@ -18,10 +19,10 @@ const (
 	startField = 19
 )
 
-var interpreter = regexp.MustCompile(`^((platform-)?python|perl|ruby|node|php|java)[0-9.]*$`)
+var interpreter = lazyregexp.New(`^((platform-)?python|perl|ruby|node|php|java)[0-9.]*$`)
 
 // optionWithValue matches an interpreter and an option whose value is the next argument.
-var optionWithValue = regexp.MustCompile(`(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$`)
+var optionWithValue = lazyregexp.New(`(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$`)
 
 // replacedScript returns the script or JAR file of the process in dir if that file was created
 // after the process started. Interpreters do not map these files as code.
@@ -86,11 +87,11 @@ func startTime(dir string) (seconds int64, known bool) {
 	if err != nil || len(fields) <= startField {
 		return 0, false
 	}
-	system, err := os.ReadFile(filepath.Dir(dir) + "/stat")
+	system, err := readHead(filepath.Dir(dir) + "/stat")
 	if err != nil {
 		return 0, false
 	}
-	_, boot, _ := strings.Cut(string(system), "\nbtime ")
+	_, boot, _ := strings.Cut(system, "\nbtime ")
 	boot, _, _ = strings.Cut(boot, "\n")
 	booted, bootErr := strconv.ParseInt(boot, 10, 64)
 	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
