@@ -51,6 +51,7 @@ func chooseAlgorithms(list string, good, weak []string) algorithms {
 type offer struct {
 	kex, ciphers, macs, hostKeys, userKeys algorithms
 	authorities                            []string // that may have signed a certificate; nil: any that the library takes
+	configured                             offerKey // the lists of the ssh program
 }
 
 // offerKey holds the settings that determine an offer.
@@ -62,18 +63,50 @@ func (s *Shared) offer(a *sshconfig.Answer) offer {
 		a.First("kexalgorithms"), a.First("ciphers"), a.First("macs"), a.First("hostkeyalgorithms"), a.First("pubkeyacceptedalgorithms"),
 		a.First("casignaturealgorithms"),
 	}
+	configured := key
 	if a.Default("ciphers") { // AES-GCM costs the built-in client less than ssh's first choice
 		key.ciphers = ""
 	}
 	if a.Default("kexalgorithms") {
 		key.kex = withMLKEM(key.kex)
 	}
-	if o, ok := s.offers.Load(key); ok {
-		return o.(offer) //nolint:forcetypeassert // nothing else is stored
+	cached, ok := s.offers.Load(key)
+	if !ok {
+		cached = key.choose()
+		s.offers.Store(key, cached)
 	}
-	o := key.choose()
-	s.offers.Store(key, o)
+	o := cached.(offer) //nolint:forcetypeassert // nothing else is stored
+	o.configured = configured
 	return o
+}
+
+// Algorithms returns all that a new login may offer, with the built-in client or the ssh program,
+// by the keywords of ssh_config. It omits lists that depend on unknown defaults of the program.
+func (c *Client) Algorithms() map[string][]string {
+	if c.s.proxyCommand != "" { // the proxy may log in with its own client
+		return nil
+	}
+
+	lists := map[string][]string{}
+	add := func(keyword, configured string, builtin algorithms) {
+		explicit := configured != "" && configured[0] != '-' && !strings.ContainsAny(configured, "+^*?")
+		if !explicit {
+			return
+		}
+		names := slices.Concat(strings.Split(configured, ","), builtin.offered)
+		if slices.Contains(builtin.offered, ssh.KeyExchangeCurve25519) { // the library adds its old name
+			names = append(names, ssh.KeyExchangeCurve25519+"@libssh.org")
+		}
+		slices.Sort(names)
+		lists[keyword] = slices.Compact(names)
+	}
+
+	o := &c.s.offer
+	add("kexalgorithms", o.configured.kex, o.kex)
+	add("ciphers", o.configured.ciphers, o.ciphers)
+	add("macs", o.configured.macs, o.macs)
+	add("hostkeyalgorithms", o.configured.hostKeys, o.hostKeys)
+	return lists
 }
 
 // withMLKEM puts ML-KEM first in ssh's default list of key exchanges. Before OpenSSH 9.9, the only

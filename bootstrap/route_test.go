@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -22,6 +23,15 @@ func TestCiphersFollowConfig(t *testing.T) {
 		if err != nil || r.s.offer.ciphers.offered[0] != tc.want {
 			t.Errorf("%s %s: %v, %v", tc.host, tc.args, r.s.offer.ciphers.offered, err)
 		}
+	}
+}
+
+func TestAlgorithmsCoverBothClients(t *testing.T) {
+	o := offerKey{}.choose()
+	o.configured = offerKey{ciphers: "aes256-cbc", macs: "+hmac-md5"}
+	got := (&Client{s: &settings{offer: o}}).Algorithms()
+	if len(got) != 1 || !slices.Contains(got["ciphers"], "aes256-cbc") || !slices.Contains(got["ciphers"], ssh.CipherAES128GCM) {
+		t.Errorf("expected only the ciphers of both clients, got %v", got)
 	}
 }
 

@@ -55,6 +55,9 @@ type LockoutRequest struct {
 	Connection string `json:"connection,omitempty"`
 	// Passwordless says that the controller has no SSH password for the login.
 	Passwordless bool `json:"passwordless,omitempty"`
+	// Algorithms has all that the login's SSH client may offer, by sshd's options in lower case.
+	// A missing list is unknown.
+	Algorithms map[string][]string `json:"algorithms,omitempty"`
 	// Server is the URL of the server that started the run, for the verdict.
 	Server string `json:"server,omitempty"`
 }
@@ -81,7 +84,10 @@ type LockoutReply struct {
 	CannotRestart bool `json:"cannot_restart,omitempty"`
 	// Denied adds to CannotRestart that sshd would start, and then refuse the login.
 	Denied bool `json:"denied,omitempty"`
-	// Warnings answer LockoutArm with what a revert could not restore on this host.
+	// Firewall adds to Denied that it is the firewall that would refuse the login, once reloaded.
+	Firewall bool `json:"firewall,omitempty"`
+	// Warnings answer LockoutArm with what a revert could not restore on this host, and
+	// LockoutDisarm with what the login has not tested.
 	Warnings []string `json:"warnings,omitempty"`
 	// Recipient, Tracked and Program answer LockoutArm. The first two are to be added to UndoScope.
 	// Program is the guard's copy of the agent, which every user can run.

@@ -45,7 +45,12 @@ func (f *Fleet) Lockout(ctx context.Context, t Target, home, program string, r *
 		return nil, err
 	}
 	defer ssh.Close() //nolint:errcheck // the reply tells the result
-	return CallLockout(ctx, ssh.Run, home, program, r)
+
+	request := *r
+	if client, ok := ssh.(*bootstrap.Client); ok && r.Op != wire.LockoutRenew {
+		request.Algorithms = client.Algorithms()
+	}
+	return CallLockout(ctx, ssh.Run, home, program, &request)
 }
 
 // ErrNoProgram means that a login succeeded, but could not run the agent's program.
@@ -70,7 +75,11 @@ func CallLockout(ctx context.Context, run func(context.Context, string, io.Reade
 	if out.Code == 127 && bytes.Contains(out.Stderr, []byte("/bin/volant-agent")) {
 		return nil, fmt.Errorf("%w in %s", ErrNoProgram, home)
 	}
-	return nil, fmt.Errorf("the login's command exited with status %d: %.300s", out.Code, strings.TrimSpace(string(out.Stderr)+string(out.Stdout)))
+
+	stdout := bytes.TrimSpace(out.Stdout)
+	lastLine := stdout[bytes.LastIndexByte(stdout, '\n')+1:] // PAM prints the MOTD before its reason
+	cause := strings.TrimSpace(fmt.Sprintf("%.300s %.300s", bytes.TrimSpace(out.Stderr), lastLine))
+	return nil, fmt.Errorf("the login's command exited with status %d: %s", out.Code, cause)
 }
 
 // AskLockout sends a request as a sub-task.

@@ -20,6 +20,8 @@ type login struct {
 	locked bool     // see host.passwordLocked
 	groups []string // nil if they are unknown
 	client netip.Addr
+
+	algorithms map[string][]string // see wire.LockoutRequest
 }
 
 // sshdSettings returns the login of a request, and the settings that sshd would have for it after
@@ -29,7 +31,7 @@ func (h *host) sshdSettings(ctx context.Context, r wire.LockoutRequest) (login, 
 	if !c.Client.IsValid() {
 		return login{}, ""
 	}
-	l := login{name: h.nameOf(ctx, r.UID), root: r.UID == 0, client: c.Client}
+	l := login{name: h.nameOf(ctx, r.UID), root: r.UID == 0, client: c.Client, algorithms: r.Algorithms}
 	if l.name == "" {
 		return l, ""
 	}
@@ -75,6 +77,10 @@ func (l login) deniedBy(settings string) []string {
 		return slices.ContainsFunc(l.groups, func(group string) bool { return matchesWildcards(pattern, group) })
 	}
 	confines := func(dir string) bool { return dir != "none" && dir != "/" }
+	lacks := func(option string) bool { return values[option] != nil && len(l.usableAlgorithms(values, option)) == 0 }
+	needsMAC := !slices.ContainsFunc(l.usableAlgorithms(values, "ciphers"), func(cipher string) bool {
+		return strings.Contains(cipher, "-gcm") || strings.Contains(cipher, "-poly1305")
+	})
 
 	denies := map[string]bool{
 		"DenyUsers":        slices.ContainsFunc(values["denyusers"], isUser),
@@ -87,9 +93,21 @@ func (l login) deniedBy(settings string) []string {
 		"ForceCommand":     slices.ContainsFunc(values["forcecommand"], allowsNoCommand),
 		"ChrootDirectory":  slices.ContainsFunc(values["chrootdirectory"], confines),
 		"UsePAM no":        l.locked && slices.Contains(values["usepam"], "no"),
+
+		"Ciphers":           lacks("ciphers"),
+		"MACs":              lacks("macs") && needsMAC,
+		"KexAlgorithms":     lacks("kexalgorithms") && !slices.Contains(values["gssapikeyexchange"], "yes"),
+		"HostKeyAlgorithms": lacks("hostkeyalgorithms"),
 	}
 	maps.DeleteFunc(denies, func(_ string, denied bool) bool { return !denied })
 	return slices.Sorted(maps.Keys(denies))
+}
+
+// usableAlgorithms returns the algorithms in one of sshd's lists that the client may offer.
+func (l login) usableAlgorithms(values map[string][]string, option string) []string {
+	list, offered := strings.Join(values[option], ","), l.algorithms[option]
+	known := len(offered) > 0 && !strings.ContainsAny(list, "+^*?") && !strings.HasPrefix(list, "-")
+	return slices.DeleteFunc(strings.Split(list, ","), func(name string) bool { return known && !slices.Contains(offered, name) })
 }
 
 // allowsNoCommand reports whether a forced command is known not to run that of the client.

@@ -54,11 +54,23 @@ func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 		return h.keep(ctx, r.Run)
 	}
 	if r.Op == wire.LockoutDisarm {
-		if refusal := h.refuseDisarm(ctx, r); refusal != nil {
-			return refusal, nil
-		}
+		return h.confirm(ctx, r)
 	}
 	return h.apply(ctx, r)
+}
+
+// confirm disarms a guard, unless saved settings would lock the login out.
+func (h *host) confirm(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
+	if refusal := h.refuseDisarm(ctx, r); refusal != nil {
+		return refusal, nil
+	}
+
+	files, state := h.armedState(r.Guard) // disarming removes them
+	reply, err := h.apply(ctx, r)
+	if err == nil && reply.State == wire.LockoutDisarmed && state != nil {
+		reply.Warnings = h.untestedFiles(ctx, files, state)
+	}
+	return reply, err
 }
 
 // refuseDisarm returns the reply for a guard that must stay armed, or nil. It takes no lock, so
@@ -76,7 +88,8 @@ func (h *host) refuseDisarm(ctx context.Context, r wire.LockoutRequest) *wire.Lo
 	}
 
 	l, settings := h.sshdSettings(ctx, r)
-	if err := g.checkListening(parseConnection(r.Connection), listenAddresses(settings)); err != nil {
+	c, listens := parseConnection(r.Connection), listenAddresses(settings)
+	if err := g.checkListening(c, listens); err != nil {
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: err.Error(), CannotRestart: true, Denied: true}
 	}
 	for _, option := range l.deniedBy(settings) {
@@ -87,6 +100,9 @@ func (h *host) refuseDisarm(ctx context.Context, r wire.LockoutRequest) *wire.Lo
 	if g.SSHD.Authenticates && !h.mayAuthenticate(r, l.name, settings) {
 		const reason = "its configuration has no authentication method for which the login has a password or an accepted key"
 		return &wire.LockoutReply{State: wire.LockoutArmed, Error: reason, CannotRestart: true, Denied: true}
+	}
+	if err := g.checkFirewalld(ctx, c, listens); err != nil {
+		return &wire.LockoutReply{State: wire.LockoutArmed, Error: err.Error(), CannotRestart: true, Denied: true, Firewall: true}
 	}
 	return nil
 }
@@ -229,6 +245,7 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 	private := g.file(gate.Private(g.Recipient))
 	err = errors.Join(
 		g.disk.write(g.file(identityFile), []byte(identity.String()), 0o600),
+		g.writeJSON(g.file(savedFile), g.readSaved(), 0o600),
 		os.Mkdir(private, 0o700),
 		os.Chmod(private, os.ModeSticky|0o777),
 		g.disk.write(g.file(gate.Open), nil, 0o644),

@@ -18,6 +18,7 @@ const (
 	liveFile     = "live.json"
 	wantedFile   = "wanted.json" // liveFile with what others have added since
 	leftFile     = "left.json"   // see leftNetwork
+	savedFile    = "saved.json"  // see saved
 	identityFile = "identity"
 )
 

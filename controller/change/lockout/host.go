@@ -53,7 +53,8 @@ type rejection struct{ error }
 // cannotRestart is the reason why the sshd that has accepted a login could not start again.
 type cannotRestart struct {
 	error
-	denied bool // it would start, and refuse the login
+	denied   bool // it would start, and refuse the login
+	firewall bool // the firewall would refuse it instead, once reloaded
 }
 
 // ask sends one request. The caller holds the token of busy.
@@ -72,7 +73,7 @@ func (h *host) ask(ctx context.Context, l *Login, op wire.LockoutOp, within time
 	case reply.State == wire.LockoutBusy:
 		return nil, errBusy
 	case reply.CannotRestart:
-		return nil, cannotRestart{errors.New(shown(reply.Error)), reply.Denied}
+		return nil, cannotRestart{errors.New(shown(reply.Error)), reply.Denied, reply.Firewall}
 	case reply.Rejected:
 		return nil, rejection{errors.New(shown(reply.Error))}
 	}
@@ -127,6 +128,7 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, loginTimeout time
 		cancel()
 		if err == nil {
 			if state, err = h.accept(l, op, reply.State, start.Add(within)); err == nil {
+				h.warn(reply.Warnings)
 				return state, nil
 			}
 		} else if op == wire.LockoutDisarm {
@@ -141,6 +143,15 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, loginTimeout time
 	defer h.mu.Unlock()
 	h.failing = true
 	return "", first
+}
+
+// warn shows each warning of the host once.
+func (h *host) warn(warnings []string) {
+	for _, text := range warnings[:min(len(warnings), maxWarnings)] {
+		if _, repeated := h.k.warned.LoadOrStore(h.name+text, true); !repeated {
+			h.k.opt.Warn(fmt.Sprintf("%s (--revert-on-lockout): %s", h.name, shown(text)))
+		}
+	}
 }
 
 // accept takes the state that the host has reported.
@@ -230,6 +241,9 @@ func (h *host) disarm(ctx context.Context, waiting func(cause error)) error {
 	case errors.Is(err, fleet.ErrNoProgram):
 		line.State = record.LockoutUnconfirmed
 		line.Reason = fmt.Sprintf("The run cannot be confirmed: %s. If the agent was uninstalled, the changes stay. Otherwise the host reverts this run.", err)
+	case restart.firewall:
+		line.State = record.LockoutUnconfirmed
+		line.Reason = fmt.Sprintf("The firewall would refuse the login after a reload, so the host reverts this run: %s", err)
 	case restart.denied:
 		line.State, line.Reason = record.LockoutUnconfirmed, fmt.Sprintf("sshd would refuse the login after a restart, so the host reverts this run: %s", err)
 	case loggedIn:
@@ -253,7 +267,9 @@ func retryWarner(warn func(string)) func(cause error) {
 	var warned sync.Map
 	return func(cause error) {
 		text := "A new login has failed."
-		if _, loggedIn := errors.AsType[cannotRestart](cause); loggedIn {
+		if restart, loggedIn := errors.AsType[cannotRestart](cause); restart.firewall {
+			text = "A new login works, but would fail after a reload of the firewall."
+		} else if loggedIn {
 			text = "A new login works, but would fail after a restart of sshd."
 		}
 		if _, repeated := warned.LoadOrStore(text, true); !repeated {

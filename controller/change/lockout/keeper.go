@@ -193,11 +193,7 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 	if _, err := age.ParseX25519Recipient(reply.Recipient); err != nil || reply.State != wire.LockoutArmed || len(reply.Tracked) > 2 {
 		return errors.New("the host's reply is not valid")
 	}
-	for _, text := range reply.Warnings[:min(len(reply.Warnings), maxWarnings)] {
-		if _, repeated := h.k.warned.LoadOrStore(h.name+text, true); !repeated {
-			opt.Warn(fmt.Sprintf("%s (--revert-on-lockout): %s", h.name, shown(text)))
-		}
-	}
+	h.warn(reply.Warnings)
 	opt.Journal.Put(&journal.Armed{Host: h.name})
 	opt.Journal.Sync()
 	opt.Record(&record.Lockout{Run: opt.Run, Host: h.name, State: record.LockoutArmed})

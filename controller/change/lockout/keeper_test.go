@@ -217,7 +217,7 @@ func TestRetryWarningNamesEachCauseOnce(t *testing.T) {
 	var got []string
 	warn := retryWarner(func(text string) { got = append(got, text) })
 	for range 2 {
-		warn(cannotRestart{errors.New("invalid"), false})
+		warn(cannotRestart{error: errors.New("invalid")})
 		warn(errors.New("timed out"))
 	}
 	if len(got) != 2 || !strings.Contains(got[0], "restart of sshd") || !strings.Contains(got[1], "login has failed") {
