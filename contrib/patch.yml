@@ -302,20 +302,46 @@
             esac
           done
         }
+        absolute() { case $1 in /*) echo "$1" ;; *) realpath -ms -- "$(readlink "/proc/$pid/cwd")/$1" ;; esac; }
+        python_path() {
+          echo .
+          tr '\n\0' ' \n' <"/proc/$pid/environ" | sed -n 's/^PYTHONPATH=//p' | tr : '\n'
+          versioned=$(readlink "/proc/$pid/exe" | sed -E 's,.*/(platform-)?,,')
+          own=$(dirname "$(dirname "$(tr '\0' '\n' <"/proc/$pid/cmdline" | head -n 1)")")
+          if [ "$own" = /usr ]; then own=/usr/local; fi
+          for prefix in "$own" /usr/local /usr; do
+            for lib in "lib64/$versioned" "lib/$versioned" lib/python3; do printf '%s\n' "$prefix/$lib/site-packages" "$prefix/$lib/dist-packages"; done
+          done
+        }
+        code_files() {  # reads lines of "KIND NAME"
+          while read -r kind name; do
+            case $kind:$name in
+              module:*)
+                python_path | while read -r location; do
+                  base=$(absolute "${location:-.}/$name")
+                  for file in "$base/__main__.py" "$base.py"; do if [ -f "/proc/$pid/root$file" ]; then echo "$file"; fi; done
+                done | head -n 1 ;;
+              jar:*[*]) for file in "/proc/$pid/root$(absolute "${name%?}")"/*.jar; do echo "${file#/proc/*/root}"; done ;;
+              *) absolute "$name" ;;
+            esac
+          done
+        }
         with_old_script() {
           interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
           with_value='(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$'
           grep -lszE "$interpreter" /proc/[0-9]*/cmdline | cut -d / -f 3 | while read -r pid; do
-            file=$(tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" -v with_value="$with_value" '
+            tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" -v with_value="$with_value" '
               NR == 1 { if ($0 !~ name) exit; program = $0; next }
-              $0 == "-m" || $0 == "-" { exit }
+              $0 == "-" { exit }
+              $0 == "-m" { getline; gsub(/[.]/, "/"); print "module", $0; exit }
+              /^-(cp|classpath|-class-path)$/ { getline; gsub(/:/, "\njar "); print "jar", $0; exit }
               (program " " $0) ~ with_value { getline; next }
-              !/^-/ { print; exit }')
-            case $file in [!/]*) file=$(realpath -ms "$(readlink "/proc/$pid/cwd")/$file") ;; esac
-            case $file in /tmp/* | /var/tmp/* | /dev/* | /run/*) continue ;; esac
-            ticks=$(started "$pid")
-            [ -f "/proc/$pid/root$file" ] && created=$(stat -L -c %W "/proc/$pid/root$file") || continue
-            if [ "$created" -gt $((booted + ticks / $(getconf CLK_TCK) + 1)) ] && [ "$created" -le "$(date +%s)" ]; then echo "$pid"; fi
+              !/^-/ { print "script", $0; exit }' | code_files | while read -r file; do
+              case $file in /tmp/* | /var/tmp/* | /dev/* | /run/*) continue ;; esac
+              ticks=$(started "$pid")
+              [ -f "/proc/$pid/root$file" ] && created=$(stat -L -c %W "/proc/$pid/root$file") || continue
+              if [ "$created" -gt $((booted + ticks / $(getconf CLK_TCK) + 1)) ] && [ "$created" -le "$(date +%s)" ]; then echo "$pid"; fi
+            done
           done
         }
 
@@ -464,7 +490,9 @@
     - name: Verify that no unit has failed or stopped
       ansible.builtin.assert:
         that: (failing + stopped) | length == 0
-        fail_msg: "Failed or restarting: {{ failing | sort | join(', ') or 'none' }}. Stopped: {{ stopped | sort | join(', ') or 'none' }}."
+        fail_msg: >-
+          Failed or restarting: {{ failing | sort | join(', ') or 'none' }}. Stopped: {{ stopped | sort | join(', ') or 'none' }}.
+          Repair these units, or add them to patch_ignore_failed.
         quiet: true
       when: not ansible_check_mode and units_after.stdout is defined
 

@@ -24,60 +24,130 @@ var interpreter = lazyregexp.New(`^((platform-)?python|perl|ruby|node|php|java)[
 // optionWithValue matches an interpreter and an option whose value is the next argument.
 var optionWithValue = lazyregexp.New(`(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$`)
 
-// replacedScript returns the script or JAR file of the process in dir if that file was created
+// replacedScript returns a script, main module or JAR file of the process in dir that was created
 // after the process started. Interpreters do not map these files as code.
 func replacedScript(dir string) string {
-	script := scriptOf(dir)
-	if script == "" || isBelow(script, temporaryDirs) {
-		return ""
-	}
-	var file unix.Statx_t
-	if err := unix.Statx(unix.AT_FDCWD, dir+"/root"+script, 0, unix.STATX_TYPE|unix.STATX_BTIME, &file); err != nil {
-		return ""
-	}
-	started, known := startTime(dir)
-	if !known || file.Mode&unix.S_IFMT != unix.S_IFREG {
-		return ""
-	}
-	// The start time is rounded down twice. No restart would be later than a time in the future.
-	if created := file.Btime.Sec; created > started+1 && created <= time.Now().Unix() {
-		return script
+	for _, script := range scriptsOf(dir) {
+		if !isBelow(script, temporaryDirs) && isNewerThanProcess(dir, script) {
+			return script
+		}
 	}
 	return ""
 }
 
-// scriptOf returns the absolute path of the script of the process in dir, or "" if it has none.
-func scriptOf(dir string) string {
+func isNewerThanProcess(dir, path string) bool {
+	var file unix.Statx_t
+	if err := unix.Statx(unix.AT_FDCWD, dir+"/root"+path, 0, unix.STATX_TYPE|unix.STATX_BTIME, &file); err != nil {
+		return false
+	}
+	started, known := startTime(dir)
+	if !known || file.Mode&unix.S_IFMT != unix.S_IFREG {
+		return false
+	}
+	// The start time is rounded down twice. No restart would be later than a time in the future.
+	created := file.Btime.Sec
+	return created > started+1 && created <= time.Now().Unix()
+}
+
+// scriptsOf returns the absolute paths of the code named by the command line of the process in dir.
+func scriptsOf(dir string) []string {
 	command, err := readHead(dir + "/cmdline")
 	args := strings.Split(command, "\x00")
 	if err != nil || !interpreter.MatchString(filepath.Base(args[0])) {
-		return ""
+		return nil
 	}
-	script := firstOperand(args)
-	if script == "" || filepath.IsAbs(script) {
-		return script
+	switch option, operand := firstOperand(args); {
+	case operand == "":
+		return nil
+	case option == "-m":
+		return moduleFiles(dir, args[0], operand)
+	case option == "-cp", option == "-classpath", option == "--class-path":
+		return classPathFiles(dir, operand)
+	default:
+		return []string{absolutePath(dir, operand)}
+	}
+}
+
+// firstOperand returns the argument after the options in the command line of an interpreter, and
+// the one before it. Both are empty if the interpreter runs its standard input.
+func firstOperand(args []string) (previous, operand string) {
+	for i := 1; i < len(args) && args[i] != "-"; i++ {
+		switch arg := args[i]; {
+		case optionWithValue.MatchString(args[0] + " " + arg):
+			i++
+		case !strings.HasPrefix(arg, "-"):
+			return args[i-1], arg
+		}
+	}
+	return "", ""
+}
+
+// absolutePath resolves path in the working directory of the process in dir, or returns "".
+func absolutePath(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
 	}
 	workingDir, err := os.Readlink(dir + "/cwd")
 	if err != nil {
 		return ""
 	}
-	return filepath.Join(workingDir, script)
+	return filepath.Join(workingDir, path)
 }
 
-// firstOperand returns the argument after the options in the command line of an interpreter. It
-// returns "" if the interpreter runs a module or its standard input.
-func firstOperand(args []string) string {
-	for i := 1; i < len(args); i++ {
-		switch arg := args[i]; {
-		case arg == "-m", arg == "-":
-			return ""
-		case optionWithValue.MatchString(args[0] + " " + arg):
-			i++
-		case !strings.HasPrefix(arg, "-"):
-			return arg
+// classPathFiles returns the entries of the Java class path of the process in dir.
+func classPathFiles(dir, classPath string) (files []string) {
+	for entry := range strings.SplitSeq(classPath, ":") {
+		if strings.HasSuffix(entry, "*") {
+			entry += ".jar"
+		}
+		matches, _ := filepath.Glob(dir + "/root" + absolutePath(dir, entry)) //nolint:errcheck // then no match
+		for _, match := range matches {
+			files = append(files, strings.TrimPrefix(match, dir+"/root"))
 		}
 	}
-	return ""
+	return files
+}
+
+// moduleFiles returns the file, if any, that the process in dir runs for "python -m module".
+func moduleFiles(dir, python, module string) []string {
+	for _, location := range pythonPath(dir, python) {
+		base := absolutePath(dir, filepath.Join(location, strings.ReplaceAll(module, ".", "/")))
+		for _, file := range []string{base + "/__main__.py", base + ".py"} {
+			if firstFile(dir+"/root", file) != "" {
+				return []string{file}
+			}
+		}
+	}
+	return nil
+}
+
+// pythonPath returns the usual module directories of the process in dir, in search order. It does
+// not ask the interpreter, because that would run a user's program as root.
+func pythonPath(dir, python string) []string {
+	locations := []string{"."}
+	if environment, err := readHead(dir + "/environ"); err == nil {
+		for variable := range strings.SplitSeq(environment, "\x00") {
+			if value, found := strings.CutPrefix(variable, "PYTHONPATH="); found {
+				locations = append(locations, filepath.SplitList(value)...)
+			}
+		}
+	}
+	program, err := os.Readlink(dir + "/exe")
+	if err != nil {
+		return locations
+	}
+
+	versioned := strings.TrimPrefix(filepath.Base(program), "platform-")
+	prefixes := []string{"/usr/local", "/usr"}
+	if own := filepath.Dir(filepath.Dir(python)); own != "/usr" { // such as a virtual environment
+		prefixes = append([]string{own}, prefixes...)
+	}
+	for _, prefix := range prefixes {
+		for _, lib := range []string{"lib64/" + versioned, "lib/" + versioned, "lib/python3"} {
+			locations = append(locations, filepath.Join(prefix, lib, "site-packages"), filepath.Join(prefix, lib, "dist-packages"))
+		}
+	}
+	return locations
 }
 
 // startTime returns when the process in dir started, in seconds since 1970.

@@ -14,6 +14,12 @@ func TestAScriptThatIsNewerThanItsProcessIsReplaced(t *testing.T) {
 	if err := os.Symlink("/srv", root+"/2/cwd"); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Symlink("/usr/bin/python3.13", root+"/2/exe"); err != nil {
+		t.Fatal(err)
+	}
+	write(t, root, "2/environ", "A=b\x00PYTHONPATH=/none:/opt\x00", "2/root/opt/extra.py", "",
+		"2/root/srv/shop/web.py", "", "2/root/srv/lib/a.jar", "",
+		"2/root/usr/lib/python3/dist-packages/api/__main__.py", "", "2/root/venv/lib/python3.13/site-packages/api.py", "")
 	for _, c := range []struct {
 		command string
 		started int // seconds after the boot
@@ -30,6 +36,14 @@ func TestAScriptThatIsNewerThanItsProcessIsReplaced(t *testing.T) {
 		{"node ./app", 1, "/srv/app"},
 		{"node ../tmp/app", 1, ""},
 		{"python3 -m app", 1, ""},
+		{"python3 -u -m shop.web", 1, "/srv/shop/web.py"},
+		{"python3 -m shop.web", uptime + 60, ""},
+		{"python3 -m extra", 1, "/opt/extra.py"},
+		{"/usr/bin/python3 -m api", 1, "/usr/lib/python3/dist-packages/api/__main__.py"},
+		{"/venv/bin/python -m api", 1, "/venv/lib/python3.13/site-packages/api.py"},
+		{"java -cp /etc:/srv/lib/a.jar Main", 1, "/srv/lib/a.jar"},
+		{"java -classpath lib/* Main", 1, "/srv/lib/a.jar"},
+		{"java -cp /srv/* Main", 1, ""},
 		{"python3 - app", 1, ""},
 		{"python3 -W", 1, ""},
 		{"node /srv", 1, ""},
