@@ -14,16 +14,14 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
 	"volant/internal/lazyregexp"
-	"volant/wire"
 )
 
 // privilegedSetting matches the lines of a unit that give it more rights than its user has.
 var privilegedSetting = lazyregexp.New(`(?m)^\s*(Exec\w+\s*=\s*[-@:]*[+!]|PermissionsStartOnly|AmbientCapabilities|SupplementaryGroups)`)
 
-// readApplications returns nil unless the run had a command and no login needs an application.
+// readApplications returns nil if a login may need an application.
 func (g *guard) readApplications(ctx context.Context) *undo.Applications {
-	isProgram := func(it wire.UndoItem) bool { return it.Change.Kind == wire.ChangeProgram }
-	if len(g.LoginInputs) == 0 || !slices.ContainsFunc(g.irreversibleTasks(), isProgram) {
+	if len(g.LoginInputs) == 0 {
 		return nil
 	}
 

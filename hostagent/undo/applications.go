@@ -35,10 +35,10 @@ func (a *Applications) owns(it *decide.Item, trees []string) bool {
 	return it.IsPath() && used && !it.Access && !it.AffectsAccess(nil) && !overlapsAny(a.Shared, it.Name)
 }
 
-// keepAfterCommands makes a lockout revert keep the releases and passwords of applications, since
-// the old ones may not fit what a command did to a database. Even an application can exhaust a
-// host, so nothing stays unless another change explains the lockout.
-func (a *Applications) keepAfterCommands(ctx context.Context, p *plan) {
+// keepForDatabases makes a lockout revert keep the releases and passwords of applications. The old
+// ones may no longer fit a database, which a command, a unit or another host can have changed. Even
+// an application can exhaust a host, so nothing stays unless another change explains the lockout.
+func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
 	decidesAccess := func(it decide.Item) bool {
 		return it.Origin != decide.LaterRun && resource.DecidesAccess(it.Kind, it.Name)
 	}
@@ -46,7 +46,7 @@ func (a *Applications) keepAfterCommands(ctx context.Context, p *plan) {
 		return
 	}
 
-	reasons, trees := a.dependOnCommands(p)
+	reasons, trees := a.dependOnDatabases(p)
 	if len(reasons) == 0 {
 		return
 	}
@@ -69,13 +69,14 @@ func (a *Applications) keepAfterCommands(ctx context.Context, p *plan) {
 	}
 }
 
-// dependOnCommands returns why items should stay, and the directories of the releases among them.
-func (a *Applications) dependOnCommands(p *plan) (reasons map[*decide.Item]string, trees []string) {
-	const migrated = "a command may have migrated data that the old release cannot read"
+// dependOnDatabases returns why items should stay, and the directories of the releases among them.
+func (a *Applications) dependOnDatabases(p *plan) (reasons map[*decide.Item]string, trees []string) {
+	const migrated = "the run may have migrated data that the old release cannot read"
+	const rotated = "the run replaced a password in it, and may have changed that password elsewhere too"
 	reasons = map[*decide.Item]string{}
 	for _, f := range p.rewrittenFiles() {
 		if _, replaced := decide.NewPasswords(f.old, f.now); replaced && f.Obstacle == nil && a.owns(f.Item, nil) {
-			reasons[f.Item] = passwordElsewhere
+			reasons[f.Item] = rotated
 		}
 	}
 

@@ -23,7 +23,7 @@ func TestRevertKeepsOnlyWhatBelongsToApplications(t *testing.T) {
 		"sshd changed":      {&Applications{Paths: all}, "/etc/ssh/sshd_config", "client current env v2 v2/app.py"},
 		"firewall changed":  {&Applications{Paths: all[:1], NetworkChanged: true}, "/etc/motd", "current v2 v2/app.py"},
 		"no other cause":    {&Applications{Paths: all}, "/etc/motd", ""},
-		"no command":        {nil, "/etc/ssh/sshd_config", ""},
+		"needed by logins":  {nil, "/etc/ssh/sshd_config", ""},
 		"shared script":     {&Applications{Paths: all, Shared: []string{h.path("current/firewall.sh")}}, "/etc/sudoers", "client env"},
 		"password of a VPN": {&Applications{Paths: all[:2]}, "/etc/sudoers", ""},
 	} {
@@ -31,7 +31,7 @@ func TestRevertKeepsOnlyWhatBelongsToApplications(t *testing.T) {
 		req.Lockout = true
 		req.Previewed = []wire.Change{{Kind: wire.ChangeFile, Name: c.other, Before: "file"}}
 		p := planOf(h, req)
-		c.found.keepAfterCommands(t.Context(), p)
+		c.found.keepForDatabases(t.Context(), p)
 		if got := keptBy(h, p); got != c.want {
 			t.Errorf("%s: expected %q to stay, got %q", name, c.want, got)
 		}

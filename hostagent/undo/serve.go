@@ -20,7 +20,7 @@ type Options struct {
 	Session string
 	// Since leaves out the changes until this time, which a lockout guard has confirmed.
 	Since int64
-	// Applications is set by a lockout guard if the run had a command.
+	// Applications is set by a lockout guard if no login needs an application.
 	Applications *Applications
 	// Run runs a handler that is a command. Without it, none is repeated.
 	Run func(ctx context.Context, task *wire.Task, describe func(resource.Change)) (*wire.Outcome, error)

@@ -98,7 +98,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 		return fmt.Errorf("reading the state of the services: %w", err)
 	}
 	t.services.keepDataInMemory(ctx)
-	t.opt.Applications.keepAfterCommands(ctx, t.plan)
+	t.opt.Applications.keepForDatabases(ctx, t.plan)
 	t.services.keepUntested(ctx, t.Actions)
 	t.services.keepLivePasswords(ctx)
 	t.services.keepUnsavedKeys(ctx)
