@@ -93,6 +93,10 @@ const (
 	UndoAbort   UndoOp = 9 // then restarts the services and ends the undo: Items and Aborted
 )
 
+// UndoSites changes nothing. Its Items are the host's web sites that work. With their changes in
+// Previewed, its Items are those of them that fail now.
+const UndoSites UndoOp = 10
+
 // MaxRemoved bounds UndoRequest.Removed.
 const MaxRemoved = 32
 

@@ -35,6 +35,9 @@ func (t *transaction) serve(ctx context.Context) error {
 	open := t.load()
 
 	switch req.Op {
+	case wire.UndoSites:
+		t.surveySites(ctx)
+		return nil
 	case wire.UndoCheck:
 		t.check(ctx)
 		_ = t.write() // without it, only the reasons are lost

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -113,6 +114,39 @@ func (t *transaction) reportSites(ctx context.Context) {
 		t.report(t.serviceEntry(wire.ChangeUnit, t.siteName(a.Site)), outcome{err: notReversed(reason)})
 		t.Unresolved.Sites = append(t.Unresolved.Sites, a.Site)
 	}
+}
+
+// surveySites serves wire.UndoSites.
+func (t *transaction) surveySites(ctx context.Context) {
+	var running []string
+	for _, ofUser := range []bool{false, true} {
+		list, _ := system.ReadServices(ctx, ofUser) // a user may have no access to a manager
+		for _, s := range list {
+			if s.Up() {
+				running = append(running, s.Name)
+			}
+		}
+	}
+
+	present := t.store.findSites(running)
+	if len(t.req.Previewed) == 0 {
+		for _, s := range sites.Working(ctx, present) {
+			t.items = append(t.items, wire.UndoItem{Change: siteChange(s), Status: wire.UndoUnchanged})
+		}
+		return
+	}
+
+	worked := slices.DeleteFunc(present, func(s sites.Site) bool { return !slices.Contains(t.req.Previewed, siteChange(s)) })
+	c := sites.Check{Grace: siteGrace * t.store.settle}
+	for _, a := range c.Failing(ctx, worked) {
+		reason := describeAnswer(a) + " after the last batch, and worked before the first; it may need what was undone on another host"
+		t.report(t.serviceEntry(wire.ChangeUnit, t.siteName(a.Site)), outcome{err: notReversed(reason)})
+	}
+}
+
+// siteChange identifies a site between requests by a digest, since its name may be private.
+func siteChange(s sites.Site) wire.Change {
+	return wire.Change{Kind: wire.ChangeUnit, Name: fmt.Sprintf("%x", sha256.Sum256([]byte(s.URL()))), Reversal: wire.ReversalNone}
 }
 
 func describeAnswer(a sites.Answer) string { return fmt.Sprint("it answered HTTP ", a.Status) }

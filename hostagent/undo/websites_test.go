@@ -69,3 +69,28 @@ func TestFailingSite(t *testing.T) {
 		})
 	}
 }
+
+func TestSurveyReportsOnlySitesThatWorked(t *testing.T) {
+	h := newHost(t)
+	h.write("conf", "two")
+	serveSite(h, "two")
+	keys := h.unwrap(h.serve(wire.UndoRequest{Op: wire.UndoList, Run: h.scope.Run}, Options{}).Keys)
+	survey := func(want int, worked ...wire.Change) []wire.UndoItem {
+		t.Helper()
+		items := h.serve(wire.UndoRequest{Op: wire.UndoSites, Run: h.scope.Run, Keys: keys, Previewed: worked}, Options{Check: true}).Items
+		if len(items) != want {
+			t.Fatalf("expected %d items, got %+v", want, items)
+		}
+		return items
+	}
+
+	site := survey(1)[0].Change
+	survey(0, site)
+
+	h.put("conf", "three")
+	survey(0)
+	survey(0, siteChange(sites.Site{Name: "other"}))
+	if it := survey(1, site)[0]; it.Status != wire.UndoNotReversed || !strings.Contains(it.Reason, "HTTP 500") {
+		t.Errorf("expected a failing site, got %+v", it)
+	}
+}

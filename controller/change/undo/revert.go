@@ -70,10 +70,14 @@ func (u *undoing) noteLockout(r events.Result) {
 	}
 }
 
-// recordConfirmed records the results of undoing a revert, which are final only after a new login.
-func (u *undoing) recordConfirmed(results []*record.Undone) {
-	if t := u.opt.Request.Changes; t != nil && u.plan.IsRevert() {
-		for _, done := range results {
+// defersResult reports whether the result of a host can change after its batch: by the new login
+// that follows the undo of a revert, or by checkSites.
+func (u *undoing) defersResult(host string) bool { return u.plan.IsRevert() || len(u.sites[host]) > 0 }
+
+// recordDeferred records the results that have become final.
+func (u *undoing) recordDeferred(results []*record.Undone) {
+	for _, done := range results {
+		if t := u.opt.Request.Changes; t != nil && u.defersResult(done.Host) {
 			t.Recorder().Undone(done)
 		}
 	}

@@ -60,6 +60,8 @@ type undoing struct {
 	departed map[string]bool
 	batchOf  map[string]int  // see record.Undone.Batch
 	awaiting map[string]bool // see awaitingOthers
+	// sites are the web sites that worked before the first batch, by host.
+	sites map[string][]wire.UndoItem
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -79,13 +81,13 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	r, batches := opt.Request, plan.listing.UndoBatches(names)
 	u.useBatches(batches)
 	u.awaiting = u.awaitingOthers(batches)
+	u.noteSites(ctx, names)
 	r.RevertOnLockout = plan.lockoutWithin()
 	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
 	if err != nil {
 		return &Report{}, err
 	}
-	defer prepared.Close()
 	u.plays.prepared = prepared
 	report := &Report{}
 	report.Summary, err = prepared.RunTask(ctx, func(bus *events.Bus) error {
@@ -93,11 +95,13 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		opt.Listen(bus)
 		return nil
 	})
+	prepared.Close()
 	for _, name := range names {
 		u.report(cmp.Or(u.departure(name), u.unreached(name, "the undo stopped before it reached this host")))
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
-	u.recordConfirmed(report.Hosts)
+	u.checkSites(ctx)
+	u.recordDeferred(report.Hosts)
 	return report, err
 }
 
@@ -164,10 +168,7 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 		return u.taskResult(done), nil
 	}
 	plan := u.plan.hosts[r.Hostname]
-	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays), answered: new(false)}
-	h.othersPending = u.awaiting[plan.name]
-	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
-	h.unwrap = func(file []byte) ([]byte, error) { return u.opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
+	h := u.newHostUndo(plan, u.opt, asker(r, &u.plays))
 	var leftAlone *record.Undone
 	var err error
 	absent := u.added[plan.name] && plan.listed && len(h.logins) > 0
@@ -187,6 +188,14 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 		return nil, gone
 	}
 	return u.taskResult(done), nil
+}
+
+func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo {
+	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: opt, ask: send, answered: new(false)}
+	h.othersPending = u.awaiting[plan.name]
+	h.logins = route{given: opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
+	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
+	return h
 }
 
 func asker(r *actions.Run, p *plays) ask { return askerWith(r, p, undoHost.Undo) }
@@ -236,7 +245,7 @@ func (u *undoing) report(done *record.Undone) {
 	if done.State == record.HostUndoFailed && !done.Offline && u.firstFailure == nil {
 		u.firstFailure = done
 	}
-	if t := u.opt.Request.Changes; t != nil && !u.plan.IsRevert() {
+	if t := u.opt.Request.Changes; t != nil && !u.defersResult(done.Host) {
 		t.Recorder().Undone(done)
 	}
 }
