@@ -65,7 +65,7 @@ func (h Home) claim() error {
 		return err
 	}
 	if id != agenthome.Local {
-		h.saveFingerprint()
+		saveFingerprint(h)
 	}
 	if id == h.hostID() {
 		return nil
@@ -75,7 +75,7 @@ func (h Home) claim() error {
 
 // saveFingerprint lets this host find h after a rename. A failure must not prevent a login, as on
 // a full disk.
-func (h Home) saveFingerprint() {
+func saveFingerprint(h Home) {
 	path := h.Path("fingerprint")
 	saved, _ := os.ReadFile(path)
 	if current := fingerprint(string(h)); current != "" && current+"\n" != string(saved) {
