@@ -100,7 +100,7 @@ func classPathFiles(dir, classPath string) (files []string) {
 		if strings.HasSuffix(entry, "*") {
 			entry += ".jar"
 		}
-		matches, _ := filepath.Glob(dir + "/root" + absolutePath(dir, entry)) //nolint:errcheck // then no match
+		matches, _ := filepath.Glob(dir + "/root" + absolutePath(dir, entry)) // then no match
 		for _, match := range matches {
 			files = append(files, strings.TrimPrefix(match, dir+"/root"))
 		}
