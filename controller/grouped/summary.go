@@ -83,7 +83,7 @@ func (t *Tally) statuses(end Ending) map[string]status {
 		switch {
 		case counts.Failed > 0:
 			byHost[name] = failed
-		case counts.Unreachable > 0, h.missed.status == unreachable:
+		case counts.Unreachable > 0, h.contact.Lost(counts.HasChanges()):
 			byHost[name] = unreachable
 		case !hasResults && !h.started:
 			byHost[name] = notRun

@@ -43,3 +43,18 @@ unreachable  db5  (ignored) lost
 		t.Errorf("expected\n%s\ngot\n%s", want, got)
 	}
 }
+
+func TestFinalCommandMayEndTheConnection(t *testing.T) {
+	for outcomes, want := range map[string]status{".u": ok, ".uu": unreachable, "u": unreachable} {
+		tally, stats := NewTally(nil), events.NewStats()
+		task := &events.Task{Action: "shell", IgnoreUnreachable: true}
+		for _, letter := range outcomes {
+			s := map[rune]events.Status{'.': events.OK, 'u': events.Unreachable}[letter]
+			tally.Event(events.Result{Host: "a", Task: task, Outcome: &events.Outcome{Status: s, Value: value.DictOf()}})
+			stats.Host("a").OK++
+		}
+		if got := tally.statuses(Ending{Stats: stats})["a"]; got != want {
+			t.Errorf("%s: expected %s, got %s", outcomes, statuses[want].word, statuses[got].word)
+		}
+	}
+}

@@ -23,6 +23,7 @@ type hostTally struct {
 	itemError   string // of the first failed item of the current task
 	failure     result // the first that was neither ignored nor rescued
 	missed      result // the first failed connection that was ignored since the host last answered
+	contact     record.Contact
 }
 
 // NewTally returns an empty Tally that keeps none of the masker's secrets.
@@ -65,6 +66,9 @@ func (t *Tally) Event(e events.Event) {
 			h.wouldChange = h.wouldChange || e.Task.Check
 		}
 		connects := e.Status != events.Skipped && e.Task.DelegateTo == "" && record.NeedsConnection(e.Task.Action)
+		if connects {
+			h.contact = h.contact.After(e.Task.Action, e.Status != events.Unreachable)
+		}
 		if connects && e.Status != events.Unreachable {
 			h.missed = result{}
 		}

@@ -25,8 +25,26 @@ var disconnectingActions = []string{
 // IsUnreachable reports whether the run could not reach the host, even if it ignored that.
 func (h *HostRecap) IsUnreachable() bool { return h.Unreachable > 0 || h.Lost }
 
-// markLost returns recaps with Lost and NeverReached set. A host is not lost if it has missed only
-// its last task, and that task may have ended the connection.
+// Contact follows the connections to one host, which its counts do not show with
+// ignore_unreachable.
+type Contact struct{ answered, missedLast, lost bool }
+
+// After returns the contact after a task that has tried to connect to the host.
+func (c Contact) After(action string, answered bool) Contact {
+	if answered {
+		return Contact{answered: true}
+	}
+	mayDisconnect := slices.Contains(disconnectingActions, action[strings.LastIndexByte(action, '.')+1:])
+	return Contact{answered: c.answered, missedLast: true, lost: c.missedLast || !mayDisconnect}
+}
+
+// Lost reports whether the host counts as unreachable. One that has answered or changed is not lost
+// if it has missed only its last task, and that task may have ended the connection.
+func (c Contact) Lost(changed bool) bool { return c.lost || c.neverReached(changed) }
+
+func (c Contact) neverReached(changed bool) bool { return c.missedLast && !c.answered && !changed }
+
+// markLost returns recaps with Lost and NeverReached set.
 func (r *Report) markLost(recaps []*HostRecap) []*HostRecap {
 	hasUnreachableResults := len(r.offline) > 0
 	hasIgnoredErrors := func(h *HostRecap) bool { return h.Ignored > 0 }
@@ -34,30 +52,23 @@ func (r *Report) markLost(recaps []*HostRecap) []*HostRecap {
 		return recaps
 	}
 
-	type contact struct{ answered, missedLast, lost bool }
-	contacts := map[string]contact{}
+	contacts := map[string]Contact{}
 	for _, t := range r.Tasks {
 		if t.Delegated || !NeedsConnection(t.Action) {
 			continue
 		}
-		mayDisconnect := slices.Contains(disconnectingActions, t.Action[strings.LastIndexByte(t.Action, '.')+1:])
 		for host, outcome := range t.ByHost {
-			if outcome == Unreachable {
-				before := contacts[host]
-				contacts[host] = contact{answered: before.answered, missedLast: true, lost: before.missedLast || !mayDisconnect}
-			} else if outcome != Skipped {
-				contacts[host] = contact{answered: true}
+			if outcome != Skipped {
+				contacts[host] = contacts[host].After(t.Action, outcome != Unreachable)
 			}
 		}
 	}
 
 	recaps = slices.Clone(recaps)
 	for i, h := range recaps {
-		c := contacts[h.Host]
-		neverReached := c.missedLast && !c.answered && !h.HasChanges()
-		if c.lost || neverReached {
+		if c := contacts[h.Host]; c.Lost(h.HasChanges()) {
 			recaps[i] = new(*h)
-			recaps[i].Lost, recaps[i].NeverReached = true, neverReached
+			recaps[i].Lost, recaps[i].NeverReached = true, c.neverReached(h.HasChanges())
 		}
 	}
 	return recaps
