@@ -34,10 +34,21 @@ type task struct {
 	groups  groups
 	running map[string]details // by host, until its result
 	errors  []error            // for suggestions
+
+	warnings map[string]*hostWarning // by message, with HOST for the name
+}
+
+// hostWarning is a warning that names its host, as that of interpreter discovery does.
+type hostWarning struct {
+	events.Warning // of the first host
+	hosts          map[string]bool
 }
 
 // details are the texts and diffs of a host's items.
-type details struct{ texts, diffs []string }
+type details struct {
+	texts, diffs []string
+	changedItems []int // the positions in texts of those that have not failed
+}
 
 // maxAdvised bounds the errors of a task that are searched for suggestions.
 const maxAdvised = 20
@@ -59,8 +70,8 @@ func (c *Callback) Event(e events.Event) {
 		c.task(e.Task).note(e.Host, "", diffOf(e, &c.format))
 	case events.Item:
 		t := c.task(e.Task)
-		t.note(e.Host, itemText(e, c.showsOutput(e.Outcome)), "")
-		c.warn(t, e.Task, e.Outcome)
+		t.noteItem(e, itemText(e, c.showsOutput(e.Outcome)))
+		c.warn(t, e.Host, e.Task, e.Outcome)
 	case events.Result:
 		c.result(e)
 	case events.NoHostsRemaining:
@@ -95,7 +106,7 @@ func (c *Callback) task(shown *events.Task) *task {
 	if !c.free {
 		c.Flush()
 	}
-	t := &task{Task: shown, running: map[string]details{}}
+	t := &task{Task: shown, running: map[string]details{}, warnings: map[string]*hostWarning{}}
 	c.byID[shown.ID] = t
 	c.tasks = append(c.tasks, t)
 	return t
@@ -107,7 +118,7 @@ func (c *Callback) showsOutput(o *events.Outcome) bool {
 
 func (c *Callback) result(e events.Result) {
 	t := c.task(e.Task)
-	c.warn(t, e.Task, e.Outcome)
+	c.warn(t, e.Host, e.Task, e.Outcome)
 	if e.Task.Include && e.Status == events.OK { // loading the file may still fail
 		delete(t.running, e.Host)
 		return
@@ -120,12 +131,20 @@ func (c *Callback) result(e events.Result) {
 }
 
 // warn shows the warnings of a result or an item, and keeps its error for suggestions.
-func (c *Callback) warn(t *task, shown *events.Task, o *events.Outcome) {
+// Warnings that name the host are shown with the task.
+func (c *Callback) warn(t *task, host string, shown *events.Task, o *events.Outcome) {
 	if isHidden(shown, o) {
 		return
 	}
 	for _, w := range o.Warnings {
-		c.display.Warn(w)
+		general := strings.ReplaceAll(w.Msg, "Host '"+host+"'", "HOST")
+		if general == w.Msg || w.Cause != nil {
+			c.display.Warn(w)
+		} else if known := t.warnings[general]; known != nil {
+			known.hosts[host] = true
+		} else {
+			t.warnings[general] = &hostWarning{w, map[string]bool{host: true}}
+		}
 	}
 	for _, d := range o.Deprecations {
 		c.display.Deprecate(d)
@@ -147,10 +166,24 @@ func (t *task) note(host, text, diff string) {
 	t.running[host] = d
 }
 
+func (t *task) noteItem(e events.Item, text string) {
+	if text != "" && isTrue(e.Outcome, "changed") && !isError(e.Outcome) {
+		d := t.running[e.Host]
+		d.changedItems = append(d.changedItems, len(d.texts))
+		t.running[e.Host] = d
+	}
+	t.note(e.Host, text, "")
+}
+
 func (t *task) end(host string, s status) {
 	d := t.running[host]
 	delete(t.running, host)
 	t.counts[s]++
+	if s >= ignored { // a bare label would pass for an item that has failed
+		for _, i := range d.changedItems {
+			d.texts[i] += " (changed)"
+		}
+	}
 	r := result{status: s, text: strings.Join(d.texts, "\n"), diff: strings.Join(d.diffs, "\n")}
 	if r != (result{status: ok}) && r != (result{status: skipped}) {
 		t.groups.add(host, r)
@@ -163,10 +196,21 @@ func (c *Callback) Flush() {
 		for _, host := range slices.Sorted(maps.Keys(t.running)) { // in the middle of a loop
 			t.end(host, incomplete)
 		}
+		c.printWarnings(t)
 		c.printTask(t)
 	}
 	c.tasks = nil
 	clear(c.byID)
+}
+
+func (c *Callback) printWarnings(t *task) {
+	for _, general := range slices.Sorted(maps.Keys(t.warnings)) {
+		w := t.warnings[general]
+		if len(w.hosts) > 1 {
+			w.Msg = record.Cell(hostrange.Join(slices.Sorted(maps.Keys(w.hosts)))) + ": " + general
+		}
+		c.display.Warn(w.Warning)
+	}
 }
 
 func (c *Callback) printTask(t *task) {
