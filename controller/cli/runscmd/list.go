@@ -260,6 +260,23 @@ func (r *runReport) plainState() string {
 	return string(r.Outcome)
 }
 
+// ignoredUnreachable counts the unreachable hosts that ignore_unreachable hides from the recap.
+func ignoredUnreachable(dir record.Dir, r *runReport) (count int) {
+	if !slices.ContainsFunc(r.Hosts, func(h *journal.HostEnd) bool { return h.Ignored > 0 }) {
+		return 0
+	}
+	report, err := dir.Read(r.Run)
+	if err != nil { // only the recap is known, as for a run that has a journal but no record
+		return 0
+	}
+	for _, h := range report.Recaps() {
+		if h.Lost && h.Unreachable == 0 {
+			count++
+		}
+	}
+	return count
+}
+
 // spreadsheet writes the runs as CSV. Cells that a spreadsheet would take for a formula
 // begin with an apostrophe.
 func spreadsheet(p *cli.Session, reports []*runReport) error {
@@ -277,7 +294,7 @@ func spreadsheet(p *cli.Session, reports []*runReport) error {
 		if r.Source != nil {
 			commit = r.Source.Commit
 		}
-		changed, unreachable, failed := r.onlyPartlyChanged, 0, 0
+		changed, unreachable, failed := r.onlyPartlyChanged, ignoredUnreachable(records(p), r), 0
 		for _, h := range r.Hosts {
 			if h.Changed > 0 {
 				changed++
