@@ -220,7 +220,7 @@ func (a *API) rerun(ctx context.Context, run string, in againInput, values map[s
 	}
 	for _, name := range o.SecretAnswers {
 		if _, given := in.Answers[name]; !given && values[name] == nil && o.Undo == nil {
-			return nil, model.UserError("The value of the secret prompt " + name + " is not stored. Send it again under answers.")
+			return nil, model.UserError("The value of the secret prompt " + name + " is not stored. Send it again under answers, or with -e in a terminal.")
 		}
 	}
 	answers := map[string]string{}
