@@ -9,7 +9,6 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/server/client"
-	"volant/controller/server/model"
 )
 
 const (
@@ -92,13 +91,7 @@ func (r *remote) listPipelines(ctx context.Context, opt *itemOptions) error {
 	})
 }
 
-func pipelineStatus(p *client.Pipeline) string {
-	status := label(string(p.Status))
-	if p.Status == model.PipelineSucceeded && len(p.Held) > 0 {
-		status += " (hosts left out)" // its first word stays the value of --status
-	}
-	return status
-}
+func pipelineStatus(p *client.Pipeline) string { return label(p.ShownStatus()) }
 
 func (r *remote) showPipeline(ctx context.Context, id int64) error {
 	var p client.Pipeline

@@ -31,8 +31,8 @@ func TestListSaysThatHostsWereLeftOut(t *testing.T) {
 		var out strings.Builder
 		r := &remote{Session: &cli.Session{Process: &cli.Process{Stdout: &out}}, Client: c, json: asJSON}
 		err := r.listPipelines(t.Context(), &itemOptions{})
-		if text := out.String(); err != nil || strings.Count(strings.ToLower(text), "succeeded") != 2 || strings.Count(text, "Succeeded (hosts left out)") != want {
-			t.Errorf("expected two successes, %d of them with a note, got %v and:\n%s", want, err, text)
+		if text := out.String(); err != nil || strings.Count(strings.ToLower(text), "succeeded") != 2-want || strings.Count(text, "Hosts left out") != want {
+			t.Errorf("expected two successes, %d of them shown as Hosts left out, got %v and:\n%s", want, err, text)
 		}
 	}
 }

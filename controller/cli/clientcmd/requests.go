@@ -28,6 +28,7 @@ type request struct {
 	WaitingFor string                `json:"waiting_for"`
 	PlanRun    string                `json:"plan_run_id"`
 	Pipeline   string                `json:"pipeline_status"`
+	Substatus  string                `json:"pipeline_substatus"`
 	Options    struct {
 		Check bool
 		Undo  *struct{}
@@ -62,7 +63,7 @@ func (q *request) outcome() string {
 	if q.NoTask && q.Pipeline == "" {
 		return noTaskRan
 	}
-	return label(cmp.Or(q.Pipeline, q.UndoResult, q.RunStatus, q.Status))
+	return label(cmp.Or(q.Substatus, q.Pipeline, q.UndoResult, q.RunStatus, q.Status))
 }
 
 func (q *request) summary() string {

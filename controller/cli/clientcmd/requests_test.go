@@ -36,3 +36,12 @@ func TestUndoDoesNotPassForARunOfItsJob(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestHasTheSubstatusOfItsPipeline(t *testing.T) {
+	got := answer(t, map[string]string{
+		"requests?limit=100": `{"items":[{"id":7,"pipeline_status":"undoing","pipeline_substatus":"rolling_back"}]}`,
+	}, RequestsCommand)
+	if !strings.Contains(got, "Rolling back") {
+		t.Errorf("expected Rolling back, got:\n%s", got)
+	}
+}

@@ -34,6 +34,8 @@ type Pipeline struct {
 	StartedAt  time.Time          `json:"started_at"`
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
 	Check      bool               `json:"check,omitempty" doc:"It is in check mode"`
+
+	Substatus model.PipelineSubstatus `json:"substatus,omitempty" doc:"Shown in place of the status: hosts_left_out for succeeded, or rolling_back for undoing"`
 }
 
 // PipelineDetail is a pipeline with its stages.
@@ -93,7 +95,7 @@ type PipelineUndo struct {
 }
 
 func pipelineOf(p *model.Pipeline) Pipeline {
-	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Pending, p.Started, p.Finished, p.Check}
+	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Pending, p.Started, p.Finished, p.Check, p.Substatus()}
 }
 
 func (v *v2) pipelines() {

@@ -59,6 +59,7 @@ type Request struct {
 	Step           *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
 	Alerts         []model.Alert     `json:"alerts,omitempty" doc:"The value of the variable volant_alerts"`
 	PipelineStatus PipelineStatus    `json:"pipeline_status,omitempty" doc:"Present once it has started as a pipeline, which has the same ID"`
+	Substatus      string            `json:"pipeline_substatus,omitempty" doc:"The substatus of that pipeline"`
 	Parent         int64             `json:"pipeline_id,omitempty" doc:"The pipeline of which it is a stage"`
 }
 
@@ -133,7 +134,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 
 		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step, Alerts: o.Alerts,
 		Rollback: o.Rollback, LaterInventory: o.LaterInventory,
-		PipelineStatus: PipelineStatus(q.Pipeline), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
+		PipelineStatus: PipelineStatus(q.Pipeline), Substatus: string(q.PipelineSubstatus), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
 	}
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -21,6 +22,7 @@ type Pipeline struct {
 	Job       string              `json:"job"`
 	Kind      string              `json:"kind"`
 	Status    model.PipelineState `json:"status"`
+	Substatus string              `json:"substatus"`
 	Check     bool                `json:"check"`
 	Message   string              `json:"message"`
 	Held      []string            `json:"held_hosts"`
@@ -82,9 +84,15 @@ type Stage struct {
 	Gates []struct{ Name, Verdict, Message string } `json:"gates"`
 }
 
+// ShownStatus returns the status that pages show, in the spelling of the API.
+func (p *Pipeline) ShownStatus() string {
+	derived := (&model.Pipeline{State: p.Status, Held: p.Held}).Substatus() // older servers send none
+	return cmp.Or(p.Substatus, string(derived), string(p.Status))
+}
+
 // Summary describes the state of the pipeline in one line, which is safe for a terminal.
 func (p *Pipeline) Summary() string {
-	state := stateAndMessage(string(p.Status), p.Message)
+	state := stateAndMessage(p.ShownStatus(), p.Message)
 	if p.Check {
 		state += " This is a check run."
 	}

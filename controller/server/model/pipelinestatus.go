@@ -22,6 +22,26 @@ func (k PipelineKind) Noun() string {
 // RollingBack reports whether a failed rollout is applying the earlier release.
 func (p *Pipeline) RollingBack() bool { return p.Undo != nil && p.Undo.Rollback }
 
+// PipelineSubstatus is shown to users in place of a PipelineState that would mislead them.
+type PipelineSubstatus string
+
+// The substatuses of PipelineSucceeded and PipelineUndoing.
+const (
+	PipelineHostsLeftOut PipelineSubstatus = "hosts_left_out"
+	PipelineRollingBack  PipelineSubstatus = "rolling_back"
+)
+
+// Substatus returns "" if the state describes the pipeline.
+func (p *Pipeline) Substatus() PipelineSubstatus {
+	switch {
+	case p.State == PipelineSucceeded && len(p.Held) > 0:
+		return PipelineHostsLeftOut
+	case p.State == PipelineUndoing && p.RollingBack():
+		return PipelineRollingBack
+	}
+	return ""
+}
+
 // RolledBack reports whether a rollout has given hosts an earlier release, or tried to. No hold
 // keeps its revision off those hosts. An undo counts only after its end, as it does for rejecting
 // the revision.

@@ -60,7 +60,8 @@ type Request struct {
 	// Delegated is set while it runs as a Pipeline. It then has no process and no server.
 	Delegated bool
 	// Pipeline is the state of its pipeline as it was read, or "" if it has none.
-	Pipeline PipelineState
+	Pipeline          PipelineState
+	PipelineSubstatus PipelineSubstatus
 
 	Requested, Started time.Time
 	Approver           string

@@ -32,22 +32,28 @@ func storedState(q *model.Request) string {
 const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
 	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, approved_at, listing,
 	coalesce((SELECT p.state FROM pipelines p WHERE p.id = requests.id AND p.project = requests.project AND p.job = requests.job), ''),
+	coalesce((SELECT p.body FROM pipelines p WHERE p.id = requests.id AND p.state IN ('succeeded', 'undoing')), ''),
 	spec = '' AND EXISTS (SELECT 1 FROM people WHERE name = requests.who) FROM requests WHERE `
 
 func scanRequest(rows *sql.Rows, into **model.Request) error {
 	q := &model.Request{}
 	*into = q
-	var options, spec, listing string
+	var options, spec, listing, pipeline string
 	var isUser bool
 	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &options, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
 		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
 		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry,
-		unixMillis{&q.AwaitingSince}, unixMillis{&q.Approved}, &listing, &q.Pipeline, &isUser)
+		unixMillis{&q.AwaitingSince}, unixMillis{&q.Approved}, &listing, &q.Pipeline, &pipeline, &isUser)
 	if err == nil && listing != "" {
 		err = json.Unmarshal([]byte(listing), &q.Listing)
 	}
 	if err != nil {
 		return err
+	}
+	if q.Pipeline != "" && pipeline != "" {
+		var p model.Pipeline
+		_ = json.Unmarshal([]byte(pipeline), &p) // a damaged pipeline must not hide all requests
+		q.PipelineSubstatus = p.Substatus()
 	}
 	if q.Delegated = q.State == stateDelegated; q.Delegated {
 		q.State = model.RequestRunning

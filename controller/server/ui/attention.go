@@ -54,7 +54,7 @@ func joinDetails(parts ...string) string {
 
 func pipelineItem(p *model.Pipeline) attentionItem {
 	title := fmt.Sprintf("%s/%s %s %d", p.Project, p.Job, p.Kind.Noun(), p.ID)
-	return attentionItem{pipelineLabels[p.State], title, oneLine(p.Message), fmt.Sprint("/pipelines/", p.ID)}
+	return attentionItem{pipelineLabel(p.State, p.Substatus()), title, oneLine(p.Message), fmt.Sprint("/pipelines/", p.ID)}
 }
 
 func approvalItems(requests []*model.Request) (items []attentionItem) {

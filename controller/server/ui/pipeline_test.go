@@ -66,6 +66,16 @@ func TestRolloutThatLeftOutHeldHostsSaysSo(t *testing.T) {
 	s.addPipeline(p)
 	s.expect("/pipelines/1", "Hosts left out", "2 of 3 hosts succeeded", "1 held")
 	s.expect("/pipelines", "Hosts left out")
+	s.expect("/requests", "Hosts left out")
+}
+
+func TestRollbackOfRolloutHasOneName(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	p := sample.Rollout("infra", "site", 1, 2, 1)
+	p.State, p.Undo = model.PipelineUndoing, &model.PipelineUndoRequest{Rollback: true}
+	s.addPipeline(p)
+	s.expect("/pipelines", "Rolling back")
+	s.expect("/requests", "Rolling back")
 }
 
 func TestUndoneRolloutDoesNotCountSuccesses(t *testing.T) {

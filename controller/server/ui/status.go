@@ -65,6 +65,15 @@ var pipelineLabels = map[model.PipelineState]statusLabel{
 	model.PipelinePartlyUndone:     {"failed", "Partly undone"},
 }
 
+var substatusLabels = map[model.PipelineSubstatus]statusLabel{
+	model.PipelineHostsLeftOut: {"changed", "Hosts left out"},
+	model.PipelineRollingBack:  {"going", "Rolling back"},
+}
+
+func pipelineLabel(s model.PipelineState, substatus model.PipelineSubstatus) statusLabel {
+	return cmp.Or(substatusLabels[substatus], pipelineLabels[s], statusLabel{"none", string(s)})
+}
+
 var stageLabels = map[model.StageState]statusLabel{
 	model.StageNotStarted: {"none", "Not started"},
 	model.StageRunning:    {"going", "Running"},
@@ -103,15 +112,9 @@ func statusOf(v any) (statusLabel, error) {
 	case *model.Request:
 		return requestStatus(v), nil
 	case *model.Pipeline:
-		if v.State == model.PipelineSucceeded && len(v.Held) > 0 {
-			return statusLabel{"changed", "Hosts left out"}, nil
-		}
-		if v.RollingBack() {
-			return statusLabel{"going", "Rolling back"}, nil
-		}
-		return statusOf(v.State)
+		return pipelineLabel(v.State, v.Substatus()), nil
 	case model.PipelineState:
-		return cmp.Or(pipelineLabels[v], statusLabel{"none", string(v)}), nil
+		return pipelineLabel(v, ""), nil
 	case *model.Stage:
 		if v.Kind == model.StageApproval && v.State == model.StageRunning {
 			return pipelineLabels[model.PipelineAwaitingApproval], nil
@@ -185,7 +188,7 @@ func requestStatus(q *model.Request) statusLabel {
 	case q.State.Pending() && q.Options.PlanRequest != 0 && q.NeedsPlan():
 		return statusLabel{"going", "Planning"}
 	case q.Pipeline != "":
-		return cmp.Or(pipelineLabels[q.Pipeline], statusLabel{"none", string(q.Pipeline)})
+		return pipelineLabel(q.Pipeline, q.PipelineSubstatus)
 	case q.State == model.RequestAwaitingApproval:
 		return statusLabel{"waits", "Awaiting approval"}
 	case q.State == model.RequestQueued:
