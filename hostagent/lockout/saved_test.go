@@ -84,14 +84,20 @@ func TestDisarmWarnsOfFilesThatAreNotLoaded(t *testing.T) {
 		warns                  bool
 	}{
 		{"/etc/nftables.conf", goodRule, address, true},
-		{"/etc/iptables/rules.v4", badRule, address, false},
+		{"/etc/nftables.conf", badRule, address, true},
+		{"/etc/iptables/rules.v4", badRule, address, true},
+		{"/etc/iptables/rules.v4", goodRule, address, false},
+		{"/etc/ufw/ufw.conf", goodRule, address, true},
+		{"/etc/firewalld/zones/unreadable.xml", badRule, address, true},
 		{"/etc/netplan/a.yaml", badRule, address, true},
-		{"/etc/netplan/a.yaml", goodRule, "", false},
+		{"/etc/netplan/a.yaml", goodRule, "", true},
+		{"/etc/systemd/system/ssh.socket.d/port.conf", goodRule, address, true},
+		{"/etc/systemd/system/sysinit.target.wants/nftables.service", goodRule, address, true},
 		{"/etc/network/if-up.d/chrony", goodRule, address, false},
 	} {
 		f := newFakeHost(t)
 		f.request(wire.LockoutArm, guardID, "run")
-		f.putFile(c.file, "new")
+		f.putFile(c.file, goodRule)
 		f.rules, f.addresses = c.rules, c.addresses
 
 		reply := f.request(wire.LockoutDisarm, guardID, "run")

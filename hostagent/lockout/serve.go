@@ -64,11 +64,15 @@ func (h *host) confirm(ctx context.Context, r wire.LockoutRequest) (*wire.Lockou
 	if refusal := h.refuseDisarm(ctx, r); refusal != nil {
 		return refusal, nil
 	}
+	return h.disarm(ctx, r)
+}
 
-	files, state := h.armedState(r.Guard) // disarming removes them
+// disarm disarms a guard, and warns of what the login has not tested.
+func (h *host) disarm(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
+	files := h.armedFiles(r.Guard) // disarming removes them
 	reply, err := h.apply(ctx, r)
-	if err == nil && reply.State == wire.LockoutDisarmed && state != nil {
-		reply.Warnings = h.untestedFiles(ctx, files, state)
+	if err == nil && reply.State == wire.LockoutDisarmed {
+		reply.Warnings = h.untestedFiles(ctx, files)
 	}
 	return reply, err
 }
@@ -170,7 +174,7 @@ func (h *host) keep(ctx context.Context, run string) (*wire.LockoutReply, error)
 			continue
 		}
 
-		one, err := h.apply(ctx, wire.LockoutRequest{Op: wire.LockoutDisarm, Guard: id, Within: time.Second})
+		one, err := h.disarm(ctx, wire.LockoutRequest{Op: wire.LockoutDisarm, Guard: id, Within: time.Second})
 		if err != nil {
 			return nil, err
 		}

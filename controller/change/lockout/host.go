@@ -128,6 +128,9 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, loginTimeout time
 		cancel()
 		if err == nil {
 			if state, err = h.accept(l, op, reply.State, start.Add(within)); err == nil {
+				if reply.State == wire.LockoutUnknown {
+					h.warn([]string{"Not tested: saved firewall and network settings, if any changed. The host's reply that names them was lost."})
+				}
 				h.warn(reply.Warnings)
 				return state, nil
 			}

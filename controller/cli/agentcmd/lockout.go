@@ -3,6 +3,7 @@ package agentcmd
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"volant/controller/fleet"
 	"volant/controller/record"
@@ -30,5 +31,6 @@ func (w *agentWork) disarm(t fleet.Target, s *agentState, ask func(*wire.Lockout
 	}
 
 	s.State = "disarmed"
+	s.Cause = fmt.Sprintf("%.1500s", record.Cell(strings.Join(reply.Warnings, " ")))
 	return nil
 }
