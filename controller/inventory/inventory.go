@@ -69,6 +69,8 @@ type Inventory struct {
 	Sources []string
 	// Unread are the sources, or files in them, that no plugin could parse.
 	Unread []string
+	// OnMismatch, if set, is called with each part of a pattern that matches no host or group.
+	OnMismatch func(pattern string)
 
 	opt    Options
 	set    settings

@@ -346,6 +346,9 @@ func (inv *Inventory) enumerate(pattern string) ([]*Host, error) {
 		}
 	}
 	if len(results) == 0 && !matchedGroups && pattern != "all" {
+		if inv.OnMismatch != nil {
+			inv.OnMismatch(pattern)
+		}
 		mismatch := &usererr.Error{Msg: "Could not match supplied host pattern, ignoring: " + pattern}
 		if !special && inv.set.mismatch != "ignore" {
 			mismatch.Suggestion = inv.suggest(pattern)

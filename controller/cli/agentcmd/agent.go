@@ -54,6 +54,8 @@ type agentOptions struct {
 	More        []string `arg:"" optional:""` // further hosts of admit and configure
 
 	enrolOptions
+
+	unmatched []string // the parts of Pattern and Limit that match nothing
 }
 
 // agentState is the known state of a host's agent.
@@ -136,6 +138,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.Action == disarm && len(targets) == 0 {
 		return errors.New("the host pattern and the limit select no host with an agent, so none was disarmed")
 	}
+	if opt.revokesAccess() && len(targets)+len(agentless) == 0 {
+		return errors.New("the inventory, the host pattern and the limit select no remote host, so nothing was removed")
+	}
 	if opt.Action == "uninstall" && everywhere {
 		if yes, err := sure(ctx, j, "Remove the agents of the whole inventory ("+plural.Count(len(targets), "host")+")?"); !yes {
 			return err
@@ -164,7 +169,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 	}
 	defer w.finishUpgrades() // its warning follows the hosts
-	return w.show(states)
+	return cmp.Or(w.show(states), opt.checkMissedHosts(j.Inventory.Unread))
 }
 
 func listHosts(j *cli.Session, targets []fleet.Target, asJSON bool) error {
@@ -234,6 +239,8 @@ func selectHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (*selec
 	if err := p.Load(ctx, opt.Inventory, playbookDir, false); err != nil {
 		return nil, err
 	}
+	p.Inventory.OnMismatch = func(pattern string) { opt.unmatched = append(opt.unmatched, pattern) }
+	defer func() { p.Inventory.OnMismatch = nil }()
 	if err := p.Limit(opt.Limit, opt.Pattern); err != nil {
 		return nil, err
 	}

@@ -31,6 +31,25 @@ func (o *agentOptions) removes() bool {
 	return slices.Contains([]string{dropUndo, disarm, "uninstall"}, o.Action) || o.Revoke != ""
 }
 
+func (o *agentOptions) revokesAccess() bool { return o.Action == "uninstall" || o.Revoke != "" }
+
+// checkMissedHosts returns an error if access may remain on hosts that the user meant to select.
+// It follows the action, so that one broken source does not delay a revocation on other hosts.
+func (o *agentOptions) checkMissedHosts(unreadSources []string) error {
+	if !o.revokesAccess() {
+		return nil
+	}
+	if len(unreadSources) > 0 {
+		return fmt.Errorf("access may remain on other hosts: the inventory source %s cannot be read", unreadSources[0])
+	}
+	for _, pattern := range o.unmatched {
+		if excluded := strings.Contains(o.Pattern+","+o.Limit, "!"+pattern); !excluded {
+			return fmt.Errorf("access may remain on other hosts: the pattern %q matches nothing", pattern)
+		}
+	}
+	return nil
+}
+
 // checkRemovalOptions refuses an empty selection, as from an unset shell variable, so that it never means all hosts.
 // words are the positional arguments.
 func checkRemovalOptions(opt *agentOptions, args, words []string) error {
