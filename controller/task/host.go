@@ -36,6 +36,7 @@ type managedHost struct {
 	thenResult *value.Dict
 	undoReply  *wire.UndoReply // of the last sub-task
 	undoPlay   record.PlayRef  // of the login that an undo repeats
+	portMoved  bool            // see connectLogin
 	readAhead  bool            // the last answer was read ahead
 	age        time.Duration   // of the oldest answer that was read ahead
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do

@@ -33,9 +33,8 @@ func (h *managedHost) PreviewUndo(ctx context.Context, login actions.Login, r *w
 }
 
 func requestUndo(ctx context.Context, h *managedHost, login actions.Login, r *wire.UndoRequest, check bool) (*wire.UndoReply, error) {
-	h.useLogin(login.Variables)
 	h.undoPlay = record.PlayRef{File: login.PlayFile, Dir: login.PlayDir, Key: login.PlayKey}
-	if err := h.connectStore(ctx); err != nil {
+	if err := connectLogin(ctx, h, login.Variables); err != nil {
 		return nil, err
 	}
 	reads := r.Op == wire.UndoList || r.Op == wire.UndoBlame
@@ -61,6 +60,51 @@ func requestUndo(ctx context.Context, h *managedHost, login actions.Login, r *wi
 		return nil, errors.New("the agent did not answer the undo request")
 	}
 	return h.undoReply, nil
+}
+
+// connectLogin connects to a store. It falls back to the inventory's port, because a run that
+// moves sshd often sets the old port itself. Later requests begin with the port that has worked.
+func connectLogin(ctx context.Context, h *managedHost, login []actions.LoginVariable) error {
+	first, second := login, withInventoryPort(login, func(name string) any {
+		v, _, _ := h.vars.Own(name)
+		return v
+	})
+	if second != nil && h.portMoved {
+		first, second = second, first
+	}
+
+	h.useLogin(first)
+	err := h.connectStore(ctx)
+	if second == nil || !errors.As(err, new(*actions.Unreachable)) {
+		return err
+	}
+	h.useLogin(second)
+	if h.connectStore(ctx) != nil {
+		return err
+	}
+	h.portMoved = !h.portMoved
+	return nil
+}
+
+// withInventoryPort returns a login without the variables that override the inventory's port, or
+// nil if it has none. That port does not apply to an address that the run chose.
+func withInventoryPort(login []actions.LoginVariable, lookup func(name string) any) []actions.LoginVariable {
+	listed := func(name string) bool { return lookup(name) != nil }
+	overrides := func(field string) func(actions.LoginVariable) bool {
+		names := reach.LoginVariables[field]
+		return func(v actions.LoginVariable) bool {
+			if v.Rank == actions.BelowInventory || !slices.Contains(names, v.Names[0]) {
+				return false
+			}
+			return !slices.ContainsFunc(names, func(name string) bool { return listed(name) && value.Str(lookup(name)) == value.Str(v.Value) })
+		}
+	}
+
+	hasOtherPort := slices.ContainsFunc(reach.LoginVariables["port"], listed) && slices.ContainsFunc(login, overrides("port"))
+	if !hasOtherPort || slices.ContainsFunc(login, overrides("address")) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(login), overrides("port"))
 }
 
 // requireUndoCheck refuses an agent that connecting did not upgrade. An earlier one deletes what it

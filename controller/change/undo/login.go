@@ -38,6 +38,9 @@ func (l *login) explain(err error) error {
 	if l.hint != "" {
 		err = fmt.Errorf("%w%s", err, l.hint)
 	}
+	if errors.As(err, new(*actions.Unreachable)) && strings.Contains(strings.ToLower(err.Error()), "connection refused") {
+		return fmt.Errorf("%w; if sshd has moved, set ansible_port in the inventory or with -e", err)
+	}
 	if l.BecomeMethod == "" || errors.As(err, new(*actions.Unreachable)) {
 		return err
 	}
