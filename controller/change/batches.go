@@ -31,10 +31,88 @@ func (l *Listing) UndoBatches(hosts []string) (batches [][]string) {
 		}
 		batches[len(batches)-1] = append(batches[len(batches)-1], p.name)
 	}
+	return l.separateAliases(batches)
+}
+
+// machineFile is a file of the machine at an address.
+type machineFile struct {
+	address, path string
+	port          int
+}
+
+// separateAliases divides batches so that names of one machine that changed the same file take
+// turns, the latest change first. In any other order, the file would be a conflict.
+func (l *Listing) separateAliases(batches [][]string) (divided [][]string) {
+	files, latest := l.sharedFiles()
 	for _, names := range batches {
+		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(latest[b], latest[a]) })
+		first, free := len(divided), map[machineFile]int{}
+		for _, name := range names {
+			turn := first
+			for _, file := range files[name] {
+				turn = max(turn, free[file])
+			}
+			for _, file := range files[name] {
+				free[file] = turn + 1
+			}
+			if turn == len(divided) {
+				divided = append(divided, nil)
+			}
+			divided[turn] = append(divided[turn], name)
+		}
+	}
+	for _, names := range divided {
 		slices.Sort(names)
 	}
-	return batches
+	return divided
+}
+
+// sharedFiles returns, by host, the files that were also changed under another name of its machine,
+// and the Step.order of its latest change of them.
+func (l *Listing) sharedFiles() (files map[string][]machineFile, latest map[string]int) {
+	machines := map[machineFile][]*Host{}
+	for _, h := range l.Hosts {
+		if len(h.Logins) > 0 {
+			machine := machineFile{address: cmp.Or(h.Logins[0].Address, h.Name), port: cmp.Or(h.Logins[0].Port, 22)}
+			machines[machine] = append(machines[machine], h)
+		}
+	}
+
+	files, latest = map[string][]machineFile{}, map[string]int{}
+	for machine, aliases := range machines {
+		if len(aliases) == 1 {
+			continue
+		}
+		for path, writers := range fileWriters(aliases) {
+			if len(writers) == 1 {
+				continue
+			}
+			for name, order := range writers {
+				files[name] = append(files[name], machineFile{machine.address, path, machine.port})
+				latest[name] = max(latest[name], order)
+			}
+		}
+	}
+	return files, latest
+}
+
+// fileWriters returns the Step.order of the latest change of each file, by path and host.
+func fileWriters(hosts []*Host) map[string]map[string]int {
+	writers := map[string]map[string]int{}
+	for _, h := range hosts {
+		for _, s := range h.Steps {
+			for _, c := range s.Changes {
+				if c.Kind != wire.ChangeFile || c.Name == "" {
+					continue
+				}
+				if writers[c.Name] == nil {
+					writers[c.Name] = map[string]int{}
+				}
+				writers[c.Name][h.Name] = s.order
+			}
+		}
+	}
+	return writers
 }
 
 func (l *Listing) places(hosts []string) []*place {

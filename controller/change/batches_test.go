@@ -1,6 +1,7 @@
 package change
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -60,5 +61,20 @@ func TestUndoBatchesReverseThoseOfTheRun(t *testing.T) {
 		if strings.Join(got, "|") != tc.want {
 			t.Errorf("%s: expected the batches %s, got %q", name, tc.want, got)
 		}
+	}
+}
+
+func TestNamesOfOneMachineTakeTurnsOnAFile(t *testing.T) {
+	l, hosts := newLister(), []string{"a", "alias", "other-file", "other-machine"}
+	l.add(&record.Run{})
+	l.add(&record.Play{Hosts: hosts})
+	l.add(&record.Logins{Hosts: hosts, Addresses: []string{"", "a", "a", ""}})
+	for i, path := range []string{"/f", "/f", "/g", "/f"} {
+		l.add(&record.Changes{Host: hosts[i], Changes: []wire.Change{{Kind: wire.ChangeFile, Name: path}}})
+	}
+
+	const want = "[[alias other-file other-machine] [a]]"
+	if got := fmt.Sprint(l.finish(false).UndoBatches(hosts)); got != want {
+		t.Errorf("expected the batches %s, got %s", want, got)
 	}
 }

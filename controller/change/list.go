@@ -61,6 +61,7 @@ type Step struct {
 	batch    int    // its position in Listing.Batches, starting at 1
 	throttle int    // on how many hosts its task ran at once; 0 for all
 	id       uint64 // of the task
+	order    int    // its position among the steps of all hosts
 	process  int    // counts the times that the run was resumed
 }
 
@@ -133,6 +134,7 @@ type listedTask struct {
 
 type lister struct {
 	Listing
+	steps   int
 	hosts   map[string]*Host
 	tasks   map[taskKey]listedTask
 	sets    map[int][]wire.Change
@@ -237,10 +239,11 @@ func (l *lister) step(line *record.Changes) {
 			l.Incomplete = "a part of the record is missing"
 		}
 	}
+	l.steps++
 	h.Steps = append(h.Steps, Step{
 		User: line.User, Changes: line.Changes, Omitted: line.Omitted, NotUndoable: line.NotUndoable, Private: line.Private,
 		Command: line.Command, ReadsOnly: line.ReadsOnly,
-		batch: len(l.Batches), id: line.Task, process: l.process,
+		batch: len(l.Batches), id: line.Task, order: l.steps, process: l.process,
 	})
 }
 
