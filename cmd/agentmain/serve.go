@@ -179,11 +179,12 @@ type limitFlags struct {
 
 type workerCmd struct {
 	limitFlags
-	Ends     bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
-	OneRun   bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
-	Purge    bool `hidden:"" help:"Remove the worker cache of this user."`
-	KeepUndo bool `hidden:"" help:"With --purge, keep the undo store of this user."`
-	Expire   bool `hidden:"" help:"Remove expired runs from the undo store of this user, and print the time until the next expires."`
+	Ends        bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
+	OneRun      bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
+	Purge       bool `hidden:"" help:"Remove the worker cache of this user."`
+	KeepUndo    bool `hidden:"" help:"With --purge, keep the undo store of this user."`
+	SharedUsers bool `hidden:"" help:"List the users that other agents have become."`
+	Expire      bool `hidden:"" help:"Remove expired runs from the undo store of this user, and print the time until the next expires."`
 
 	UndoJob   string `hidden:"" help:"Remove data from the undo store of this user as this job says, and print the result."`
 	AgentHome string `hidden:"" help:"The directory of a transient agent, or of root's agent if it is not the usual one."`
@@ -199,6 +200,12 @@ func (c workerCmd) Run() error {
 	if c.Expire {
 		if next, more := undo.Open(home.WorkerUndo(home.Home(c.AgentHome))).Expire(); more {
 			fmt.Println(next)
+		}
+		return nil
+	}
+	if c.SharedUsers {
+		for _, name := range home.UsersOfOtherAgents() {
+			fmt.Println(name)
 		}
 		return nil
 	}

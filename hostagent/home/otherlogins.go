@@ -1,7 +1,6 @@
 package home
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -74,7 +73,25 @@ func otherLogins() (uids []int) {
 
 // visibleRootLogins searches the usual homes for other agents that have become root. A store does
 // not name those of 0.4.0 and older, nor those that have only a lockout guard or downloads.
-func visibleRootLogins() []int {
+func visibleRootLogins() []int { return rootLoginsIn(loginHomePatterns()) }
+
+// UsersOfOtherAgents returns the users that other agents have become, including stopped agents.
+// Only root can find them.
+func UsersOfOtherAgents() []string {
+	return becomeUsersIn(append(loginHomePatterns(), string(DefaultHome(0, ""))))
+}
+
+func becomeUsersIn(patterns []string) (users []string) {
+	for _, records := range becomeRecordsIn(patterns) {
+		for _, b := range records {
+			users = append(users, b.User)
+		}
+	}
+	return users
+}
+
+// loginHomePatterns match the usual homes of the agents of logins other than root.
+func loginHomePatterns() []string {
 	dirs, _ := filepath.Glob("/home/*") // for accounts of a directory service
 	passwd, _ := os.ReadFile("/etc/passwd")
 	for line := range strings.Lines(string(passwd)) {
@@ -89,7 +106,7 @@ func visibleRootLogins() []int {
 		usual := filepath.Join(dir, ".local/share/volant-agent")
 		patterns = append(patterns, usual, usual+"-"+hostname+"-*")
 	}
-	return rootLoginsIn(patterns)
+	return patterns
 }
 
 // OtherRootAgents is otherLogins, with 0 if root has an agent that this process is no part of.
@@ -125,9 +142,20 @@ func otherAccountRunsAgent() bool {
 	return false
 }
 
-// rootLoginsIn returns the owners of the matching homes whose workers have become root, except
-// accounts whose agent is being uninstalled.
+// rootLoginsIn returns the owners in becomeRecordsIn whose workers have become root.
 func rootLoginsIn(patterns []string) (uids []int) {
+	for uid, records := range becomeRecordsIn(patterns) {
+		if slices.ContainsFunc(records, BecomeRecord.isRoot) {
+			uids = append(uids, uid)
+		}
+	}
+	return uids
+}
+
+// becomeRecordsIn returns the records of the matching homes by owner, except for accounts whose
+// agent is being uninstalled.
+func becomeRecordsIn(patterns []string) map[int][]BecomeRecord {
+	records := map[int][]BecomeRecord{}
 	exe, _ := proc.Executable()
 	var leaving []int
 	for _, pattern := range patterns {
@@ -140,29 +168,31 @@ func rootLoginsIn(patterns []string) (uids []int) {
 			uid, _ := owner(st)
 			if h := Home(path); h.Uninstalled() || h.hasProgram(exe) {
 				leaving = append(leaving, uid)
-			} else if h.BecomeUsers().includeRoot() {
-				uids = append(uids, uid)
+			} else {
+				records[uid] = append(records[uid], h.BecomeUsers().untrustedRecords()...)
 			}
 		}
 	}
-	return slices.DeleteFunc(uids, func(uid int) bool { return slices.Contains(leaving, uid) })
+	for _, uid := range leaving {
+		delete(records, uid)
+	}
+	return records
 }
 
-// includeRoot reports whether a worker has become root. Unlike Records, it does not trust the
-// owner of the home.
-func (u BecomeUsers) includeRoot() bool {
+// untrustedRecords is Records for a home whose owner is not trusted.
+func (u BecomeUsers) untrustedRecords() []BecomeRecord {
 	f, err := os.OpenFile(u.home.Path("became.json"), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return false
+		return nil
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
 	if st, err := f.Stat(); err != nil || !st.Mode().IsRegular() {
-		return false
+		return nil
 	}
 
 	var list []BecomeRecord
 	_ = json.NewDecoder(io.LimitReader(f, 1<<20)).Decode(&list)
-	return slices.ContainsFunc(list, func(b BecomeRecord) bool { return cmp.Or(b.User, "root") == "root" })
+	return list[:min(len(list), maxBecame)]
 }
 
 // removeAgentFiles empties root's home, except for what the workers of other logins use.

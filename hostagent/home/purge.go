@@ -44,6 +44,8 @@ type BecomeRecord struct {
 	Expiry int64 `json:"expiry,omitempty"`
 }
 
+func (b BecomeRecord) isRoot() bool { return cmp.Or(b.User, "root") == "root" }
+
 func (b BecomeRecord) same(o BecomeRecord) bool {
 	return b.Method == o.Method && b.User == o.User && b.Exe == o.Exe && b.Password == o.Password &&
 		(b.Plugin == nil) == (o.Plugin == nil) && (b.Plugin == nil || b.Plugin.Line == o.Plugin.Line) &&
@@ -104,11 +106,15 @@ func (u BecomeUsers) purgeAll(ctx context.Context, credential agenthome.Credenti
 	}
 	// A store does not name agents of 0.4.0 and older, and only root can search for their homes.
 	mayBeShared := otherAccountRunsAgent()
+	shared, err := u.sharedWithOtherAgents(ctx, credential)
+	if err != nil && strings.Contains(err.Error(), "password") {
+		credential.Password = "" // one failed attempt is enough
+	}
+
 	var errs []error
 	var asRoot *become.Params // how this login has just become root
 	for _, b := range u.Records() {
-		isRoot := cmp.Or(b.User, "root") == "root"
-		sharedStore := mayBeShared && !isRoot
+		sharedStore := !b.isRoot() && (mayBeShared || slices.Contains(shared, b.User))
 		cfg := cfg
 		if keepUndo || sharedStore {
 			cfg.Args = append(slices.Clip(cfg.Args), idle.KeepUndoFlag)
@@ -126,7 +132,7 @@ func (u BecomeUsers) purgeAll(ctx context.Context, credential agenthome.Credenti
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("cannot remove the cache and undo data of user %s: %w", b.User, err))
-		} else if isRoot {
+		} else if b.isRoot() {
 			asRoot = new(b.params(password))
 		}
 	}
@@ -136,6 +142,29 @@ func (u BecomeUsers) purgeAll(ctx context.Context, credential agenthome.Credenti
 	}
 
 	return errors.Join(errs...)
+}
+
+// sharedWithOtherAgents returns UsersOfOtherAgents, if this agent has a known way to become root.
+func (u BecomeUsers) sharedWithOtherAgents(ctx context.Context, credential agenthome.Credential) ([]string, error) {
+	records := u.Records()
+	if !slices.ContainsFunc(records, func(b BecomeRecord) bool { return !b.isRoot() }) {
+		return nil, nil // root's worker searches by itself
+	}
+	if os.Getuid() == 0 {
+		return UsersOfOtherAgents(), nil
+	}
+
+	i := slices.IndexFunc(records, func(b BecomeRecord) bool { return b.isRoot() && (!b.Password || b.accepts(credential)) })
+	cfg, err := u.workerCommand("--shared-users")
+	if i < 0 || err != nil {
+		return nil, err
+	}
+	password := ""
+	if records[i].Password {
+		password = credential.Password
+	}
+	said, err := runWorker(ctx, cfg, records[i], password)
+	return strings.Split(said, "\n"), err
 }
 
 func (b BecomeRecord) params(password string) become.Params {
