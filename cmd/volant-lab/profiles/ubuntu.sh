@@ -70,6 +70,15 @@ resize_rootfs: false
 locale: false
 END
 
+# udevd does not run in a container, and netplan apply fails if it cannot reload it.
+put 755 /usr/local/bin/udevadm <<'END'
+#!/bin/sh
+case $1 in
+  control | trigger) exit 0;;
+esac
+exec /usr/bin/udevadm "$@"
+END
+
 # sudo is sudo-rs, and the original is sudo.ws. The core utilities are those of uutils, except for
 # cp, mv and rm. Source: https://www.turbogeek.co.uk/rust-coreutils-sudo-rs-ubuntu-26-04/
 for program in /usr/bin/sudo /usr/sbin/visudo; do
