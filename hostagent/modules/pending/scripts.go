@@ -24,12 +24,15 @@ var interpreter = lazyregexp.New(`^((platform-)?python|perl|ruby|node|php|java)[
 // optionWithValue matches an interpreter and an option whose value is the next argument.
 var optionWithValue = lazyregexp.New(`(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$`)
 
-// replacedScript returns a script, main module or JAR file of the process in dir that was created
+// replacedScript returns a script, module or JAR file of the process in dir that was created
 // after the process started. Interpreters do not map these files as code.
 func replacedScript(dir string) string {
 	for _, script := range scriptsOf(dir) {
 		if !isBelow(script, temporaryDirs) && isNewerThanProcess(dir, script) {
 			return script
+		}
+		if module := replacedImport(dir, script); module != "" {
+			return module
 		}
 	}
 	return ""

@@ -1,0 +1,34 @@
+package pending
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestOnlyImportedModulesOutdateAProcess(t *testing.T) {
+	const python, perl, ruby = "/usr/lib/python3/dist-packages/lib/__init__.py", "/usr/share/perl5/A/B.pm", "/usr/share/gems/gems/a-2/lib/a/b.rb"
+	root := tree(t, "stat", fmt.Sprintf("cpu 1\nbtime %d\n", time.Now().Unix()-1000), "2/stat", "2 (a) S"+strings.Repeat(" 0", 20))
+	write(t, root+"/2/root", python, "", perl, "", ruby, "", "srv/cycle.py", "import cycle",
+		"srv/shop/web.py", "from . import db", "srv/shop/db.py", "  import lib", "srv/own.rb", `require "a/b"`)
+	if err := os.Symlink("/usr/bin/python3.13", root+"/2/exe"); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ program, script, want string }{
+		{"python3", "import os, lib.part", python},
+		{"python3", "from shop import web", python},
+		{"python3", "from os import lib", ""},
+		{"python3", "import cycle # lib", ""},
+		{"perl", "use parent qw(A::B);", perl},
+		{"perl", "use A::C;", ""},
+		{"ruby", "require_relative 'own'", ruby},
+		{"node", "import lib", ""},
+	} {
+		write(t, root, "2/cmdline", c.program, "2/root/srv/app", c.script)
+		if got := replacedImport(root+"/2", "/srv/app"); got != c.want {
+			t.Errorf("%s with %q: got %q, want %q", c.program, c.script, got, c.want)
+		}
+	}
+}
