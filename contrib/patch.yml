@@ -10,6 +10,7 @@
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
 #   patch_ignore_held    a list of names of packages that may be blocked or installed twice
 #   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
+#   patch_ignore_vars    a list of your own variables that start with patch_; any other is an error
 - name: Patch
   hosts: all
   become: true
@@ -44,6 +45,15 @@
     stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | difference(excused) }}"
 
   tasks:
+    - name: Check for misspelled variables
+      ansible.builtin.assert:
+        that: misspelled | length == 0
+        fail_msg: "Unknown variables: {{ misspelled | sort | join(', ') }}. Correct them, or add them to patch_ignore_vars."
+        quiet: true
+      vars:
+        supported_regex: patch_(packages|security_only|reboot|no_restart|ignore_failed|ignore_held|ignore_vars|serial)$
+        misspelled: "{{ query('ansible.builtin.varnames', '(?i)^patch[_-]') | reject('match', supported_regex) | list | difference(patch_ignore_vars | default([])) }}"
+
     - name: Check the host and the variables
       ansible.builtin.assert:
         that:
@@ -326,6 +336,45 @@
             esac
           done
         }
+        imported_names() {  # reads files, and prints the words of their import statements as paths
+          xargs -rd '\n' head -v -c 1M | awk -v suffix="$suffix" '
+            /^==> .* <==$/ { file = substr($0, 5, length($0) - 8) }
+            /^[ \t]*(import|from|use|require|require_relative)[ (]/ {
+              sub(/[#;].*/, ""); gsub(/[^A-Za-z0-9_.\/:-]+/, " "); gsub(/::/, "/")
+              for (i = 2; i <= NF; i++) {
+                if (suffix != ".py") { print ($1 == "require_relative" ? file "/../" : "") $i; continue }
+                name = ($1 == "from" && i > 2) ? $2 "/" $i : $i
+                path = (name ~ /^[.]/) ? file "/" : ""
+                while (sub(/^[.]/, "", name)) path = path "../"
+                count = split(name, parts, "[./]")
+                for (j = 1; j <= count; j++) if (parts[j] != "") { print path parts[j]; path = path parts[j] "/" }
+              }
+            }' | sed -E ':up; s,/[^/]+/[.][.]/,/,; t up' | sort -u
+        }
+        imports() (  # prints the installed modules that a script imports, also through others
+          root=/proc/$pid/root new=/proc/$pid/root$1 seen=
+          case $(head -zn 1 "/proc/$pid/cmdline" | tr -d '\0' | sed 's,.*/,,') in
+            *python*) suffix=.py patterns=$(python_path) ;;
+            perl*) suffix=.pm patterns='/usr/local/share/perl/* /usr/local/share/perl5/5* /usr/lib/*/perl5/5* /usr/*/perl5/vendor_perl /usr/*/perl5' ;;
+            ruby*) suffix=.rb patterns='/usr/*/ruby/vendor_ruby /var/lib/gems/*/gems/*/lib /usr/share/rubygems-integration/*/gems/*/lib /usr/share/gems/gems/*/lib' ;;
+            *) exit ;;
+          esac
+          set -- "${new%/*}"
+          for location in $patterns; do
+            location=$root$(absolute "$location")
+            if [ -d "$location" ]; then set -- "$@" "${location%/}"; fi
+          done
+          while [ -n "$new" ] && [ "$(echo "$seen" | wc -l)" -le 5000 ]; do
+            seen=$(printf '%s\n' "$seen" "$new")
+            new=$(echo "$new" | imported_names | while read -r name; do
+              for location; do
+                case $name in "$root"/*) base=$name ;; /*) base=$root$name ;; *) base=$location/$name ;; esac
+                for file in "$base/__init__$suffix" "$base$suffix"; do if [ -f "$file" ]; then echo "$file"; continue 3; fi; done
+              done
+            done | { printf '%s\n' "$seen" "$seen"; sort -u; } | sort | uniq -u)
+          done
+          echo "$seen" | grep -E "^$root/(usr|lib|lib32|lib64|bin|sbin|opt)/"
+        )
         with_old_script() {
           interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
           with_value='(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$'
@@ -337,10 +386,10 @@
               /^-(cp|classpath|-class-path)$/ { getline; gsub(/:/, "\njar "); print "jar", $0; exit }
               (program " " $0) ~ with_value { getline; next }
               !/^-/ { print "script", $0; exit }' | code_files | while read -r file; do
-              case $file in /tmp/* | /var/tmp/* | /dev/* | /run/*) continue ;; esac
               ticks=$(started "$pid")
-              [ -f "/proc/$pid/root$file" ] && created=$(stat -L -c %W "/proc/$pid/root$file") || continue
-              if [ "$created" -gt $((booted + ticks / $(getconf CLK_TCK) + 1)) ] && [ "$created" -le "$(date +%s)" ]; then echo "$pid"; fi
+              [ -f "/proc/$pid/root$file" ] || continue
+              { echo "/proc/$pid/root$file"; imports "$file"; } | grep -vE "^/proc/$pid/root/(tmp|var/tmp|dev|run)/" | xargs -rd '\n' stat -L -c %W |
+                awk -v pid="$pid" -v since=$((booted + ticks / $(getconf CLK_TCK) + 1)) -v now="$(date +%s)" '$1 > since && $1 <= now { print pid }'
             done
           done
         }
