@@ -43,6 +43,8 @@ type Report struct {
 	patterns []string        // of plays that matched no host
 	offline  map[string]bool // see HostRecap
 
+	withPackageChanges map[string]bool // by host, according to the Changes lines
+
 	progress     *Progress // the last line, until its task ends
 	progressTask *TaskReport
 }
@@ -161,12 +163,13 @@ func (d Dir) Each(id string, do func(*TaskReport, *Result)) (*Report, error) {
 // Builder makes a report of a record's lines, also while they still come. It is used by
 // one goroutine at a time.
 type Builder struct {
-	out   *Report
-	play  *Play
-	tasks map[uint64]*TaskReport // of the play
-	found map[string]*Finding
-	items map[string][]*Result // of a host, since its last task ended
-	names map[string]string    // of hosts: each is kept once
+	out         *Report
+	play        *Play
+	tasks       map[uint64]*TaskReport // of the play
+	packageSets map[int]bool           // the values of Changes.Set that have a package
+	found       map[string]*Finding
+	items       map[string][]*Result // of a host, since its last task ended
+	names       map[string]string    // of hosts: each is kept once
 
 	inventory inventoryAttempts
 }
@@ -250,6 +253,8 @@ func (b *Builder) Line(l Line) {
 			b.out.Reads = l
 			b.weigh(2 * l.Size())
 		}
+	case *Changes:
+		b.packageChanges(l)
 	case *Updates:
 		b.updates(l)
 	case *Message:

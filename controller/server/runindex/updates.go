@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -18,10 +19,29 @@ const (
 	updatesNotReached = "no task of the run connected to an agent on the host"
 	updatesNotRun     = "the last check ended before it reached the host"
 	updatesCutShort   = "a run that may have changed the host ended without asking it"
+	updatesOutdated   = "a later run may have changed packages without asking the host"
 )
 
 // updatesBatch is how many hosts are read at a time.
 const updatesBatch = 500
+
+// expireUpdates makes the answers of hosts unknown if the run has changed their packages without
+// asking again.
+func (x *indexer) expireUpdates(ctx context.Context) error {
+	project, _, _ := strings.Cut(string(x.run.Owner), "/")
+	if x.report.Updates != nil || x.run.Check || x.run.State == record.StateRunning {
+		return nil
+	}
+	for hosts := range slices.Chunk(x.report.HostsWithPackageChanges(), updatesBatch) {
+		for i, host := range hosts {
+			hosts[i] = keyOf(host)
+		}
+		if err := x.tx.ExpireHostUpdates(ctx, project, hosts, finishedAt(x.run), updatesOutdated); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // saveUpdates stores what the hosts of a run have said about their updates.
 func (x *indexer) saveUpdates(ctx context.Context) error {

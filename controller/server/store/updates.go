@@ -157,6 +157,20 @@ func (tx *Tx) DeleteHostUpdates(ctx context.Context, project, job, host string) 
 	return tx.execute(ctx, "DELETE FROM host_updates WHERE project = $1 AND job = $2 AND host = $3", project, job, host)
 }
 
+// ExpireHostUpdates makes the earlier answers of some hosts of a project unknown, and those of
+// their machines in all jobs. The project "" stands for all.
+func (tx *Tx) ExpireHostUpdates(ctx context.Context, project string, hosts []string, before time.Time, reason string) error {
+	unknown, err := json.Marshal(record.UnknownUpdates(reason))
+	if err != nil {
+		return err
+	}
+	f := filter{args: []any{string(unknown), before.UnixMilli()}}
+	f.addIf("project = ?", project)
+	addIn(&f, "host", hosts)
+	return tx.execute(ctx, "UPDATE host_updates SET answers = $1 WHERE at < $2 AND ("+f.and()+
+		" OR (machine, hostname) IN (SELECT machine, hostname FROM host_updates WHERE machine <> '' AND "+f.and()+"))", f.args...)
+}
+
 // DeleteJobUpdates removes the answers of a job.
 func (tx *Tx) DeleteJobUpdates(ctx context.Context, project, job string) error {
 	return tx.execute(ctx, "DELETE FROM host_updates WHERE project = $1 AND job = $2", project, job)
