@@ -80,7 +80,7 @@ func (p *packageTask) run(ctx context.Context) (actions.Result, error) {
 	case len(planned.Changes) == 0 && !p.args.DependsOnLists(): // the hold refuses any change
 		return p.sendPlain(ctx)
 	}
-	res, _, err := p.send(ctx, &transaction.Request{Step: transaction.Install, Changes: planned.Changes, Follows: planned.Follows})
+	res, _, err := p.send(ctx, &transaction.Request{Step: transaction.Install, Changes: planned.Changes, Checksums: planned.Checksums, Follows: planned.Follows})
 	return res, err
 }
 
@@ -172,7 +172,7 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 	h := p.host
 	r := &transaction.Request{Step: transaction.Preview, Fresh: h.runner.Collector().ListsRefreshed(h.planned)}
 	if planned.Fixed && (len(planned.Changes) > 0 || p.args.DependsOnLists()) {
-		r.Step, r.Changes = transaction.Install, planned.Changes
+		r.Step, r.Changes, r.Checksums = transaction.Install, planned.Changes, planned.Checksums
 		r.ReportKept = p.shared.Versions != nil && !p.shared.Versions.Has(p.key())
 	}
 	if r.Step == transaction.Preview && p.forbidsUpgrades() {
@@ -207,7 +207,10 @@ func (p *packageTask) check(ctx context.Context, planned plan.PlannedPackages) (
 		res.Delete("skipped") // apply runs the task with no package available
 	}
 	p.noteUpgrades(answer.Changes)
-	h.try.Packages = &plan.PackageTrial{Resolved: true, Changes: answer.Changes, SkippedRepository: answer.Skipped != ""}
+	h.try.Packages = &plan.PackageTrial{Resolved: true, Changes: answer.Changes, Checksums: answer.Checksums, SkippedRepository: answer.Skipped != ""}
+	if len(answer.Changes) > 0 && !slices.ContainsFunc(answer.Changes, p.args.NamesVersion) {
+		h.try.Packages.Platform = p.agent.platform
+	}
 	if r.Step == transaction.Install && p.shared.Versions != nil {
 		p.shared.Versions.Add(p.key(), p.shareable(slices.Concat(planned.Changes, answer.Kept)))
 	}

@@ -48,6 +48,8 @@ type Request struct {
 
 	// Changes are those that Install allows.
 	Changes []Change `json:"changes,omitempty"`
+	// Checksums are those that their files must have, as far as a preview has reported them.
+	Checksums Checksums `json:"checksums,omitempty"`
 	// Follows says that earlier tasks may have made some of them unnecessary, or have left more
 	// packages for the task to remove.
 	Follows bool `json:"follows,omitempty"`
@@ -62,6 +64,8 @@ type Request struct {
 // Answer is part of the result of a sub-task that has changed no package.
 type Answer struct {
 	Changes []Change `json:"changes,omitempty"`
+	// Checksums are those of the files of Changes. Only Preview reports them.
+	Checksums Checksums `json:"checksums,omitempty"`
 	// Kept are the installed packages that the task could upgrade, and leaves as they are.
 	Kept []Change `json:"kept,omitempty"`
 	// Behind are the upgrades in Request.Prefer that the host needs and would not get.

@@ -65,6 +65,9 @@ type Binding struct {
 	Versions Versions `json:"versions,omitempty"`
 	Packages string   `json:"packages,omitempty"`
 	Follows  bool     `json:"follows,omitempty"`
+	// Checksums is transaction.Checksums.Format of Packages, and Platform is PackageTrial.Platform.
+	Checksums string `json:"checksums,omitempty"`
+	Platform  string `json:"platform,omitempty"`
 	// Names are those that a task with only_upgrade lists, separated by spaces. They are set if
 	// Packages has all of them, and the task runs once on each host.
 	Names string `json:"names,omitempty"`

@@ -28,8 +28,12 @@ const caveatSkipped = "may miss updates, because a repository is unavailable"
 // PackageTrial is what a host has reported about an item of apt or dnf.
 type PackageTrial struct {
 	// Resolved says that Changes are complete, and are from fresh lists if the item needs those.
-	Resolved bool
-	Changes  []transaction.Change
+	Resolved  bool
+	Changes   []transaction.Change
+	Checksums transaction.Checksums
+	// Platform is the host's distribution and architecture. It is "" if the item names a version,
+	// since that may differ by host on purpose.
+	Platform string
 	// OldAgent says that the agent cannot resolve or fix versions.
 	OldAgent bool
 	// SkippedRepository says that Changes lack the packages of an unavailable repository.
@@ -136,6 +140,7 @@ func (b *Binding) bindVersions(t *PackageTrial) {
 	b.Effect = ""
 	if b.Versions = t.versions; b.Versions == VersionsFixed {
 		b.Packages, b.Follows = transaction.Format(t.Changes), t.follows
+		b.Checksums, b.Platform = t.Checksums.Format(t.Changes), t.Platform
 	}
 }
 
@@ -158,9 +163,10 @@ func (o *Observed) observeVersions(it *Item, t *Trial) {
 // PlannedPackages is what a plan allows an item of apt or dnf.
 type PlannedPackages struct {
 	// Fixed is false if the versions are known only at apply.
-	Fixed   bool
-	Changes []transaction.Change
-	Follows bool
+	Fixed     bool
+	Changes   []transaction.Change
+	Checksums transaction.Checksums
+	Follows   bool
 }
 
 // Packages returns what the plan allows an item. One that it does not list may change no package.
@@ -178,7 +184,7 @@ func (h *Hold) Packages(it *Item) PlannedPackages {
 		switch same := b.Unknown == "" && b.Args != "" && h.key.digestLike(b.Args, text, text) == b.Args; {
 		case same && b.Versions == VersionsFixed:
 			changes, _ := transaction.Parse(b.Packages) // Decode has validated them
-			return PlannedPackages{Fixed: true, Changes: changes, Follows: b.Follows}
+			return PlannedPackages{Fixed: true, Changes: changes, Checksums: transaction.ParseChecksums(b.Checksums), Follows: b.Follows}
 		case same || b.Unknown != "":
 			open = true
 		}

@@ -96,7 +96,11 @@ func (a *apt) simulate(ctx context.Context, t *wire.Task, fresh bool) (*wire.Out
 	if err != nil {
 		return nil, err
 	}
-	return a.Run(ctx, t)
+	out, err := a.Run(ctx, t)
+	if err == nil && succeeded(out) && a.Step == transaction.Preview {
+		a.noteChecksums(ctx, settings, a.changes(out.Result.Dict))
+	}
+	return out, err
 }
 
 func (a *apt) canRestrict() bool { return a.args.State() != "build-dep" } // that needs the sources

@@ -165,6 +165,18 @@ func (a *apt) archives(ctx context.Context, settings, dir string, changes []tran
 	return found
 }
 
+// noteChecksums sets task.previewed from some lists.
+func (a *apt) noteChecksums(ctx context.Context, settings string, changes []transaction.Change) {
+	changes = slices.DeleteFunc(changes, func(c transaction.Change) bool { return c.New == "" })
+	if len(changes) == 0 {
+		return
+	}
+	a.previewed = transaction.Checksums{}
+	for _, p := range a.archives(ctx, settings, a.Env.StagingDir(), changes) {
+		a.previewed[p.String()] = p.checksum
+	}
+}
+
 // downloadFrom downloads those of the packages that some lists have. apt verifies the signature of
 // the lists.
 func (a *apt) downloadFrom(ctx context.Context, settings string, changes []transaction.Change) error {
@@ -220,6 +232,9 @@ func (a *apt) keep(path string, p archive) error {
 	}
 	if !hasChecksum(unverified, p.checksum) {
 		return errors.Join(fmt.Errorf("%s lacks the checksum of its repository", p.file), os.Remove(unverified))
+	}
+	if planned := a.Checksums[p.String()]; planned != "" && planned != p.checksum && !hasChecksum(unverified, planned) {
+		return errors.Join(fmt.Errorf("%s was rebuilt since the plan", p.file), os.Remove(unverified))
 	}
 	return os.Rename(unverified, a.file(p.Change))
 }

@@ -43,6 +43,8 @@ type pluginRequest struct {
 	Files    string   `json:"files"`
 	Names    []string `json:"names"`
 	Room     int64    `json:"room"`
+
+	Checksums transaction.Checksums `json:"checksums,omitempty"`
 }
 
 // pluginReport is written by the plugin once it has seen the lists.
@@ -52,6 +54,8 @@ type pluginReport struct {
 	TooLarge int64 `json:"too_large"`
 	// Skipped names the repositories that a simulation has left out because of skip_if_unavailable.
 	Skipped []string `json:"skipped"`
+	// Checksums are those of the packages that a simulation would install.
+	Checksums transaction.Checksums `json:"checksums"`
 }
 
 func nevras(changes []transaction.Change) []string {
@@ -143,7 +147,11 @@ func (d *dnf) simulate(ctx context.Context, t *wire.Task, fresh bool) (*wire.Out
 	if err != nil || !succeeded(out) {
 		return out, err
 	}
-	d.skipped = readReport(dir, out).Skipped
+	report := readReport(dir, out)
+	d.skipped = report.Skipped
+	if d.Step == transaction.Preview {
+		d.previewed = report.Checksums
+	}
 	return out, nil
 }
 
@@ -168,6 +176,7 @@ func (d *dnf) restrict(ctx context.Context, t *wire.Task, changes []transaction.
 	var report pluginReport
 	for i := 0; i < len(stored)+2 && report.TooLarge == 0; i++ {
 		request := pluginRequest{Expire: "never", Restrict: true, Only: nevras(changes), Files: d.store.files(), Names: d.args.Names(), Room: room}
+		request.Checksums = d.Checksums
 		request.Cache = filepath.Join(parent, strconv.Itoa(min(i, len(stored))))
 		if i > len(stored) {
 			request.Expire = "all"

@@ -86,7 +86,7 @@ func (x *task) givesPreferred(out *wire.Outcome) bool {
 
 // answer describes the outcome of a simulation.
 func (x *task) answer(out *wire.Outcome) *transaction.Answer {
-	a := &transaction.Answer{Changes: x.manager.changes(out.Result.Dict), Skipped: strings.Join(x.skipped, ", ")}
+	a := &transaction.Answer{Changes: x.manager.changes(out.Result.Dict), Checksums: x.previewed, Skipped: strings.Join(x.skipped, ", ")}
 	for _, c := range x.Changes {
 		keepsOtherVersion := c.New == "" && len(x.before[c.Name]) > 0
 		switch {

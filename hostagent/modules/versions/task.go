@@ -74,6 +74,8 @@ type task struct {
 	readOnly bool
 	// skipped names the unavailable repositories that the last simulation has left out.
 	skipped []string
+	// previewed has the checksums of the packages that a preview would install.
+	previewed transaction.Checksums
 }
 
 // Requested reports whether a sub-task has a request.

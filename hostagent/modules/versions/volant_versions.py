@@ -6,6 +6,7 @@ request.json, beside this file, has these keys:
     expire    which lists in it are refreshed at their first use: "all", "never" or "default"
     prefer    NEVRAs that hide the other versions of their packages, if they can be had
     restrict  whether only the NEVRAs in "only" are available
+    checksums the planned checksums of those, if any
     files     the directory into which those are downloaded
     names     the packages as the task specifies them
     room      the number of bytes that may be downloaded
@@ -43,6 +44,16 @@ def is_intact(package: dnf.package.Package, path: str) -> bool:
     except OSError:
         return False
     return bool(digest.hexdigest() == expected)
+
+
+def key_of(package: dnf.package.Package) -> str:
+    """Return the key of a package in transaction.Checksums."""
+    return f"{package.name}.{package.arch} {package.evr}"
+
+
+def checksum_of(package: dnf.package.Package) -> str:
+    algorithm, digest = package.returnIdSum()
+    return f"{algorithm.upper()}:{digest}"
 
 
 class TooLargeError(Exception):
@@ -99,7 +110,7 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         if self.request["prefer"]:
             self.prefer(self.request["prefer"])
         if not self.request["restrict"]:
-            write_report(skipped=sorted(repo.id for repo in self.enabled if not repo.enabled))
+            write_report(skipped=self.skipped())
             return
         try:
             self.restrict(self.request["only"])
@@ -108,6 +119,19 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
             write_report(error=" ".join(str(error).split()) or repr(error), too_large=size)
             raise dnf.exceptions.RepoError(str(error)) from error
         write_report()
+
+    def skipped(self) -> List[str]:
+        return sorted(repo.id for repo in self.enabled if not repo.enabled)
+
+    def resolved(self) -> None:
+        if self.request["restrict"] or not self.base.transaction:
+            return
+        packages = [p for p in self.base.transaction.install_set if p.reponame != hawkey.CMDLINE_REPO_NAME]
+        write_report(skipped=self.skipped(), checksums={key_of(p): checksum_of(p) for p in packages})
+
+    def is_rebuilt(self, package: dnf.package.Package) -> bool:
+        planned = self.request.get("checksums", {}).get(key_of(package))
+        return bool(planned and planned != checksum_of(package))
 
     def prefer(self, nevras: List[str]) -> None:
         query = self.base.sack.query()
@@ -123,7 +147,11 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         chosen: Dict[str, dnf.package.Package] = {}
         found = available.filter(nevra_strict=nevras)
         for package in sorted(found, key=lambda p: (p not in visible, p.repo.priority, p.repo.cost, p.repoid)):
-            chosen.setdefault(str(package), package)
+            if not self.is_rebuilt(package):
+                chosen.setdefault(str(package), package)
+        rebuilt = sorted({str(package) for package in found}.difference(chosen))
+        if rebuilt:
+            raise dnf.exceptions.Error(", ".join(rebuilt) + ": rebuilt since the plan")
         missing = [nevra for nevra in nevras if nevra not in chosen]
         if missing:
             raise dnf.exceptions.Error(", ".join(missing) + ": not in the repositories")
