@@ -12,11 +12,39 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/pipeline/waves"
 	"volant/controller/server/requests"
 	"volant/internal/transaction"
 )
 
 const packagesGate = "package versions and services"
+
+// needsPackagesGate reports whether a plan installs packages, or activates them with a reboot.
+func needsPackagesGate(report *plan.Report) bool {
+	return report.ChangesPackages() || len(report.Rebooted()) > 0
+}
+
+// requireTestedVersions fails if a later wave would get another version of a package than the first
+// one, as when the mirrors of the hosts differ.
+func (ro *Service) requireTestedVersions(ctx context.Context, q *model.Request, changed map[string][]string, domains map[string]string) error {
+	planned, err := ro.Executor.StoredPlan(ctx, q)
+	if err != nil {
+		return err
+	}
+
+	isCanary := map[string]bool{}
+	for host := range changed {
+		isCanary[host] = false
+	}
+	for _, host := range waves.First(*q.Definition.Rollout, changed, planned.Report.Packages(), domains) {
+		isCanary[host] = true
+	}
+	if c := planned.ConflictWithCanaries(isCanary); c != nil {
+		return model.Errorf("%s would get %s, but the first wave tests %s on %s. Nothing was changed. "+
+			"Synchronize their mirrors, or start the waves with canary and enough max_canaries to test both.", c.Host, c.Untested, c.Tested.New, c.Canary)
+	}
+	return nil
+}
 
 // checkPackages is the gate that a wave with packages has after its bake time and after Resume. If
 // its hosts have other versions by then, the other gates say nothing about those that later hosts
@@ -28,7 +56,7 @@ func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model
 		return nil
 	}
 	report, err := ro.Requests.PlanOf(ctx, q)
-	if err == nil && !report.ChangesPackages() {
+	if err == nil && !needsPackagesGate(report) {
 		return nil
 	}
 
@@ -120,7 +148,7 @@ func (ro *Service) inspectHosts(ctx context.Context, q *model.Request, expected 
 }
 
 // installedByWaves returns the versions that a rollout has installed on those of some hosts that
-// have package tasks. The records of its runs add those that the plan does not have.
+// have package tasks or reboot. The records of its runs add those that the plan does not have.
 func (ro *Service) installedByWaves(ctx context.Context, report *plan.Report, p *model.Pipeline, hosts []string) (map[string][]transaction.Change, error) {
 	steps := map[string][]change.Step{}
 	runs, _ := appliedWaves(p)
@@ -130,10 +158,10 @@ func (ro *Service) installedByWaves(ctx context.Context, report *plan.Report, p 
 		}
 	}
 
-	possible, certain := report.Packages(), report.CertainPackages()
+	possible, certain, rebooted := report.Packages(), report.CertainPackages(), report.Rebooted()
 	installed := map[string][]transaction.Change{}
 	for _, host := range hosts {
-		if _, usesPackages := possible[host]; !usesPackages {
+		if _, usesPackages := possible[host]; !usesPackages && !rebooted[host] {
 			continue
 		}
 		installed[host] = nil

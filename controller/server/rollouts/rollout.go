@@ -72,7 +72,7 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domai
 	}
 
 	prepared.Unplanned = len(unplanned)
-	prepared.ChangesPackages = report.ChangesPackages()
+	prepared.ChangesPackages = needsPackagesGate(report)
 	prepared.Held = held
 	prepared.Pending = report.Pending
 	if q.Options.Hosts != nil {
@@ -109,6 +109,9 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domai
 	domains, err := domainsOf(hosts)
 	if err == nil {
 		prepared.Stages, err = waves.Split(r, changed, report.Packages(), domains)
+	}
+	if err == nil && report.ChangesPackages() && q.Options.Rollback == nil {
+		err = ro.requireTestedVersions(ctx, q, changed, domains)
 	}
 	return prepared, err
 }

@@ -24,6 +24,23 @@ import (
 // MaxStages bounds the stages of a rollout.
 const MaxStages = 1000
 
+// First returns the hosts of the first wave of Split, before failure domains divide it.
+func First(r model.Rollout, changed map[string][]string, packages map[string][]transaction.Change, domain map[string]string) []string {
+	i := slices.IndexFunc(r.Waves, func(size model.WaveSize) bool { return size.Approve == "" })
+	if i < 0 || len(changed) == 0 {
+		return nil
+	}
+	if r.By == "" {
+		domain = nil
+	}
+	hosts := order(slices.Collect(maps.Keys(changed)), domain, r.MaxPerDomain > 0)
+	if !r.Waves[i].Canary {
+		return hosts[:reached(r.Waves[i].Amount, len(hosts))]
+	}
+	hosts, _, _ = canaries(hosts, changed, packages, cmp.Or(r.MaxCanaries, defaultCanaries))
+	return hosts
+}
+
 // Split returns the stages of a rollout. changed has the tasks that would change each host, and
 // packages its planned packages. domain is the result of Domains. Every host of changed is in
 // exactly one wave, and no wave is empty. An approval that no wave follows is left out. Errors are
