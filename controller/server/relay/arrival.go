@@ -69,10 +69,20 @@ func (a *arrival) link(ctx context.Context, db store.Reader) (*model.Enrollment,
 	}
 	link, err := db.ValidEnrollment(ctx, digest(a.hello.Token), a.host.Agent, a.host.Seen)
 	if link == nil {
-		return nil, nil, cmp.Or[error](err, refusal{Gone: true, Refused: "this host is not enrolled, and its token is used up, expired or revoked"})
+		return nil, nil, cmp.Or(err, a.refuseToken(ctx, db))
 	}
 	former, err := db.ExpiredHostOf(ctx, a.host.Agent, link.ID)
 	return link, former, err
+}
+
+// refuseToken returns the refusal of an agent whose token does not admit it.
+func (a *arrival) refuseToken(ctx context.Context, db store.Reader) error {
+	why := "this host is not enrolled, and its token is used up, expired or revoked"
+	forOthers, err := db.ValidEnrollment(ctx, digest(a.hello.Token), nil, a.host.Seen)
+	if forOthers != nil {
+		why = "this host is not enrolled: it was removed or replaced after its token was created; create another one with volant agent enroll"
+	}
+	return cmp.Or[error](err, refusal{Gone: true, Refused: why})
 }
 
 // prepare finds out what takes too long for a transaction, and whether the host would be refused.

@@ -141,7 +141,7 @@ func TestLinkReplacesOneHost(t *testing.T) {
 	if !reflect.DeepEqual([]any{h.Agent, h.Groups, h.Project, h.Jobs, h.Ephemeral}, []any{agentKey(2), old.Groups, "infra", old.Jobs, time.Hour}) || !h.Enrolled.After(old.Enrolled) {
 		t.Errorf("expected a new enrollment with the settings of %+v, got %+v", old, h)
 	}
-	s.wantName(1, first, "web", "used up, expired")
+	s.wantName(1, first, "web", "removed or replaced")
 	s.wantName(3, token, "web", "used up, expired")
 
 	s.wantName(3, s.link(model.Enrollment{Hosts: 1, Replaces: "web", Groups: []string{"h"}, Jobs: []string{"infra/base"}}), "x", "web")
