@@ -122,3 +122,20 @@ func TestDatabaseErrorsLetNoAutomaticRequestPass(t *testing.T) {
 		}
 	})
 }
+
+func TestReleaseWithoutItsCommitIsNotConfirmed(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _, push := inGit(t, "converge: true")
+		commit, lost := push("converge: true"), strings.Repeat("1", 40)
+		e.runs(t, model.Options{}, "cc")
+		must(t, backup.NoteRestore(t.Context(), e.DB, "from a backup"))
+
+		const replace = "UPDATE requests SET spec = replace(spec, $1, $2)"
+		storetest.Exec(t, e.DB, replace, commit, lost)
+		if err := e.Reconciler.ConfirmRelease(ana, "infra", "site", ""); err == nil || !strings.Contains(err.Error(), "is not available") {
+			t.Errorf("expected a refusal, got %v", err)
+		}
+		storetest.Exec(t, e.DB, replace, lost, commit)
+		must(t, e.Reconciler.ConfirmRelease(ana, "infra", "site", ""))
+	})
+}

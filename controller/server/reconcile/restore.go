@@ -25,6 +25,10 @@ func (rc *Service) ConfirmRelease(ctx context.Context, project, job, reason stri
 	if err != nil {
 		return err
 	}
+	lost, err := rc.Requests.Rollbacks().LostCommit(ctx, project, job, history.Released)
+	if err != nil {
+		return err
+	}
 	detail := "no released revision"
 	if history.Released != nil {
 		detail = "revision " + history.Released.ID
@@ -41,6 +45,10 @@ func (rc *Service) ConfirmRelease(ctx context.Context, project, job, reason stri
 		}
 		if !restore.AwaitsConfirmation() {
 			return model.Conflict("The release of this job does not await confirmation.")
+		}
+		if lost != "" {
+			return model.Conflict("The commit " + model.ShortCommit(lost) + " of the release is not available, so no host can converge to it. " +
+				"Run the job instead, which releases and confirms a revision.")
 		}
 
 		if err := tx.ConfirmRelease(ctx, project, job); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"volant/controller/server/model"
@@ -27,7 +28,7 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 			text = undone.Options.UndoWarning()
 		}
 	default:
-		warnings = rb.outdatedProjectWarnings(q)
+		warnings = append(rb.outdatedProjectWarnings(q), rb.sharedSecretWarnings(ctx, q.RunSpec)...)
 		text, err = rb.rejectionWarning(ctx, q)
 	}
 	if text == "" {
@@ -47,8 +48,27 @@ func (rb Rollbacks) outdatedProjectWarnings(q *model.Request) []string {
 		p.Name, model.ShortCommit(p.Commit))}
 }
 
+// sharedSecretWarnings names the secrets whose new values a run applies although its job waits with
+// them. It omits the other jobs, which the requester may be unable to see.
+func (rb Rollbacks) sharedSecretWarnings(ctx context.Context, s model.RunSpec) (warnings []string) {
+	changesHosts := !s.Options.Check && s.Options.Command == nil
+	if !changesHosts || !s.Converges() || s.UsesKeptSecrets() {
+		return nil
+	}
+
+	kept, _ := rb.Projects.KeptSecrets(s.Project, s.Job) // the run reports unreadable secrets
+	for _, name := range slices.Sorted(maps.Keys(kept)) {
+		if present, err := rb.Projects.SecretDigest(ctx, s.Project, name); err == nil && present != kept[name] {
+			warnings = append(warnings, "This run applies the new value of the secret "+name+", which the jobs that share it have not followed yet. "+
+				"They may not work together until you run those too. See volant jobs convergence.")
+		}
+	}
+	return warnings
+}
+
 // RollbackWarnings returns the warnings for the spec of a rollback.
 func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warnings []string, _ error) {
+	warnings = rb.sharedSecretWarnings(ctx, s)
 	older, olderErr := rb.OlderServerWarning(ctx)
 	if older != "" {
 		warnings = append(warnings, older)
@@ -170,4 +190,25 @@ func (rb Rollbacks) OlderServerWarning(ctx context.Context) (string, error) {
 
 func startsRunsByOlderRules(s model.Server) bool {
 	return s.Up() && !s.Draining && runindex.PredatesInputs(s.Release)
+}
+
+// LostCommit returns the commit of a converging job's release if it cannot be checked out, or "".
+// released may be nil.
+func (rb Rollbacks) LostCommit(ctx context.Context, project, job string, released *revision.Revision) (string, error) {
+	p := rb.Projects.Get(project)
+	if p == nil || p.Commit == "" || released == nil || isRejected(released) {
+		return "", nil
+	}
+	if j, _ := p.Job(job); j == nil || !j.Converge.On { // no other job needs its release
+		return "", nil
+	}
+
+	was, err := rb.DB.Request(ctx, released.Request)
+	if !IsOfJob(was, project, job) || was.Content.Commit == "" {
+		return "", err
+	}
+	if _, err := restoredProject(ctx, rb.Projects, was, p); err == nil {
+		return "", nil
+	}
+	return was.Content.Commit, nil
 }
