@@ -67,6 +67,7 @@ func (s *Services) Run(ctx context.Context) error {
 	s.Work.Go(func() { s.Loop(ctx, "Advancing a pipeline", s.Rollouts.Pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Converging hosts and remediating drift", s.Reconciler.Pass) })
 	s.Work.Go(func() { s.Reconciler.WatchReturns(ctx) })
+	s.Work.Go(func() { s.Reconciler.WatchSecrets(ctx) })
 	s.Remote.Run(ctx)
 	close(s.Stopped)
 	s.Work.Wait()

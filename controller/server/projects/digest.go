@@ -2,6 +2,7 @@ package projects
 
 import (
 	"context"
+	"crypto/sha256"
 	"time"
 )
 
@@ -23,3 +24,6 @@ func (s *services) KeptSecrets(project, job string) (map[string]string, error) {
 func (s *services) KeepSecrets(ctx context.Context, project, job string, digests map[string]string) error {
 	return s.secrets.Keep(ctx, project, job, digests)
 }
+
+// SealedVersion is secrets.Store.SealedVersion.
+func (s *services) SealedVersion() [sha256.Size]byte { return s.secrets.SealedVersion() }

@@ -22,6 +22,7 @@ const (
 	causeAgentLost  = "The resident agent is missing or was reinstalled, so the host may be another machine"
 	causeReturned   = "The host was out of the inventory, so it may be another machine"
 	causeIncomplete = "The host may have a part of another revision, whose run or undo is incomplete"
+	causeTagged     = "A run with tags has applied only a part of another revision"
 
 	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
 	causeUnreadableSecret = "A secret cannot be read, so it may have changed"
@@ -31,6 +32,7 @@ const (
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
+	causeTagged,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -144,7 +146,18 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	if r.Found() == model.HostInSync {
 		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host))
 	}
+	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
+		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: "Run the job without tags, or roll it back."}
+	}
 	return a
+}
+
+// awaitsRunWithoutTags reports whether a host has pending changes after a run with some tasks of
+// another revision than the released one.
+func (e *evidence) awaitsRunWithoutTags(host string) bool {
+	applied, released := e.history.Hosts[host], e.history.Released
+	hasOtherPart := applied.PartOf != "" && released != nil && !applied.Of(released.ID)
+	return hasOtherPart && e.results[host].Found() == model.HostPending
 }
 
 // unevaluatedOf returns runindex.CauseUnevaluated if a host still has it, or zero. A plan that has
@@ -165,7 +178,8 @@ func (e *evidence) unreadableInputOf(host string) runindex.Cause {
 			return runindex.Cause{Text: causeUnreadableSecret + ": " + name, Status: model.HostUnknown}
 		}
 	}
-	if e.survey.unlisted && !e.survey.started.Before(lastRun) {
+	listingFailed := e.survey.unlisted || e.survey.projectUnlisted
+	if listingFailed && !e.survey.started.Before(lastRun) {
 		return runindex.Cause{Text: causeUnlisted, Status: model.HostUnknown}
 	}
 	return runindex.Cause{}

@@ -22,6 +22,12 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 			e.results["h"] = store.HostResult{Run: "2", Started: later, Status: status}
 		}
 	}
+	hasPartOf := func(id string) func(*evidence) {
+		return func(e *evidence) {
+			e.history.Hosts["h"] = revision.Applied{Revision: "tagged", PartOf: id, Request: 2, Run: "2", Started: later}
+			e.results["h"] = store.HostResult{Run: "2", Started: later, Status: model.HostPending}
+		}
+	}
 
 	for name, c := range map[string]struct {
 		edit   func(*evidence)
@@ -36,6 +42,8 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		"a failure of a newer one":   {failsWith("b", model.HostFailed), "", causeIncomplete + "."},
 		"a stop of a newer one":      {failsWith("b", model.HostUnknown), "", "The host may have a part of another revision, whose run or undo is incomplete."},
 		"a failure of the release":   {failsWith("a", model.HostFailed), "", ""},
+		"tags of a newer one":        {hasPartOf("b"), "", causeTagged + "."},
+		"tags of the release":        {hasPartOf("a"), "", ""},
 		"a rebuild that a job found": {func(e *evidence) { e.results["h"] = store.HostResult{Run: "1", Started: ran, Rebuilt: later} }, model.HostNew, ""},
 	} {
 		e := &evidence{

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"crypto/sha256"
 	"maps"
 	"slices"
 	"sync"
@@ -10,15 +11,20 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/internal/panics"
+	"volant/internal/wait"
 )
 
-// secretInterval is the least time between two readings of the secrets of a job. A command that
-// prints one runs at most once a minute.
+// secretInterval is the least time between two readings of the secrets of a job, unless one is
+// known to have changed. A command that prints one runs at most once a minute.
 const secretInterval = 3 * time.Second
+
+// sealedInterval is how often the sealed secrets are examined, which other processes change.
+const sealedInterval = 500 * time.Millisecond
 
 // secretReading has the digests of the secrets that the runs of a job have read.
 type secretReading struct {
 	started time.Time
+	changes int               // secretReadings.changes at its start
 	names   []string          // that were wanted
 	digests map[string]string // without those that cannot be read; it is never modified
 	failed  []string          // those that cannot be read
@@ -30,6 +36,29 @@ type secretReadings struct {
 	mu      sync.Mutex
 	latest  map[string]secretReading
 	running map[string]bool
+	changes int // counts the changes of the sealed secrets
+}
+
+// WatchSecrets has the secrets of all jobs read when the sealed ones change, until ctx ends.
+func (rc *Service) WatchSecrets(ctx context.Context) {
+	s := &rc.secrets
+	var last [sha256.Size]byte
+	for wait.Sleep(ctx, sealedInterval) {
+		s.mu.Lock()
+		hasReaders := len(s.latest) > 0
+		s.mu.Unlock()
+		if !hasReaders {
+			continue
+		}
+
+		if version := rc.Projects.SealedVersion(); version != last {
+			last = version
+			s.mu.Lock()
+			s.changes++
+			s.mu.Unlock()
+			rc.Wake()
+		}
+	}
 }
 
 // secretsOf returns the latest reading of some secrets for a job, and starts another one when that
@@ -46,19 +75,20 @@ func (rc *Service) secretsOf(ctx context.Context, project string, j *jobs.Job, n
 	defer s.mu.Unlock()
 
 	last := s.latest[job]
-	due := !slices.Equal(last.names, names) || rc.Now().Sub(last.started).Abs() >= secretInterval
+	outdated := !slices.Equal(last.names, names) || last.changes != s.changes
+	due := outdated || rc.Now().Sub(last.started).Abs() >= secretInterval
 	if due && !s.running[job] {
 		s.running[job] = true
-		rc.Work.Go(func() { rc.readSecrets(ctx, project, job, names, last) }) // ends with ctx
+		next := secretReading{started: rc.Now(), changes: s.changes, names: names, digests: map[string]string{}}
+		rc.Work.Go(func() { rc.readSecrets(ctx, project, job, last, next) }) // ends with ctx
 	}
 
 	last.names = names
 	return last
 }
 
-func (rc *Service) readSecrets(ctx context.Context, project, job string, names []string, last secretReading) {
-	next := secretReading{started: rc.Now(), names: names, digests: map[string]string{}}
-	for _, name := range names {
+func (rc *Service) readSecrets(ctx context.Context, project, job string, last, next secretReading) {
+	for _, name := range next.names {
 		err := panics.Catch(func() error { // the secret stays unknown, and the next run reports why
 			digest, err := rc.Projects.SecretDigest(ctx, project, name)
 			if err == nil {
@@ -75,9 +105,10 @@ func (rc *Service) readSecrets(ctx context.Context, project, job string, names [
 	s.mu.Lock()
 	s.latest[job] = next
 	delete(s.running, job)
+	outdated := next.changes != s.changes
 	s.mu.Unlock()
 
-	if !maps.Equal(last.digests, next.digests) {
+	if outdated || !maps.Equal(last.digests, next.digests) || !slices.Equal(last.failed, next.failed) {
 		rc.Wake()
 	}
 }

@@ -45,6 +45,8 @@ type survey struct {
 	allowEmpty []string // likewise
 	listing    *converge.Listing
 	unlisted   bool // wait says why the listing has failed
+	// projectUnlisted says that a converging job without a usable release could not be listed.
+	projectUnlisted bool
 
 	// inventory is that of the listing or, without one, of the project as it is. It is nil if
 	// unknown.
@@ -55,6 +57,7 @@ type survey struct {
 	static    bool              // only the content and enrollments can change it
 	sources   string            // as in model.VisibleHosts
 	valid     time.Time         // as in converge.Listing
+	listed    time.Time         // the start of the last survey that did not reuse an inventory
 }
 
 // subject is what a survey is about. It is repeated if that changes.
@@ -167,6 +170,12 @@ func (o surveyOrder) isDue(last survey, now time.Time) bool {
 		return true
 	}
 
+	// The first change after a quiet time is compared at once.
+	hasRested := !last.listed.IsZero() && now.Sub(last.listed).Abs() >= surveyInterval
+	if last.inventories != o.inventories && hasRested {
+		return true
+	}
+
 	// A run has read the inventory too, but only a survey compares it for the hosts of other runs.
 	if age < surveyInterval || now.Sub(o.lastRunStarted).Abs() < surveyInterval {
 		return age >= idleSurveyInterval && !last.ended.IsZero()
@@ -190,7 +199,7 @@ func (rc *Service) runSurvey(ctx context.Context, o surveyOrder, last survey, re
 	if o.inventories != 0 {
 		o.inventories = rc.Inventories.Load()
 	}
-	next := survey{subject: o.subject, started: rc.Now(), variables: o.variables}
+	next := survey{subject: o.subject, started: rc.Now(), listed: rc.Now(), variables: o.variables}
 	err := panics.Catch(func() error { return rc.survey(ctx, o, last, &next) })
 	next.ended = rc.Now()
 	next.wait = model.Refusal(err)
@@ -267,6 +276,7 @@ func (rc *Service) surveyProject(ctx context.Context, o surveyOrder, last survey
 	if o.release != 0 && unchanged && next.started.Sub(last.valid).Abs() < surveyInterval {
 		next.inventory = last.inventory
 		next.valid = last.valid
+		next.projectUnlisted = last.projectUnlisted
 		return nil
 	}
 	next.valid = next.started
@@ -284,6 +294,8 @@ func (rc *Service) surveyProject(ctx context.Context, o surveyOrder, last survey
 	if err == nil {
 		next.take(listed)
 	}
+	hasServerError := err != nil && model.Refusal(err) == "" && ctx.Err() == nil && !core.Transient(err)
+	next.projectUnlisted = o.job.Converge.On && (listed.Failed || hasServerError)
 	if !o.job.Converge.On { // a job that is not admitted, as for a secret prompt, is never listed
 		next.unlisted = listed.Failed
 	}
@@ -299,6 +311,7 @@ func (s *survey) reuse(last survey) bool {
 
 	s.inventory = last.inventory
 	s.static = true
+	s.listed = last.listed
 	s.sources = last.sources
 	s.valid = s.started
 	return true

@@ -31,3 +31,9 @@ func digestOf(key, name, text string) string {
 	mac.Write([]byte(name + "\x00" + text))
 	return hex.EncodeToString(mac.Sum(nil)[:digestLength])
 }
+
+// SealedVersion returns a value that changes with the sealed secrets. It decrypts nothing.
+func (s *Store) SealedVersion() [sha256.Size]byte {
+	encrypted, _ := s.sealed.load() // their loss is a change too
+	return sha256.Sum256(encrypted)
+}
