@@ -31,6 +31,9 @@ type Doubt struct {
 	Claimed bool
 	// Blocked says that the job follows one of the changes, but no run starts until a user acts.
 	Blocked bool
+	// Split says that another job has a newer value of a shared secret. That also matters for a
+	// host that lacks the release.
+	Split bool
 	// Unchecked says that nothing is known about the host until a run or a check has visited it.
 	Unchecked bool
 	// Untried says that the inputs have changed again since a run failed on the host.
@@ -95,6 +98,7 @@ func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 			continue
 		}
 
+		hasNoAttemptLeft := !c.New && c.Failures >= MaxAttempts && d.lacks(c)
 		c.New = false // it has been configured, so windows apply
 		why := d.obstacle(c)
 		if why == whyOffline && !d.InWindow { // its return would change nothing
@@ -110,11 +114,14 @@ func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 			doubt.Needs = append(slices.Clone(doubt.Needs), model.FollowSecrets)
 			why = cmp.Or(d.doubtObstacle(doubt, applied), why)
 		}
+		if hasNoAttemptLeft { // a changed secret gives it none
+			why = "The release has failed on the host. Run the job, or resume its convergence."
+		}
 		if why == "" || why == whyOffline {
 			continue
 		}
 
-		isStuck := d.Held[host] != nil || applied.Open || stopped || waitsForUser
+		isStuck := d.Held[host] != nil || applied.Open || stopped || waitsForUser || hasNoAttemptLeft
 		obstacles[host] = FollowObstacle{
 			Job: d.fullName(), Host: host, Why: why,
 			NeedsUser: isStuck && d.Rollout == 0, Window: why == whyOutsideWindows,

@@ -270,3 +270,20 @@ func TestOfflineHostKeepsItsFollowObstacle(t *testing.T) {
 		t.Errorf("expected only canary to wait for a user, got %+v", got)
 	}
 }
+
+func TestHostWithoutAttemptsCannotFollow(t *testing.T) {
+	j := converged(t, "w1", "w2")
+	j.Follow = []string{model.FollowSecrets}
+	j.run(revision.Event{Revision: "b", Verdict: revision.Released, Applied: []string{"w2"}})
+	for range MaxAttempts {
+		j.expect(time.Minute, "w1")
+		j.end("w1")
+		j.expect(0)
+	}
+
+	j.Doubts = map[string]Doubt{"w1": rotated}
+	j.expect(time.Hour)
+	if got := FollowObstacles(j.state, j.Facts); len(got) != 1 || !got["w1"].NeedsUser {
+		t.Errorf("expected only w1 to wait for a user, got %+v", got)
+	}
+}

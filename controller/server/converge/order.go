@@ -33,6 +33,9 @@ func (d *decider) fullName() string { return d.Project + "/" + d.Job }
 const (
 	comesFirst = " comes first on the host."
 	isRunning  = " is running on the host."
+
+	// GetsSecretFirst follows the name of an earlier job that is about to apply a shared secret.
+	GetsSecretFirst = " gets the secret first."
 )
 
 // ChangesSoon reports whether a first attempt is about to change a host that the job has configured
@@ -44,7 +47,7 @@ func ChangesSoon(c model.Convergence, held bool) bool {
 	}
 
 	isDue := c.State == model.ConvergenceRunning || c.Why == ""
-	awaitsTurn := strings.HasSuffix(c.Why, comesFirst) || strings.HasSuffix(c.Why, isRunning)
+	awaitsTurn := strings.HasSuffix(c.Why, comesFirst) || strings.HasSuffix(c.Why, isRunning) || strings.HasSuffix(c.Why, GetsSecretFirst)
 	return isDue || awaitsTurn || strings.HasSuffix(c.Why, revision.WhyHeld)
 }
 

@@ -42,7 +42,10 @@ func describeBlocked(doubts map[string]converge.Doubt, state converge.State) str
 	var hosts []string
 	for host, doubt := range doubts {
 		c := state[host]
-		if doubt.Blocked && c.State == model.ConvergencePending && c.Cause != "" && c.Why != "" {
+		waitsWithCause := c.State == model.ConvergencePending && c.Cause != "" && c.Why != ""
+		isBehind := c.State == model.ConvergencePending || c.State == model.ConvergenceFailed
+		isSplit := doubt.Split && isBehind && !c.Unselected
+		if isSplit || (doubt.Blocked && waitsWithCause) {
 			hosts = append(hosts, host)
 		}
 	}
@@ -51,6 +54,9 @@ func describeBlocked(doubts map[string]converge.Doubt, state converge.State) str
 	}
 
 	slices.Sort(hosts)
+	if doubt := doubts[hosts[0]]; doubt.Split {
+		return fmt.Sprintf("No change is followed on %s. %s: %s %s", model.HostList(hosts), hosts[0], doubt.Cause, doubt.Wait)
+	}
 	return fmt.Sprintf("No change is followed on %s until a user acts. %s: %s", model.HostList(hosts), hosts[0], state[hosts[0]].Why)
 }
 

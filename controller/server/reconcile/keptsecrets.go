@@ -68,8 +68,8 @@ func (s secretSharing) valuesToKeep(e *evidence, f converge.Facts) map[string]st
 	for name, digest := range e.now.Secrets {
 		kept := e.memory.kept[name]
 		present := secretValue{name, digest}
-		switch {
-		case kept != "" && s.sharedObstacle(f, present).Why != "":
+		switch wait, _ := s.secretWait(f, present); {
+		case kept != "" && wait != "":
 			wanted[name] = kept
 		case e.namesSecret(name) && isShared(present):
 			wanted[name] = digest

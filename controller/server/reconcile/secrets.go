@@ -80,14 +80,14 @@ func (rc *Service) secretsOf(ctx context.Context, project string, j *jobs.Job, n
 	if due && !s.running[job] {
 		s.running[job] = true
 		next := secretReading{started: rc.Now(), changes: s.changes, names: names, digests: map[string]string{}}
-		rc.Work.Go(func() { rc.readSecrets(ctx, project, job, last, next) }) // ends with ctx
+		rc.Work.Go(func() { readSecrets(ctx, rc, project, job, last, next) }) // ends with ctx
 	}
 
 	last.names = names
 	return last
 }
 
-func (rc *Service) readSecrets(ctx context.Context, project, job string, last, next secretReading) {
+func readSecrets(ctx context.Context, rc *Service, project, job string, last, next secretReading) {
 	for _, name := range next.names {
 		err := panics.Catch(func() error { // the secret stays unknown, and the next run reports why
 			digest, err := rc.Projects.SecretDigest(ctx, project, name)

@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -21,6 +20,9 @@ const whyUnreleased = "The job has no release. Run it."
 type secretUse struct {
 	values  map[secretValue]valueUse
 	windows []string
+	// applied has the values that some host is known to have.
+	applied  map[secretValue]bool
+	progress map[string]secretProgress // by secret
 }
 
 // secretValue has no digest for a host whose run has ended before it read the secret.
@@ -33,8 +35,8 @@ type valueUse struct {
 	obstacle converge.FollowObstacle
 }
 
-func (e *evidence) secretUse(obstacles map[string]converge.FollowObstacle) secretUse {
-	use := secretUse{values: map[secretValue]valueUse{}}
+func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.FollowObstacle) secretUse {
+	use := secretUse{values: map[secretValue]valueUse{}, applied: map[secretValue]bool{}, progress: map[string]secretProgress{}}
 	for _, w := range e.job.Windows {
 		use.windows = append(use.windows, w.Value.String())
 	}
@@ -62,6 +64,7 @@ func (e *evidence) secretUse(obstacles map[string]converge.FollowObstacle) secre
 			v.requested = v.requested || (hasValue && !applied.Repeats)
 			v.obstacle = longerObstacle(v.obstacle, obstacles[host])
 			use.values[value] = v
+			e.noteProgress(use, f, host, value, obstacles[host].Why != "")
 		}
 	}
 	return use
@@ -93,7 +96,7 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 		e.memory.kept = kept
 	}
 	obstacles := converge.FollowObstacles(e.rows, *f)
-	e.memory.secretUse = e.secretUse(obstacles)
+	e.memory.secretUse = e.secretUse(*f, obstacles)
 	if err == nil && s.knowsNeighbors(*f) {
 		if err := s.updateKept(ctx, e, *f); err != nil {
 			return err
@@ -102,6 +105,7 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 
 	e.followWithKept(*f, s.awaitSharedSecrets(*f, e.now.Secrets, obstacles))
 	s.awaitUnkept(e, f)
+	s.reportSplitSecrets(*f, e.now.Secrets, obstacles)
 	return nil
 }
 
@@ -110,16 +114,16 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 func (s secretSharing) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) map[string][]string {
 	awaited := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(present)) {
-		o := s.sharedObstacle(f, secretValue{name, present[name]})
-		if o.Why == "" {
+		why, needsUser := s.secretWait(f, secretValue{name, present[name]})
+		if why == "" {
 			continue
 		}
 		for host, doubt := range f.Doubts {
 			hasOwnObstacle := own[host].Why != "" || (doubt.Wait != "" && awaited[host] == nil)
 			if !hasOwnObstacle && slices.Contains(doubt.Secrets, name) {
 				awaited[host] = append(awaited[host], name)
-				doubt.Wait = fmt.Sprintf(waitSharedSecret, o.Host, o.Job, o.Why)
-				doubt.Blocked = doubt.Blocked || o.NeedsUser
+				doubt.Wait = why
+				doubt.Blocked = doubt.Blocked || needsUser
 				f.Doubts[host] = doubt
 			}
 		}
@@ -130,15 +134,7 @@ func (s secretSharing) awaitSharedSecrets(f converge.Facts, present map[string]s
 // sharedObstacle returns what keeps a job from following a secret to its present value, or zero.
 func (s secretSharing) sharedObstacle(f converge.Facts, present secretValue) (o converge.FollowObstacle) {
 	own := s.memoryOf(f.Project + "/" + f.Job).secretUse
-	var earlier []string
-	for value := range own.values {
-		if value.name == present.name && value != present && value.digest != "" {
-			earlier = append(earlier, value.digest)
-		}
-	}
-	slices.Sort(earlier)
-
-	for _, digest := range earlier {
+	for _, digest := range own.earlierDigests(present) {
 		value := secretValue{present.name, digest}
 		sharing := s.jobsSharing(f, value)
 		if len(sharing) == 1 {
@@ -163,6 +159,18 @@ func (s secretSharing) sharedObstacle(f converge.Facts, present secretValue) (o 
 		}
 	}
 	return o
+}
+
+// earlierDigests returns the sorted digests of the other values that hosts have of a secret.
+func (u secretUse) earlierDigests(present secretValue) []string {
+	var earlier []string
+	for value := range u.values {
+		if value.name == present.name && value != present && value.digest != "" {
+			earlier = append(earlier, value.digest)
+		}
+	}
+	slices.Sort(earlier)
+	return earlier
 }
 
 // mayHaveSecret reports whether the hosts of a job may have any value of a secret.

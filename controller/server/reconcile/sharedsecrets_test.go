@@ -53,16 +53,16 @@ func TestSharedSecretWaitsUntilAllJobsCanFollow(t *testing.T) {
 }
 
 func TestSharedSecretWaitsForRenamedJob(t *testing.T) {
-	use := secretUse{values: map[secretValue]valueUse{{"pw", "old"}: {}, {"key", "old"}: {}}}
+	use := secretUse{values: map[secretValue]valueUse{{"pw", "old"}: {}, {"key", "old"}: {}, {"token", "old"}: {}}}
 	rc := &Service{memories: map[string]*jobMemory{"p/lb": {secretUse: use}}}
-	renamed := &jobs.Job{Secrets: map[string]string{"password": "pw"}}
+	renamed := &jobs.Job{Secrets: map[string]string{"password": "pw"}, Env: map[string]jobs.EnvVar{"TOKEN": {Secret: "token"}}}
 	renamed.Converge.Follow = []string{model.FollowSecrets}
 	f := converge.Facts{Project: "p", Job: "lb", Others: map[string]converge.Other{
 		"p/lb":  {After: []string{"p/app"}},
 		"p/app": otherOf("p", renamed, nil, revision.History{}, survey{}),
 	}}
 
-	for name, waits := range map[string]bool{"pw": true, "key": false} {
+	for name, waits := range map[string]bool{"pw": true, "token": true, "key": false} {
 		got := secretSharing{memoryOf: rc.memoryOf}.sharedObstacle(f, secretValue{name, "new"})
 		if got.NeedsUser != waits {
 			t.Errorf("%s: expected waiting %v, got %+v", name, waits, got)
@@ -73,7 +73,7 @@ func TestSharedSecretWaitsForRenamedJob(t *testing.T) {
 func TestUnreleasedJobHasSecretUse(t *testing.T) {
 	e := &evidence{job: &jobs.Job{}, memory: &jobMemory{secrets: []string{"pw"}}}
 	e.history.Hosts = map[string]revision.Applied{"h": {Incomplete: true}}
-	if got := e.secretUse(nil).values; len(got) != 1 {
+	if got := e.secretUse(converge.Facts{}, nil).values; len(got) != 1 {
 		t.Errorf("expected the host of the first rollout to count, got %v", got)
 	}
 }

@@ -90,6 +90,8 @@ func (s system) Start(cmd *exec.Cmd, passed *osuser.Files) (wait func() error, e
 // answer does the work of a command that is no run. The caller holds w.mu.
 func (w *world) answer(c *command, out io.Writer) (err error) {
 	switch {
+	case c.has("--list-hosts") && w.listingFails.Load():
+		return errors.New("the inventory script has failed")
 	case c.has("--list-hosts") && c.env[jobenv.Probe] != "":
 		w.started["probe"]++
 		return c.list(out, filter(c.hosts, w.reachable))

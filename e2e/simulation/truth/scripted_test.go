@@ -1,6 +1,8 @@
 package truth
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -86,6 +88,30 @@ var scripts = []struct {
 	{"scaling while a shared secret waits", sharedSecret, scaleWhileSecretWaits},
 	{"schedule and retry while a shared secret waits", sharedSecret, runAutomaticallyWhileSecretWaits},
 	{"arrival after the removal of a shared secret", sharedSecret, arriveWithoutSharedValue},
+	{"failed run for a shared secret", sharedSecret, failToFollowSecret},
+	{"shared secret while the earlier job's host is offline", sharedSecret, rotateWithoutEarlierJob},
+	{"changes that the server has stored", rules{enrolled: true}, func(w *world) {
+		w.settle()
+		w.settle()
+		w.setVariable("web1", zone)
+		w.wait(2 * time.Second)
+		w.requireTruth(jobs...)
+		w.rotate()
+		w.wait(time.Second)
+		w.requireTruth(jobs...)
+	}},
+	{"failed listing while the release cannot be repeated", rules{dynamic: true}, func(w *world) {
+		w.rules.enrolled = true
+		w.must(os.WriteFile(filepath.Join(w.git.Dir, "volant.yml"), []byte(w.rules.yaml()), 0o600))
+		w.commit(good)
+		w.must(w.server.Projects.Sync(w.t.Context(), project))
+		w.listingFails.Store(true)
+		w.setVariable("web1", zone)
+		w.settle()
+		w.requireTruth(base)
+		w.listingFails.Store(false)
+		w.releaseAll()
+	}},
 	{"correction that ends a hold", rules{enrolled: true, follow: followAll, onFailure: "halt"}, correctAfterHold},
 	{"changed inventory that another job has listed", rules{dynamic: true}, func(w *world) {
 		w.settle()

@@ -82,8 +82,14 @@ func runAutomaticallyWhileSecretWaits(w *world) {
 	w.expectPassword(shared, "web1")
 
 	w.run(lb)
+	warnings, err := w.server.Requests.Rollbacks().Warnings(w.ana(), w.request(w.last(lb).request))
+	w.must(err)
+	w.expect(len(warnings) == 1 && strings.Contains(warnings[0], "new value of the secret"), "the request to warn")
 	w.finishRequests()
 	w.expect(balancer.files[lb][secret] == w.password, "the run of a user to apply the secret")
+	w.settle()
+	w.requireTruth(web, lb)
+	w.expectFailure(web, "infra/lb already has the new value")
 	w.push(web, good)
 }
 
@@ -111,4 +117,47 @@ func correctAfterHold(w *world) {
 	w.finishRequests()
 	w.expectRollout(model.PipelineSucceeded)
 	w.expectHeld(web, "web1", "web2")
+}
+
+func (w *world) expectFailure(job, want string) {
+	w.t.Helper()
+	all, err := w.db.Failures(w.t.Context())
+	w.must(err)
+	if got := model.FailuresOf(all, project, job); len(got) != 1 || !strings.Contains(got[0].Message, want) {
+		w.t.Fatalf("expected a failure of %s with %q, got %v", job, want, got)
+	}
+}
+
+func failToFollowSecret(w *world) {
+	w.settle()
+	shared := w.password
+	balancer := w.machines["lb1"]
+	balancer.reloadFails = true
+	w.rotate()
+	w.await("the reload to fail", func() bool { return balancer.unloaded[lb] })
+	w.wait(5 * time.Second)
+	w.crash(time.Second)
+	w.enroll("web3", web)
+	w.wait(20 * time.Second)
+	for _, host := range []string{"web1", "web2", "web3"} {
+		w.expect(w.machines[host].files[web][secret] == shared, host+" to have the value that lb1 has loaded")
+	}
+	w.expectFailure(web, "comes first, and has failed")
+
+	balancer.reloadFails = false
+	w.await("the reload to succeed", func() bool { return !balancer.unloaded[lb] })
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2", "web3")
+}
+
+func rotateWithoutEarlierJob(w *world) {
+	w.settle()
+	shared := w.password
+	w.setOnline("lb1", false)
+	w.rotate()
+	w.settle()
+	w.expectPassword(shared, "web1", "web2")
+	w.setOnline("lb1", true)
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2")
 }

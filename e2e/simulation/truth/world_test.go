@@ -33,6 +33,8 @@ const bake = 20 * time.Second
 
 // world is one history. Only the goroutine of the test changes it: others send it events.
 type world struct {
+	listingFails atomic.Bool
+
 	facts
 	t         *testing.T
 	rules     rules
