@@ -82,3 +82,16 @@ func TestOnlyUnprivilegedServicesAreApplications(t *testing.T) {
 		}
 	}
 }
+
+func TestRunWithoutCommandsHasApplications(t *testing.T) {
+	g := guardWithFiles(t, nil)
+	g.runner = func(context.Context, command) ([]byte, error) { return nil, nil }
+	if got := g.readApplications(t.Context()); got != nil {
+		t.Errorf("expected none if a login may need them, got %+v", got)
+	}
+
+	g.LoginInputs = []string{"/etc/ssh"}
+	if g.readApplications(t.Context()) == nil {
+		t.Error("expected applications, since another host may have migrated their database")
+	}
+}
