@@ -121,7 +121,8 @@ func (r *Recorder) commit() error {
 	h := head{Kind: frameEnd, Key: o.key.id, Time: o.time, Empty: len(r.entries) == 0, Files: r.accounts.written(r.entries)}
 	for _, e := range r.entries {
 		if e.Kind == wire.ChangeFile {
-			h.Files = append(h.Files, blamed{Change: e.change(), Stamp: stampNow(e.Name)})
+			_, replaced := files.Times(e.Before)
+			h.Files = append(h.Files, blamed{Change: e.change(), Stamp: stampNow(e.Name), Replaced: replaced.UnixNano()})
 		} else if e.Kind != wire.ChangeProgram && !e.Private {
 			h.Named = append(h.Named, named{e.Kind, e.Name})
 		}

@@ -79,6 +79,8 @@ type named struct {
 type blamed struct {
 	Change wire.Change `cbor:"1,keyasint"`
 	Stamp  [3]int64    `cbor:"2,keyasint"`
+	// Replaced is the change time of the old file, as in Stamp, or 0 if there was none.
+	Replaced int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // stampOf leaves out the device number, which a reboot may change.

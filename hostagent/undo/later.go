@@ -36,6 +36,7 @@ type laterChange struct {
 // It adds those runs, and run itself, to runs.
 func readLater(ctx context.Context, d *directory, own, run string, since int64, runs runSummaries) map[subject]laterChange {
 	changes, cbor := map[subject]laterChange{}, decoder()
+	repeats := func(id string) bool { return runs[run] != nil && runs[id].playbook.same(runs[run].playbook) }
 	var s scanner
 	for _, log := range d.list(logSuffix) {
 		if (log.name != own && log.modified.Add(fileid.Tick).UnixNano() < since) || ctx.Err() != nil {
@@ -60,20 +61,22 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64, 
 			if h.Author.Run == run || h.Time <= since {
 				return
 			}
-			add := func(s subject, stamp [3]int64, incidental bool) {
+			add := func(s subject, b blamed, incidental bool) {
 				if last := changes[s]; last.time <= h.Time {
 					undo := h.Undo || strings.HasPrefix(h.Author.Task, "Undo run ") // the task of an undo in 0.3.0
+					follows := last.run != "" && last.run != h.Author.Run && !last.undo
+					repairsDrift := follows && b.Replaced != last.stamp[2] && repeats(last.run) && repeats(h.Author.Run)
 					changes[s] = laterChange{
-						run: h.Author.Run, time: h.Time, undo: undo, incidental: incidental, stamp: stamp,
-						overrides: last.run != "" && last.run != h.Author.Run && !last.undo,
+						run: h.Author.Run, time: h.Time, undo: undo, incidental: incidental, stamp: b.Stamp,
+						overrides: follows && (!repairsDrift || last.overrides),
 					}
 				}
 			}
 			for _, b := range h.Files {
-				add(subject{wire.ChangeFile, b.Change.Name}, b.Stamp, b.Change.Observed && b.Change.Reversal == wire.ReversalNone)
+				add(subject{wire.ChangeFile, b.Change.Name}, b, b.Change.Observed && b.Change.Reversal == wire.ReversalNone)
 			}
 			for _, n := range h.Named {
-				add(subject{n.Kind, n.Name}, [3]int64{}, false)
+				add(subject{n.Kind, n.Name}, blamed{}, false)
 			}
 		})
 		_ = f.Close()

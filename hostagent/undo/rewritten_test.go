@@ -3,6 +3,9 @@ package undo
 import (
 	"os"
 	"testing"
+	"time"
+
+	"volant/internal/fileid"
 )
 
 func TestRepeatedUndoLeavesWhatALaterRunWroteAgain(t *testing.T) {
@@ -63,5 +66,22 @@ func TestUndoLeavesWhatLaterRunsChangedAndChangedBack(t *testing.T) {
 	h.undo("run", "conf conflict")
 	for _, run := range []string{"third", "second", "run"} {
 		h.undo(run, "conf restored")
+	}
+}
+
+func TestRepetitionsKeepAFileOnlyIfTheyReplaceEachOther(t *testing.T) {
+	for second, want := range map[string]string{"one": "conf restored", "two": "conf conflict"} {
+		h := newHost(t)
+		for _, step := range [][2]string{{"run", "one"}, {"second", second}, {"third", "one"}} {
+			if second == "one" {
+				time.Sleep(fileid.Tick)
+				h.put("conf", "drift")
+			}
+			h.playbookRun(step[0], 1)
+			h.write("conf", step[1])
+		}
+		h.next("")
+
+		h.undo("run", want)
 	}
 }
