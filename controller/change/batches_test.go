@@ -78,3 +78,23 @@ func TestNamesOfOneMachineTakeTurnsOnAFile(t *testing.T) {
 		t.Errorf("expected the batches %s, got %s", want, got)
 	}
 }
+
+func TestTasksWithoutLinesHaveTheSamePlacesInEachBatch(t *testing.T) {
+	l := newLister()
+	var id uint64
+	for _, pattern := range []string{"web", "web", "db"} {
+		l.add(&record.Play{Pattern: pattern})
+		for range 2 {
+			id++
+			l.add(&record.Task{ID: id, Name: "copy", Path: "site.json:0"})
+			l.add(&record.Changes{Task: id, Host: "a"})
+		}
+	}
+
+	steps := l.finish(false).Hosts[0].Steps
+	for i, same := range []bool{true, false, true, false, false, false} {
+		if (steps[i].Place == steps[0].Place) != same {
+			t.Errorf("step %d has the place %+v", i, steps[i].Place)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"volant/controller/record"
 	"volant/wire"
@@ -57,12 +58,20 @@ type Step struct {
 	Action      string        `json:"-"`                      // of the task, as written
 	Command     string        `json:"-"`                      // see record.Changes
 	ReadsOnly   bool          `json:"-"`
+	Place       Place         `json:"-"`
 
 	batch    int    // its position in Listing.Batches, starting at 1
 	throttle int    // on how many hosts its task ran at once; 0 for all
 	id       uint64 // of the task
 	order    int    // its position among the steps of all hosts
 	process  int    // counts the times that the run was resumed
+}
+
+// Place tells apart tasks that have the same name and no line number, as in a JSON playbook. It is
+// the same in each batch of a play, and zero for other tasks.
+type Place struct {
+	Play, Pattern string
+	Occurrence    int
 }
 
 // Count is the number of changes by how they are reversed. A task without undo data counts as one
@@ -129,7 +138,8 @@ type taskKey struct {
 // listedTask is what steps take from their task.
 type listedTask struct {
 	name, path, action string
-	throttle           int
+	throttle, batch    int
+	place              Place
 }
 
 type lister struct {
@@ -142,10 +152,16 @@ type lister struct {
 	ended   bool // the current process wrote its End
 	started bool // the run got as far as its inventory
 	weight  int
+
+	play        Place             // of the current batch, without an occurrence
+	occurrences map[[2]string]int // in that batch, by the path and name of a task
 }
 
 func newLister() *lister {
-	return &lister{hosts: map[string]*Host{}, tasks: map[taskKey]listedTask{}, sets: map[int][]wire.Change{}, process: -1, ended: true}
+	return &lister{
+		hosts: map[string]*Host{}, tasks: map[taskKey]listedTask{}, sets: map[int][]wire.Change{},
+		occurrences: map[[2]string]int{}, process: -1, ended: true,
+	}
 }
 
 // Killed is Listing.Incomplete for a run that did not write its end.
@@ -172,6 +188,9 @@ func (l *lister) add(line record.Line) {
 		}
 		l.started, l.Tracked = true, l.Tracked || line.Undo != ""
 	case *record.Play:
+		l.play = Place{Play: line.Name, Pattern: line.Pattern}
+		l.weight += len(line.Name) + len(line.Pattern)
+		clear(l.occurrences)
 		l.Batches, l.weight = append(l.Batches, line.Hosts), l.weight+24
 		for _, name := range line.Hosts {
 			l.weight += 16 + len(name)
@@ -217,7 +236,18 @@ func (l *lister) task(line *record.Task) {
 	if line.Loop && line.Delegate != "" { // it may visit hosts one by one
 		throttle = 1
 	}
-	l.tasks[taskKey{l.process, line.ID}] = listedTask{line.Name, line.Path, line.Action, throttle}
+
+	key := taskKey{l.process, line.ID}
+	earlier, known := l.tasks[key]
+	place := earlier.place
+	counted := known && earlier.batch == len(l.Batches)
+	if !counted && strings.HasSuffix(line.Path, ":0") {
+		name := [2]string{line.Path, line.Name}
+		l.occurrences[name]++
+		place = l.play
+		place.Occurrence = l.occurrences[name]
+	}
+	l.tasks[key] = listedTask{line.Name, line.Path, line.Action, throttle, len(l.Batches), place}
 }
 
 func (l *lister) step(line *record.Changes) {
@@ -261,6 +291,7 @@ func (l *lister) finish(running bool) *Listing {
 			s := &h.Steps[i]
 			t := l.tasks[taskKey{s.process, s.id}]
 			s.Task, s.Path, s.Action, s.throttle = t.name, t.path, t.action, t.throttle
+			s.Place = t.place
 		}
 		// A resumed run reports the item that was in progress again, from its journal.
 		h.Steps = slices.CompactFunc(h.Steps, func(a, b Step) bool {

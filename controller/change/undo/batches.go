@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"volant/controller/change"
 	"volant/controller/record"
 	"volant/wire"
 )
@@ -44,7 +45,10 @@ func (u *undoing) awaitingOthers(batches [][]string) map[string]bool {
 
 // work is a task with changes that an undo reverses. name is empty for files, since replicas may
 // have other names for their releases and certificates.
-type work struct{ path, task, name string }
+type work struct {
+	path, task, name string
+	place            change.Place
+}
 
 func (h *hostPlan) undoWork(handlers bool) map[work]bool {
 	found := map[work]bool{}
@@ -53,9 +57,9 @@ func (h *hostPlan) undoWork(handlers bool) map[work]bool {
 			switch {
 			case c.Reversal == wire.ReversalNone, c.Kind == wire.ChangeProgram && !handlers:
 			case c.Kind == wire.ChangeFile:
-				found[work{s.Path, s.Task, ""}] = true
+				found[work{s.Path, s.Task, "", s.Place}] = true
 			default:
-				found[work{s.Path, s.Task, c.Name}] = true
+				found[work{s.Path, s.Task, c.Name, s.Place}] = true
 			}
 		}
 	}
