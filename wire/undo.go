@@ -94,8 +94,12 @@ const (
 )
 
 // UndoSites changes nothing. Its Items are the host's web sites that work. With their changes in
-// Previewed, its Items are those of them that fail now.
+// Previewed, its Items are those of them that fail now. With OthersPending, 503 is a failure too.
 const UndoSites UndoOp = 10
+
+// UndoReopen prepares UndoPutBack after a Provisional undo has ended. It fails if the run's state
+// cannot come back. Without Planned, it only tests that.
+const UndoReopen UndoOp = 11
 
 // MaxRemoved bounds UndoRequest.Removed.
 const MaxRemoved = 32
@@ -149,6 +153,8 @@ type UndoRequest struct {
 	// OthersPending says that hosts with other changes have yet to be undone. A site may depend on
 	// those, so its errors are only reported.
 	OthersPending bool `cbor:"25,keyasint,omitempty"`
+	// Provisional says that UndoReopen follows if a site of any host fails after the last batch.
+	Provisional bool `cbor:"26,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.

@@ -156,6 +156,7 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Texts(23, r.Removed)
 	f.Bool(24, r.AskSites)
 	f.Bool(25, r.OthersPending)
+	f.Bool(26, r.Provisional)
 	return f.B, nil
 }
 
@@ -229,6 +230,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.AskSites)
 		case 25:
 			return p.Bool(&r.OthersPending)
+		case 26:
+			return p.Bool(&r.Provisional)
 		}
 		return p.Skip()
 	})

@@ -11,6 +11,7 @@ import (
 
 	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
+	"volant/wire"
 )
 
 const (
@@ -44,6 +45,8 @@ type journal struct {
 	// RuntimeRules are the rules of firewalld that were in no file when the undo began.
 	RuntimeRules []system.FirewalldRule `cbor:"12,keyasint,omitempty"`
 	Sites        websites               `cbor:"13,keyasint,omitempty"`
+	// EndedBy is the provisional undo that may reopen the journal, which therefore stays whole.
+	EndedBy string `cbor:"14,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.
@@ -57,6 +60,39 @@ func (d *directory) pinOpen(log string) error { return d.markWith(log+openSuffix
 
 // load reads the journal, and reports whether it is that of an undo that can be continued.
 func (t *transaction) load() bool {
+	if t.readJournal() && !t.Ended {
+		return true
+	}
+	t.journal = journal{Unresolved: t.Unresolved}
+	return false
+}
+
+// reopen serves wire.UndoReopen.
+func (t *transaction) reopen() error {
+	isOwn := t.readJournal() && t.opt.Scope != nil && t.EndedBy == t.opt.Scope.Run
+	removedUser := slices.ContainsFunc(t.Deferred, func(n named) bool { return n.Kind == wire.ChangeUser })
+	switch {
+	case len(t.h.steps) == 0:
+		return nil
+	case !isOwn:
+		return errors.New("the host has no journal of this undo's end")
+	case t.Committed || removedUser:
+		return errors.New("the undo has removed packages or changed the accounts of services")
+	case !t.req.Planned:
+		return nil
+	}
+
+	t.Ended = false
+	t.EndedBy = ""
+	t.Unresolved.Sites = nil // the controller asks them again
+	for _, log := range append([]string{t.log}, t.Logs...) {
+		_ = t.dir.pinOpen(log) // abort reports what has not come back
+	}
+	return t.write()
+}
+
+// readJournal reports whether there is a journal that is younger than openFor.
+func (t *transaction) readJournal() bool {
 	f, err := t.dir.open(t.log+journalSuffix, unix.O_RDONLY)
 	if err != nil {
 		return false
@@ -73,11 +109,7 @@ func (t *transaction) load() bool {
 	if !ok || t.h.cbor.Unmarshal(only.plain, &plain) != nil || !t.h.decode(f, plain.Key, only, &t.journal) {
 		return false
 	}
-	if t.Ended || time.Since(st.ModTime()) >= openFor {
-		t.journal = journal{Unresolved: t.Unresolved}
-		return false
-	}
-	return true
+	return time.Since(st.ModTime()) < openFor
 }
 
 // write replaces the journal, and waits for the disk. A lockout revert goes on without it.
@@ -148,9 +180,12 @@ func (t *transaction) close() {
 	}
 
 	// What cannot be removed expires.
-	if t.Unresolved.empty() {
+	t.Ended = true
+	switch {
+	case t.EndedBy != "" && t.write() == nil:
+	case t.Unresolved.empty():
 		_ = t.dir.remove(t.log + journalSuffix)
-	} else {
+	default:
 		_ = t.writeJournal(&journal{Unresolved: t.Unresolved, Ended: true}) // the open one has the same services
 	}
 	_ = t.dir.remove(t.log + openSuffix)

@@ -32,6 +32,9 @@ func (t *transaction) serve(ctx context.Context) error {
 	if n := len(t.h.steps); n > 0 && (whole || req.Stores > 0) {
 		t.key = t.h.keys[t.h.steps[n-1].id.key]
 	}
+	if req.Op == wire.UndoReopen {
+		return t.reopen()
+	}
 	open := t.load()
 
 	switch req.Op {
@@ -252,6 +255,9 @@ func (t *transaction) commit(ctx context.Context) error {
 		t.reportFailure(f.Name, t.describeFailure(f))
 	}
 	t.noteDown(t.Failures)
+	if t.req.Provisional && t.opt.Scope != nil {
+		t.EndedBy = t.opt.Scope.Run
+	}
 	t.close()
 	return nil
 }

@@ -22,7 +22,7 @@ type unresolved struct {
 	Differing []health.Reloaded `cbor:"3,keyasint,omitempty"`
 	// Time is when the Actions were last found to be outstanding, in Unix nanoseconds.
 	Time int64 `cbor:"4,keyasint,omitempty"`
-	// Sites are those that answered with a server error.
+	// Sites are those that answered with a server error, or not at all.
 	Sites []sites.Site `cbor:"5,keyasint,omitempty"`
 }
 

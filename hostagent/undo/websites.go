@@ -137,9 +137,12 @@ func (t *transaction) surveySites(ctx context.Context) {
 	}
 
 	worked := slices.DeleteFunc(present, func(s sites.Site) bool { return !slices.Contains(t.req.Previewed, siteChange(s)) })
-	c := sites.Check{Grace: siteGrace * t.store.settle}
+	c := sites.Check{Grace: siteGrace * t.store.settle, NoMaintenance: t.req.OthersPending}
+	if t.req.Provisional {
+		c.GatewayGrace = gatewayGrace * t.store.settle
+	}
 	for _, a := range c.Failing(ctx, worked) {
-		reason := describeAnswer(a) + " after the last batch, and worked before the first; it may need what was undone on another host"
+		reason := describeAnswer(a) + " after the last batch, and worked before the first"
 		t.report(t.serviceEntry(wire.ChangeUnit, t.siteName(a.Site)), outcome{err: notReversed(reason)})
 	}
 }
@@ -149,7 +152,12 @@ func siteChange(s sites.Site) wire.Change {
 	return wire.Change{Kind: wire.ChangeUnit, Name: fmt.Sprintf("%x", sha256.Sum256([]byte(s.URL()))), Reversal: wire.ReversalNone}
 }
 
-func describeAnswer(a sites.Answer) string { return fmt.Sprint("it answered HTTP ", a.Status) }
+func describeAnswer(a sites.Answer) string {
+	if a.Status == 0 {
+		return "it gave no answer"
+	}
+	return fmt.Sprint("it answered HTTP ", a.Status)
+}
 
 // siteName returns the URL of a site, without a name from a file whose content must not be shown.
 func (t *transaction) siteName(s sites.Site) string {

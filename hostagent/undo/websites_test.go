@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -11,6 +12,7 @@ import (
 
 	"volant/hostagent/undo/sites"
 	"volant/wire"
+	"volant/wire/multistore"
 )
 
 // serveSite gives a host a site that works only with one content of the file conf.
@@ -92,5 +94,37 @@ func TestSurveyReportsOnlySitesThatWorked(t *testing.T) {
 	survey(0, siteChange(sites.Site{Name: "other"}))
 	if it := survey(1, site)[0]; it.Status != wire.UndoNotReversed || !strings.Contains(it.Reason, "HTTP 500") {
 		t.Errorf("expected a failing site, got %+v", it)
+	}
+}
+
+func TestOnlyAProvisionalUndoIsPutBackAfterItsEnd(t *testing.T) {
+	for _, c := range []struct {
+		provisional bool
+		by, want    string
+	}{{true, "undo", "two"}, {true, "another", "one"}, {false, "undo", "one"}} {
+		h := newHost(t)
+		h.put("conf", "one")
+		h.write("conf", "two")
+		listed := h.serve(wire.UndoRequest{Op: wire.UndoList, Run: h.scope.Run}, Options{})
+		scope := h.scope
+		send := func(ctx context.Context, req wire.UndoRequest) (*wire.UndoReply, error) {
+			req.Run = h.scope.Run
+			req.Host = h.scope.Host
+			req.Keys = h.unwrap(listed.Keys)
+			req.Provisional = c.provisional
+			reply, _, err := h.store.Serve(ctx, &req, Options{Scope: &scope})
+			return reply, err
+		}
+		stores := []multistore.Store{{Times: listed.Times, Send: send}}
+
+		scope.Run = "undo"
+		if err := multistore.Undo(t.Context(), stores); err != nil {
+			t.Fatal(err)
+		}
+		scope.Run = c.by
+		err := multistore.PutBack(t.Context(), stores)
+		if conf, _ := os.ReadFile(h.path("conf")); string(conf) != c.want || (err == nil) != (c.want == "two") {
+			t.Errorf("%+v: got %q and the error %v", c, conf, err)
+		}
 	}
 }

@@ -61,6 +61,29 @@ func Undo(ctx context.Context, stores []Store) error {
 	return err
 }
 
+// PutBack puts the run's state back after a provisional Undo has ended. It changes nothing unless
+// all stores can do that.
+func PutBack(ctx context.Context, stores []Store) (err error) {
+	for _, s := range stores {
+		if _, err := s.Send(ctx, wire.UndoRequest{Op: wire.UndoReopen}); err != nil {
+			return err
+		}
+	}
+
+	g := &group{stores: stores, requests: []wire.UndoRequest{{Stores: 1}}}
+	parts := []stretch{{}}
+	if len(stores) != 1 {
+		parts = stretches(stores)
+		if g, err = agree(ctx, stores); err != nil {
+			return err
+		}
+	}
+	if _, err := g.sendAll(ctx, wire.UndoReopen); err != nil {
+		return err
+	}
+	return g.putBack(ctx, parts)
+}
+
 // group is the stores of a host, once they have agreed.
 type group struct {
 	stores   []Store

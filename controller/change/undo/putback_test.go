@@ -16,7 +16,7 @@ func TestVerdictSaysHowMuchWasPutBack(t *testing.T) {
 		"none was put back":            {reversed},
 		"nothing to put back":          {{Status: wire.UndoFailed}},
 	} {
-		if got := describePutBack(items, 0); !strings.HasSuffix(got, want) {
+		if got := describePutBack("it failed", items, 0); !strings.HasSuffix(got, want) {
 			t.Errorf("expected the verdict to end with %q, got %q", want, got)
 		}
 	}

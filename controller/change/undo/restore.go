@@ -34,6 +34,7 @@ type hostUndo struct {
 	// answered, unless nil, is set when the host replies. Copies for a preview share it.
 	answered      *bool
 	othersPending bool // see wire.UndoRequest
+	provisional   bool // see wire.UndoRequest
 
 	stores   []*store
 	accounts []string // of the logins that work
@@ -56,7 +57,10 @@ func (u *hostUndo) undo(ctx context.Context) error {
 
 	// An undo that removed a user left that user's store, which can be read now.
 	first := u.items
-	*u = hostUndo{hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered, othersPending: u.othersPending}
+	*u = hostUndo{
+		hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered,
+		othersPending: u.othersPending, provisional: u.provisional,
+	}
 	err = u.undoStores(ctx)
 	for i, it := range u.items {
 		j := slices.IndexFunc(first, func(was wire.UndoItem) bool { return was.Change == it.Change && was.Status == wire.UndoRestored })
@@ -72,6 +76,17 @@ func (u *hostUndo) undoStores(ctx context.Context) error {
 	if err := u.list(ctx); err != nil {
 		return err
 	}
+	err := multistore.Undo(ctx, u.listedStores())
+	if u.aborted {
+		u.note(describePutBack("a service did not work after the undo", u.items, u.omitted))
+		if slices.ContainsFunc(u.items, isFailedSite) {
+			u.note(skipHint)
+		}
+	}
+	return err
+}
+
+func (u *hostUndo) listedStores() []multistore.Store {
 	var stores []multistore.Store
 	for _, s := range u.stores {
 		stores = append(stores, multistore.Store{Times: s.times, Send: func(ctx context.Context, req wire.UndoRequest) (*wire.UndoReply, error) {
@@ -81,14 +96,7 @@ func (u *hostUndo) undoStores(ctx context.Context) error {
 			return u.send(ctx, s, req)
 		}})
 	}
-	err := multistore.Undo(ctx, stores)
-	if u.aborted {
-		u.note(describePutBack(u.items, u.omitted))
-		if slices.ContainsFunc(u.items, isFailedSite) {
-			u.note("to undo it despite HTTP errors, add --skip-http-check")
-		}
-	}
-	return err
+	return stores
 }
 
 func isFailedSite(it wire.UndoItem) bool {
@@ -96,8 +104,7 @@ func isFailedSite(it wire.UndoItem) bool {
 }
 
 // describePutBack says how much of the run's state was put back. Changes of access never are.
-func describePutBack(items []wire.UndoItem, omitted int) string {
-	const cause = "a service did not work after the undo"
+func describePutBack(cause string, items []wire.UndoItem, omitted int) string {
 	reversed := slices.ContainsFunc(items, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored })
 	reapplied := slices.ContainsFunc(items, func(it wire.UndoItem) bool { return it.Action == wire.UndoReapplied })
 	switch {
@@ -190,6 +197,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.Removed = u.removedNames()
 	req.AskSites = !u.opt.SkipHTTPCheck
 	req.OthersPending = u.othersPending
+	req.Provisional = u.provisional
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)

@@ -70,14 +70,14 @@ func (u *undoing) noteLockout(r events.Result) {
 	}
 }
 
-// defersResult reports whether the result of a host can change after its batch: by the new login
+// defersResults reports whether the result of a host can change after its batch: by the new login
 // that follows the undo of a revert, or by checkSites.
-func (u *undoing) defersResult(host string) bool { return u.plan.IsRevert() || len(u.sites[host]) > 0 }
+func (u *undoing) defersResults() bool { return u.plan.IsRevert() || len(u.sites) > 0 }
 
 // recordDeferred records the results that have become final.
 func (u *undoing) recordDeferred(results []*record.Undone) {
 	for _, done := range results {
-		if t := u.opt.Request.Changes; t != nil && u.defersResult(done.Host) {
+		if t := u.opt.Request.Changes; t != nil && u.defersResults() {
 			t.Recorder().Undone(done)
 		}
 	}

@@ -50,6 +50,19 @@ type Report struct {
 	Hosts        []*record.Undone // the selected hosts that the run changed, by name
 }
 
+// countLateFailures adds the hosts that became incomplete after their task to the statistics.
+func (r *Report) countLateFailures() {
+	if r.Summary == nil || r.Stats == nil {
+		return
+	}
+
+	for _, done := range r.Hosts {
+		if counts, ran := r.Stats.Lookup(done.Host); ran && done.Incomplete() && counts.Unreachable == 0 {
+			r.Stats.Host(done.Host).Failed = max(counts.Failed, 1)
+		}
+	}
+}
+
 // undoing is an undo in progress.
 type undoing struct {
 	plan     *Plan
@@ -100,7 +113,8 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		u.report(cmp.Or(u.departure(name), u.unreached(name, "the undo stopped before it reached this host")))
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
-	u.checkSites(ctx)
+	u.checkSites(ctx, batches)
+	report.countLateFailures()
 	u.recordDeferred(report.Hosts)
 	return report, err
 }
@@ -193,6 +207,7 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo {
 	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: opt, ask: send, answered: new(false)}
 	h.othersPending = u.awaiting[plan.name]
+	h.provisional = len(u.sites) > 0
 	h.logins = route{given: opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
 	return h
@@ -245,7 +260,7 @@ func (u *undoing) report(done *record.Undone) {
 	if done.State == record.HostUndoFailed && !done.Offline && u.firstFailure == nil {
 		u.firstFailure = done
 	}
-	if t := u.opt.Request.Changes; t != nil && !u.defersResult(done.Host) {
+	if t := u.opt.Request.Changes; t != nil && !u.defersResults() {
 		t.Recorder().Undone(done)
 	}
 }

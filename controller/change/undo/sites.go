@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -13,6 +14,8 @@ import (
 	"volant/internal/py/value"
 	"volant/wire"
 )
+
+const skipHint = "to undo it despite HTTP errors, add --skip-http-check"
 
 // noteSites notes the working web sites if there are several hosts. The undo of one can
 // break a site of another before or after that host's own check.
@@ -25,21 +28,54 @@ func (u *undoing) noteSites(ctx context.Context, names []string) {
 		return u.departed[name] || (u.added[name] && u.plan.hosts[name].listed)
 	})
 	if len(present) > 1 {
-		u.sites = u.askSites(ctx, present)
+		u.sites, _ = u.askSites(ctx, present, false) // the undo itself reports such hosts
 	}
 }
 
-// checkSites adds the noted sites that fail after the last batch to the results of their hosts.
-func (u *undoing) checkSites(ctx context.Context) {
-	stops := func(it wire.UndoItem) bool { return it.Action == wire.UndoStopped }
+// checkSites asks the noted sites after the last batch. If one fails and that was not meant, it has
+// the run's state put back. It adds the failures to the results.
+func (u *undoing) checkSites(ctx context.Context, batches [][]string) {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(u.sites)), func(name string) bool {
 		done := u.results[name]
-		mayBeMeant := done.Exact() && slices.ContainsFunc(done.Items, stops)
+		mayBeMeant := done.Exact() && slices.ContainsFunc(done.Items, stopsService) && !u.anyResult(staysBehind)
 		return done.Offline || mayBeMeant
 	})
-	for name, failing := range u.askSites(ctx, names) {
-		addFailingSites(u.results[name], failing)
+	if len(names) == 0 {
+		return
 	}
+
+	enforced := u.enforcesSites()
+	failing, unasked := u.askSites(ctx, names, enforced)
+	if enforced && len(failing) > 0 && u.putBack(ctx, batches, slices.Min(slices.Collect(maps.Keys(failing)))) {
+		var still map[string][]wire.UndoItem
+		still, unasked = u.askSites(ctx, names, false)
+		for _, name := range names {
+			if unasked[name] == nil {
+				failing[name] = sitesAfterPutBack(failing[name], still[name])
+			}
+		}
+	}
+
+	for _, name := range names {
+		if len(failing[name]) > 0 {
+			addFailingSites(u.results[name], failing[name])
+		}
+		if err := unasked[name]; err != nil {
+			addReason(u.results[name], "its web sites could not be checked after the last batch: "+err.Error())
+		}
+	}
+}
+
+// addReason adds why a host does not count as undone.
+func addReason(done *record.Undone, reason string) {
+	if done.Reason != "" {
+		done.Reason += "; "
+	}
+	done.Reason += reason
+	if done.Exact() {
+		done.State = record.HostPartlyUndone
+	}
+	done.Classify()
 }
 
 // addFailingSites replaces what the host's own check has reported of the same sites, unless that
@@ -57,50 +93,75 @@ func addFailingSites(done *record.Undone, failing []wire.UndoItem) {
 	done.Classify()
 }
 
-// askSites sends wire.UndoSites to some hosts in a task without callbacks, and returns the
-// replies that have items. A host that cannot be asked is like a site that gives no answer.
-func (u *undoing) askSites(ctx context.Context, names []string) map[string][]wire.UndoItem {
-	if len(names) == 0 || ctx.Err() != nil {
-		return nil
-	}
-
+// askSites sends wire.UndoSites to some hosts. It returns the replies that have items, and the
+// errors. enforced says that a put-back depends on the answers.
+func (u *undoing) askSites(ctx context.Context, names []string, enforced bool) (found map[string][]wire.UndoItem, unasked map[string]error) {
 	opt := *u.opt
 	opt.Request.Check = true
-	found := map[string][]wire.UndoItem{}
-	var p plays
-	action := func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		h := u.newHostUndo(u.plan.hosts[r.Hostname], &opt, asker(r, &p))
-		if items := h.askSites(ctx, u.sites[r.Hostname]); len(items) > 0 {
+	mismatched := u.anyResult(staysBehind)
+	found = map[string][]wire.UndoItem{}
+	unasked = u.visit(ctx, &opt, [][]string{names}, func(ctx context.Context, h *hostUndo) error {
+		h.provisional = enforced
+		h.othersPending = mismatched
+		items, err := h.askSites(ctx, u.sites[h.name])
+		if len(items) > 0 {
 			u.mu.Lock()
 			defer u.mu.Unlock()
-			found[r.Hostname] = items
+			found[h.name] = items
 		}
-		return value.DictOf("changed", false), nil
+		return err
+	})
+	return found, unasked
+}
+
+// visit lists the stores of some hosts and calls do for each host, in a task without callbacks. It
+// returns an error for every host on which that did not succeed.
+func (u *undoing) visit(ctx context.Context, opt *Options, batches [][]string, do func(context.Context, *hostUndo) error) map[string]error {
+	errs := map[string]error{}
+	for _, name := range slices.Concat(batches...) {
+		errs[name] = errors.New("the undo stopped before that")
 	}
-	opt.Request.Task = &run.Task{Module: wire.UndoModule, Pattern: "all", Dir: u.plan.PlaybookDir(), Action: action, Batches: [][]string{names}}
+	if len(errs) == 0 || ctx.Err() != nil {
+		return errs
+	}
+
+	var p plays
+	action := func(ctx context.Context, r *actions.Run) (actions.Result, error) {
+		h := u.newHostUndo(u.plan.hosts[r.Hostname], opt, asker(r, &p))
+		err := h.list(ctx)
+		switch {
+		case err != nil:
+		case len(h.stores) == 0:
+			err = errors.New("the host has no undo data of the run")
+		default:
+			err = do(ctx, h)
+		}
+
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		errs[r.Hostname] = err
+		return value.DictOf("changed", h.aborted), nil
+	}
+	opt.Request.Task = &run.Task{Name: "Undo run " + u.plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: u.plan.PlaybookDir(), Action: action, Batches: batches}
 
 	var err error
 	if p.prepared, err = u.project.PrepareTask(ctx, nil, opt.Request); err != nil {
-		return nil // the undo's own task fails for the same reason
+		return errs
 	}
 	defer p.prepared.Close()
-	_, _ = p.prepared.RunTask(ctx, func(*events.Bus) error { return nil }) // as above
-	return found
+	_, _ = p.prepared.RunTask(ctx, func(*events.Bus) error { return nil }) // errs has the hosts that it missed
+	return errs
 }
 
 // askSites prefers root's store, which sees the ports of all users.
-func (u *hostUndo) askSites(ctx context.Context, worked []wire.UndoItem) []wire.UndoItem {
-	if u.list(ctx) != nil || len(u.stores) == 0 {
-		return nil
-	}
-
+func (u *hostUndo) askSites(ctx context.Context, worked []wire.UndoItem) ([]wire.UndoItem, error) {
 	req := wire.UndoRequest{Op: wire.UndoSites}
 	for _, it := range worked {
 		req.Previewed = append(req.Previewed, it.Change)
 	}
 	reply, err := u.send(ctx, slices.MinFunc(u.stores, func(a, b *store) int { return cmp.Compare(a.uid, b.uid) }), req)
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	return reply.Items
+	return reply.Items, nil
 }

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"context"
 	"testing"
 
 	"volant/controller/record"
@@ -20,5 +21,43 @@ func TestHostWithFailingSiteIsNotUndone(t *testing.T) {
 		if done.State != want || len(done.Items) != 1 {
 			t.Errorf("%s: expected %s with one item, got %+v", state, want, done)
 		}
+	}
+}
+
+func TestSitesAreEnforcedUnlessTheirEndMayBeMeant(t *testing.T) {
+	moved := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/app", Before: "file"}, Status: wire.UndoRestored}
+	stopped := wire.UndoItem{Status: wire.UndoRestored, Action: wire.UndoStopped}
+	for name, c := range map[string]struct {
+		command  string
+		backend  wire.UndoItem
+		balancer record.UndoState
+		want     bool
+	}{
+		"conflict":         {"playbook", moved, record.HostConflict, true},
+		"left alone":       {"playbook", stopped, record.HostLeftAlone, true},
+		"failed":           {"playbook", stopped, record.HostUndoFailed, true},
+		"first deployment": {"playbook", stopped, record.HostUndone, false},
+		"reversal":         {Command, moved, record.HostConflict, false},
+		"nothing changed":  {"playbook", wire.UndoItem{Status: wire.UndoUnchanged}, record.HostConflict, false},
+	} {
+		u := &undoing{plan: &Plan{Summary: &record.Summary{Run: &record.Run{Command: c.command}}}}
+		u.results = map[string]*record.Undone{"app": {State: record.HostUndone, Items: []wire.UndoItem{c.backend}}, "lb": {State: c.balancer}}
+		if got := u.enforcesSites(); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestHostWithUncheckedSitesIsNotUndone(t *testing.T) {
+	done := &record.Undone{State: record.HostUndone}
+	u := &undoing{opt: &Options{}, plan: &Plan{Summary: &record.Summary{Run: &record.Run{}}}}
+	u.results = map[string]*record.Undone{"lb": done}
+	u.sites = map[string][]wire.UndoItem{"lb": {{}}}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	u.checkSites(ctx, nil)
+	if done.Exact() || done.Reason == "" {
+		t.Errorf("expected an incomplete host with a reason, got %+v", done)
 	}
 }

@@ -16,6 +16,9 @@ const (
 	maxHeaderBytes = 64 << 10
 	answerWithin   = 3 * time.Second
 	interval       = 2 * time.Second
+
+	// recheckWithin is longer, so that a site that barely answered in time does not fail later.
+	recheckWithin = 3 * answerWithin
 )
 
 // Answer is the HTTP status of a site, or 0 if it gave none.
@@ -26,9 +29,6 @@ type Answer struct {
 
 // ask sends one request. A bare transport follows no redirect and uses no proxy.
 func ask(ctx context.Context, s Site) (status int) {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
-	defer cancel()
-
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.URL(), nil)
 	if err != nil {
 		return 0
@@ -40,7 +40,7 @@ func ask(ctx context.Context, s Site) (status int) {
 			return new(net.Dialer).DialContext(ctx, "tcp", s.socket())
 		},
 		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // the peer is this host, and gets no secret
-		TLSHandshakeTimeout:    answerWithin,
+		TLSHandshakeTimeout:    recheckWithin,
 		DisableKeepAlives:      true,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 	}
@@ -60,10 +60,13 @@ func unanswered(list []Site) (answers []Answer) {
 }
 
 // refresh asks all sites at once. One that does not answer keeps its last status.
-func refresh(ctx context.Context, answers []Answer) {
+func refresh(ctx context.Context, answers []Answer, within time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+
 	var all sync.WaitGroup
 	for i := range answers {
-		all.Go(func() { // ends within answerWithin
+		all.Go(func() { // ends with ctx
 			if status := ask(ctx, answers[i].Site); status != 0 {
 				answers[i].Status = status
 			}
@@ -75,7 +78,7 @@ func refresh(ctx context.Context, answers []Answer) {
 // Working returns the sites that answer without a server error.
 func Working(ctx context.Context, list []Site) (working []Site) {
 	answers := unanswered(list)
-	refresh(ctx, answers)
+	refresh(ctx, answers, answerWithin)
 	for _, a := range answers {
 		if a.Status != 0 && a.Status < http.StatusInternalServerError {
 			working = append(working, a.Site)
@@ -86,21 +89,28 @@ func Working(ctx context.Context, list []Site) (working []Site) {
 
 // Check describes one examination of sites.
 type Check struct {
-	// Grace is how long a site may answer 500, or nothing. GatewayGrace is how long it may answer
-	// 502 or 504, as it does while its backend starts.
+	// Grace is how long a site may answer 500. GatewayGrace is how long it may answer
+	// 502, 504 or nothing, as it does while its backend starts.
 	Grace, GatewayGrace time.Duration
-	// BackendStopped says that 502 and 504 are expected.
+	// BackendStopped says that those answers are expected.
 	BackendStopped bool
+	// NoMaintenance makes 503 one of them. Some balancers without a backend answer that, but so do
+	// maintenance pages.
+	NoMaintenance bool
 }
 
-// Failing returns the sites that keep answering 500, 502 or 504. A maintenance page has 503.
+// Failing returns the sites that keep answering 500, 502, 504 or nothing.
 func (c Check) Failing(ctx context.Context, list []Site) []Answer {
 	began := time.Now()
 	answers := unanswered(list)
 	for {
-		refresh(ctx, answers)
+		refresh(ctx, answers, recheckWithin)
+		if ctx.Err() != nil {
+			return nil
+		}
+
 		elapsed := time.Since(began)
-		answers = slices.DeleteFunc(answers, func(a Answer) bool { return c.passes(a, elapsed) })
+		answers = slices.DeleteFunc(answers, c.passes)
 		overdue := slices.ContainsFunc(answers, func(a Answer) bool {
 			internal := a.Status == http.StatusInternalServerError
 			return elapsed >= c.Grace && (internal || elapsed >= c.GatewayGrace)
@@ -117,11 +127,11 @@ func (c Check) Failing(ctx context.Context, list []Site) []Answer {
 	}
 }
 
-func (c Check) passes(a Answer, elapsed time.Duration) bool {
+func (c Check) passes(a Answer) bool {
 	switch a.Status {
-	case 0:
-		return elapsed >= c.Grace
-	case http.StatusBadGateway, http.StatusGatewayTimeout:
+	case http.StatusServiceUnavailable:
+		return c.BackendStopped || !c.NoMaintenance
+	case 0, http.StatusBadGateway, http.StatusGatewayTimeout:
 		return c.BackendStopped
 	}
 	return a.Status != http.StatusInternalServerError

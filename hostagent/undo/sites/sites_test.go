@@ -69,6 +69,9 @@ func TestOnlyLastingServerErrorsFail(t *testing.T) {
 		"starting backend": {first: 502, later: 200, check: Check{GatewayGrace: time.Hour}},
 		"stopped backend":  {first: 502, check: Check{BackendStopped: true}},
 		"maintenance":      {first: 503},
+		"empty balancer":   {first: 503, check: Check{NoMaintenance: true}, fails: true},
+		"no answer":        {fails: true},
+		"late answer":      {later: 200, check: Check{GatewayGrace: time.Hour}},
 		"redirect":         {first: 302, later: 500},
 	} {
 		var asked atomic.Bool
@@ -79,6 +82,9 @@ func TestOnlyLastingServerErrorsFail(t *testing.T) {
 			status := c.first
 			if asked.Swap(true) {
 				status = c.later
+			}
+			if status == 0 {
+				panic(http.ErrAbortHandler)
 			}
 			w.Header().Set("Location", "/next")
 			w.WriteHeader(status)
