@@ -117,6 +117,22 @@ func TestApplyIsARun(t *testing.T) {
 	s.has("h1/conf", "port 80\n")
 }
 
+func TestUndoAfterAStaleApplyKeepsEarlierRuns(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	s := newSite(t, "1")
+	play := `[{hosts: h1, tasks: [copy: {dest: "{{ dir }}/NAME", content: new}]}]`
+	s.plan(strings.Replace(play, "NAME", "first", 1))
+	s.volant("apply site.plan", 0)
+	s.plan(strings.Replace(play, "NAME", "second", 1))
+	s.put("h1/second", "edited")
+	s.volant("apply site.plan", 6, staleText)
+	s.volant("undo last", 0, "You may mean")
+	s.volant("apply missing.plan", 1)
+	s.volant("undo last", 0, "You may mean")
+	s.has("h1/first", "new")
+}
+
 func TestOldAgentIsRefused(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()

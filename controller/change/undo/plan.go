@@ -107,20 +107,35 @@ func last(dir record.Dir) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	var refused *record.Summary // the latest apply that was stale
 	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return !record.IsID(id) }) {
 		s, err := dir.Summary(id)
 		if err != nil {
 			return nil, fmt.Errorf("run %s: %w", id, err)
 		}
 		stale := s.Command == "apply" && s.End != nil && s.End.Tasks == 0
+		if stale && refused == nil {
+			refused = s
+		}
 		if s.Hosts != nil && s.Check || stale || s.Command == Command && !complete(s) {
 			continue
+		}
+		// Otherwise `volant apply || volant undo last` would undo an unrelated run.
+		if refused != nil && !applySamePlan(refused, s) {
+			return load(refused)
 		}
 		if p, err := load(s); err != nil || s.Command != Command || p.Changed() {
 			return p, err
 		}
 	}
 	return nil, errors.New("no run that can have made changes was found")
+}
+
+func applySamePlan(a, b *record.Summary) bool {
+	if a.Hosts == nil || b.Hosts == nil {
+		return false
+	}
+	return a.PlanDigest != "" && a.PlanDigest == b.PlanDigest
 }
 
 // ReversedBy returns the ID of an undo that has reversed changes of a run, or "". It skips records that cannot be read.
