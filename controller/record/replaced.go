@@ -86,6 +86,7 @@ func (s *Secrets) hideReplacedValue(before, after any, depth int) (_, _ any) {
 }
 
 // addsSecret reports whether after replaces something, and has some secret more often than before.
+// Any replaced text counts if a secret is empty.
 func (s *Secrets) addsSecret(before, after any) bool {
 	if before == nil || after == nil {
 		return false
@@ -93,6 +94,10 @@ func (s *Secrets) addsSecret(before, after any) bool {
 	oldText, newText := value.Str(before), value.Str(after)
 	if oldText == "" {
 		return false
+	}
+
+	if _, isText := value.Text(before); isText && s.Incomplete() {
+		return oldText != newText
 	}
 
 	isAdded := func(secret string) bool { return strings.Count(newText, secret) > strings.Count(oldText, secret) }

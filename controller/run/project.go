@@ -203,6 +203,9 @@ func (p *Project) Variables(opts []string) error {
 			p.Masker.Register(text)
 		}
 	}
+	if text, _ := p.Getenv(jobenv.UnansweredSecret); text != "" {
+		p.Masker.SetIncomplete()
+	}
 	if text, _ := p.Getenv(jobenv.AnsibleVariables); text != "" { // data: neither templates nor secrets
 		v, _ := pyjson.DecodeString(text) // nil after an error
 		d, ok := v.(*value.Dict)

@@ -56,6 +56,9 @@ func Secrets() (secrets []string) {
 // are masked at any length. A server sets it for a run whose requester has chosen a verbosity.
 const SecretVariables = "VOLANT_SECRET_VARIABLES"
 
+// UnansweredSecret is the environment variable that is set if a secret prompt was left empty.
+const UnansweredSecret = "VOLANT_UNANSWERED_SECRET"
+
 // PublicVariables is the environment variable that names, one per line, the variables of -e that
 // are not masked: the server shows their values itself.
 const PublicVariables = "VOLANT_PUBLIC_VARIABLES"

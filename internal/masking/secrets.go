@@ -48,8 +48,9 @@ type Masker struct {
 }
 
 type store struct {
-	automatic atomic.Bool
-	scopes    atomic.Uint32 // of all texts; read without the lock, so that no secrets cost nothing
+	automatic  atomic.Bool
+	incomplete atomic.Bool
+	scopes     atomic.Uint32 // of all texts; read without the lock, so that no secrets cost nothing
 
 	mu         sync.RWMutex // guards what follows
 	texts      matcher
@@ -87,6 +88,16 @@ func (m *Masker) With(placeholder string) *Masker {
 
 // SetAutomatic selects whether Discover registers secrets or only adds them.
 func (m *Masker) SetAutomatic(on bool) { m.automatic.Store(on) }
+
+// SetIncomplete notes that a secret has no value in this run, although hosts may hold one.
+func (m *Masker) SetIncomplete() {
+	if m != nil {
+		m.incomplete.Store(true)
+	}
+}
+
+// Incomplete reports whether any line that the run removes from a file may have an unknown secret.
+func (m *Masker) Incomplete() bool { return m != nil && m.incomplete.Load() }
 
 // Trim removes the surrounding white space, which is not part of a registered secret.
 func Trim(text string) string { return strings.Trim(text, " \t\r\n") }

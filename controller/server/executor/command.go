@@ -116,6 +116,9 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		args = append(args, "-"+strings.Repeat("v", s.Options.Verbosity))
 		env = append(env, jobenv.SecretVariables+"="+strings.Join(slices.AppendSeq(slices.Clone(s.Options.SecretAnswers), maps.Keys(d.Secrets)), "\n"))
 	}
+	if hasUnansweredSecret(s) {
+		env = append(env, jobenv.UnansweredSecret+"=true")
+	}
 	if s.Options.Check {
 		args = append(args, "--check")
 	} else if d.RevertOnLockout > 0 {
@@ -171,6 +174,15 @@ func (e *Executor) keyArgs(ctx context.Context, project string, d *model.Definit
 		}
 	}
 	return args, nil
+}
+
+func hasUnansweredSecret(s model.RunSpec) bool {
+	for name, prompt := range s.Definition.Prompts {
+		if prompt.Secret && !slices.Contains(s.Options.SecretAnswers, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // VarArgs returns the option with the variables, prompt values and secrets.

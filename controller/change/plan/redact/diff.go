@@ -130,11 +130,14 @@ func (t *Task) diff(diff string, sides []string, private bool) string {
 		}
 	}
 	var out strings.Builder
+	hasOldContent := len(sides) > 0 && sides[0] != ""
 	old := map[string]bool{} // the secrets of the removed lines of this hunk
 	for _, l := range lines {
 		switch {
 		case strings.HasPrefix(l.raw, "@@") && l.sign == "":
 			clear(old)
+		case l.sign == "-" && hasOldContent && t.run.Incomplete():
+			l.shown = Hidden + "\n"
 		case l.sign == "-":
 			l.shown = hideOld(l.shown, added)
 			for _, v := range l.secrets() {
