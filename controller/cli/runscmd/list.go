@@ -1,6 +1,7 @@
 package runscmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/csv"
 	"fmt"
@@ -104,7 +105,7 @@ func listRecorded(_ context.Context, p *cli.Session, opt *runsOptions) error {
 			tasks = fmt.Sprint(r.Tasks)
 		}
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-			record.Cell(r.Run), LocalTime(r.Begun.UnixNano()), record.Cell(r.shownState()), tasks, record.Cell(r.what()), r.took(), record.Cell(r.Who), record.Cell(r.where()))
+			record.Cell(r.Run), LocalTime(r.Begun.UnixNano()), record.Cell(r.shownState(onTerminal(p))), tasks, record.Cell(r.what()), r.took(), record.Cell(r.Who), record.Cell(r.where()))
 	}
 	if err := t.Flush(); err != nil || !more {
 		return err
@@ -244,12 +245,29 @@ func duration(d time.Duration) string {
 	return strings.Replace(d.Round(time.Second).String(), "m0s", "m", 1)
 }
 
-// shownState is how the run ended, for a table.
-func (r *runReport) shownState() string {
+func onTerminal(p *cli.Session) bool {
+	out := cli.FileOf(p.Direct())
+	return out != nil && cli.IsTerminal(out)
+}
+
+// pageWords are the names that the server's pages have for recorded states.
+var pageWords = map[record.State]string{
+	record.StateOK: "succeeded", record.StateSomeFailed: "failed", record.StateSomeUnreachable: "unreachable", record.StateCancelled: "canceled",
+}
+
+// shownState is how the run ended, for a table. Pipes get the recorded words, which scripts read.
+func (r *runReport) shownState(terminal bool) string {
 	if r.UndoResult != "" {
 		return summary.State(&record.Undone{State: r.UndoResult}, r.Check)
 	}
-	return r.plainState()
+	state := r.plainState()
+	switch {
+	case !terminal:
+		return state
+	case r.Check && record.State(state) == record.StateChanged:
+		return "would change"
+	}
+	return cmp.Or(pageWords[record.State(state)], state)
 }
 
 // plainState is shownState for programs, to which an incomplete undo has failed.

@@ -37,3 +37,18 @@ func TestCSVCountsIgnoredUnreachableHosts(t *testing.T) {
 		t.Errorf("expected 1 host, got %d", got)
 	}
 }
+
+func TestOnlyATerminalGetsTheWordsOfThePages(t *testing.T) {
+	for want, r := range map[string]*runReport{
+		"would change": {Outcome: record.StateChanged, Check: true},
+		"changed":      {Outcome: record.StateChanged},
+		"failed":       {Outcome: record.StateSomeFailed, Check: true},
+	} {
+		if got := r.shownState(true); got != want {
+			t.Errorf("expected %q on a terminal, got %q", want, got)
+		}
+		if got := r.shownState(false); got != string(r.Outcome) {
+			t.Errorf("expected %q in a pipe, got %q", r.Outcome, got)
+		}
+	}
+}

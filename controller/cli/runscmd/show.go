@@ -64,10 +64,10 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			Lockouts     []*record.Lockout    `json:"lockouts,omitempty"`
 		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts}})
 	}
-	if out := cli.FileOf(j.Direct()); opt.Grouped || (out != nil && cli.IsTerminal(out)) {
-		return errors.Join(report.printHead(j.Stdout, r.Source), printGroupedReport(j, r))
+	if opt.Grouped || onTerminal(j) {
+		return errors.Join(report.printHead(j.Stdout, r.Source, onTerminal(j)), printGroupedReport(j, r))
 	}
-	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report, j.Display.Verbosity > 0))
+	return errors.Join(report.printHead(j.Stdout, r.Source, onTerminal(j)), printReport(j.Stdout, r, report, j.Display.Verbosity > 0))
 }
 
 func orEmpty[T any](list []T) []T {
@@ -94,9 +94,9 @@ func showKept(p *cli.Session, name string, asJSON bool, missing error) error {
 }
 
 // printHead writes who ran what, when and how it ended.
-func (r *runReport) printHead(w io.Writer, source *record.Source) error {
+func (r *runReport) printHead(w io.Writer, source *record.Source, terminal bool) error {
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
-	_, _ = fmt.Fprintf(t, "run\t%s\nstate\t%s\nplaybooks\t%s\n", record.Cell(r.Run), record.Cell(r.shownState()), record.Cell(r.what()))
+	_, _ = fmt.Fprintf(t, "run\t%s\nstate\t%s\nplaybooks\t%s\n", record.Cell(r.Run), record.Cell(r.shownState(terminal)), record.Cell(r.what()))
 	if len(r.Inventory) > 0 {
 		_, _ = fmt.Fprintf(t, "inventory\t%s\n", record.Cell(strings.Join(r.Inventory, ", ")))
 	}
