@@ -68,6 +68,7 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 
 	id := volant("playbook infra/release", 2, "Stage 1, write", "TASK [Write]", "TASK [Test]", ": failed.")
 	volant("pipeline list --status failed", 0, "infra/release  steps  Failed")
+	volant("status", 0, "infra/release pipeline "+id+": failed.")
 	volant("pipeline show "+id+" --json", 0, `"status": "failed"`, `"run_id": "`)
 	volant("pipeline pause "+id, 1, "rejected the request")
 	writeTree(t, root, map[string]string{"fixed": ""})

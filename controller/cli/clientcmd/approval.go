@@ -46,7 +46,7 @@ type approval struct {
 // overview lists who asks for what, and on which hosts.
 func (q *request) overview() *details {
 	d, review := &details{}, &q.Review
-	d.add("Requested by", q.Requester.Name, localTime(q.Requested))
+	d.add("Requested by", q.initiator(), localTime(q.Requested))
 	d.add("Reason", q.Reason)
 	d.add("Approved by", q.Approver)
 	d.add("Run", q.Run)

@@ -18,22 +18,26 @@ type request struct {
 	Project, Job, Status, Reason, Error, Digest string
 
 	approval
-	RunStatus  string                `json:"run_status"`
-	UndoResult string                `json:"undo_result"`
-	NoHosts    bool                  `json:"no_hosts_matched"`
-	NoTask     bool                  `json:"no_task_ran"`
-	Requester  struct{ Name string } `json:"requested_by"`
-	Requested  time.Time             `json:"requested_at"`
-	MayApprove bool                  `json:"may_approve"`
-	WaitingFor string                `json:"waiting_for"`
-	PlanRun    string                `json:"plan_run_id"`
-	Pipeline   string                `json:"pipeline_status"`
-	Substatus  string                `json:"pipeline_substatus"`
-	Options    struct {
+	RunStatus   string                `json:"run_status"`
+	UndoResult  string                `json:"undo_result"`
+	NoHosts     bool                  `json:"no_hosts_matched"`
+	NoTask      bool                  `json:"no_task_ran"`
+	Unreachable bool                  `json:"only_unreachable"`
+	Initiator   string                `json:"initiator"` // older servers send none
+	Requester   struct{ Name string } `json:"requested_by"`
+	Requested   time.Time             `json:"requested_at"`
+	MayApprove  bool                  `json:"may_approve"`
+	WaitingFor  string                `json:"waiting_for"`
+	PlanRun     string                `json:"plan_run_id"`
+	Pipeline    string                `json:"pipeline_status"`
+	Substatus   string                `json:"pipeline_substatus"`
+	Options     struct {
 		Check bool
 		Undo  *struct{}
 	}
 }
+
+func (q *request) initiator() string { return cmp.Or(q.Initiator, q.Requester.Name) }
 
 func (q *request) jobWithMode() string {
 	return withMode(withUndo(q.Project+"/"+q.Job, q.Options.Undo != nil), q.Options.Check)
@@ -63,7 +67,7 @@ func (q *request) outcome() string {
 	if q.NoTask && q.Pipeline == "" {
 		return noTaskRan
 	}
-	return label(cmp.Or(q.Substatus, q.Pipeline, q.UndoResult, q.RunStatus, q.Status))
+	return label(cmp.Or(q.Substatus, q.Pipeline, q.UndoResult, runStatus(q.RunStatus, q.Unreachable), q.Status))
 }
 
 func (q *request) summary() string {
@@ -128,7 +132,7 @@ func (r *remote) listRequests(ctx context.Context, opt *itemOptions) error {
 
 func (r *remote) printRequests(items []json.RawMessage) error {
 	return printList(r, items, "ID\tJOB\tSTATUS\tREQUESTED\tBY\tREASON", func(q request) []string {
-		return []string{fmt.Sprint(q.ID), q.jobWithMode(), q.outcome(), localTime(q.Requested), q.Requester.Name, q.Reason}
+		return []string{fmt.Sprint(q.ID), q.jobWithMode(), q.outcome(), localTime(q.Requested), q.initiator(), q.Reason}
 	})
 }
 

@@ -42,6 +42,7 @@ type run struct {
 	Undo             bool
 	NoHosts          bool           `json:"no_hosts_matched"`
 	NoTask           bool           `json:"no_task_ran"`
+	Unreachable      bool           `json:"only_unreachable"`
 	UndoResult       string         `json:"undo_result"`
 	Subject          string         `json:"commit_subject"`
 	Started          time.Time      `json:"started_at"`
@@ -81,7 +82,15 @@ func (v *run) status() string {
 	if v.NoTask {
 		return noTaskRan
 	}
-	return label(cmp.Or(v.UndoResult, v.Status))
+	return label(cmp.Or(v.UndoResult, runStatus(v.Status, v.Unreachable)))
+}
+
+// runStatus distinguishes unreachable hosts from other failures, as pages do.
+func runStatus(status string, onlyUnreachable bool) string {
+	if onlyUnreachable {
+		return "unreachable"
+	}
+	return status
 }
 
 // statusWithMode marks the status of a check or an undo, neither of which applies the job.
@@ -132,6 +141,9 @@ func (s *ServerRuns) Do(ctx context.Context, p *cli.Process) error {
 	if s.Action == "list" {
 		if s.Filters.Has("status") {
 			s.Filters.Set("status", statusOf(s.Filters.Get("status")))
+		}
+		if s.Filters.Get("status") == "unreachable" {
+			return cli.UsageError("use --status failed, which includes the runs with unreachable hosts")
 		}
 		items, err := r.newest(ctx, "runs", s.Filters, s.Limit)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/cli"
+	"volant/controller/server/client"
 	"volant/internal/manual"
 )
 
@@ -15,7 +16,7 @@ var StatusCommand = &cli.Command{
 	Run: statusMain,
 	Page: manual.Page{
 		Summary:     "show a server's fleet, pause and open requests",
-		Text:        []string{"Shows who you are, whether runs are paused, the hosts by status, holds, failures of projects, and the requests that wait or run. " + tokenText},
+		Text:        []string{"Shows who you are, whether runs are paused, the hosts by status, holds, failed projects and jobs, and the requests that wait or run. " + tokenText},
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
 		Examples: []manual.Item{{Term: "volant status", Text: "see what needs attention"}},
 		See:      []string{"volant findings", "volant requests", "volant pause"},
@@ -27,6 +28,25 @@ type failure struct{ Project, Job, Message string }
 
 func (f failure) String() string {
 	return strings.TrimSuffix(f.Project+"/"+f.Job, "/") + ": " + f.Message
+}
+
+// failedJob has the last request, pipeline or run of a job.
+type failedJob struct {
+	Job      string
+	Request  *request
+	Pipeline *client.Pipeline
+	Run      run
+}
+
+func (j *failedJob) String() string {
+	switch {
+	case j.Request != nil:
+		return j.Request.summary()
+	case j.Pipeline != nil:
+		return j.Pipeline.Summary()
+	}
+	text := fmt.Sprintf("Run %s of %s: %s. %s", j.Run.ID, j.Job, strings.ToLower(j.Run.statusWithMode()), firstLine(j.Run.Error))
+	return strings.TrimSpace(text)
 }
 
 func statusMain(ctx context.Context, p *cli.Process, args []string) error {
@@ -50,8 +70,9 @@ func statusMain(ctx context.Context, p *cli.Process, args []string) error {
 		me     account
 		paused pause
 		fleet  struct {
-			Hosts    map[string]int
-			Failures []failure
+			Hosts      map[string]int
+			Failures   []failure
+			FailedJobs []failedJob `json:"failed_jobs"`
 		}
 	)
 	all := map[string]any{"server": r.URL, "queue": queue, "holds": holds}
@@ -76,6 +97,9 @@ func statusMain(ctx context.Context, p *cli.Process, args []string) error {
 		for line := range strings.Lines(f.String()) {
 			d.add("Failure", strings.TrimSpace(line))
 		}
+	}
+	for _, j := range fleet.FailedJobs {
+		d.add("Failure", j.String())
 	}
 	if err := d.write(r.Stdout); err != nil || len(queue) == 0 {
 		return err

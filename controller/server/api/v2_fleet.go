@@ -9,6 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2/sse"
 
+	"volant/controller/server/dispatch"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/internal/wait"
@@ -33,6 +34,29 @@ type Fleet struct {
 	CheckedAt time.Time           `json:"checked_at,omitzero" doc:"When the latest run started"`
 	Jobs      List[FleetJob]      `json:"jobs"`
 	Failures  List[model.Failure] `json:"failures" doc:"Current failures of projects and jobs"`
+
+	FailedJobs List[FailedJob] `json:"failed_jobs" doc:"Jobs that have failed, although their hosts may be in sync"`
+}
+
+// FailedJob is a job with its last request, pipeline or run.
+type FailedJob struct {
+	Job      string    `json:"job"`
+	Request  *Request  `json:"request,omitempty" doc:"It did not start"`
+	Pipeline *Pipeline `json:"pipeline,omitempty"`
+	Run      *Run      `json:"run,omitempty"`
+}
+
+func failedJobs(ctx context.Context, v *v2, known []model.Failure) (List[FailedJob], error) {
+	jobs, err := v.Services.FailedJobs(ctx, known)
+	return each(jobs, func(j dispatch.FailedJob) FailedJob {
+		switch {
+		case j.Request != nil:
+			return FailedJob{Job: j.Name, Request: new(v.listedRequest(ctx, j.Request))}
+		case j.Run != nil:
+			return FailedJob{Job: j.Name, Run: new(runOf(j.Run))}
+		}
+		return FailedJob{Job: j.Name, Pipeline: new(pipelineOf(j.Pipeline))}
+	}), err
 }
 
 // FleetJob is the status of a job's hosts.
@@ -106,7 +130,8 @@ func (v *v2) fleet() {
 			return nil, err
 		}
 		jobs := each(f.Jobs, func(j *runindex.JobLine) FleetJob { return FleetJob{j.Name, j.Run, j.At, HostCounts(j.Counts)} })
-		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, f.Failures}, nil
+		failed, err := failedJobs(ctx, v, f.Failures)
+		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, f.Failures, failed}, err
 	})
 	listByKey(v, op("GET /groups", "list-groups", "List inventory groups"), func(g Group) string { return g.Name },
 		func(ctx context.Context, _ *Paging) ([]Group, error) {

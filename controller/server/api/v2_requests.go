@@ -24,6 +24,7 @@ type Request struct {
 	Error       string                     `json:"error,omitempty"`
 	WaitingFor  string                     `json:"waiting_for,omitempty" doc:"Omitted from lists"`
 	Requester   model.Requester            `json:"requested_by"`
+	Initiator   string                     `json:"initiator" doc:"The name in requested_by, except for the automatic undo or rollback of a rollout"`
 	Reason      string                     `json:"reason,omitempty"`
 	RequestedAt time.Time                  `json:"requested_at"`
 	StartedAt   time.Time                  `json:"started_at,omitzero"`
@@ -40,11 +41,12 @@ type Request struct {
 	Review      *Review                    `json:"review,omitempty" doc:"While it awaits approval; not in lists"`
 	Digest      string                     `json:"digest" doc:"Identifies the specification; an approval must include it"`
 
-	RunStatus  RunStatus       `json:"run_status,omitempty" doc:"The outcome of a finished request's run, while the server has that"`
-	UndoResult string          `json:"undo_result,omitempty" doc:"As in its run"`
-	NoHosts    bool            `json:"no_hosts_matched,omitempty" doc:"As in its run"`
-	NoTask     bool            `json:"no_task_ran,omitempty" doc:"As in its run"`
-	Parameters List[Parameter] `json:"parameters,omitempty" doc:"What it runs, in the words of its page. Omitted from lists"`
+	RunStatus   RunStatus       `json:"run_status,omitempty" doc:"The outcome of a finished request's run, while the server has that"`
+	UndoResult  string          `json:"undo_result,omitempty" doc:"As in its run"`
+	NoHosts     bool            `json:"no_hosts_matched,omitempty" doc:"As in its run"`
+	NoTask      bool            `json:"no_task_ran,omitempty" doc:"As in its run"`
+	Unreachable bool            `json:"only_unreachable,omitempty" doc:"As in its run"`
+	Parameters  List[Parameter] `json:"parameters,omitempty" doc:"What it runs, in the words of its page. Omitted from lists"`
 
 	PlanRequest int64  `json:"plan_request_id,omitempty" doc:"The check request that makes its plan"`
 	PlanRun     string `json:"plan_run_id,omitempty" doc:"The check run that has made its plan. It is absent until the plan is ready"`
@@ -133,7 +135,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
 		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step, Alerts: o.Alerts,
-		Rollback: o.Rollback, LaterInventory: o.LaterInventory,
+		Rollback: o.Rollback, LaterInventory: o.LaterInventory, Initiator: q.Initiator(),
 		PipelineStatus: PipelineStatus(q.Pipeline), Substatus: string(q.PipelineSubstatus), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
 	}
 }
@@ -183,6 +185,7 @@ func (v *v2) addOutcomes(ctx context.Context, list []Request) error {
 		if r := runs[q.Run]; r != nil && r.State != record.StateRunning { // the index may lag
 			list[i].RunStatus, list[i].UndoResult = runStatusOf(r.State, r.Check), r.UndoResult
 			list[i].NoHosts, list[i].NoTask = r.MatchedNoHosts(), r.RanNoTask()
+			list[i].Unreachable = r.State == record.StateSomeUnreachable
 		}
 	}
 	return err

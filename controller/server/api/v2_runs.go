@@ -46,6 +46,7 @@ type Run struct {
 	Error       string              `json:"error,omitempty"`
 	NoHosts     bool                `json:"no_hosts_matched,omitempty" doc:"Its plays or its limit selected no host"`
 	NoTask      bool                `json:"no_task_ran,omitempty" doc:"It had hosts, but no task for them"`
+	Unreachable bool                `json:"only_unreachable,omitempty" doc:"It failed only because some of its hosts were unreachable"`
 	Hosts       model.SummaryCounts `json:"host_counts" doc:"An incomplete host with changes also counts as changed"`
 	Summary     model.SummaryCounts `json:"summary_counts,omitzero" doc:"Like host_counts, but each host counts once. Absent if the run stopped no host"`
 	HostOutcome Outcome             `json:"host_outcome,omitempty" doc:"On the host that the filter names"`
@@ -99,7 +100,7 @@ func runOf(r *model.Run) Run {
 	out := Run{
 		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
 		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check, Undo: r.Undo,
-		UndoResult: r.UndoResult, NoHosts: r.MatchedNoHosts(), NoTask: r.RanNoTask(),
+		UndoResult: r.UndoResult, NoHosts: r.MatchedNoHosts(), NoTask: r.RanNoTask(), Unreachable: r.State == record.StateSomeUnreachable,
 		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.ExportedCounts(), HostOutcome: outcomes[r.Host],
 		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/scheduler"
 	"volant/internal/plural"
@@ -146,46 +145,17 @@ func (f *fleetPage) hostItems() (items []attentionItem) {
 	return items
 }
 
-// failedJobItems returns the jobs whose last request, pipeline or run failed without a finding, as
-// after a syntax error. Their hosts may still count as in sync.
 func (p *fleetPages) failedJobItems(ctx context.Context, page *fleetPage) (items []attentionItem, _ error) {
-	runs, runsErr := p.History.Index.LatestRuns(ctx)
-	pipelines, pipelinesErr := p.Services.DB.LatestPipelines(ctx)
-	failed, failedErr := p.Services.DB.Requests(ctx, model.RequestQuery{State: model.RequestFailed, Limit: shownFleetJobs})
-	notStarted := map[string]*model.Request{}
-	for _, q := range slices.Backward(failed) {
-		last := runs[q.FullName()]
-		ranSince := last != nil && last.Started.After(q.Requested)
-		if q.Run == "" && q.Pipeline == "" && !ranSince && requestStatus(q).Class == "failed" {
-			notStarted[q.FullName()] = q
+	jobs, err := p.Services.FailedJobs(ctx, page.Failures)
+	for _, job := range jobs {
+		switch q, run := job.Request, job.Run; {
+		case q != nil:
+			items = append(items, attentionItem{requestStatus(q), job.Name + " did not start", oneLine(q.Error), fmt.Sprint("/requests/", q.ID)})
+		case run != nil:
+			items = append(items, attentionItem{listedRunLabel(run), "The last run of " + job.Name, oneLine(run.Error), "/runs/" + run.ID})
+		default:
+			items = append(items, pipelineItem(job.Pipeline))
 		}
 	}
-	listed := map[string]bool{}
-	for _, failure := range page.Failures {
-		listed[failure.Project+"/"+failure.Job] = true
-	}
-
-	for _, project := range p.Services.Projects.Visible(ctx) {
-		for _, job := range project.Jobs {
-			name := project.Name + "/" + job.Name
-			run, q := runs[name], notStarted[name]
-			switch pipeline := model.LeadingPipeline(pipelines[name], run); {
-			case job.Adhoc != nil, listed[name]:
-			case q != nil:
-				items = append(items, attentionItem{requestStatus(q), name + " did not start", oneLine(q.Error), fmt.Sprint("/requests/", q.ID)})
-			case pipeline != nil:
-				if !pipeline.State.Open() && pipelineLabels[pipeline.State].Class == "failed" {
-					items = append(items, pipelineItem(pipeline))
-				}
-			case run != nil && failedWithoutFinding(run):
-				items = append(items, attentionItem{listedRunLabel(run), "The last run of " + name, oneLine(run.Error), "/runs/" + run.ID})
-			}
-		}
-	}
-	return items, errors.Join(runsErr, pipelinesErr, failedErr)
-}
-
-func failedWithoutFinding(run *model.Run) bool {
-	failed := listedRunLabel(run).Class == "failed" || run.State == record.StateInterrupted
-	return failed && run.Failed+run.Unreachable == 0
+	return items, err
 }

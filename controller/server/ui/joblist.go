@@ -165,11 +165,11 @@ func (p *jobPages) listQueue(ctx context.Context, page *jobsPage) error {
 	default:
 		open = slices.DeleteFunc(open, func(q *model.Request) bool { return q.State != state })
 	}
-	page.Queue = pageOf(l, open, func(q *model.Request) string { return q.FullName() + " " + q.Requester.Name + " " + q.Reason },
+	page.Queue = pageOf(l, open, func(q *model.Request) string { return q.FullName() + " " + q.Initiator() + " " + q.Reason },
 		byNumber("requested", func(q *model.Request) int64 { return q.ID }),
 		byText("job", func(q *model.Request) string { return q.FullName() }),
 		byText("status", func(q *model.Request) string { return requestStatus(q).Word }),
-		byText("user", func(q *model.Request) string { return q.Requester.Name }))
+		byText("user", func(q *model.Request) string { return q.Initiator() }))
 	return err
 }
 
