@@ -74,7 +74,7 @@ func TestRepetitionsKeepAFileOnlyIfTheyReplaceEachOther(t *testing.T) {
 		h := newHost(t)
 		for _, step := range [][2]string{{"run", "one"}, {"second", second}, {"third", "one"}} {
 			if second == "one" {
-				time.Sleep(fileid.Tick)
+				time.Sleep(fileid.Tick) // the edit needs another change time than the run has
 				h.put("conf", "drift")
 			}
 			h.playbookRun(step[0], 1)
