@@ -26,6 +26,9 @@ func (d diagnosis) agent() (method, Finding) {
 	case t.HomeError != "":
 		return methodUnreachable, verdict(Unavailable, "The agent refuses its directory.").because(t.HomeError).
 			fix("Make the directory private to the login user, or remove it.")
+	case d.Hung:
+		return methodUnreachable, verdict(Unavailable, "The agent is running, but does not respond.").
+			fix("Check the host's load, or kill the process that `volant agent status` names. The next run starts a new one.")
 	case t.StartError != "" && (!s.Fallback || s.Port != 0 || s.FixedAddress):
 		return methodUnreachable, verdict(Unavailable, "The agent cannot start, so runs fail.").because(t.StartError).
 			fix("Correct the error, or set `volant_agent: transient`.")

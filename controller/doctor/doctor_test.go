@@ -52,6 +52,7 @@ func TestDiagnose(t *testing.T) {
 		}, "agent=limited " + notTried},
 		{"agent cannot stay", func(o *Observations) { o.Trial.StartError = "expired" }, "agent=slow " + noResident},
 		{"agent_port is in use", func(o *Observations) { o.Trial.StartError, o.Settings.Port = "in use", 24000 }, "agent=unavailable " + noResident},
+		{"agent hangs", func(o *Observations) { o.Hung = true }, "agent=unavailable " + noResident},
 		{"remembered fallback", func(o *Observations) { o.Settings.Remembered = "noexec" }, "agent=slow " + noResident},
 		{"SELinux enforces", func(o *Observations) { o.Survey["selinux"] = []string{"enforcing"} }, "reboot=unknown lockout=unknown"},
 		{"logind kills the agent", func(o *Observations) { o.Trial.Unit, o.Trial.Session = "", true }, "reboot=slow watch=limited"},

@@ -46,6 +46,7 @@ type Observations struct {
 	Trial    *hosttrial.Result `json:"trial,omitempty"`     // nil if the program did not run
 	UDP      bool              `json:"udp"`                 // a QUIC handshake with it succeeded
 	UDPError string            `json:"udp_error,omitempty"` // why it did not
+	Hung     bool              `json:"hung,omitempty"`      // the running agent does not respond
 
 	Become *ShellBecome `json:"become,omitempty"` // nil if there is a Trial, or it was not tried
 }
@@ -113,6 +114,9 @@ func (e *Examiner) Examine(ctx context.Context, h Host) (*Observations, error) {
 	}
 	if !h.NoAgent {
 		e.tryProgram(ctx, c, h.Target.Enrol, become, o)
+	}
+	if isRunning := o.Trial != nil && o.Trial.Running != ""; isRunning {
+		o.Hung = AgentHangs(ctx, c, o.Placement.Home)
 	}
 	if o.Trial == nil && become != nil && o.Survey.First("uid") != "0" {
 		o.Become = e.tryShellBecome(ctx, c, become)
