@@ -19,6 +19,7 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/cli"
+	"volant/controller/doctor"
 	"volant/controller/fleet"
 	"volant/controller/inventory"
 	"volant/controller/lang/template"
@@ -63,7 +64,7 @@ type agentState struct {
 	Host        string       `json:"host"`
 	State       string       `json:"state"` // running, stopped, absent, agentless, removed, disarmed, unreachable, failed
 	Error       string       `json:"error,omitempty"`
-	Cause       string       `json:"cause,omitempty"` // why there is no resident agent
+	Cause       string       `json:"cause,omitempty"` // why runs cannot use a resident agent
 	Version     string       `json:"version,omitempty"`
 	Was         string       `json:"was,omitempty"`   // release before an upgrade
 	Older       bool         `json:"older,omitempty"` // than the agent of this volant
@@ -157,6 +158,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	w := agentWork{j: j, opt: &opt, key: key}
 	w.upgrades.StateDir, w.upgrades.Release, w.upgrades.Retry = j.StateDir(), j.Release, true
 	if opt.Rotate {
+		if w.retired, err = retireKey(j.StateDir(), key); err != nil {
+			return err
+		}
 		if _, w.next, err = ed25519.GenerateKey(rand.Reader); err != nil {
 			return err
 		}
@@ -335,11 +339,12 @@ func (v *agentVars) Render(_ context.Context, written any) (any, bool, error) {
 
 // agentWork manages the agents of many hosts.
 type agentWork struct {
-	j      *cli.Session
-	opt    *agentOptions
-	key    ed25519.PrivateKey
-	next   ed25519.PrivateKey // to replace key; nil: it stays
-	shared bootstrap.Shared
+	j       *cli.Session
+	opt     *agentOptions
+	key     ed25519.PrivateKey
+	next    ed25519.PrivateKey // to replace key; nil: it stays
+	retired []string           // the fingerprints that a rotation revokes
+	shared  bootstrap.Shared
 
 	upgrades fleet.Upgrades
 }
@@ -394,6 +399,9 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		})
 	case dropUndo, releaseUndo:
 		return w.undoOverSSH(ctx, c, t, s)
+	}
+	if s.State == "running" && doctor.AgentHangs(ctx, c, s.Home) {
+		s.Cause = "(not responding)"
 	}
 	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
 		s.noteFallback(chosen.Cause, chosen.To == fleet.ToAgentless)
@@ -493,6 +501,9 @@ func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Targe
 		if err := w.tell(ctx, c, "keys", "--revoke", w.opt.Revoke); err != nil {
 			return err
 		}
+		if err := w.look(ctx, c, s); err != nil {
+			return err
+		}
 	}
 	if w.next != nil {
 		e := w.enrolment(t, w.next)
@@ -500,17 +511,16 @@ func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Targe
 		if _, err := c.EnsureAgent(ctx, w.j.Agents, e); err != nil {
 			return err
 		}
-		old := session.Fingerprint(w.key.Public().(ed25519.PublicKey))
 		for _, k := range s.Controllers {
-			if k.Key != old {
+			if !slices.Contains(w.retired, k.Key) {
 				continue
 			}
-			if err := w.tell(ctx, c, "keys", "--revoke", old); err != nil {
+			if err := w.tell(ctx, c, "keys", "--revoke", k.Key); err != nil {
 				return err
 			}
 		}
 	}
-	if w.opt.Revoke == "" && w.next == nil {
+	if w.next == nil {
 		return nil
 	}
 	return w.look(ctx, c, s)
