@@ -265,7 +265,8 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 			add(c, "", false)
 			u.items[len(u.items)-1].Status, u.items[len(u.items)-1].Action = wire.UndoRestored, wire.UndoPurged
 		} else if !gone {
-			add(c, "a package or its service created it", true)
+			// On overlayfs, the first change of a file also gives it a new creation time.
+			add(c, "a package or its service created or changed it", true)
 		}
 	}
 	if first := slices.IndexFunc(u.h.steps, func(s *step) bool { return slices.ContainsFunc(s.entries, (*entry).installs) }); u.h.steps[first] == s {
