@@ -112,8 +112,10 @@ type fleetKey struct{ permissions, group string }
 
 const (
 	// staleFactor times the time it took to compute is how long a result is used although the
-	// index has changed. Thus a large fleet takes at most a tenth of a CPU.
+	// index has changed. Thus a large fleet takes about a tenth of a CPU.
 	staleFactor = 10
+	// maxStale bounds that time, since a stalled disk or machine also makes a computation slow.
+	maxStale = 5 * time.Second
 	// sharedFleetAge bounds the age of a result when another server's notification is lost.
 	sharedFleetAge  = 30 * time.Second
 	maxCachedGroups = 1000
@@ -151,8 +153,13 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	if err == nil {
 		c.byGroup.Add(key, f)
 	}
-	c.until = time.Now().Add(staleFactor * time.Since(started))
+	c.until = time.Now().Add(staleFor(time.Since(started)))
 	return f, err
+}
+
+// staleFor returns how long a result outlasts changes of the index.
+func staleFor(computation time.Duration) time.Duration {
+	return min(staleFactor*computation, maxStale)
 }
 
 // fleetRows are the rows that a run replaces together. If they were read at different times, a host

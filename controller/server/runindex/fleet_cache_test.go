@@ -44,3 +44,9 @@ func TestExpireFleetDropsOnlyAStaleResult(t *testing.T) {
 		t.Error("expected no cached result after a change")
 	}
 }
+
+func TestStalledComputationDoesNotFreezeTheFleet(t *testing.T) {
+	if got := staleFor(time.Minute); got != maxStale {
+		t.Errorf("expected a stale result to last %v, got %v", maxStale, got)
+	}
+}
