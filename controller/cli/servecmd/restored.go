@@ -15,7 +15,8 @@ import (
 // afterRestore says what to do once the database has gone back in time.
 const afterRestore = `Hosts may have later releases and secrets than this database. Its open requests that change hosts were canceled.
 Once the server runs:
-  1. Repeat what was done since: set rotated secrets, remove hosts and users, and revoke tokens and enrollment links.
+  1. Repeat what was done since: set rotated secrets and the groups and variables of enrolled hosts,
+     remove hosts and users, and revoke tokens and enrollment links.
   2. Run each job whose release has changed.
   3. Confirm each job's release on the Fleet page, or with: volant jobs confirm PROJECT/JOB --on URL
 Until then, convergence, remediation, schedules, pushes and alerts change no host.

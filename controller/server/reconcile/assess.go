@@ -110,7 +110,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		a := unknown(causeRestored)
 		a.check = true
 		if e.restore.Confirmed { // a check may be impossible, and a run tells as much
-			a.doubt.Wait = ""
+			a.doubt.Wait = e.waitAfterRestore(host)
 		}
 		return a
 	case r.Started.Before(e.agentLost[host]): // package watch requests the check
@@ -120,9 +120,10 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		a.check = true
 		return a
 	case e.differsAfterRestore(host, checked):
+		wait := e.waitAfterRestore(host)
 		return assessment{
 			cause: runindex.Cause{Text: causeRestored, Status: model.HostPending},
-			doubt: converge.Doubt{Cause: causeRestored + "."},
+			doubt: converge.Doubt{Cause: causeRestored + ".", Wait: wait, Blocked: wait != ""},
 			check: r.Status == model.HostUnreachable,
 		}
 	case e.staysFailedByGate(host):
@@ -233,6 +234,20 @@ func (e *evidence) differsAfterRestore(host string, checked map[string]string) b
 
 	r := e.results[host]
 	return r.Found() != model.HostInSync || checked[r.Run] != applied.Revision
+}
+
+const waitRestoredGroups = "It reads groups, and enrolled hosts have the groups and variables of the backup. Correct those, and run the job."
+
+// waitAfterRestore says why confirming the release starts no run on a host, or returns "". A
+// restore also takes back volant.enrolled, so a load balancer would return to retired hosts.
+func (e *evidence) waitAfterRestore(host string) string {
+	applied := e.snapshotOf(e.history.Hosts[host].Run)
+	readsGroups := applied != nil && len(applied.GroupsOf(host)) > 0
+	usesEnrolled := e.rows[host].Enrolled || slices.Contains(runspec.Values(e.job.Inventory), jobs.Enrolled)
+	if e.restore.Confirmed && readsGroups && usesEnrolled {
+		return waitRestoredGroups
+	}
+	return ""
 }
 
 // assessInputs compares what a host has got with the present inputs.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/converge"
@@ -62,6 +63,23 @@ func TestOnlyAnAllowedGroupIsFollowedWhenItBecomesEmpty(t *testing.T) {
 			}
 		} else if doubt.Cause == "" || doubt.Blocked || doubt.Wait != "" || !slices.Equal(doubt.Groups, []string{"web"}) {
 			t.Errorf("%s: expected a run that requires only the group web, got %+v", name, doubt)
+		}
+	}
+}
+
+func TestConfirmationDoesNotApplyRestoredGroups(t *testing.T) {
+	restored := time.Unix(1e9, 0)
+	for _, enrolled := range []bool{true, false} {
+		for _, checked := range []time.Time{{}, restored.Add(time.Second)} {
+			e := balancerEvidence(t, nil, nil, nil)
+			e.restore = model.Restore{At: restored, Confirmed: true}
+			e.rows = converge.State{"lb": {Enrolled: enrolled, Cause: causeRestored + "."}}
+			e.results["lb"] = store.HostResult{Run: "2", Status: model.HostPending, Started: checked}
+
+			doubt := e.assessHost("lb", nil, nil).doubt
+			if waits := doubt.Wait == waitRestoredGroups; waits != enrolled {
+				t.Errorf("enrolled %t, checked at %v: expected only an enrolled host to wait, got %+v", enrolled, checked, doubt)
+			}
 		}
 	}
 }

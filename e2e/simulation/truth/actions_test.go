@@ -190,6 +190,7 @@ func (w *world) restore() {
 	w.dir = b.dir
 	w.password = b.password
 	w.restored = true
+	w.oldGroups = w.rules.enrolled
 	w.change(func() { clear(w.processes) }) // the numbers of requests are used again
 	for job, list := range b.attempts {
 		w.attempts[job] = nil

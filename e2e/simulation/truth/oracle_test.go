@@ -18,7 +18,9 @@ type facts struct {
 	password    string // that the server has
 	restored    bool
 	unconfirmed map[string]bool // since a restore
-	hints       map[int64]bool  // the requests that the watch service has made
+	// oldGroups says that a restore has taken back volant.enrolled, and no user has run lb since.
+	oldGroups bool
+	hints     map[int64]bool // the requests that the watch service has made
 
 	changed     time.Time // a machine, the inventory or the secret
 	interrupted time.Time // by a request of the user, or by a server that was down
@@ -88,6 +90,7 @@ func (w *world) observe() {
 		if finished && !a.succeeded {
 			a.succeeded = true
 			w.unconfirmed[job] = false // a new release needs no confirmation
+			w.oldGroups = w.oldGroups && job != lb
 		}
 		if finished || !q.Started.IsZero() {
 			for _, earlier := range w.attempts[job] {
@@ -157,7 +160,8 @@ func (w *world) untroubled(job string) bool {
 	if job == web && !w.untroubled(base) {
 		return false
 	}
-	return w.last(job).releases() && !w.unconfirmed[job]
+	awaitsRun := job == lb && w.oldGroups
+	return w.last(job).releases() && !w.unconfirmed[job] && !awaitsRun
 }
 
 // claims returns the good statuses that the server shows for a host, by job.

@@ -173,6 +173,7 @@ var scripts = []struct {
 		for _, job := range []string{base, web, lb} {
 			w.confirm(job)
 		}
+		w.push(lb, good)
 	}},
 	{"departure before an undo", rules{dynamic: true, onFailure: "halt"}, func(w *world) {
 		w.push(web, good)
