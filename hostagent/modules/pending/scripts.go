@@ -1,6 +1,7 @@
 package pending
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -24,10 +25,20 @@ var interpreter = lazyregexp.New(`^((platform-)?python|perl|ruby|node|php|java)[
 // optionWithValue matches an interpreter and an option whose value is the next argument.
 var optionWithValue = lazyregexp.New(`(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$`)
 
-// replacedScript returns a script, module or JAR file of the process in dir that was created
-// after the process started. Interpreters do not map these files as code.
+// application matches the argument MODULE:OBJECT of a Python server such as gunicorn or uvicorn.
+var application = lazyregexp.New(`^([A-Za-z_][A-Za-z0-9_.]*):[A-Za-z_]`)
+
+// installedScript matches an operand that is evidently a path, even if the file is missing.
+var installedScript = lazyregexp.New(`^/(usr|opt|srv)/[^ :]+[.](py|pl|rb|js|php|jar)$`)
+
+// replacedScript returns a script, module or JAR file of the process in dir that was created or
+// removed after the process started. Interpreters do not map these files as code.
 func replacedScript(dir string) string {
-	for _, script := range scriptsOf(dir) {
+	args := interpreterArgs(dir)
+	if script := removedScript(dir, args); script != "" {
+		return script
+	}
+	for _, script := range append(scriptsOf(dir), applicationFiles(dir, args)...) {
 		if !isBelow(script, temporaryDirs) && isNewerThanProcess(dir, script) {
 			return script
 		}
@@ -36,6 +47,44 @@ func replacedScript(dir string) string {
 		}
 	}
 	return ""
+}
+
+// interpreterArgs returns the command line of the process in dir, if it is an interpreter.
+func interpreterArgs(dir string) []string {
+	command, err := readHead(dir + "/cmdline")
+	args := strings.Split(command, "\x00")
+	if err != nil || !interpreter.MatchString(filepath.Base(args[0])) {
+		return nil
+	}
+	return args
+}
+
+// removedScript returns the main script of the process in dir if it no longer exists, as after an
+// upgrade to another versioned directory. A process that has changed its root cannot tell.
+func removedScript(dir string, args []string) string {
+	option, script := firstOperand(args)
+	if isClassPathOption(option) || !installedScript.MatchString(script) {
+		return ""
+	}
+	root, _ := os.Readlink(dir + "/root") // empty if the process has ended
+	if _, err := os.Stat(dir + "/root" + script); root == "/" && errors.Is(err, os.ErrNotExist) {
+		return script
+	}
+	return ""
+}
+
+func isClassPathOption(option string) bool {
+	return option == "-cp" || option == "-classpath" || option == "--class-path"
+}
+
+// applicationFiles returns the modules that the Python server in dir was told to load.
+func applicationFiles(dir string, args []string) (files []string) {
+	for _, arg := range args {
+		if match := application.FindStringSubmatch(arg); match != nil && strings.Contains(args[0], "python") {
+			files = append(files, moduleFiles(dir, args[0], match[1], "__init__.py")...)
+		}
+	}
+	return files
 }
 
 func isNewerThanProcess(dir, path string) bool {
@@ -54,17 +103,13 @@ func isNewerThanProcess(dir, path string) bool {
 
 // scriptsOf returns the absolute paths of the code named by the command line of the process in dir.
 func scriptsOf(dir string) []string {
-	command, err := readHead(dir + "/cmdline")
-	args := strings.Split(command, "\x00")
-	if err != nil || !interpreter.MatchString(filepath.Base(args[0])) {
-		return nil
-	}
+	args := interpreterArgs(dir)
 	switch option, operand := firstOperand(args); {
 	case operand == "":
 		return nil
 	case option == "-m":
-		return moduleFiles(dir, args[0], operand)
-	case option == "-cp", option == "-classpath", option == "--class-path":
+		return moduleFiles(dir, args[0], operand, "__main__.py")
+	case isClassPathOption(option):
 		return classPathFiles(dir, operand)
 	default:
 		return []string{absolutePath(dir, operand)}
@@ -111,11 +156,12 @@ func classPathFiles(dir, classPath string) (files []string) {
 	return files
 }
 
-// moduleFiles returns the file, if any, that the process in dir runs for "python -m module".
-func moduleFiles(dir, python, module string) []string {
+// moduleFiles returns the file, if any, that the process in dir runs for a Python module.
+// For a package, that is its file named entry.
+func moduleFiles(dir, python, module, entry string) []string {
 	for _, location := range pythonPath(dir, python) {
 		base := absolutePath(dir, filepath.Join(location, strings.ReplaceAll(module, ".", "/")))
-		for _, file := range []string{base + "/__main__.py", base + ".py"} {
+		for _, file := range []string{base + "/" + entry, base + ".py"} {
 			if firstFile(dir+"/root", file) != "" {
 				return []string{file}
 			}

@@ -57,3 +57,23 @@ func TestAScriptThatIsNewerThanItsProcessIsReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestApplicationsAndRemovedScriptsAreFound(t *testing.T) {
+	dir := t.TempDir()
+	module := dir + "/shop.py"
+	for _, err := range []error{os.Symlink("/", dir+"/root"), os.Symlink(dir, dir+"/cwd"), os.WriteFile(module, nil, 0o600)} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got := applicationFiles(dir, []string{"python3", "gunicorn", "-b", "shop:80", "shop:app"}); len(got) != 1 || got[0] != module {
+		t.Errorf("expected the application %s, got %q", module, got)
+	}
+	const missing = "/opt/missing-1/main.jar"
+	for option, want := range map[string]string{"-jar": missing, "-cp": ""} {
+		if got := removedScript(dir, []string{"java", option, missing}); got != want {
+			t.Errorf("%s: expected the removed script %q, got %q", option, want, got)
+		}
+	}
+}
