@@ -6,7 +6,8 @@
 #   patch_packages       a list of names or patterns: update only these packages (default: all)
 #   patch_security_only  update only packages that have a security update (default: false)
 #   patch_reboot         reboot if that is required (default: true)
-#   patch_no_restart     a list of shell patterns of units to leave on old code (default: see below)
+#   patch_no_restart     a list of shell patterns of units to leave on old code (default: see below);
+#                        a reboot or a package's own script still restarts them
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
 #   patch_ignore_held    a list of names of packages that may be blocked or installed twice
 #   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
@@ -40,7 +41,7 @@
     reboots: "{{ patch_reboot | default(true) | bool and reboot_reasons | length > 0 }}"
     before: "{{ units_before.stdout | default('') }}"
     after: "{{ units_after.stdout | default('') }}"
-    expected: "{{ before | regex_findall('(?:enabled|stopped) (.+)' if reboots | bool else '(?:running|stopped) (.+)') | unique }}"
+    expected: "{{ before | regex_findall('(?:running|stopped) (.+)') | unique }}"
     failing: "{{ after | regex_findall('failed (.+)') | difference(excused) }}"
     stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | difference(excused) }}"
 
@@ -58,7 +59,8 @@
       ansible.builtin.assert:
         that:
           - ansible_facts.pkg_mgr in ['apt', 'dnf', 'dnf5']
-          - names is not string and no_restart is not string and ignored_units is not string and ignored_packages is not string
+          - list_vars | select('sequence') | reject('string') | reject('mapping') | list == list_vars
+          - no_restart | select('search', ',') | list | length == 0
           - switches | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0
           - patch_packages is undefined or names | length > 0
           - names | reject('match', '(@.+|[^ ,=<>]+)$') | list | length == 0
@@ -67,11 +69,12 @@
           patch_no_restart, patch_ignore_failed and patch_ignore_held lists, and patch_packages a list of one or more names without versions.
         quiet: true
       vars:
+        list_vars: "{{ [names, no_restart, ignored_units, ignored_packages] }}"
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
-        # Prints "running UNIT", "enabled UNIT" if it also starts at boot, and "stopped UNIT".
+        # Prints "running UNIT" and "stopped UNIT".
         [ -d /run/systemd/system ] || exit 0
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
         services=$(systemctl show -p Id,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy '*.service') || exit
@@ -84,7 +87,6 @@
           session = unit["Id"] ~ /^user@|getty[@.]|^volant-agent/
           if (unit["SubState"] != "running" || job || on_demand || session) next
           print "running", unit["Id"]
-          if (enabled) print "enabled", unit["Id"]
         }' | sort
       register: units_before
       changed_when: false
@@ -123,6 +125,8 @@
     - name: Install all updates with apt
       ansible.builtin.apt:
         upgrade: safe
+      environment: &without_needrestart  # its hook would ignore patch_no_restart
+        NEEDRESTART_SUSPEND: "1"
       register: all_apt
       when: uses_apt | bool and not security_only | bool and names | length == 0
 
@@ -169,6 +173,7 @@
             fail_on_autoremove: true
           vars:
             fixes: "{{ security.stdout_lines | default([]) }}"
+          environment: *without_needrestart
           register: security_apt
           when: security_only | bool
 
@@ -178,6 +183,7 @@
             state: latest
             only_upgrade: true
             fail_on_autoremove: true
+          environment: *without_needrestart
           register: named_apt
           when: not security_only | bool
 
@@ -294,7 +300,7 @@
       when: not uses_apt | bool and not ansible_check_mode
 
     # A "manual" unit cannot be restarted safely, and fails the host. A "leftover" is only reported:
-    # it is in patch_no_restart, or its old process is a job or a session.
+    # its restart would affect a unit in patch_no_restart, or its old process is a job or a session.
     - name: Find what still runs old code
       ansible.builtin.shell: &find_outdated |
         # Prints "reboot REASON", "restart UNIT", "manual UNIT", "leftover UNIT" and "reexec".
@@ -326,10 +332,11 @@
         code_files() {  # reads lines of "KIND NAME"
           while read -r kind name; do
             case $kind:$name in
-              module:*)
+              module:* | application:*)
+                if [ "$kind" = module ]; then entry=__main__; else entry=__init__; fi
                 python_path | while read -r location; do
                   base=$(absolute "${location:-.}/$name")
-                  for file in "$base/__main__.py" "$base.py"; do if [ -f "/proc/$pid/root$file" ]; then echo "$file"; fi; done
+                  for file in "$base/$entry.py" "$base.py"; do if [ -f "/proc/$pid/root$file" ]; then echo "$file"; fi; done
                 done | head -n 1 ;;
               jar:*[*]) for file in "/proc/$pid/root$(absolute "${name%?}")"/*.jar; do echo "${file#/proc/*/root}"; done ;;
               *) absolute "$name" ;;
@@ -375,23 +382,45 @@
           done
           echo "$seen" | grep -E "^$root/(usr|lib|lib32|lib64|bin|sbin|opt)/"
         )
-        with_old_script() {
-          interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
+        interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
+        named_code() {  # prints lines of "KIND NAME"
           with_value='(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$'
+          tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" -v with_value="$with_value" '
+            NR == 1 { if ($0 !~ name) exit; program = $0; next }
+            has_main && program ~ /python/ && /^[A-Za-z_][A-Za-z0-9_.]*:[A-Za-z_]/ { sub(/:.*/, ""); gsub(/[.]/, "/"); print "application", $0 }
+            has_main { next }
+            $0 == "-" { exit }
+            $0 == "-m" { getline; gsub(/[.]/, "/"); print "module", $0; has_main = 1; next }
+            /^-(cp|classpath|-class-path)$/ { getline; gsub(/:/, "\njar "); print "jar", $0; exit }
+            (program " " $0) ~ with_value { getline; next }
+            !/^-/ { print "script", $0; has_main = 1 }'
+        }
+        removed_script() {
+          script=$(named_code | sed -nE 's,^script (/(usr|opt|srv)/[^ :]+[.](py|pl|rb|js|php|jar))$,\1,p')
+          [ -n "$script" ] && ! differs "$pid" root && [ ! -e "/proc/$pid/root$script" ] && echo "$script"
+        }
+        with_old_script() {
           grep -lszE "$interpreter" /proc/[0-9]*/cmdline | cut -d / -f 3 | while read -r pid; do
-            tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" -v with_value="$with_value" '
-              NR == 1 { if ($0 !~ name) exit; program = $0; next }
-              $0 == "-" { exit }
-              $0 == "-m" { getline; gsub(/[.]/, "/"); print "module", $0; exit }
-              /^-(cp|classpath|-class-path)$/ { getline; gsub(/:/, "\njar "); print "jar", $0; exit }
-              (program " " $0) ~ with_value { getline; next }
-              !/^-/ { print "script", $0; exit }' | code_files | while read -r file; do
+            if removed_script >/dev/null; then echo "$pid"; fi
+            named_code | code_files | while read -r file; do
               ticks=$(started "$pid")
               [ -f "/proc/$pid/root$file" ] || continue
               { echo "/proc/$pid/root$file"; imports "$file"; } | grep -vE "^/proc/$pid/root/(tmp|var/tmp|dev|run)/" | xargs -rd '\n' stat -L -c %W |
                 awk -v pid="$pid" -v since=$((booted + ticks / $(getconf CLK_TCK) + 1)) -v now="$(date +%s)" '$1 > since && $1 <= now { print pid }'
             done
           done
+        }
+        related() {  # prints the units in the properties $1 of the active ones among the units $2
+          systemctl show -p "ActiveState,$1" -- $2 2>/dev/null | awk -v RS= '!/ActiveState=(inactive|failed)/' |
+            sed '/^ActiveState=/d; s/^[^=]*=//' | xargs -r printf '%b\n'
+        }
+        affected_names() {  # of the units that restart with the unit $1, and of those that they are part of
+          affected=$1 previous=
+          while [ "$affected" != "$previous" ]; do
+            previous=$affected
+            affected=$(printf '%s\n' $affected $(related RequiredBy,RequisiteOf,BoundBy,ConsistsOf "$affected") | sort -u)
+          done
+          related Names,PartOf "$affected"
         }
 
         if [ -e /run/reboot-required ]; then echo 'reboot /run/reboot-required exists'; fi
@@ -435,9 +464,14 @@
               continue ;;
           esac
           set -f  # the patterns are for units, not for files
-          for pattern in $NO_RESTART; do
-            case $unit in $pattern | $pattern.service) echo "leftover $unit"; continue 2 ;; esac
+          for name in "$unit" $(affected_names "$unit"); do
+            for pattern in $NO_RESTART; do
+              case $name in $pattern | $pattern.service) echo "leftover $unit"; continue 3 ;; esac
+            done
           done
+          if script=$(removed_script) && systemctl show -p ExecStart -- "$unit" | grep -qF "$script"; then
+            echo "manual $unit"; continue  # it would not start again
+          fi
           case $unit in user@* | rc-local.service) echo "manual $unit"; continue ;; esac
           case $(systemctl show -p Type -p ActiveState -p Transient -p RefuseManualStop -- "$unit" | sort) in
             ActiveState=activating*Type=oneshot | *Transient=yes*) echo "leftover $unit"; continue ;;  # a job in progress

@@ -63,7 +63,8 @@ func (h patchedHost) wantAutomaticMark(name string) {
 }
 
 // wantOnlyInstalledUnitsToRestart patches a host that runs a purged, a masked and a oneshot unit.
-// A fourth unit has no main process, like that of an init script.
+// A fourth unit has no main process, like that of an init script. A fifth must not restart,
+// because a part of an exempt unit requires it.
 func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
@@ -73,10 +74,12 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/sleep /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
 		systemctl start once; until pidof leftover; do sleep 0.1; done
-		systemctl start masked purged; systemctl mask masked; rm purged.service /opt/leftover`)
-	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e", `{"patch_no_restart": ["purged"]}`)
-	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, masked.service")
-	h.MustExec("h1", "systemctl stop masked purged legacy once")
+		cp masked.service required.service
+		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
+		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
+	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
+	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, masked.service")
+	h.MustExec("h1", "systemctl stop masked purged legacy once required")
 }
 
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
