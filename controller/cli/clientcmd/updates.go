@@ -41,7 +41,7 @@ type updatesOptions struct {
 	CSV      bool    `name:"csv" help:"Print CSV."`
 	Job      *string `placeholder:"PROJECT/JOB" help:"Include only the hosts of this job."`
 	Package  *string `placeholder:"NAME[=VERSION]" help:"Select the update of this package. The action list takes no version."`
-	Status   *string `placeholder:"STATUS" help:"Select hosts by status: security, updates, reboot, services, unknown or up_to_date."`
+	Status   *string `placeholder:"STATUS" help:"Select hosts by status: security, updates, reboot or services. The action hosts also takes unknown and up_to_date."`
 	Security bool    `help:"List only security updates."`
 	Check    bool    `short:"C" help:"Run in check mode."`
 	Reason   *string `placeholder:"TEXT" help:"The reason for the run. It is recorded in the audit log."`
