@@ -27,7 +27,9 @@ var headings = map[Section]string{
 }
 
 func heading(u *record.Undone, s Section) string {
-	if u.State == record.HostLeftAlone && s == Remains {
+	// Without undo data, it is unknown whether a change is still in place.
+	untouched := u.State == record.HostLeftAlone || u.State == record.HostNotUndoable
+	if untouched && s == Remains {
 		return "These changes cannot be reversed:"
 	}
 	return headings[s]
