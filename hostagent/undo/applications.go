@@ -35,14 +35,20 @@ func (a *Applications) owns(it *decide.Item, trees []string) bool {
 	return it.IsPath() && used && !it.Access && !it.AffectsAccess(nil) && !overlapsAny(a.Shared, it.Name)
 }
 
+// haveOtherCause reports whether logins need no application, and a change of access or of the
+// network explains the lockout.
+func (a *Applications) haveOtherCause(items []decide.Item) bool {
+	decidesAccess := func(it decide.Item) bool {
+		return it.Origin != decide.LaterRun && resource.DecidesAccess(it.Kind, it.Name)
+	}
+	return a != nil && (a.NetworkChanged || slices.ContainsFunc(items, decidesAccess))
+}
+
 // keepForDatabases makes a lockout revert keep the releases and passwords of applications. The old
 // ones may no longer fit a database, which a command, a unit or another host can have changed. Even
 // an application can exhaust a host, so nothing stays unless another change explains the lockout.
 func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
-	decidesAccess := func(it decide.Item) bool {
-		return it.Origin != decide.LaterRun && resource.DecidesAccess(it.Kind, it.Name)
-	}
-	if a == nil || (!a.NetworkChanged && !slices.ContainsFunc(p.host.Items, decidesAccess)) {
+	if !a.haveOtherCause(p.host.Items) {
 		return
 	}
 

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 	"slices"
@@ -33,6 +34,7 @@ func isRedis(program string) bool {
 type redisSettings struct {
 	noSnapshots, appendOnly bool
 	maxMemory               uint64   // in bytes; 0 is no limit
+	databases               int      // 0 is the default
 	primary                 string   // host and port, if it is a replica
 	snapshot                string   // the name of that file, unless it is the default
 	files                   []string // that were read
@@ -40,6 +42,11 @@ type redisSettings struct {
 }
 
 func (c *redisSettings) onlyInMemory() bool { return c.noSnapshots && !c.appendOnly }
+
+func (c *redisSettings) databaseCount() int {
+	const byDefault = 16
+	return cmp.Or(c.databases, byDefault)
+}
 
 // add applies a file, and those that it includes.
 func (c *redisSettings) add(file string, read func(string) []byte) {
@@ -66,6 +73,8 @@ func (c *redisSettings) set(fields []string, read func(string) []byte) {
 		c.noSnapshots = argument == ""
 	case "appendonly":
 		c.appendOnly = strings.EqualFold(argument, "yes")
+	case "databases":
+		c.databases, _ = strconv.Atoi(argument) // Redis does not start with another text
 	case "dbfilename":
 		c.snapshot = argument
 	case "maxmemory":
@@ -219,6 +228,10 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 		}
 		old := redisSettingsOf(v, readOld, absentFiles(p)...)
 		loss := lossOnReturn(&old, &now, s.memoryOf(v))
+		losesDatabases := old.databaseCount() < now.databaseCount()
+		if loss == "" && losesDatabases && p.host.Lockout { // an undo would notice, and put it back
+			loss = "its service may use more databases than the old settings allow, so it may not start"
+		}
 		if loss == "" {
 			continue
 		}

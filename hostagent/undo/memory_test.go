@@ -143,3 +143,13 @@ func TestPromotedRedisKeepsItsSettingsInAnUndoAndInALockoutRevert(t *testing.T) 
 		}
 	}
 }
+
+func TestRedisDatabaseCount(t *testing.T) {
+	for content, want := range map[string]int{"": 16, "databases 4\nDATABASES 32": 32} {
+		var c redisSettings
+		c.add("/redis.conf", func(string) []byte { return []byte(content) })
+		if got := c.databaseCount(); got != want {
+			t.Errorf("%q: %d databases, want %d", content, got, want)
+		}
+	}
+}

@@ -71,6 +71,30 @@ func (s *services) keepForPendingEdits(ctx context.Context) {
 			s.withholdRestart(ctx, v, "a restart would load the later edit of "+file)
 		}
 	}
+	s.keepForLoadedEdits(ctx, actions)
+}
+
+// keepForLoadedEdits makes a lockout revert keep the files of a server whose other files were
+// edited after the run. The edit may need them, and a revert puts nothing back if the server fails.
+func (s *services) keepForLoadedEdits(ctx context.Context, actions []serviceAction) {
+	p := s.plan
+	if !p.host.Lockout || !p.sim.opt.Applications.haveOtherCause(p.host.Items) {
+		return
+	}
+
+	servers := s.servers()
+	for _, a := range actions {
+		v := health.Find(s.list, a.Name)
+		if !a.loads() || !servers[v.Name] || isAccessService(v.Name) {
+			continue
+		}
+		for _, file := range s.loadedFiles(v) {
+			if target, _ := usage.Follow(file); !s.editTime(file, target).IsZero() {
+				s.keepInputs(ctx, v, "the later edit of "+target+" may need it")
+				break
+			}
+		}
+	}
 }
 
 // editLoadedByRestart returns a pending edit of a service, or of one that systemd restarts with it.
