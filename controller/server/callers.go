@@ -51,6 +51,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	hosts.Projects, hosts.Reserved = s.projects, s.services.Remote.ReservedNames
 	hosts.Admitter = relay.NewAdmitter(s.Settings.Relay.Admit, s.Dir, secrets.New(s.Dir, s.Settings, s.Environ).Environ(), s.Log)
 	s.writeInventories(ctx, hosts)
+	s.services.Executor.RefreshEnrolled = s.refreshInventories
 	access := &relay.Access{Settings: s.Settings, User: s.projectUser, Keys: s.controllerKeys}
 	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Identity: id, Log: s.Log, Access: access}
 	if err := s.writeCall(ctx, hosts, id.Public()); err != nil {

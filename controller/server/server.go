@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -86,7 +85,7 @@ type Server struct {
 	secretsCheck secretsCheck
 	revisions    revisionCounts
 	updates      updateCounts
-	inventories  sync.Mutex // held while those of enrolled hosts are written
+	inventories  enrolledFiles
 	reloaded     atomic.Pointer[model.ReloadStatus]
 	handler      http.Handler
 }

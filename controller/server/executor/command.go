@@ -61,7 +61,11 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 			args = append(args, name, value)
 		}
 	}
-	args = append(args, e.inventoryArgs(s.Project, &d)...)
+	inventories, err := e.inventoryArgs(ctx, s.Project, &d)
+	if err != nil {
+		return nil, nil, err
+	}
+	args = append(args, inventories...)
 	limit, names, err := limitOf(d.Limit, selection, files)
 	if err != nil {
 		return nil, nil, err
@@ -144,7 +148,13 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	return cmd, files, cmp.Or(keysErr, varsErr, adhocErr, envErr)
 }
 
-func (e *Executor) inventoryArgs(project string, d *model.Definition) (args []string) {
+func (e *Executor) inventoryArgs(ctx context.Context, project string, d *model.Definition) (args []string, _ error) {
+	if e.RefreshEnrolled != nil && slices.Contains(d.Inventories, jobs.Enrolled) {
+		if err := e.RefreshEnrolled(ctx, project); err != nil {
+			return nil, err
+		}
+	}
+
 	for _, path := range d.Inventories {
 		if path == jobs.Enrolled {
 			args = append(args, e.EnrolledArgs(project)...)
@@ -152,7 +162,7 @@ func (e *Executor) inventoryArgs(project string, d *model.Definition) (args []st
 		}
 		args = append(args, "--inventory", path)
 	}
-	return args
+	return args, nil
 }
 
 // keyArgs returns the options with the SSH key and the vault passwords.
@@ -222,8 +232,12 @@ func (e *Executor) HostCommand(ctx context.Context, p *projects.Project, d *mode
 	if err := errors.Join(err, keysErr, envErr); err != nil {
 		return nil, nil, err
 	}
-	env, _ := e.Projects.AwaitEnviron(ctx, p)                                                                     // the inventory may do without the requirements
-	cmd := exec.CommandContext(ctx, e.Program, slices.Concat(before, e.inventoryArgs(p.Name, d), keys, after)...) //nolint:gosec // this program
+	env, _ := e.Projects.AwaitEnviron(ctx, p) // the inventory may do without the requirements
+	inventories, err := e.inventoryArgs(ctx, p.Name, d)
+	if err != nil {
+		return nil, nil, err
+	}
+	cmd := exec.CommandContext(ctx, e.Program, slices.Concat(before, inventories, keys, after)...) //nolint:gosec // this program
 	cmd.Dir, cmd.Env, cmd.WaitDelay = p.Path, slices.Concat(e.Projects.Environ(p.Name), env, own), time.Second
 	u.Prepare(cmd)
 	return cmd, files, nil

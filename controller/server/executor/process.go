@@ -9,6 +9,7 @@
 package executor
 
 import (
+	"context"
 	"errors"
 	"os"
 	"time"
@@ -22,6 +23,9 @@ type Executor struct {
 	*core.Env
 	System
 	Processes core.Local[Process]
+	// RefreshEnrolled is optional. It returns once the files behind volant.enrolled of a project
+	// have all changes that were committed before the call.
+	RefreshEnrolled func(ctx context.Context, project string) error
 }
 
 // Process is what this server knows about the process of an open request.

@@ -50,9 +50,24 @@ func (r Reader) EnrolledHostNamed(ctx context.Context, name string) (*model.Enro
 }
 
 // EnrolledHostsVersion returns a number that changes when a host enrolls, or gets other jobs,
-// groups or variables.
+// groups or variables, or another project, address or system.
 func (r Reader) EnrolledHostsVersion(ctx context.Context) (int64, error) {
 	return selectValue[int64](ctx, r, "SELECT "+nextVersion)
+}
+
+// EnrolledStamp differs after each change to the inventory of enrolled hosts, other than when they
+// were last seen. The highest version alone misses removals, and is used again after them.
+type EnrolledStamp struct{ hosts, versions, enrollmentTimes int64 }
+
+// EnrolledStamp returns the present stamp.
+func (r Reader) EnrolledStamp(ctx context.Context) (EnrolledStamp, error) {
+	stamp, err := selectOne(ctx, r, func(rows *sql.Rows, s *EnrolledStamp) error {
+		return rows.Scan(&s.hosts, &s.versions, &s.enrollmentTimes)
+	}, "SELECT count(*), CAST(coalesce(sum(version), 0) AS BIGINT), CAST(coalesce(sum(made), 0) AS BIGINT) FROM callers")
+	if err != nil {
+		return EnrolledStamp{}, err
+	}
+	return *stamp, nil
 }
 
 // HasEnrolledHosts reports whether any host is enrolled.
@@ -113,12 +128,14 @@ func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
 
 // UpdateEnrolledHost stores the address, release and system of a host.
 func (tx *Tx) UpdateEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
-	return tx.execute(ctx, "UPDATE callers SET address = $1, release = $2, system = $3 WHERE agent = $4", h.Address, h.Release, h.System, agentKey(h.Agent))
+	return tx.execute(ctx, `UPDATE callers SET address = $1, release = $2, system = $3,
+		version = CASE WHEN address = $1 AND system = $3 THEN version ELSE `+nextVersion+" END WHERE agent = $4",
+		h.Address, h.Release, h.System, agentKey(h.Agent))
 }
 
 // AssignEnrolledHost sets the project of a host, and reports whether there is such a host.
 func (tx *Tx) AssignEnrolledHost(ctx context.Context, name, project string) (bool, error) {
-	return tx.modifies(ctx, "UPDATE callers SET project = $1 WHERE name = $2", project, name)
+	return tx.modifies(ctx, "UPDATE callers SET project = $1, version = "+nextVersion+" WHERE name = $2", project, name)
 }
 
 // SetEnrolledHostJobs replaces the jobs of a host. It reports false if the host's agent, project or jobs are not those of h.
