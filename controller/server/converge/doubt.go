@@ -78,6 +78,8 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 	return ""
 }
 
+const adviceOffline = "Wait for its return, remove it, or run the jobs that share the secret."
+
 // FollowObstacle is why a host of a job would not get a changed secret now.
 type FollowObstacle struct {
 	Job, Host, Why string
@@ -86,15 +88,15 @@ type FollowObstacle struct {
 }
 
 // FollowObstacles returns the obstacles by host, whether or not a secret has changed, since another
-// job may notice the change first. It leaves out hosts that are only offline, which may never
-// return. Their other obstacles count, since all hosts are offline when the server starts.
+// job may notice the change first. An offline host may still serve with the earlier value. Its
+// other obstacles come first, since all hosts are offline when the server starts.
 func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 	d := &decider{Facts: f, Decision: Decision{State: state}}
 	_, stopped := state[""]
 	obstacles := map[string]FollowObstacle{}
 	for host, c := range state {
 		applied, known := d.applied(c)
-		if !known {
+		if !known || c.State == model.ConvergenceDeparted {
 			continue
 		}
 
@@ -117,8 +119,11 @@ func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 		if hasNoAttemptLeft { // a changed secret gives it none
 			why = "The release has failed on the host. Run the job, or resume its convergence."
 		}
-		if why == "" || why == whyOffline {
+		if why == "" {
 			continue
+		}
+		if why == whyOffline {
+			why += " " + adviceOffline
 		}
 
 		isStuck := d.Held[host] != nil || applied.Open || stopped || waitsForUser || hasNoAttemptLeft

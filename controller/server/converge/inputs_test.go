@@ -266,7 +266,7 @@ func TestOfflineHostKeepsItsFollowObstacle(t *testing.T) {
 	j.expect(0)
 
 	clear(j.Connected)
-	if got := FollowObstacles(j.state, j.Facts); len(got) != 1 || !got["canary"].NeedsUser {
+	if got := FollowObstacles(j.state, j.Facts); len(got) != 2 || !got["canary"].NeedsUser || got["plain"].NeedsUser {
 		t.Errorf("expected only canary to wait for a user, got %+v", got)
 	}
 }

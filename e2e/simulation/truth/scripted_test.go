@@ -90,6 +90,7 @@ var scripts = []struct {
 	{"arrival after the removal of a shared secret", sharedSecret, arriveWithoutSharedValue},
 	{"failed run for a shared secret", sharedSecret, failToFollowSecret},
 	{"shared secret while the earlier job's host is offline", sharedSecret, rotateWithoutEarlierJob},
+	{"shared secret while the later job's host is offline", sharedSecret, rotateWhileAgentIsDown},
 	{"changes that the server has stored", rules{enrolled: true}, func(w *world) {
 		w.settle()
 		w.settle()

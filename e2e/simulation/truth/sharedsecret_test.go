@@ -161,3 +161,24 @@ func rotateWithoutEarlierJob(w *world) {
 	w.settle()
 	w.expectPassword(w.password, "web1", "web2")
 }
+
+func rotateWhileAgentIsDown(w *world) {
+	w.settle()
+	shared := w.password
+	w.setOnline("web2", false)
+	w.rotate()
+	w.settle()
+	w.expectPassword(shared, "web1", "web2")
+	why := w.why(lb, "lb1")
+	w.expect(strings.Contains(why, "web2") && strings.Contains(why, "remove it, or run"), "the host and the advice in: "+why)
+	w.setOnline("web2", true)
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2")
+
+	w.setOnline("web2", false)
+	w.rotate()
+	w.settle()
+	w.leave("web2")
+	w.settle()
+	w.expectPassword(w.password, "web1")
+}
