@@ -224,8 +224,12 @@ func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, kno
 	lostItsRevision := !known && (wasConverged || c.Cause != "")
 	newlyBehind := wasConverged || c.State == "" || lostItsRevision
 	if newlyBehind {
-		c.New = !known
-		c.Replaced = (c.Replaced && !wasConverged) || lostItsRevision
+		// A run of the whole job drops the revisions of the hosts that it leaves out, but those
+		// still serve. An enrollment also shows that the machine is the same.
+		wasLeftOut := lostItsRevision && d.History.Former[c.Host]
+		staysConfigured := wasLeftOut && c.Enrolled
+		c.New = !known && !staysConfigured
+		c.Replaced = (c.Replaced && !wasConverged) || (lostItsRevision && !wasLeftOut)
 		c.Finished = time.Time{}
 	}
 	c.Cause = doubt.Cause

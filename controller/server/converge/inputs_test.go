@@ -287,3 +287,22 @@ func TestHostWithoutAttemptsCannotFollow(t *testing.T) {
 		t.Errorf("expected only w1 to wait for a user, got %+v", got)
 	}
 }
+
+func TestHostThatAReleaseExcludesStaysVisible(t *testing.T) {
+	j := converged(t, "w1")
+	j.History = revision.Derive(j.events[:1])
+	j.History.Former = map[string]bool{"w1": true}
+	own := &Listing{Inventory: inputs.NewInventory(record.Listing{Hosts: []string{"w1"}}, nil)}
+
+	excluding := &Listing{Started: j.Now}
+	selecting := &Listing{Started: j.Now, Hosts: map[string]bool{"w1": true}}
+	for i, listing := range []*Listing{nil, excluding, nil, selecting} { // a release has none at first
+		j.Listing = listing
+		j.state = Decide(j.state, j.Facts).State
+		web := Other{Released: true, State: j.state, Listing: listing}
+		v := Visibility{Listing: own, Jobs: map[string]Other{"infra/web": web}, Listed: func(string) bool { return true }}
+		if hosts, _ := v.Hosts(); len(hosts.Ready) != 1 || j.state["w1"].New {
+			t.Errorf("listing %d: expected a visible host that is not new, got %+v, %+v", i, hosts, j.state["w1"])
+		}
+	}
+}

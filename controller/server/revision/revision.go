@@ -192,6 +192,8 @@ type History struct {
 	FullRuns map[string][]string
 	// Events are those from which Derive returns the same History.
 	Events []Event
+	// Former has the hosts whose revisions were dropped because they have left the job.
+	Former map[string]bool
 }
 
 // Remove removes hosts from an event. It does not modify their lists in place.

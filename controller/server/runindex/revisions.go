@@ -78,6 +78,7 @@ func (c *revisionCache) readWithout(ctx context.Context, db store.Reader, projec
 		})
 	}
 	history := revision.Derive(events)
+	history.Former = former
 	if final != stored.Final || !slices.EqualFunc(history.Events, stored.Events, sameEvent) {
 		changed = &revision.Journal{Final: final, Events: history.Events}
 	}
