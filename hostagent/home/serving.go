@@ -88,6 +88,9 @@ func (h Home) Serving() *Serving {
 		return nil
 	}
 	f, err := os.OpenFile(h.Path("lock"), os.O_RDWR, 0) // NFS locks only what is open for writing
+	if errors.Is(err, unix.EROFS) {
+		f, err = os.Open(h.Path("lock"))
+	}
 	if err != nil {
 		return nil
 	}
@@ -96,6 +99,15 @@ func (h Home) Serving() *Serving {
 		return nil // it released the lock and is exiting
 	}
 	return s
+}
+
+// CheckUser returns an error if the agent runs as another user, as after a change of the login's
+// UID. The login can then neither use nor stop it. s may be nil.
+func (s *Serving) CheckUser() error {
+	if s != nil && errors.Is(unix.Kill(s.PID, 0), unix.EPERM) {
+		return fmt.Errorf("the agent runs under another UID than the login; as root, kill process %d and try again", s.PID)
+	}
+	return nil
 }
 
 // Stop ends the serving agent and waits until its lock is free.

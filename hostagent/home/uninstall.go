@@ -42,6 +42,9 @@ func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, ke
 	if err := h.CheckHost(); err != nil {
 		return err
 	}
+	if err := h.Serving().CheckUser(); err != nil {
+		return err
+	}
 	var errs []error
 	var lock *os.File
 	if _, err := os.Stat(string(h)); err == nil {
