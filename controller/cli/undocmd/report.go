@@ -169,7 +169,13 @@ func printHosts(j *cli.Session, results []*record.Undone, style summary.Style) (
 // leftovers says why hosts are not undone.
 func leftovers(results []*record.Undone, check bool) (text string) {
 	remain, unknown := summary.Leftovers(results)
-	if len(remain) > 0 && check {
+	isCertain := slices.ContainsFunc(results, func(u *record.Undone) bool {
+		isUnexamined := u.State == record.HostUndoFailed && len(u.Items) == 0 && !u.NotReached
+		return u.ChangesRemain && !isUnexamined
+	})
+	if len(remain) > 0 && !isCertain {
+		text += " Changes may remain on " + countHosts(len(remain)) + "."
+	} else if len(remain) > 0 && check {
 		text += " Changes would remain on " + countHosts(len(remain)) + "."
 	} else if len(remain) > 0 {
 		text += " Changes remain on " + countHosts(len(remain)) + "."
