@@ -26,6 +26,12 @@ func (d diagnosis) agent() (method, Finding) {
 	case t.HomeError != "":
 		return methodUnreachable, verdict(Unavailable, "The agent refuses its directory.").because(t.HomeError).
 			fix("Make the directory private to the login user, or remove it.")
+	case d.Stranded:
+		return methodUnknown, verdict(Unknown, "The agent is running in a directory that has become unusable, so runs may fail.").
+			because(strings.Join(d.Placement.Refused, "; ")).fix("Make the directory usable again.")
+	case t.OtherUser:
+		return methodUnreachable, verdict(Unavailable, "The agent is running under another UID than the login.").
+			fix("As root, kill the process that `volant agent status` names. The next run starts a new one.")
 	case d.Hung:
 		return methodUnreachable, verdict(Unavailable, "The agent is running, but does not respond.").
 			fix("Check the host's load, or kill the process that `volant agent status` names. The next run starts a new one.")
@@ -103,6 +109,13 @@ func (d diagnosis) withoutAgent(f Finding) (method, Finding) {
 
 func (d diagnosis) reboot() Finding {
 	t := d.Trial
+	if t.Unit != "" && t.UnitDisabled {
+		remedy := "Unmask and enable the agent's " + t.Unit + " unit."
+		if t.Unit == "user" && d.Survey.First("lingering") == "" {
+			remedy = enableLingering
+		}
+		return verdict(Limited, "The agent's unit does not start at boot, so the next run has to start the agent.").fix(remedy)
+	}
 	if t.Unit != "" && d.policy() != "" {
 		return verdict(Unknown, "Whether "+d.policy()+" lets systemd start the agent at boot cannot be tried in advance.").
 			fix("Install the agent on one such host, reboot it, and run `volant agent status`.")

@@ -10,6 +10,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"net"
 	"strings"
@@ -47,6 +48,10 @@ type Observations struct {
 	UDP      bool              `json:"udp"`                 // a QUIC handshake with it succeeded
 	UDPError string            `json:"udp_error,omitempty"` // why it did not
 	Hung     bool              `json:"hung,omitempty"`      // the running agent does not respond
+	// Stranded says that an agent is running in one of the directories that Placement refused.
+	Stranded bool `json:"stranded,omitempty"`
+	// Outdated says that the installed agent is older, and that runs do not upgrade it.
+	Outdated bool `json:"outdated,omitempty"`
 
 	Become *ShellBecome `json:"become,omitempty"` // nil if there is a Trial, or it was not tried
 }
@@ -117,11 +122,23 @@ func (e *Examiner) Examine(ctx context.Context, h Host) (*Observations, error) {
 	}
 	if isRunning := o.Trial != nil && o.Trial.Running != ""; isRunning {
 		o.Hung = AgentHangs(ctx, c, o.Placement.Home)
+	} else if o.Trial != nil && len(o.Placement.Refused) > 0 {
+		o.Stranded = hasRunningAgent(ctx, c)
+	}
+	if installed := o.Placement.OtherBuild; installed != "" && h.Target.Enrol.Keep {
+		o.Outdated = wire.OlderRelease(installed, wire.Release())
 	}
 	if o.Trial == nil && become != nil && o.Survey.First("uid") != "0" {
 		o.Become = e.tryShellBecome(ctx, c, become)
 	}
 	return o, ctx.Err()
+}
+
+// hasRunningAgent asks the installed program, wherever it is.
+func hasRunningAgent(ctx context.Context, c *bootstrap.Client) bool {
+	var status struct{ Serving *struct{} }
+	out, err := c.Agent(ctx, "status", "--json")
+	return err == nil && json.Unmarshal(out.Stdout, &status) == nil && status.Serving != nil
 }
 
 func (e *Examiner) settings(ctx context.Context, h Host) Settings {

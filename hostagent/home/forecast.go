@@ -24,6 +24,7 @@ type Forecast struct {
 	NoLingering, OldGroups bool
 	EndsWithSession        bool
 	UnitPending            bool // the next enrollment moves the running agent to a unit
+	UnitDisabled           bool // the unit is installed, but would not start at boot
 }
 
 // Forecast makes the decisions of Enrol for the setting agent_listen, and changes nothing. It runs
@@ -32,6 +33,7 @@ func (h Home) Forecast(ctx context.Context, listen string) Forecast {
 	f := Forecast{Serving: h.Serving(), Refusal: ownLoginAllowed(time.Now().Unix() / 86400)}
 	f.Listen = listenOn(listen, arrivedAt(os.Getenv("SSH_CONNECTION")), f.Serving)
 	u := h.unit(false)
+	f.UnitDisabled = u != nil && u.isDisabled(ctx)
 	if s := f.Serving; s != nil && !lostLingering(s.Unit) {
 		f.Unit, f.EndsWithSession = s.Unit, s.EndsWithSession()
 		f.NoLingering = u != nil && lostLingering(u.kind) && !u.mayLinger(ctx)
@@ -54,6 +56,15 @@ func (h Home) Forecast(ctx context.Context, listen string) Forecast {
 	agent := Serving{PID: os.Getpid(), Unit: f.Unit} // it would start in this session
 	f.EndsWithSession = agent.EndsWithSession()
 	return f
+}
+
+// isDisabled reports whether the unit is installed, but is disabled, is masked or has lost
+// lingering.
+func (u *unit) isDisabled(ctx context.Context) bool {
+	if _, err := os.Lstat(u.file); err != nil {
+		return false
+	}
+	return lostLingering(u.kind) || u.systemctl(ctx, "is-enabled", "--quiet", u.name()) != nil
 }
 
 // checkLog returns an error if the agent's log exists and cannot be written.

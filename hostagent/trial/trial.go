@@ -28,13 +28,13 @@ func Run(ctx context.Context, h home.Home, exe string, r hosttrial.Request) (t h
 	}
 	f := h.Forecast(ctx, r.Listen)
 	t.Systemd, t.Unit, t.Session = unitfile.Booted("/"), f.Unit, f.EndsWithSession
-	t.NoUnit = whyNoUnit(f, t.Systemd)
+	t.NoUnit, t.UnitDisabled = whyNoUnit(f, t.Systemd), f.UnitDisabled
 	t.VolatileHome, t.DiskFull, t.Inotify = inMemory(string(h)), space.Full(h.Undo()), canWatch(string(h))
 	tryRoot(ctx, exe, r.Become, &t)
 
 	s := f.Serving
 	if s != nil {
-		t.Running = s.Version
+		t.Running, t.OtherUser = s.Version, s.CheckUser() != nil
 	}
 	err := f.Refusal
 	switch keepsPort := s != nil && s.Port != 0 && (r.Port == 0 || r.Port == s.Port); {

@@ -29,11 +29,14 @@ type Result struct {
 	Running    string `json:"running,omitempty"`     // the release of the agent that is running
 	HomeError  string `json:"home_error,omitempty"`  // why no agent could use the home
 	StartError string `json:"start_error,omitempty"` // why a resident agent could not start
+	OtherUser  bool   `json:"other_user,omitempty"`  // the running agent has another UID
 
 	Systemd bool   `json:"systemd"`
 	Unit    string `json:"unit,omitempty"`    // as in enrol.Reply
 	NoUnit  string `json:"no_unit,omitempty"` // one of the NoUnit constants
 	Session bool   `json:"session"`           // as in enrol.Reply
+	// UnitDisabled says that the unit is installed, but would not start at boot.
+	UnitDisabled bool `json:"unit_disabled,omitempty"`
 
 	VolatileHome bool `json:"volatile_home"` // the home is in memory
 	DiskFull     bool `json:"disk_full"`     // as in wire.Hello
