@@ -10,6 +10,9 @@ import (
 // maxOmittedIn bounds Undone.OmittedIn.
 const maxOmittedIn = 200
 
+// NoUndoData is the reason of an item that may or may not still be in place.
+const NoUndoData = "the host has no undo data of this change: it has expired or was removed, or this is another machine"
+
 // Succeeded reports whether a change is as it was before the run.
 func Succeeded(it wire.UndoItem) bool {
 	return it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged

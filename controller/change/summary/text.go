@@ -53,6 +53,9 @@ func Text(u *record.Undone, s Style) string {
 			section, indent = l.Section, "  "
 			line("", heading(u, section))
 		}
+		if l.Reason == record.NoUndoData { // an earlier undo may have reversed it
+			l.Did = "state unknown"
+		}
 		line(indent, fmt.Sprintf(s.Format, record.Cell(Words(l.Did, s.Check)), record.Cell(l.Subject())))
 		for _, diff := range l.Diffs {
 			b.WriteString(s.Diff(diff))

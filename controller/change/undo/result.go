@@ -11,8 +11,6 @@ import (
 	"volant/wire"
 )
 
-const noData = "the host has no undo data of this change: it has expired or was removed, or this is another machine"
-
 // Succeeded reports whether a change is as it was before the run.
 func Succeeded(it wire.UndoItem) bool { return record.Succeeded(it) }
 
@@ -75,7 +73,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 	}
 	add := func(c wire.Change, task, reason string) {
 		key := keyOf(c, task)
-		key.missing = reason == noData
+		key.missing = reason == record.NoUndoData
 		if !seen[key] {
 			seen[key] = true
 			items = append(items, wire.UndoItem{Change: c, Task: task, Status: wire.UndoNotReversed, Reason: reason})
@@ -90,7 +88,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 			case c.Reversal != wire.ReversalNone:
 				reversible = true
 				if !kept {
-					add(c, s.Task, noData)
+					add(c, s.Task, record.NoUndoData)
 				}
 			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last
 			case !s.Private || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
@@ -101,7 +99,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 			add(wire.Change{Kind: wire.ChangeExternal, Name: "task", Reversal: wire.ReversalNone}, s.Task, s.NotUndoable)
 		}
 		if s.Omitted > 0 && !kept {
-			u.note(noData)
+			u.note(record.NoUndoData)
 		}
 		if reversible && kept {
 			expected++
