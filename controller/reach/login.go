@@ -26,6 +26,9 @@ type Login struct {
 	Host                        func(o *bootstrap.Options) // fills in what the options must know of this machine; may be nil
 
 	timeoutGiven bool // by the command line
+
+	// Passive uses only installed agents, upgrades none, and asks the user nothing.
+	Passive bool `json:"-"`
 }
 
 // Keywords are the keywords of a task that say how a host is reached. What the

@@ -199,7 +199,21 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 	if piped { // nothing is installed in what may be gone tomorrow
 		t.Fleet.Transient = enrol.TransientAlways
 	}
+	if h.set.Login.Passive {
+		makePassive(&t.Fleet)
+	}
 	return t, nil
+}
+
+// makePassive applies Login.Passive.
+func makePassive(t *fleet.Target) {
+	t.Transient = ""
+	t.Fallback = fleet.NoFallback
+	t.Enrol.Passive = true
+	t.Enrol.Keep = true
+	t.Enrol.AsRoot = nil
+	t.SSH.Retries = 0
+	t.SSH.Ask = nil
 }
 
 // local is the controller itself.

@@ -55,7 +55,7 @@ func inEffect(dir record.Dir, after string) iter.Seq2[Other, []*hostPlan] {
 			var changed []*hostPlan
 			for _, h := range list.Hosts {
 				if hasChanges(h.Steps) && !undone[runOnHost{id, h.Name}] {
-					changed = append(changed, &hostPlan{name: h.Name, steps: h.Steps})
+					changed = append(changed, &hostPlan{name: h.Name, steps: h.Steps, logins: h.Logins})
 					run.Changed = append(run.Changed, h.Name)
 					run.OnlyRestarted = run.OnlyRestarted && onlyRestarts(h.Steps)
 				}

@@ -31,6 +31,8 @@ type Plan struct {
 	listing   *change.Listing
 	hosts     map[string]*hostPlan // that the run reached or changed
 	dir, home string               // of the project and the user now
+
+	dependents []dependent // the most recently changed first
 }
 
 // hostPlan is what a record says about one host.

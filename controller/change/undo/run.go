@@ -74,7 +74,10 @@ type undoing struct {
 	batchOf  map[string]int  // see record.Undone.Batch
 	awaiting map[string]bool // see awaitingOthers
 	// sites are the web sites that worked before the first batch, by host.
-	sites map[string][]wire.UndoItem
+	sites, dependentSites map[string][]wire.UndoItem
+
+	names      []string // of the hosts to undo
+	dependents map[string]dependent
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -90,6 +93,8 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	if err != nil || len(names) == 0 {
 		return &Report{}, err
 	}
+	u.names = names
+	defer p.Inventory.Only(slices.AppendSeq(slices.Clone(names), maps.Keys(u.dependents))) // for the undo after a preview
 	u.findDeparted(p.Inventory)
 	r, batches := opt.Request, plan.listing.UndoBatches(names)
 	u.useBatches(batches)
@@ -114,6 +119,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
 	u.checkSites(ctx, batches)
+	u.checkDependentSites(ctx, batches)
 	report.countLateFailures()
 	u.recordDeferred(report.Hosts)
 	return report, err
@@ -152,6 +158,7 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 	if err != nil {
 		return nil, err
 	}
+	u.selectDependents(selected)
 	selected = slices.DeleteFunc(selected, func(h *inventory.Host) bool { return u.plan.hosts[h.Name] == nil })
 	if limit != "" && (len(selected) == 0 || inv.EmptyLimit()) {
 		return nil, fmt.Errorf("the limit %q matches no host that run %s changed; a change with delegate_to belongs to the delegated host", limit, u.plan.ID)
@@ -205,11 +212,12 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 }
 
 func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo {
-	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: opt, ask: send, answered: new(false)}
+	of := cmp.Or(u.dependents[plan.name].run, u.plan)
+	h := &hostUndo{hostPlan: plan, run: of.ID, opt: opt, ask: send, answered: new(false)}
 	h.othersPending = u.awaiting[plan.name]
-	h.provisional = len(u.sites) > 0
-	h.logins = route{given: opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
-	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
+	h.provisional = u.hasNotedSites()
+	h.logins = route{given: opt.Given, locate: of.Locate, added: u.added[plan.name]}.logins(plan)
+	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, of.ID, plan.name) }
 	return h
 }
 

@@ -111,6 +111,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	plan.AddLaterCommands(records(j))
 	call := &undoCall{opt: &opt, plan: plan, observer: o, onServer: onServer}
 	if !onServer {
+		plan.AddDependents(records(j)) // a server has the records of other projects too
 		call.notes = choiceNotes(j, &opt, plan)
 	}
 	if !plan.Changed() && !onServer {
