@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -109,6 +110,38 @@ func (c *Collector) checkAgainstPlan(host string, answer updates.Packages) updat
 	return answer
 }
 
+// addPlanned completes a known answer with the packages that only the plan has found an upgrade
+// for. Otherwise the host would be missing from the hosts that need them.
+func (c *Collector) addPlanned(host string, report *updates.Report) {
+	answer := &report.Packages
+	if len(c.upgradable[host]) == 0 || !answer.Known {
+		return
+	}
+
+	listed := map[string]bool{}
+	for _, u := range answer.Updates {
+		listed[u.Name] = true
+	}
+	archSeparator := "."
+	if report.Manager == "apt" {
+		archSeparator = ":"
+	}
+	for _, upgrade := range c.upgradable[host] {
+		u := updates.Update{Name: upgrade.Name, Installed: upgrade.Old, Available: upgrade.New}
+		if i := strings.LastIndex(u.Name, archSeparator); i > 0 {
+			u.Name, u.Arch = u.Name[:i], u.Name[i+1:]
+		}
+		if !listed[u.Name] {
+			listed[u.Name] = true
+			answer.Updates = append(answer.Updates, u)
+		}
+	}
+	slices.SortStableFunc(answer.Updates, func(a, b updates.Update) int { return strings.Compare(a.Name, b.Name) })
+	if len(answer.Updates) > updates.MaxUpdates {
+		*answer = updates.Unknown("the host has too many updates").Packages
+	}
+}
+
 // Collect asks the hosts, after the last task has ended. A failure gives unknown answers, and never
 // fails the run. Once ctx is canceled, no more answers are recorded.
 func (c *Collector) Collect(ctx context.Context) {
@@ -126,6 +159,7 @@ func (c *Collector) Collect(ctx context.Context) {
 		group.Go(func() error {
 			answer, report := l.ask(bounded, host)
 			report.Packages = c.checkAgainstPlan(host, report.Packages)
+			c.addPlanned(host, &report)
 			if ctx.Err() == nil {
 				lines.add(answer, &report)
 			}

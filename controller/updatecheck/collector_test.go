@@ -42,3 +42,22 @@ func TestSecurityUpdatesAreUnknownIfTheListsLackAPlannedUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswerIncludesUpgradesThatOnlyThePlanHasFound(t *testing.T) {
+	for _, test := range []struct{ manager, suffix string }{{"apt", ""}, {"apt", ":i386"}, {"dnf", ".x86_64"}} {
+		c := New(func(record.Line) {}, nil, true)
+		c.Upgradable("web1", []transaction.Change{
+			{Name: "tool" + test.suffix, Old: "1", New: "2"},
+			{Name: "php8.4" + test.suffix, Old: "1", New: "3"},
+		})
+		tool := updates.Update{Name: "tool", Available: "2", Security: true}
+		answer := updates.Packages{Status: updates.Status{Known: true}, Updates: []updates.Update{tool}}
+		report := updates.Report{Manager: test.manager, Packages: answer}
+
+		c.addPlanned("web1", &report)
+		got := report.Packages.Updates
+		if len(got) != 2 || got[0].Name != "php8.4" || got[0].Available != "3" || got[1] != tool {
+			t.Errorf("%v: expected php8.4 3 and the update of tool, got %+v", test, got)
+		}
+	}
+}
