@@ -33,6 +33,8 @@ type Summary struct {
 	MayChange int `json:"may_change"`
 	Commands  int `json:"commands"`
 	Restarts  int `json:"restarts"`
+	// UnnamedRestarts says that a restart has no name yet, so it may stand for many services.
+	UnnamedRestarts bool `json:"-"`
 	// Tasks is the number of listed tasks, and AnyArguments that of those that apply allows with any arguments.
 	Tasks        int `json:"tasks"`
 	AnyArguments int `json:"any_arguments"`
@@ -49,6 +51,9 @@ func (r *Report) summarize(resources []TaskResource) Summary {
 	for i := range resources {
 		if n := actions[resources[i].Action]; n != nil {
 			*n++
+		}
+		if resources[i].Action == ActionRestart && strings.Contains(resources[i].Name, UnknownValue) {
+			s.UnnamedRestarts = true
 		}
 	}
 	tasks, unbound := map[string]bool{}, map[string]bool{}
@@ -95,7 +100,11 @@ func (s Summary) String() string {
 	add(s.ToChange, fmt.Sprint(s.ToChange, " to change"))
 	add(s.ToRemove, fmt.Sprint(s.ToRemove, " to remove"))
 	if parts == nil {
-		add(s.Restarts, plural.Count(s.Restarts, "restart"))
+		restarts := plural.Count(s.Restarts, "restart")
+		if s.UnnamedRestarts {
+			restarts = "restarts known at apply"
+		}
+		add(s.Restarts, restarts)
 	}
 	add(s.MayChange, fmt.Sprint(s.MayChange, " may change"))
 	add(s.Commands, plural.Count(s.Commands, "command"))

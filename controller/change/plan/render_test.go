@@ -125,6 +125,10 @@ func TestSummarySaysNoChangesOnlyIfNothingMayChange(t *testing.T) {
 	}{
 		{plan.Entry{Class: plan.ClassUnevaluated, ReadsOnly: true}, "No changes."},
 		{plan.Entry{Class: plan.ClassChange, Task: service, Args: `{"name":"a","state":"reloaded"}`}, "Plan: 1 restart, on 1 of 2 hosts."},
+		{
+			plan.Entry{Class: plan.ClassAtApply, Check: plan.CheckChanged, Task: service, Args: `{"name":"(known at apply)","state":"restarted"}`},
+			"Plan: restarts known at apply, on 1 of 2 hosts.",
+		},
 		{plan.Entry{Class: plan.ClassAtApply, Check: plan.CheckUnchanged, Task: service, Args: `{"name":"a"}`}, "Plan: 1 may change, on 1 of 2 hosts."},
 		{plan.Entry{Class: plan.ClassAtApply, Check: plan.CheckChanged, Task: service, Args: `{"name":"a"}`}, "Plan: 1 to change, on 1 of 2 hosts."},
 		{plan.Entry{Class: plan.ClassAtApply, Task: service}, "Plan: 1 may change, on 1 of 2 hosts. Apply allows 1 task with any arguments."},
