@@ -117,7 +117,7 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 	for _, j := range h.Jobs {
 		text := fmt.Sprintf("%s since %s, run %s", label(j.Status), localTime(j.Since), j.Run)
 		if j.Removed {
-			text += "; the job no longer includes the host"
+			text += "; the host has since left the job or was replaced"
 		}
 		d.add("Job "+j.Job, text)
 		for _, f := range j.Findings {

@@ -17,3 +17,15 @@ func TestHostShowsItsCausesAndHolds(t *testing.T) {
 		}
 	}
 }
+
+// The server also marks the results of a replaced host as removed, although its jobs include it.
+func TestRemovedResultMayBeOfAReplacedHost(t *testing.T) {
+	got := answer(t, map[string]string{
+		"hosts/a":                      `{"name":"a","jobs":[{"job":"p/j","removed":true}]}`,
+		"holds?host=a&limit=500":       `{}`,
+		"convergence?host=a&limit=500": `{}`,
+	}, HostsCommand, "show", "a")
+	if want := "left the job or was replaced"; !strings.Contains(got, want) {
+		t.Errorf("expected %q, got:\n%s", want, got)
+	}
+}
