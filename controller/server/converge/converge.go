@@ -244,7 +244,7 @@ func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, kno
 	d.markPending(c)
 
 	if doubt.Cause != "" {
-		if restEnd := convergedAt.Add(FollowRest); restEnd.After(d.Now) {
+		if restEnd := convergedAt.Add(FollowRest); restEnd.After(d.Now) && d.mayRest(doubt) {
 			c.RetryAt = restEnd
 		}
 		return

@@ -42,6 +42,12 @@ type Doubt struct {
 	Groups []string
 }
 
+// mayRest reports whether FollowRest applies to a change. Ordered jobs may share a secret, and a
+// host that rested would be locked out by those that already have the new value.
+func (d *decider) mayRest(doubt Doubt) bool {
+	return len(doubt.Secrets) == 0 || len(d.OrderedPairs(d.Project+"/"+d.Job)) == 0
+}
+
 // doubtAbout returns the doubt about a host that does not lack the release.
 func (d *decider) doubtAbout(c model.Convergence, applied revision.Applied) (_ Doubt, doubted bool) {
 	if doubt, ok := d.Doubts[c.Host]; ok {

@@ -32,6 +32,26 @@ func TestChangedInputIsPendingUntilItIsFollowed(t *testing.T) {
 	j.expectState("w1", model.ConvergenceDone, "")
 }
 
+func TestOrderedJobFollowsSecretWithoutRest(t *testing.T) {
+	j := converged(t, "w1", "w2")
+	j.Follow = []string{model.FollowInventory, model.FollowSecrets}
+	j.Others = map[string]Other{"infra/web": {}, "infra/lb": {After: []string{"infra/web"}}}
+	moved := Doubt{Cause: "The host joined the group beta.", Needs: []string{model.FollowInventory}}
+	j.Doubts = map[string]Doubt{"w1": moved}
+	j.expect(0, "w1")
+	j.end()
+
+	shared := rotated
+	shared.Secrets = []string{"db"}
+	j.Doubts = map[string]Doubt{"w1": shared, "w2": shared}
+	j.expect(0, "w1", "w2")
+	j.end()
+
+	j.Doubts = map[string]Doubt{"w1": moved}
+	j.expect(FollowRest / 2)
+	j.expect(FollowRest/2, "w1")
+}
+
 func TestFollowedRunsRestAndObeyWindowsAndRefusals(t *testing.T) {
 	j := converged(t, "lb")
 	j.Follow = []string{model.FollowSecrets}
