@@ -35,7 +35,8 @@
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
-    leftovers: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^(?:leftover|manual) (.+)') | unique }}"
+    user_managers: "{{ needs.stdout | default('') | regex_findall('(?m)^manager user@([0-9]+)') }}"
+    leftovers: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^(?:leftover|manual|manager) (.+)') | unique }}"
     outdated: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^(?:manual|restart) (.+)') | unique }}"
     reboot_reasons: "{{ found | select('match', 'reboot ') | map('replace', 'reboot ', '', 1) | list }}"
     reboots: "{{ patch_reboot | default(true) | bool and reboot_reasons | length > 0 }}"
@@ -303,7 +304,7 @@
     # its restart would affect a unit in patch_no_restart, or its old process is a job or a session.
     - name: Find what still runs old code
       ansible.builtin.shell: &find_outdated |
-        # Prints "reboot REASON", "restart UNIT", "manual UNIT", "leftover UNIT" and "reexec".
+        # Prints "reboot REASON", "restart UNIT", "manual UNIT", "leftover UNIT", "manager UNIT" and "reexec".
         export LC_ALL=C
         flavor() { echo "$1" | sed -E 's/^([0-9][^-]*-)+//; s/^[0-9][^+]*(uek|\.rt|elrepo)[^+]*/\1/; s/^[0-9][^+]*//'; }
         started() { sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20; }
@@ -456,7 +457,10 @@
           if [ "$pid" = 1 ]; then echo reexec; fi
           if differs "$pid" ns/pid && differs "$pid" root; then continue; fi  # a container
           unit=$(sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$pid/cgroup" | head -n 1)
-          case $unit in user@*) unit=$(sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,$unit/\2,p" "/proc/$pid/cgroup" | head -n 1) ;; esac
+          case $unit in user@*)
+            if [ "$(systemctl show -p MainPID --value -- "$unit")" = "$pid" ]; then echo "manager $unit"; fi
+            unit=$(sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,$unit/\2,p" "/proc/$pid/cgroup" | head -n 1) ;;
+          esac
           case $unit in
             '' | volant-agent* | user@*/volant-agent*) continue ;;
             dbus.service | dbus-broker.service | gdm.service | gdm3.service | lightdm.service | sddm.service)
@@ -498,11 +502,46 @@
       changed_when: false
       check_mode: false
 
+    - name: Test the configuration of servers before they stop
+      ansible.builtin.shell: |
+        # Fails if a running server would not start again with its configuration files.
+        PATH=$PATH:/usr/sbin:/sbin
+        options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
+        for unit in $UNITS; do
+          pid=$(systemctl show -p MainPID --value "$unit")
+          [ "${pid:-0}" != 0 ] || continue
+          case $(cat "/proc/$pid/comm") in
+            nginx) nginx -t $(options '-[cp]') ;;
+            haproxy) haproxy -c $(options -f) ;;
+            apache2) apache2ctl -t $(options '-[df]') ;;
+            httpd) httpd -t $(options '-[df]') ;;
+            sshd) sshd -t $(options -f) ;;
+          esac || { echo "$unit would not start again. Repair it, or add it to patch_ignore_failed." >&2; exit 1; }
+        done
+      environment:
+        UNITS: "{{ (servers if reboots | bool else servers | intersect(restarts)) | difference(excused) | sort | join(' ') }}"
+      vars:
+        servers: [nginx.service, haproxy.service, apache2.service, httpd.service, ssh.service, sshd.service]
+      changed_when: false
+      when: not ansible_check_mode
+
     - name: Restart systemd
       ansible.builtin.systemd_service:
         daemon_reexec: true
       changed_when: true
       when: not reboots | bool and 'reexec' in found
+
+    - name: Restart the service managers of users
+      ansible.builtin.shell: |
+        # Restarts systemd --user without its services. A later task reports one that stays outdated.
+        PATH=$PATH:/usr/sbin:/sbin
+        for uid in $UIDS; do
+          runuser -u "$(id -nu "$uid")" -- env -i XDG_RUNTIME_DIR="/run/user/$uid" systemctl --user daemon-reexec || true
+        done
+      environment:
+        UIDS: "{{ user_managers | join(' ') }}"
+      changed_when: true
+      when: not reboots | bool and user_managers | length > 0
 
     - name: Restart the outdated services
       ansible.builtin.systemd_service:

@@ -82,6 +82,18 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.MustExec("h1", "systemctl stop masked purged legacy once required")
 }
 
+// wantRestartsOnlyWithValidConfiguration replaces sshd and the program of the service managers.
+func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; systemctl start user@1000
+		for f in /usr/sbin/sshd /usr/lib/systemd/systemd; do cp $f $f.new; mv $f.new $f; done
+		echo 'Prot 22' >/etc/ssh/sshd_config.d/typo.conf`)
+	h.ask("outdated services", 0, "yes", "user@1000")
+	h.patch(2, "ssh.service would not start again")
+	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
+	h.patch(0, "item=ssh.service")
+}
+
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
 func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 	h.T.Helper()
@@ -240,6 +252,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.ask("outdated services", 0, "yes", "1 outdated service: daemon")
 	h.ask("outdated services contains ssh", 0, `no outdated services matching "ssh"`)
 	h.wantOnlyInstalledUnitsToRestart()
+	h.wantRestartsOnlyWithValidConfiguration()
 	h.ask("outdated services", 0, "no outdated services")
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
 

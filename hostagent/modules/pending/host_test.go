@@ -109,6 +109,7 @@ func TestOutdatedServicesAreThoseOfTheHostWithReplacedCode(t *testing.T) {
 		{"11", "/system.slice/docker-1.scope", "r-xp", library, "other/root", "pid"},
 		{"12", "/user.slice/user-1.slice/session-1.scope", "r-xp", library, "root", "pid"},
 		{"13", "/user.slice/user-1.slice/user@1.service/init.scope", "r-xp", library, "root", "pid"},
+		{"8", "/user.slice/user-2.slice/user@2.service/init.scope", "r-xp", library, "root", "pid"},
 		{"14", "/system.slice/volant-agent.service", "r-xp", library, "root", "pid"},
 		{"15", "/system.slice/data.service", "r--p", "/usr/lib/locale/locale-archive", "root", "pid"},
 		{"16", "/system.slice/jit.service", "r-xp", "/memfd:jit", "root", "pid"},
@@ -124,13 +125,14 @@ func TestOutdatedServicesAreThoseOfTheHostWithReplacedCode(t *testing.T) {
 			}
 		}
 	}
-	write(t, root, "proc/19/ended", "")
+	write(t, root, "proc/19/ended", "", "proc/8/comm", "(sd-pam)\n")
 	want := []updates.Service{
 		{Name: "app.service", File: "/srv/my app"},
 		{Name: "chroot.service", File: library},
 		{Name: "dbus.service", File: library, NeedsReboot: true},
 		{Name: "privatepids.service", File: library},
 		{Name: "systemd", File: library},
+		{Name: "user@1.service", File: library},
 		{Name: "user@1.service/sync.service", File: library},
 		{Name: "web@a.service", File: library},
 	}

@@ -21,6 +21,9 @@ import (
 // dbusTrue is a true boolean in dbus.Properties.
 const dbusTrue = "b:\x01\x00\x00\x00"
 
+// managerScope is the control group of a service manager's own processes.
+const managerScope = "init.scope"
+
 var (
 	// unrestartable are the units whose restart disconnects other services or ends sessions.
 	unrestartable = []string{"dbus.service", "dbus-broker.service", "gdm.service", "gdm3.service", "lightdm.service", "sddm.service"}
@@ -105,7 +108,17 @@ func serviceName(dir string, hasSystemd bool) (string, error) {
 		return strings.TrimSpace(name), err
 	}
 	groups, err := readHead(dir + "/cgroup")
-	return unitOf(groups), err
+	unit, ofUserManager := strings.CutSuffix(unitOf(groups), "/"+managerScope)
+	if !ofUserManager {
+		return unit, err
+	}
+
+	// The other process there is (sd-pam), which only waits to close the login session.
+	name, err := readHead(dir + "/comm")
+	if strings.TrimSpace(name) != "systemd" {
+		return "", err
+	}
+	return unit, nil
 }
 
 // unitOf returns the service in a process's list of control groups. That of a user has the form
@@ -124,6 +137,8 @@ func unitOf(groups string) string {
 		case part == "" || strings.HasSuffix(part, ".slice"):
 		case strings.HasPrefix(part, "user@"):
 			manager = part + "/"
+		case part == managerScope && manager != "":
+			return manager + part
 		case strings.HasSuffix(part, ".service") && !strings.HasPrefix(part, "volant-agent"):
 			return manager + part
 		default:
