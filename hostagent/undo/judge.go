@@ -32,6 +32,9 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, notReversed(cmp.Or(e.Note, "the agent cannot restore it"))
 	}
 	if e.Reversal == wire.ReversalNone {
+		if u.hasOldPackage(ctx, e) {
+			return e.Before, errUnchanged
+		}
 		return now, notReversed(e.Note)
 	}
 	if now, err = u.current(ctx, e); err != nil {
@@ -70,6 +73,16 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, err
 	}
 	return now, nil
+}
+
+// hasOldPackage reports whether a package that the run upgraded or removed has been installed in
+// its old version again.
+func (u *undoer) hasOldPackage(ctx context.Context, e *entry) bool {
+	if e.Kind != wire.ChangePackage || e.Unknown || !system.Installed(e.Before) {
+		return false
+	}
+	now, err := u.current(ctx, e)
+	return err == nil && now.Equal(e.Before)
 }
 
 // sameLink reports whether two states of an entry are links of one owner that differ only in how
