@@ -61,7 +61,27 @@ func (p *plan) addEvidence(ctx context.Context) {
 	p.addReferences()
 	addRenamed(ctx, p)
 	addUsedMemberships(p)
+	addReadOnlyFiles(p, unix.Access)
 	p.findServiceUsers(ctx)
+}
+
+// addReadOnlyFiles keeps the files on read-only file systems. If restoring one failed only by its
+// turn, the files that have to match it might already be restored.
+func addReadOnlyFiles(p *plan, access func(path string, mode uint32) error) {
+	mayRemount := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return it.Kind == wire.ChangeMount })
+	if mayRemount || p.host.Lockout {
+		return
+	}
+
+	for it := range p.undecided(wire.ChangeFile) {
+		path := it.Name
+		if it.Absent || it.Link {
+			path = filepath.Dir(path)
+		}
+		if errors.Is(access(path, unix.W_OK), unix.EROFS) {
+			it.Obstacle = &decide.Action{Status: wire.UndoFailed, Reason: "it is on a read-only file system"}
+		}
+	}
 }
 
 // undecided yields this store's items of a kind that would be restored, with their changes. It
