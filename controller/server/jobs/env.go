@@ -99,3 +99,15 @@ func FitsEnv(text string) bool { return len(text) <= MaxEnvValue && !strings.Con
 
 // SettableEnv reports whether a job may set a variable with this name.
 func SettableEnv(name string) bool { return envName.MatchString(name) && reservedEnv(name) == "" }
+
+// SecretNames returns the sorted names of the secrets in the job's variables and environment.
+func (j *Job) SecretNames() []string {
+	names := slices.Collect(maps.Values(j.Secrets))
+	for _, variable := range j.Env {
+		if variable.Secret != "" {
+			names = append(names, variable.Secret)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

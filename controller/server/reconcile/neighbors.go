@@ -3,7 +3,6 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,12 +26,7 @@ func otherOf(project string, j *jobs.Job, state converge.State, history revision
 		o.After = append(o.After, project+"/"+earlier.Value)
 	}
 	if len(history.Releases) == 0 && slices.Contains(j.Converge.Follow, model.FollowSecrets) {
-		o.UnreleasedSecrets = slices.Collect(maps.Values(j.Secrets))
-		for _, variable := range j.Env {
-			if variable.Secret != "" {
-				o.UnreleasedSecrets = append(o.UnreleasedSecrets, variable.Secret)
-			}
-		}
+		o.UnreleasedSecrets = j.SecretNames()
 	}
 	return o
 }

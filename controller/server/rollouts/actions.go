@@ -95,6 +95,11 @@ func (ro *Service) act(ctx context.Context, id int64, action model.PipelineActio
 	if action == model.PipelineSkip && reason == "" {
 		return model.Errorf("Enter a reason for skipping the gates. It is recorded in the audit log.")
 	}
+	if action == model.PipelineUndo {
+		if err := ro.refuseSplitSecret(ctx, q, p); err != nil {
+			return err
+		}
+	}
 
 	event := pipeline.Action{Action: action, User: user.Name, Reason: reason, Exact: exact}
 	if rules := ro.Requests.Conditions(q).Rules; rules != nil {

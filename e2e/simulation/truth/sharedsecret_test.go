@@ -182,3 +182,14 @@ func rotateWhileAgentIsDown(w *world) {
 	w.settle()
 	w.expectPassword(w.password, "web1")
 }
+
+func undoAfterRotation(w *world) {
+	w.push(web, good)
+	w.settle()
+	w.rotate()
+	w.settle()
+	w.expect(!w.undoLast(web), "the undo to be refused")
+	w.expect(w.rollBack(web), "the rollback to be accepted")
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2")
+}
