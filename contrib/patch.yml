@@ -504,22 +504,22 @@
 
     - name: Test the configuration of servers before they stop
       ansible.builtin.shell: |
-        # Fails if a running server would not start again with its configuration files.
+        # Fails if a running server rejects its configuration files, since it might not start again.
         PATH=$PATH:/usr/sbin:/sbin
         options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
         for unit in $UNITS; do
           pid=$(systemctl show -p MainPID --value "$unit")
           [ "${pid:-0}" != 0 ] || continue
           case $(cat "/proc/$pid/comm") in
-            nginx) nginx -t $(options '-[cp]') ;;
+            nginx) nginx -t $(options '-[cp]') -g "$(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.* -g (.*;).*/\1/p')" ;;
             haproxy) haproxy -c $(options -f) ;;
             apache2) apache2ctl -t $(options '-[df]') ;;
             httpd) httpd -t $(options '-[df]') ;;
             sshd) sshd -t $(options -f) ;;
-          esac || { echo "$unit would not start again. Repair it, or add it to patch_ignore_failed." >&2; exit 1; }
+          esac || { echo "$unit fails its configuration test. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
         done
       environment:
-        UNITS: "{{ (servers if reboots | bool else servers | intersect(restarts)) | difference(excused) | sort | join(' ') }}"
+        UNITS: "{{ (servers if reboots | bool else servers | intersect(restarts)) | sort | join(' ') }}"
       vars:
         servers: [nginx.service, haproxy.service, apache2.service, httpd.service, ssh.service, sshd.service]
       changed_when: false

@@ -89,7 +89,7 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 		for f in /usr/sbin/sshd /usr/lib/systemd/systemd; do cp $f $f.new; mv $f.new $f; done
 		echo 'Prot 22' >/etc/ssh/sshd_config.d/typo.conf`)
 	h.ask("outdated services", 0, "yes", "user@1000")
-	h.patch(2, "ssh.service would not start again")
+	h.patch(2, "ssh.service fails its configuration test", "-e", `{"patch_ignore_failed": ["ssh"]}`)
 	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
 	h.patch(0, "item=ssh.service")
 }
