@@ -24,7 +24,7 @@ func (k constantKind) Read(context.Context, string, io.Writer) (resource.State, 
 
 func TestUpgradeTakenBackByHand(t *testing.T) {
 	installed := func(version string) resource.State {
-		data, err := cbor.Marshal(map[string]string{"Status": "installed", "Version": version})
+		data, err := cbor.Marshal(struct{ Status, Version string }{"installed", version})
 		if err != nil {
 			t.Fatal(err)
 		}
