@@ -113,8 +113,11 @@ func term(ctx context.Context, patching *patchQuery, kind, name, op, want string
 
 // compared reports whether the host's value satisfies a comparison.
 func compared(have, op, want string, compare func(a, b string) int) bool {
-	// 6.1 matches 6.1.9, but not 6.10.
-	same := have == want || strings.HasPrefix(have, want) && want != "" && !packages.Alphanumeric(have[len(want)])
+	// 6.1 matches 6.1.9, but not 6.10 or 6.1~rc1. After a revision, a tilde marks a backport.
+	rest, hasPrefix := strings.CutPrefix(have, want)
+	prerelease := strings.HasPrefix(rest, "~") && !strings.Contains(want, "-")
+	extends := hasPrefix && want != "" && rest != "" && !packages.Alphanumeric(rest[0])
+	same := have == want || (extends && !prerelease)
 	switch op {
 	case "", "there":
 		return true
