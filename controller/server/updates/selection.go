@@ -95,6 +95,9 @@ func (f *Fleet) namesIn(j *Job, hosts []*Host) (names []string) {
 			if n.job.Project == j.Project && n.job.Inventory == j.Inventory {
 				names = append(names, n.name)
 			}
+			if n.job == j {
+				break // the rest are from older answers, which may precede a renaming
+			}
 		}
 	}
 	slices.SortFunc(names, runindex.CompareNames)

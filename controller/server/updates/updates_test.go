@@ -195,6 +195,17 @@ func TestAHostCountsOnceForEachMachine(t *testing.T) {
 	}
 }
 
+func TestARenamedHostIsRequestedOnce(t *testing.T) {
+	s := newSite(t)
+	s.ask("infra/audit", 5, on("m1", lacks("old", "1", "2", true)))
+	s.ask("infra/patch", 3, on("m1", lacks("new", "1", "2", true)))
+
+	got, err := s.HostsInNeed(t.Context(), "infra", "patch", updates.Selection{Package: "openssl"})
+	if !slices.Equal(got, []string{"new"}) {
+		t.Errorf("got the hosts %q (%v), want only the new name", got, err)
+	}
+}
+
 func TestNoSelectionMeansAllHosts(t *testing.T) {
 	s := newSite(t)
 	s.projects["infra"][0].Check = true
