@@ -78,7 +78,7 @@
         # Prints "running UNIT" and "stopped UNIT".
         [ -d /run/systemd/system ] || exit 0
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
-        services=$(systemctl show -p Id,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy '*.service') || exit
+        services=$(systemctl show -p Id,ActiveState,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy '*.service' '*.socket' '*.timer') || exit
         printf '%s\n' "$services" | awk -v RS= -F '\n' '{
           split("", unit)
           for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
@@ -86,8 +86,8 @@
           job = unit["Type"] == "oneshot" || unit["Transient"] == "yes"
           on_demand = unit["TriggeredBy"] != "" || unit["StopWhenUnneeded"] == "yes" || (unit["BusName"] != "" && !enabled)
           session = unit["Id"] ~ /^user@|getty[@.]|^volant-agent/
-          if (unit["SubState"] != "running" || job || on_demand || session) next
-          print "running", unit["Id"]
+          running = (unit["Id"] ~ /[.]service$/) ? (unit["SubState"] == "running") : (enabled && unit["ActiveState"] == "active")
+          if (running && !job && !on_demand && !session) print "running", unit["Id"]
         }' | sort
       register: units_before
       changed_when: false
@@ -507,21 +507,34 @@
         # Fails if a running server rejects its configuration files, since it might not start again.
         PATH=$PATH:/usr/sbin:/sbin
         options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
-        for unit in $UNITS; do
+        variables() {
+          systemctl show -p Environment --value "$unit" | xargs -r printf '%s\n'
+          systemctl show -p EnvironmentFiles --value "$unit" | sed 's/ (ignore_errors=.*//' |
+            xargs -r grep -hsE '^\s*\w+\s*=' | sed -E "s/^\s*(\w+)\s*=\s*/\1=/; s/\s+$//; s/^(\w+=)[\"'](.*)[\"']$/\1\2/"
+        }
+        as_unit() { variables | { while read -r variable; do export "$variable"; done; "$@"; }; }
+        [ -d /run/systemd/system ] || exit 0
+        set -f
+        for unit in $(systemctl show -p Id --value $SERVERS); do
+          [ "$REBOOTS" = yes ] || printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
           pid=$(systemctl show -p MainPID --value "$unit")
           [ "${pid:-0}" != 0 ] || continue
-          case $(cat "/proc/$pid/comm") in
-            nginx) nginx -t $(options '-[cp]') -g "$(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.* -g (.*;).*/\1/p')" ;;
-            haproxy) haproxy -c $(options -f) ;;
-            apache2) apache2ctl -t $(options '-[df]') ;;
-            httpd) httpd -t $(options '-[df]') ;;
-            sshd) sshd -t $(options -f) ;;
+          name=$(cat "/proc/$pid/comm")
+          program=$(readlink "/proc/$pid/exe" | sed 's/ (deleted)$//')
+          [ -x "$program" ] || program=$(command -v "$name") || continue
+          case $name in
+            nginx | openresty) as_unit "$program" -t $(options '-[cp]') -g "$(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.* -g (.*;).*/\1/p')" ;;
+            haproxy) as_unit "$program" -c $(options -f) ;;
+            apache2) as_unit apache2ctl -t $(options '-[dfD]') ;;
+            httpd) as_unit "$program" -t $(options '-[dfD]') ;;
+            sshd) as_unit "$program" -t $(options -f) ;;
+            php-fpm*) as_unit "$program" -t -R $(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.*master process \((.+)\).*/-y \1/p') ;;
           esac || { echo "$unit fails its configuration test. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
         done
       environment:
-        UNITS: "{{ (servers if reboots | bool else servers | intersect(restarts)) | sort | join(' ') }}"
-      vars:
-        servers: [nginx.service, haproxy.service, apache2.service, httpd.service, ssh.service, sshd.service]
+        SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service
+        RESTARTS: "{{ restarts | join(' ') }}"
+        REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"
       changed_when: false
       when: not ansible_check_mode
 
@@ -594,6 +607,7 @@
         if [ "$CHANGED" = yes ] || [ -n "$counts" ]; then sleep 5; fi
         list failed failed,auto-restart '*'
         list active running,activating,reloading '*.service'  # an init script stays active without its daemon
+        list active active --type=socket,timer
         restart_counts | grep -vxF "$counts" | sed -E 's/.*Id=([^ ]+).*/failed \1/'
       environment:
         CHANGED: "{{ 'yes' if found or [all_apt, security_apt, named_apt, all_dnf] | select('changed') | list else 'no' }}"

@@ -83,15 +83,21 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 }
 
 // wantRestartsOnlyWithValidConfiguration replaces sshd and the program of the service managers.
+// The test of a server outside PATH passes only with the variables of its unit.
 func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; systemctl start user@1000
+		cp /bin/dash /opt/php-fpm; echo 'B="c d"' >/etc/default/fpm
+		printf '[Service]\nType=exec\nEnvironment="A=a b"\nEnvironmentFile=/etc/default/fpm\nExecStart=/opt/php-fpm -c "sleep infinity; :"\n' >/etc/systemd/system/php-fpm.service
+		systemctl start php-fpm; rm /opt/php-fpm
+		printf '#!/bin/sh\n[ $1 = -t ] || exec sleep infinity\n[ "$A $B" = "a b c d" ] && touch /run/tested\n' >/opt/php-fpm; chmod +x /opt/php-fpm
 		for f in /usr/sbin/sshd /usr/lib/systemd/systemd; do cp $f $f.new; mv $f.new $f; done
 		echo 'Prot 22' >/etc/ssh/sshd_config.d/typo.conf`)
 	h.ask("outdated services", 0, "yes", "user@1000")
 	h.patch(2, "ssh.service fails its configuration test", "-e", `{"patch_ignore_failed": ["ssh"]}`)
 	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
 	h.patch(0, "item=ssh.service")
+	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm")
 }
 
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
@@ -162,7 +168,8 @@ func (h patchedHost) wantTimeoutToSparePackageManager(repository *harness.Reposi
 }
 
 // wantBrokenServicesToFailPatch installs an update after which one service crashes repeatedly and
-// one exits. Two others end as well, as a job and a socket-activated service may.
+// one exits. Two others end as well, as a job and a socket-activated service may. An enabled
+// socket must not stop.
 func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repository) {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /etc/systemd/system
@@ -171,11 +178,13 @@ func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repositor
 			printf '[Service]\nExecStart=/bin/sh /opt/%s\nRestart=on-failure\n' $name >$name.service
 		done
 		printf '[Socket]\nListenStream=/run/activated\n' >activated.socket
+		printf '[Socket]\nListenStream=/run/port\nAccept=yes\n[Install]\nWantedBy=sockets.target\n' >port.socket
+		systemctl enable --now port.socket
 		systemctl start activated.socket; systemctl start crashes exits activated; systemd-run -u job sleep infinity`)
 	repository.Publish(harness.Package{Name: "daemon", Version: "3", Script: `cp /usr/bin/false /opt/new && mv /opt/new /opt/daemon
-		echo 'sleep 2; exit 1' >/opt/crashes; echo >/opt/exits; systemctl restart crashes exits; systemctl stop activated job`})
-	h.patch(2, "Failed or restarting: crashes.service, daemon.service. Stopped: exits.service.", "-e", `{"patch_packages": ["daemon"]}`)
-	h.MustExec("h1", "systemctl stop crashes; systemctl reset-failed crashes; true")
+		echo 'sleep 2; exit 1' >/opt/crashes; echo >/opt/exits; systemctl restart crashes exits; systemctl stop activated job port.socket`})
+	h.patch(2, "Failed or restarting: crashes.service, daemon.service. Stopped: exits.service, port.socket.", "-e", `{"patch_packages": ["daemon"]}`)
+	h.MustExec("h1", "systemctl start port.socket; systemctl stop crashes; systemctl reset-failed crashes; true")
 }
 
 // wantContinueToFinishInstallation applies a plan of two upgrades, one of whose scripts fails until
