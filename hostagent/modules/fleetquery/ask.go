@@ -111,13 +111,23 @@ func term(ctx context.Context, patching *patchQuery, kind, name, op, want string
 	return termResult{}, unknown("this agent does not support queries about a %s", kind)
 }
 
+// isPrerelease reports whether the end of a version marks a prerelease. A tilde alone does not,
+// since backports and repacked sources have one too.
+func isPrerelease(suffix string) bool {
+	for _, mark := range []string{"~alpha", "~beta", "~dev", "~git", "~pre", "~rc"} {
+		if strings.HasPrefix(strings.ToLower(suffix), mark) {
+			return true
+		}
+	}
+	return false
+}
+
 // compared reports whether the host's value satisfies a comparison.
 func compared(have, op, want string, compare func(a, b string) int) bool {
-	// 6.1 matches 6.1.9, but not 6.10 or 6.1~rc1. After a revision, a tilde marks a backport.
+	// 6.1 matches 6.1.9, but not 6.10 or 6.1~rc1.
 	rest, hasPrefix := strings.CutPrefix(have, want)
-	prerelease := strings.HasPrefix(rest, "~") && !strings.Contains(want, "-")
 	extends := hasPrefix && want != "" && rest != "" && !packages.Alphanumeric(rest[0])
-	same := have == want || (extends && !prerelease)
+	same := have == want || (extends && !isPrerelease(rest))
 	switch op {
 	case "", "there":
 		return true
