@@ -19,7 +19,6 @@ import (
 // convergenceStatus is the least status that a job has on a host. It is "" if the host does not
 // lack the released revision.
 func convergenceStatus(c model.Convergence) model.HostStatus {
-	excludedAfterRun := c.Unselected && c.Replaced && c.Run != "" // only its revision was dropped
 	switch {
 	case c.State == model.ConvergenceFailed:
 		return model.HostFailed
@@ -27,7 +26,7 @@ func convergenceStatus(c model.Convergence) model.HostStatus {
 		return ""
 	case c.Doubtful:
 		return model.HostUnknown
-	case c.New && !excludedAfterRun:
+	case c.New:
 		return model.HostNew
 	}
 	return model.HostPending
