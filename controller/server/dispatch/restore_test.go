@@ -137,5 +137,8 @@ func TestReleaseWithoutItsCommitIsNotConfirmed(t *testing.T) {
 		}
 		storetest.Exec(t, e.DB, replace, lost, commit)
 		must(t, e.Reconciler.ConfirmRelease(ana, "infra", "site", ""))
+		if err := e.Reconciler.ConfirmRelease(ana, "infra", "site", ""); err != nil {
+			t.Errorf("expected success for a release that is already confirmed, got %v", err)
+		}
 	})
 }

@@ -43,8 +43,11 @@ func (rc *Service) ConfirmRelease(ctx context.Context, project, job, reason stri
 		if err != nil {
 			return err
 		}
-		if !restore.AwaitsConfirmation() {
-			return model.Conflict("The release of this job does not await confirmation.")
+		if restore.At.IsZero() {
+			return model.Conflict("The database was not restored, so no release awaits confirmation.")
+		}
+		if restore.Confirmed { // such as by a user's run of the job
+			return nil
 		}
 		if lost != "" {
 			return model.Conflict("The commit " + model.ShortCommit(lost) + " of the release is not available, so no host can converge to it. " +
