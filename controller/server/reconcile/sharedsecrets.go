@@ -23,6 +23,8 @@ type secretUse struct {
 	// applied has the values that some host is known to have.
 	applied  map[secretValue]bool
 	progress map[string]secretProgress // by secret
+	// unreachable has the hosts whose only obstacle is that their last run did not reach them.
+	unreachable map[string]converge.FollowObstacle
 }
 
 // secretValue has no digest for a host whose run has ended before it read the secret.
@@ -37,6 +39,7 @@ type valueUse struct {
 
 func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.FollowObstacle) secretUse {
 	use := secretUse{values: map[secretValue]valueUse{}, applied: map[secretValue]bool{}, progress: map[string]secretProgress{}}
+	use.unreachable = map[string]converge.FollowObstacle{}
 	for _, w := range e.job.Windows {
 		use.windows = append(use.windows, w.Value.String())
 	}
@@ -56,15 +59,28 @@ func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.Fol
 			if !hasValue && !applied.Incomplete {
 				continue
 			}
-			if value.digest == "" { // its run is in progress, or was interrupted
-				value.digest = e.memory.kept[name]
+
+			// A run that is in progress, or has failed, may have left the host with the shared value.
+			kept := e.memory.kept[name]
+			mayHaveKept := applied.Incomplete && !applied.Repeats && kept != ""
+			if value.digest == "" || mayHaveKept {
+				value.digest = kept
+			}
+
+			// Once the job has begun to follow, waiting would lock out the hosts that it has reached.
+			obstacle := obstacles[host]
+			isUnreachable := !row.Enrolled && e.results[host].Status == model.HostUnreachable
+			jobKeepsValue := hasValue && value.digest == kept
+			if obstacle.Why == "" && isUnreachable && jobKeepsValue {
+				obstacle = converge.FollowObstacle{Job: f.Project + "/" + f.Job, Host: host, Why: converge.WhyUnreachable}
+				use.unreachable[host] = obstacle
 			}
 
 			v := use.values[value]
-			v.requested = v.requested || (hasValue && !applied.Repeats)
-			v.obstacle = longerObstacle(v.obstacle, obstacles[host])
+			v.requested = v.requested || (hasValue && !applied.Repeats && !applied.Incomplete)
+			v.obstacle = longerObstacle(v.obstacle, obstacle)
 			use.values[value] = v
-			e.noteProgress(use, f, host, value, obstacles[host].Why != "")
+			e.noteProgress(use, f, host, value, obstacle.Why != "")
 		}
 	}
 	return use
@@ -103,7 +119,10 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 		}
 	}
 
-	e.followWithKept(*f, s.awaitSharedSecrets(*f, e.now.Secrets, obstacles))
+	// Unreachable hosts do not wait: only a run, which gets the kept values, shows their return.
+	own := maps.Clone(obstacles)
+	maps.Copy(own, e.memory.secretUse.unreachable)
+	e.followWithKept(*f, s.awaitSharedSecrets(*f, e.now.Secrets, own))
 	s.awaitUnkept(e, f)
 	s.reportSplitSecrets(*f, e.now.Secrets, obstacles)
 	return nil

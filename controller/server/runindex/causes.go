@@ -142,7 +142,8 @@ func showsCause(r *store.HostJob) bool {
 func (x *indexer) keepCauses(ctx context.Context) error {
 	var cleared []string
 	for host, r := range x.results {
-		if r.Status == model.HostInSync && x.before[r.Host].Status == model.HostPending {
+		before := x.before[r.Host].Status
+		if r.Status == model.HostInSync && (before == model.HostPending || before == model.HostUnreachable) {
 			cleared = append(cleared, host)
 		}
 	}

@@ -91,6 +91,8 @@ var scripts = []struct {
 	{"failed run for a shared secret", sharedSecret, failToFollowSecret},
 	{"shared secret while the earlier job's host is offline", sharedSecret, rotateWithoutEarlierJob},
 	{"shared secret while the later job's host is offline", sharedSecret, rotateWhileAgentIsDown},
+	{"shared secret while a host is unreachable", rules{dynamic: true, follow: followAll, shared: true}, rotateWhileUnreachable},
+	{"failed canary while a shared secret waits", sharedSecret, failCanaryWhileSecretWaits},
 	{"undo after the rotation of a shared secret", sharedSecret, undoAfterRotation},
 	{"changes that the server has stored", rules{enrolled: true}, func(w *world) {
 		w.settle()

@@ -193,3 +193,39 @@ func undoAfterRotation(w *world) {
 	w.settle()
 	w.expectPassword(w.password, "web1", "web2")
 }
+
+func rotateWhileUnreachable(w *world) {
+	w.settle()
+	shared := w.password
+	w.setOnline("web2", false)
+	w.check(web)
+	w.settle()
+	w.rotate()
+	w.settle()
+	w.expectPassword(shared, "web1", "web2")
+	w.expect(strings.Contains(w.why(lb, "lb1"), "unreachable"), "lb1 to wait with the reason")
+	w.setOnline("web2", true)
+	w.await("web2 to follow", func() bool { return w.machines["web2"].files[web][secret] == w.password })
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2")
+}
+
+func failCanaryWhileSecretWaits(w *world) {
+	shared := w.password
+	w.holdWeb()
+	w.rotate()
+	w.settle()
+	w.machines["web1"].reloadFails = true
+	w.push(web, good)
+	w.settle()
+	w.expectRollout(model.PipelineHalted)
+	w.act(w.last(web), model.PipelineCancel)
+	w.settle()
+	w.expect(w.machines["lb1"].files[lb][secret] == shared, "lb1 to keep the shared value")
+	w.expect(w.machines["web2"].files[web][secret] == shared, "web2 to keep the shared value")
+
+	w.machines["web1"].reloadFails = false
+	w.push(web, good)
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2")
+}
