@@ -52,10 +52,14 @@ func (s *Server) countRevisions(ctx context.Context, project, job string) (count
 		return nil, err
 	}
 
+	counted := map[string]bool{} // a host may have parts of several rejected revisions
 	for _, r := range history.Revisions {
 		count := metrics.Revision{Project: project, Job: job, ID: r.ID, Commit: r.Content.Commit, Status: string(r.Status), Hosts: len(r.Hosts)}
 		for _, host := range r.Hosts {
-			if history.RunsRejected(host) {
+			isLatest := history.Hosts[host].Revision == r.ID // only rejected revisions list other hosts
+			hasRejected := !isLatest || history.RunsRejected(host)
+			if hasRejected && !counted[host] {
+				counted[host] = true
 				count.Rejected++
 			}
 		}

@@ -327,7 +327,8 @@ func (d *decider) lacks(c model.Convergence) bool {
 	// a repair has repeated what a user has applied since.
 	converged := c.HasRelease() && c.Revision == released.ID
 	repairedSince := applied.Repeats && applied.Request > released.Request
-	if converged && (hasRelease || repairedSince) {
+	hasTagsSince := applied.PartOf == released.ID && applied.Request > released.Request
+	if converged && (hasRelease || repairedSince || hasTagsSince) {
 		return false
 	}
 

@@ -130,6 +130,11 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		return assessment{cause: runindex.Cause{Text: r.Cause, Status: model.HostFailed}}
 	case e.history.RunsRejected(host):
 		return assessment{cause: runindex.Cause{Text: runindex.CauseRejected, Status: model.HostPending}}
+	case e.keepsRejectedAfterTags(host):
+		return assessment{
+			cause: runindex.Cause{Text: runindex.CauseRejected, Status: model.HostPending},
+			doubt: converge.Doubt{Cause: runindex.CauseRejected + ".", Wait: waitTagged},
+		}
 	case e.hasReturned(host):
 		a := unknown(causeReturned)
 		a.check = true
@@ -148,17 +153,24 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host))
 	}
 	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
-		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: "Run the job without tags, or roll it back."}
+		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: waitTagged}
 	}
 	return a
 }
 
-// awaitsRunWithoutTags reports whether a host has pending changes after a run with some tasks of
+// keepsRejectedAfterTags reports whether a run with tags has replaced only a part of a rejected
+// revision on a host.
+func (e *evidence) keepsRejectedAfterTags(host string) bool {
+	return e.history.Hosts[host].PartOf != "" && len(e.history.EarlierRejected(host)) > 0
+}
+
+// awaitsRunWithoutTags reports whether a host is pending or unknown after a run with some tasks of
 // another revision than the released one.
 func (e *evidence) awaitsRunWithoutTags(host string) bool {
 	applied, released := e.history.Hosts[host], e.history.Released
 	hasOtherPart := applied.PartOf != "" && released != nil && !applied.Of(released.ID)
-	return hasOtherPart && e.results[host].Found() == model.HostPending
+	found := e.results[host].Found()
+	return hasOtherPart && (found == model.HostPending || found == model.HostUnknown)
 }
 
 // unevaluatedOf returns runindex.CauseUnevaluated if a host still has it, or zero. A plan that has
@@ -339,6 +351,7 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 }
 
 const (
+	waitTagged  = "Run the job without tags, or roll it back."
 	waitOrder   = "Another order alone is not followed. Run the job, or sort the group where it is read."
 	waitHandler = "A revision that notifies the handler also applies it."
 )

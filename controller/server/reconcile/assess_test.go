@@ -29,6 +29,14 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		}
 	}
 
+	hasTagsOnRejected := func(e *evidence) {
+		e.history = revision.Derive([]revision.Event{
+			release,
+			{Request: 2, Revision: "b", Verdict: revision.Rejected, Applied: []string{"h"}},
+			{Request: 3, Revision: "tagged", PartOf: "a", Applied: []string{"h"}},
+		})
+	}
+
 	for name, c := range map[string]struct {
 		edit   func(*evidence)
 		status model.HostStatus
@@ -43,6 +51,7 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		"a stop of a newer one":      {failsWith("b", model.HostUnknown), "", "The host may have a part of another revision, whose run or undo is incomplete."},
 		"a failure of the release":   {failsWith("a", model.HostFailed), "", ""},
 		"tags of a newer one":        {hasPartOf("b"), "", causeTagged + "."},
+		"tags on a rejected one":     {hasTagsOnRejected, model.HostPending, "The host runs a rejected revision."},
 		"tags of the release":        {hasPartOf("a"), "", ""},
 		"a rebuild that a job found": {func(e *evidence) { e.results["h"] = store.HostResult{Run: "1", Started: ran, Rebuilt: later} }, model.HostNew, ""},
 	} {

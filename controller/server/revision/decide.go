@@ -105,7 +105,8 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	const remedy = " Run the job on this host to make remediation possible."
 	releasedSinceGate := h.Released != nil && h.Released.Request >= f.Unchanged
 	repairsWave := f.Trigger == Drift && a.Rollout != 0
-	leftByRollback := h.ReleaseUnfinished && (applied.rejected() || (a.Incomplete && !a.Repeats))
+	hasRejected := applied.rejected() || (a.PartOf != "" && len(h.EarlierRejected(f.Host)) > 0)
+	leftByRollback := h.ReleaseUnfinished && (hasRejected || (a.Incomplete && !a.Repeats))
 
 	switch {
 	case f.Hold != nil && f.Hold.ByRollback():
@@ -157,6 +158,10 @@ func (h History) Lacks(host string) bool {
 		return false
 	case a.Revision == h.Released.ID:
 		return a.Incomplete || h.MissedRelease(host)
+	case a.PartOf == h.Released.ID && a.Request > h.Released.Request: // some of its tasks are not enough
+		untagged, known := h.lastWithoutTags(host)
+		h.Hosts = map[string]Applied{host: untagged}
+		return !known || h.Lacks(host)
 	case a.Repeats: // its request does not say how old the revision is
 		r := h.ByID(a.Revision)
 		return r.Status == Superseded || r.Request < h.Released.Request

@@ -14,7 +14,7 @@ const maxFullRuns = 200
 
 // Derive returns the revisions that events lead to. They are in the order in which they happened.
 func Derive(events []Event) History {
-	h := History{Hosts: map[string]Applied{}, FullRuns: map[string][]string{}}
+	h := History{Hosts: map[string]Applied{}, Earlier: map[string][]Applied{}, FullRuns: map[string][]string{}}
 	byID := map[string]*Revision{}
 	wasReleased := map[*Revision]bool{}
 	events = slices.Clone(events)
@@ -64,6 +64,7 @@ func Derive(events []Event) History {
 	}
 	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !r.listed() })
 	sortLatestFirst(h.Revisions)
+	h.trimEarlier(byID)
 	h.keep(events, byID)
 	return h
 }
@@ -90,7 +91,7 @@ func (h *History) apply(e Event, r *Revision) {
 	a := Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Open: e.Open, Started: e.Started, Repeats: e.Repeats, PartOf: e.PartOf}
 	for i, host := range slices.Concat(e.Applied, e.Incomplete) {
 		a.Incomplete = i >= len(e.Applied)
-		h.Hosts[host] = a
+		h.setApplied(host, a)
 	}
 }
 
@@ -121,7 +122,7 @@ func (h *History) keep(events []Event, byID map[string]*Revision) {
 			e.Verdict = ""
 		}
 
-		e.Remove(func(host string) bool { return h.Hosts[host].Request != e.Request })
+		e.Remove(func(host string) bool { return !h.hasRunOf(host, e.Request) })
 		hasHosts := len(e.Applied)+len(e.Incomplete) > 0
 		repeated[r] = repeated[r] || (e.Repeats && hasHosts)
 		mayMatter := hasHosts || keptRelease || repeated[r]

@@ -25,6 +25,13 @@ func TestStoredEventsGiveTheSameHistory(t *testing.T) {
 			e.Rollback = seed%2 == 0 && r.IntN(4) == 0
 			e.Unfinished = e.Rollback && e.Verdict == Released && r.IntN(2) == 0
 			e.Applied = []string{"a", "b", "c"}[r.IntN(2) : 1+r.IntN(3)]
+			if seed%3 == 0 && r.IntN(2) == 0 {
+				e.Applied, e.Incomplete = nil, e.Applied
+			}
+			if seed%5 == 0 && e.Verdict == "" {
+				e.PartOf = e.Revision
+				e.Revision += " with tags"
+			}
 			events = append(events, e)
 		}
 		want := Derive(events)
@@ -200,5 +207,19 @@ func TestIDIsStable(t *testing.T) {
 	s := model.RunSpec{Content: model.Content{Commit: "2dd103ed"}, Definition: &model.Definition{Vars: map[string]json.RawMessage{"a": []byte("1")}}}
 	if got, want := ID(s), "b1bc7ed0a7f0"; got != want {
 		t.Errorf("expected %s, got %s", want, got)
+	}
+}
+
+func TestRunWithTagsDoesNotGiveAHostTheRelease(t *testing.T) {
+	history := Derive(Derive([]Event{
+		{Request: 1, Revision: "old", Verdict: Released, Applied: []string{"behind"}},
+		{Request: 2, Revision: "good", Verdict: Released, Applied: []string{"current", "canary"}},
+		{Request: 3, Revision: "bad", Verdict: Rejected, Gate: true, Applied: []string{"canary"}},
+		{Request: 4, Revision: "tagged", PartOf: "good", Applied: []string{"behind", "current", "canary", "new"}},
+	}).Events)
+	for host, want := range map[string]bool{"behind": true, "canary": true, "new": true, "current": false} {
+		if got := history.Lacks(host); got != want {
+			t.Errorf("%s: expected Lacks to be %t, got %t", host, want, got)
+		}
 	}
 }

@@ -19,8 +19,8 @@ type revisionReader struct {
 	sets     map[int64]map[int]string     // names of hosts, by set and place
 	reversed map[string]map[string]string // results of undos, by run and host
 	undos    map[string][]string          // the runs of those undos, by the run that they reverse
-	// settled has the hosts that a later event has, and settledSets the sets that have only such
-	// hosts.
+	// settled has the hosts that a later run without tags has completed, and settledSets the sets
+	// that have only such hosts.
 	settled     map[string]bool
 	settledSets map[int64]bool
 	hasStages   map[int64]bool // by pipeline
@@ -54,6 +54,7 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 		for _, host := range v.Hosts {
 			r.reversed[v.Target][host] = v.State
 		}
+		r.noteRedone(v)
 		if !v.Lockout && !slices.Contains(r.undos[v.Target], v.Run) {
 			r.undos[v.Target] = append(r.undos[v.Target], v.Run)
 		}
@@ -64,6 +65,45 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 		}
 	}
 	return r
+}
+
+// noteRedone handles the reversal of an undo or of a lockout revert, which brings back changes of
+// the original run.
+func (r *revisionReader) noteRedone(v model.Reversal) {
+	for run, states := range r.reversed {
+		if v.Target != run+model.RevertSuffix && !slices.Contains(r.undos[run], v.Target) {
+			continue
+		}
+		for _, host := range v.Hosts {
+			if states[host] != "" {
+				states[host] = string(record.HostPartlyUndone)
+			}
+		}
+	}
+}
+
+// hasReversal reports whether a run, or one that it has repeated, was reversed on a host at least
+// in part.
+func (r *revisionReader) hasReversal(run, host string) bool {
+	byUndo := func(earlier string) bool {
+		state := r.reversed[earlier][host]
+		return state != "" && state != string(record.LockoutReverted)
+	}
+	return r.reversed[run][host] != "" || slices.ContainsFunc(r.repeats[run], byUndo)
+}
+
+// markReversed updates the hosts of a stored event, which may be older than an undo.
+func (r *revisionReader) markReversed(e *revision.Event) {
+	applied := e.Applied
+	e.Applied = nil
+	e.Incomplete = slices.Clone(e.Incomplete)
+	for _, host := range applied {
+		if r.hasReversal(e.Run, host) {
+			e.Incomplete = append(e.Incomplete, host)
+		} else {
+			e.Applied = append(e.Applied, host)
+		}
+	}
 }
 
 // undone reports whether a run was fully reversed on a host.
@@ -95,6 +135,7 @@ func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest,
 				return nil, err
 			}
 		}
+		r.markReversed(&e)
 		byKey[keyOf(e)] = e
 	}
 
@@ -356,8 +397,8 @@ func (r *revisionReader) undoneAsAWhole(ctx context.Context, run *store.IndexedR
 	return false, nil
 }
 
-// addHosts adds the hosts on which a run is the latest one. A plan counts for those that need no
-// change.
+// addHosts adds the hosts on which no later run has fully replaced a run. A plan counts for those
+// that need no change.
 func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *store.IndexedRun, isPlan bool) error {
 	if r.settledSets[run.HostSet] {
 		return nil
@@ -366,23 +407,33 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 	if err != nil {
 		return err
 	}
+	var lost map[int]bool
+	if !isPlan && !e.Repeats { // convergence and remediation retry such hosts
+		if lost, err = lostPlaces(ctx, r.db, run); err != nil {
+			return err
+		}
+	}
+
 	names, err := r.namesOf(ctx, run)
 	interrupted := !ranToItsEnd(run) && !isPlan
 	r.settledSets[run.HostSet] = true
 	for place, outcome := range run.Outcomes.All {
 		host := names[place]
+		missed := outcome == record.Unreachable && !lost[place]
+		endedEarly := outcome == record.Failed || interrupted || stopped[place] || lost[place]
 		switch {
 		case r.settled[host]:
 			continue
-		case r.undone(run.ID, host) || outcome == record.Unreachable || (isPlan && outcome != record.OK):
-			r.settledSets[run.HostSet] = false
-			continue
-		case outcome == record.Failed || r.reversed[run.ID][host] != "" || interrupted || stopped[place]:
+		case r.undone(run.ID, host) || missed || (isPlan && outcome != record.OK):
+		case endedEarly || r.hasReversal(run.ID, host):
 			e.Incomplete = append(e.Incomplete, host)
 		default:
 			e.Applied = append(e.Applied, host)
+			r.settled[host] = e.PartOf == ""
 		}
-		r.settled[host] = true
+		if !r.settled[host] {
+			r.settledSets[run.HostSet] = false
+		}
 	}
 	return err
 }

@@ -103,7 +103,8 @@ func sameEvent(a, b revision.Event) bool {
 	return a.Request == b.Request && sameVerdict && a.Rollout == b.Rollout && a.Open == b.Open && sameHosts
 }
 
-// PresentRevisions is Revisions for display: no revision lists a host that has departed.
+// PresentRevisions is Revisions for display: no revision lists a host that has departed, and a
+// rejected one also lists the hosts that may still have a part of it.
 func (h *History) PresentRevisions(ctx context.Context, project, job string) (revision.History, error) {
 	history, err := h.Revisions(ctx, project, job)
 	if err != nil || len(history.Hosts) == 0 {
@@ -118,10 +119,19 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 	for _, c := range rows {
 		departed[c.Host] = c.State == model.ConvergenceDeparted
 	}
+	for host := range history.Earlier {
+		for _, r := range history.EarlierRejected(host) {
+			r.Hosts = append(r.Hosts, host)
+			r.Incomplete = append(r.Incomplete, host)
+		}
+	}
+
 	hasDeparted := func(host string) bool { return departed[host] }
 	for _, r := range history.Revisions {
 		r.Hosts = slices.DeleteFunc(r.Hosts, hasDeparted)
 		r.Incomplete = slices.DeleteFunc(r.Incomplete, hasDeparted)
+		slices.Sort(r.Hosts)
+		slices.Sort(r.Incomplete)
 	}
 	return history, err
 }

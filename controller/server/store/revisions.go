@@ -134,6 +134,20 @@ func (r Reader) FindingHosts(ctx context.Context, run, task string) (hosts map[i
 	if members == "" || err != nil {
 		return nil, "", err
 	}
-	hosts, err = selectMap[int, int](ctx, r, "SELECT s.place, s.host FROM set_hosts s JOIN runs r ON r.host_set = s.host_set WHERE r.id = $1", run)
+	hosts, err = hostsByPlace(ctx, r, run)
 	return hosts, members, err
+}
+
+// ChangedHosts is FindingHosts for all findings of a run that are changes.
+func (r Reader) ChangedHosts(ctx context.Context, run string) (hosts map[int]int, members []string, err error) {
+	members, err = selectAll(ctx, r, scanValue[string], "SELECT DISTINCT members FROM findings WHERE run = $1 AND state = 'changed'", run)
+	if len(members) == 0 || err != nil {
+		return nil, nil, err
+	}
+	hosts, err = hostsByPlace(ctx, r, run)
+	return hosts, members, err
+}
+
+func hostsByPlace(ctx context.Context, r Reader, run string) (map[int]int, error) {
+	return selectMap[int, int](ctx, r, "SELECT s.place, s.host FROM set_hosts s JOIN runs r ON r.host_set = s.host_set WHERE r.id = $1", run)
 }
