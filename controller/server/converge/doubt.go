@@ -86,7 +86,7 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 
 const adviceOffline = "Wait for its return, remove it, or run the jobs that share the secret."
 
-// WhyUnreachable is the FollowObstacle of a host that is not enrolled, and that its last run missed.
+// WhyUnreachable is the FollowObstacle of a host that its last run has missed over SSH.
 const WhyUnreachable = "The host is unreachable. " + adviceOffline
 
 // FollowObstacle is why a host of a job would not get a changed secret now.

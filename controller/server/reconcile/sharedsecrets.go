@@ -60,14 +60,14 @@ func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.Fol
 				continue
 			}
 
-			// A run that is in progress, or has failed, may have left the host with the shared value.
+			// An unfinished or failed run may have left the host with the shared value.
 			kept := e.memory.kept[name]
 			mayHaveKept := applied.Incomplete && !applied.Repeats && kept != ""
 			if value.digest == "" || mayHaveKept {
 				value.digest = kept
 			}
 
-			// Once the job has begun to follow, waiting would lock out the hosts that it has reached.
+			// Once the job follows, waiting would lock out the hosts that it has reached.
 			obstacle := obstacles[host]
 			isUnreachable := !row.Enrolled && e.results[host].Status == model.HostUnreachable
 			jobKeepsValue := hasValue && value.digest == kept

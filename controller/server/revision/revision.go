@@ -185,7 +185,7 @@ type History struct {
 	// not a host runs them. The first is Released. A release that was undone does not count.
 	Releases []Release
 	Hosts    map[string]Applied
-	// Earlier has, by host, the runs that later ones have replaced only in part, the earliest first:
+	// Earlier has, by host, the runs that later ones have replaced only in part, oldest first:
 	// the last one of the released and of each rejected revision, and the last one without tags.
 	Earlier map[string][]Applied
 	// FullRuns has, for the released revision and those that hosts run, the runs since its latest
