@@ -212,9 +212,15 @@ func rotateWhileUnreachable(w *world) {
 
 func failCanaryWhileSecretWaits(w *world) {
 	shared := w.password
-	w.holdWeb()
+	w.push(web, good)
+	w.await("the canary to get the version", func() bool { return w.machines["web1"].files[web].version() == w.head[web] })
+	w.wait(time.Second)
+	w.act(w.last(web), model.PipelineCancel)
+	w.finishRequests()
 	w.rotate()
 	w.settle()
+	w.expectPassword(shared, "web1", "web2")
+
 	w.machines["web1"].reloadFails = true
 	w.push(web, good)
 	w.settle()
