@@ -287,3 +287,18 @@ func TestParseProbe(t *testing.T) {
 		}
 	}
 }
+
+func TestNoInstallLeavesNoProgram(t *testing.T) {
+	l := newLab(t, "process", 1)
+	c := dial(t, l.options("h1"))
+	e := Enrolment{Controller: make([]byte, ed25519.PublicKeySize), Transient: enrol.TransientAbsent, NoInstall: true}
+	_, stream, err := c.Transient(t.Context(), selfBinaries(), e)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = stream.Close() // also closes c
+	c = dial(t, l.options("h1"))
+	if _, err := c.Agent(t.Context(), "status"); !errors.Is(err, ErrNoAgent) {
+		t.Errorf("expected no agent, got %v", err)
+	}
+}

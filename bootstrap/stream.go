@@ -33,11 +33,13 @@ func (c *Client) Bridge(ctx context.Context, home string) (io.ReadWriteCloser, e
 }
 
 // Transient implements Session. With enrol.TransientAlways it takes two channels, the probe and
-// startPrivate. Otherwise the program and its cache stay for the resident agent to come:
+// startPrivate. Otherwise, except with NoInstall, the program and its cache stay for the resident
+// agent to come:
 //
 //	the agent's program is there, or none is   two channels: probe and upload, then the agent
 //	another one is                             three: probe, upload, the agent
 func (c *Client) Transient(ctx context.Context, bins Binaries, e Enrolment) (info AgentInfo, rw io.ReadWriteCloser, err error) {
+	e.RootCopyOnly = e.RootCopyOnly || e.NoInstall
 	err = c.place(ctx, bins, e, func(skip []string) (err error) {
 		info, rw, err = c.transient(ctx, bins, e, skip)
 		return err
@@ -64,7 +66,7 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 		return info, nil, hostError(KindConfig, err, "encoding the enrollment: %v", err)
 	}
 	private, install := e.Transient == enrol.TransientAlways, uploadOnly
-	if private {
+	if private || e.NoInstall {
 		install = ""
 	}
 	p, _, err := c.probe(ctx, bins, request, ":", install, skip)
@@ -72,8 +74,11 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 		return info, nil, err
 	}
 	info.Python = p.python
+	if e.NoInstall && !p.installed {
+		private = true
+	}
 	if p.found != "" { // its program is replaced only by an upgrade
-		if !private && c.serves(ctx, p.home) {
+		if e.Transient == enrol.TransientAbsent && c.serves(ctx, p.home) {
 			return info, nil, errOtherAgentServes
 		}
 		private = true

@@ -192,7 +192,9 @@ func (l *hostLink) wasUp() bool {
 // choose remembers a fallback. It warns once per run for each kind of cause.
 func (f *Fleet) choose(key linkKey, t *Target, to Fallback, kind bootstrap.Kind, cause error) {
 	c := &Choice{To: to, Cause: strings.Join(strings.Fields(cause.Error()), " "), Release: f.cfg.Version, Time: time.Now().UTC()}
-	c.WithoutBecome = errors.Is(cause, bootstrap.ErrBecome) || t.Enrol.AsRoot == nil && (kind == bootstrap.KindHome || kind == bootstrap.KindDiskFull)
+	lacksDirectory := kind == bootstrap.KindHome || kind == bootstrap.KindDiskFull
+	rootNotTried := t.Enrol.AsRoot == nil || f.cfg.NoInstall
+	c.WithoutBecome = errors.Is(cause, bootstrap.ErrBecome) || (rootNotTried && lacksDirectory)
 	f.choices.byKey.Store(key, c)
 	f.choices.exist.Store(true)
 	if err := f.pins.saveChoice(key, c); err != nil {

@@ -49,6 +49,7 @@ type Config struct {
 	MaxDials  int                // QUIC handshakes at once; 0: 64
 	MaxResult uint64             // bytes of one result; 0: 64 MiB
 	MaxFile   uint64             // bytes of one staged file; 0: no limit
+	NoInstall bool               // see enrol.Request
 	// Run and SessionKey name the session on every agent and seal what waits
 	// there; zero: random ones. A run that is resumed has those it began with.
 	Run        wire.RunID

@@ -168,6 +168,7 @@ func (d *dialer) transient(ctx context.Context) (*conn, error) {
 	}
 	e := d.enrolment()
 	e.Transient = cmp.Or(d.target.Transient, enrol.TransientAbsent)
+	e.NoInstall = d.f.cfg.NoInstall
 	upgrade := d.prepareUpgrade(&e)
 	info, rw, err := ssh.Transient(ctx, d.f.cfg.Binaries, e)
 	d.noteUpgrade(upgrade, info, err)

@@ -14,6 +14,7 @@ import (
 	"volant/controller/fleet"
 	"volant/controller/task"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 	"volant/internal/py/value"
 	"volant/internal/throttle"
 	"volant/wire/session"
@@ -60,6 +61,7 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 		return nil, err
 	}
 	cfg.Limit = t.limit
+	_, cfg.NoInstall = p.Getenv(jobenv.NoInstall)
 	if !p.fastPaths() {
 		cfg.KeepBecome = 0
 	}

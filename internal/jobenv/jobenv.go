@@ -120,6 +120,10 @@ const (
 	WatchOwnTags = "VOLANT_WATCH_OWN_TAGS"
 )
 
+// NoInstall is the environment variable that is set for a check that must leave no program on a
+// host without an agent.
+const NoInstall = "VOLANT_NO_INSTALL"
+
 // Converge is the environment variable that is set for a convergence run and for the listing of its hosts.
 // With ConvergeGuard, a run_once task that would change something stops the run.
 const (

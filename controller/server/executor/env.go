@@ -104,10 +104,14 @@ func (e *Executor) RequestEnviron(q *model.Request) []string {
 		vars["awx_"+name], vars["tower_"+name] = v, v
 	}
 	text, _ := json.Marshal(vars) // strings and numbers
-	return []string{
+	environ := []string{
 		"VOLANT_JOB=" + q.FullName(), "VOLANT_REQUEST=" + id, "VOLANT_REQUESTED_BY=" + q.Initiator(), "VOLANT_RUN_URL=" + url,
 		jobenv.AnsibleVariables + "=" + string(text),
 	}
+	if q.Requester.Kind == model.ByWatch { // an uninstall causes such a check
+		environ = append(environ, jobenv.NoInstall+"=true")
+	}
+	return environ
 }
 
 // scheduleName returns the name of the schedule that made a request. It is "" if that has none, or
