@@ -58,6 +58,9 @@ func (h *host) status() string {
 // convergence is the state of a host in a job with converge.
 type convergence struct{ Project, Job, Status, Reason, Cause string }
 
+// hostWatch is the state of a host in a job with watch.
+type hostWatch struct{ Project, Job, Problem string }
+
 type enrolledHost struct {
 	Name, Project string
 	Groups        []string
@@ -106,6 +109,14 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 	if err != nil {
 		return err
 	}
+	items, _, err := r.List(ctx, "hosts/"+url.PathEscape(h.Name)+"/watches", url.Values{}, 0)
+	if err != nil {
+		return err
+	}
+	watches, err := decodeAll[hostWatch](items)
+	if err != nil {
+		return err
+	}
 
 	var d details
 	d.add("Host", h.Name)
@@ -125,6 +136,11 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 		}
 		if j.Truncated {
 			d.add("  Note", "The run has further findings.")
+		}
+	}
+	for _, w := range watches {
+		if w.Problem != "" {
+			d.add("Watch of "+w.Project+"/"+w.Job, "The status may be out of date: "+firstLine(w.Problem))
 		}
 	}
 	for _, c := range convergences {
