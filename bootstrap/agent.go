@@ -94,6 +94,26 @@ func (c *Client) Uninstall(ctx context.Context, become *wire.Become) error {
 	return err
 }
 
+// armedScript prints the run of each lockout guard. Only root can list their directories.
+const armedScript = `for f in /etc/systemd/system/volant-agent-lockout-*.service; do f=${f##*-}; d=/var/lib/volant-lockout/${f%.service}; ` +
+	`[ ! -e "$d/state.json" ] || echo "VOLANT-ARMED $(cat "$d/timer.json" 2> /dev/null)"; done`
+
+// CheckUnarmed returns an error while the host has a lockout guard. It does not ask the agent,
+// which may be older or blocked.
+func (c *Client) CheckUnarmed(ctx context.Context) error {
+	out, err := c.script(ctx, probeWithin, armedScript, nil)
+	_, text, armed := bytes.Cut(out.Stdout, []byte("VOLANT-ARMED "))
+	if !armed {
+		return err
+	}
+	var timer struct{ Run string }
+	_ = json.NewDecoder(bytes.NewReader(text)).Decode(&timer) // 0.3.0 did not write it
+	if shlex.Quote(timer.Run) != timer.Run {                  // a host must not add to the printed command
+		timer.Run = ""
+	}
+	return agenthome.ArmedError(timer.Run)
+}
+
 // RemoveRootCache removes what workers cached and saved for undo as root, for a login that has no agent to do so.
 // It leaves root's own agent, and a cache that is in use.
 func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {

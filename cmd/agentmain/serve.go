@@ -21,6 +21,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/idle"
 	"volant/hostagent/limits"
+	"volant/hostagent/lockout"
 	"volant/hostagent/modules/packages"
 	"volant/hostagent/proc"
 	"volant/hostagent/undo"
@@ -258,6 +259,11 @@ func (c *uninstallCmd) Run() error {
 	}
 	if err := h.CheckHost(); err != nil {
 		return err
+	}
+	if !c.KeepUndo { // otherwise the guards stay
+		if err := lockout.CheckUnarmed(); err != nil {
+			return err
+		}
 	}
 	rpmDatabase, _ := packages.RPMStamp()
 	if err := h.CheckPackageTasks(rpmDatabase); err != nil {

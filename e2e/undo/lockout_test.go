@@ -166,6 +166,10 @@ func TestLockoutsWithFaults(t *testing.T) {
 			g.kill("", "true")
 			g.wantOutput("stat -c '%U %a' /var/lib/volant-lockout/*/identity", "root 600")
 			out, code := g.Run(time.Minute, "volant", "agent", "uninstall", "-i", g.inventory, g.host)
+			run := g.sh(`grep -oP '"run":"\K[^"]+' /var/lib/volant-lockout/*/timer.json`)
+			g.Want(out, code, 2, "not removed", "volant agent disarm --run "+run)
+			wantVolant(g.Lab, "agent disarm -i "+g.inventory+" "+g.host+" --run "+run, 0, "disarmed")
+			out, code = g.Run(time.Minute, "volant", "agent", "uninstall", "-i", g.inventory, g.host)
 			g.wantKept(out, code, 0)
 			g.sh("test ! -e /var/lib/volant-lockout")
 		}},

@@ -15,6 +15,7 @@ import (
 
 	"volant/hostagent/lockout/gate"
 	"volant/hostagent/unitfile"
+	"volant/internal/agenthome"
 	"volant/wire"
 )
 
@@ -158,4 +159,15 @@ func endOf(fd int) wire.LockoutState {
 		return wire.LockoutReverted
 	}
 	return wire.LockoutUnknown
+}
+
+// CheckUnarmed returns an error while a guard is armed or reverting. An uninstall would remove the
+// guard, or the undo data that it needs.
+func CheckUnarmed() error { return thisHost().checkUnarmed() }
+
+func (h *host) checkUnarmed() error {
+	if ids := h.otherGuards("", ""); len(ids) > 0 {
+		return agenthome.ArmedError(h.peek(ids[0]).Run)
+	}
+	return nil
 }

@@ -125,3 +125,14 @@ func TestLoginNeedsCommonAlgorithms(t *testing.T) {
 		}
 	}
 }
+
+func TestUninstallNeedsAnUnarmedHost(t *testing.T) {
+	f := newFakeHost(t)
+	for _, op := range []wire.LockoutOp{wire.LockoutArm, wire.LockoutDisarm} {
+		_, err := f.serve(t.Context(), wire.LockoutRequest{Op: op, Guard: guardID, Run: "run", Within: duration})
+		f.must(err)
+		if err := f.checkUnarmed(); (err != nil) != (op == wire.LockoutArm) {
+			t.Errorf("after %s: got %v", op, err)
+		}
+	}
+}

@@ -9,6 +9,10 @@ import (
 )
 
 func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
+	if err := c.CheckUnarmed(ctx); err != nil {
+		return err
+	}
+
 	ranProgram := s.State == "running" || s.State == "stopped"
 	if s.State != "absent" {
 		was := s.Version
