@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -18,6 +19,10 @@ const (
 	exitRunFailed = 2
 	exitTimeout   = 124 // as timeout(1)
 )
+
+const linkUnused = `Warning: This host was already enrolled, so the link's name, groups, variables, project and jobs were not applied.
+On the server, volant agent configure changes groups and variables, and volant agent admit adds jobs.
+To apply a whole link, remove the host in Admin > Enrolled hosts, and then create a new link; --replace NAME sets its name.`
 
 // exitError ends the program with an exit code other than 1.
 type exitError struct {
@@ -49,6 +54,9 @@ func (c *joinCmd) await(ctx context.Context, h home.Home, call home.Call) error 
 			fmt.Printf("This host is enrolled as %s at %s.\n", j.Name, call.Addresses[0])
 			if j.Renamed != "" {
 				fmt.Println(j.Renamed)
+			}
+			if j.LinkUnused {
+				fmt.Fprintln(os.Stderr, linkUnused)
 			}
 		}
 		if !c.Wait {

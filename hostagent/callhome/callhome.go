@@ -222,7 +222,11 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 	if j := c.Home.Joined(s.Relay); j != nil && j.Name == w.Name && j.Refused == w.Refused {
 		return
 	}
-	if err := c.Home.SaveJoined(home.Joined{Relay: s.Relay, Name: w.Name, Renamed: w.Renamed, Refused: w.Refused, Temporary: w.Temporary, At: time.Now().UTC().Truncate(time.Second)}); err != nil {
+	joined := home.Joined{
+		Relay: s.Relay, Name: w.Name, Renamed: w.Renamed, LinkUnused: w.LinkUnused,
+		Refused: w.Refused, Temporary: w.Temporary, At: time.Now().UTC().Truncate(time.Second),
+	}
+	if err := c.Home.SaveJoined(joined); err != nil {
 		c.Log.Warn("Cannot save the server's response", "err", err)
 	}
 }

@@ -165,6 +165,8 @@ type Joined struct {
 	At      time.Time         `json:"at"`
 	// Renamed says why the host did not get its own name.
 	Renamed string `json:"renamed,omitempty"`
+	// LinkUnused says that the host had already enrolled with another link.
+	LinkUnused bool `json:"link_unused,omitempty"`
 	// Temporary says that the refusal is due to an error of the server.
 	Temporary bool `json:"temporary,omitempty"`
 }

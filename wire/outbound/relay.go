@@ -76,6 +76,8 @@ type Welcome struct {
 	Name string `json:"name,omitempty"` // of the host in the server's inventory
 	// Renamed says why a host that has just enrolled did not get the name in its Hello.
 	Renamed string `json:"renamed,omitempty"`
+	// LinkUnused says that the host had already enrolled with another link than that of its token.
+	LinkUnused bool `json:"link_unused,omitempty"`
 	// Left confirms Hello.Leave. Servers up to 0.4.0 ignore that, and accept the connection.
 	Left bool `json:"left,omitempty"`
 	// Refused says why the server refuses the connection.

@@ -38,7 +38,8 @@ type arrival struct {
 
 	reserved []map[string]bool // see Hosts.Reserved
 	admitted *admission
-	renamed  string // see outbound.Welcome
+	renamed  string              // see outbound.Welcome
+	former   *model.EnrolledHost // set if the host returns
 }
 
 // enroll adds the host of an unknown agent, and returns its name. A refusal writes nothing, so
@@ -132,6 +133,7 @@ func (a *arrival) store(ctx context.Context, tx *store.Tx) (string, error) {
 		return "", err
 	}
 	if former != nil {
+		a.former = former
 		host := a.host
 		host.Name, host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = former.Name, former.Link, former.Groups, former.Project, former.Jobs, former.Ephemeral
 		return host.Name, tx.AddEnrolledHost(ctx, host)

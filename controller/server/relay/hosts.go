@@ -99,11 +99,13 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		h.markSeen(key)
 		h.update(ctx, *known, host)
 		w.Name, err = known.Name, h.resume(ctx, known)
+		w.LinkUnused = h.isOtherLink(ctx, hello.Token, known)
 	default:
 		host.Name = claimedName(hello.Name, from)
 		a := &arrival{host: host, hello: hello}
 		w.Name, err = h.enroll(ctx, a)
 		w.Renamed = a.renamed
+		w.LinkUnused = a.former != nil && h.isOtherLink(ctx, hello.Token, a.former)
 	}
 	if refused, ok := errors.AsType[refusal](err); ok {
 		if refused.Gone { // it was removed, or it enrolled after the backup that was restored
@@ -116,6 +118,12 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		h.Changed()
 	}
 	return w, err
+}
+
+// isOtherLink reports whether token belongs to a valid link that did not enroll the host.
+func (h *Hosts) isOtherLink(ctx context.Context, token string, host *model.EnrolledHost) bool {
+	link, err := h.DB.ValidEnrollment(ctx, digest(token), nil, h.Now())
+	return err == nil && link != nil && link.ID != host.Link
 }
 
 // maxWriting agents may wait for the database at a time. The server's other writes compete with all of them.

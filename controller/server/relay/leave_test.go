@@ -197,3 +197,21 @@ func TestJobsKeepTheirOrder(t *testing.T) {
 		t.Errorf("expected the new order, got %s", got)
 	}
 }
+
+func TestHostLearnsThatItsNewLinkIsUnused(t *testing.T) {
+	s := newSite(t)
+	first, second := s.link(model.Enrollment{}), s.link(model.Enrollment{Groups: []string{"new"}})
+	connect := func(token string) {
+		t.Helper()
+		w, err := s.admit(t.Context(), agentKey(1), "192.0.2.1:1", outbound.Hello{Token: token, Name: "web"})
+		if want := token == second; w.Name != "web" || w.LinkUnused != want || err != nil {
+			t.Errorf("expected LinkUnused to be %t, got %+v, %v", want, w, err)
+		}
+	}
+	connect(first)
+	connect(first)
+	connect(second)
+	s.leaves(1)
+	s.later(stayAway)
+	connect(second)
+}
