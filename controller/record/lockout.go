@@ -12,6 +12,9 @@ func (r *Recorder) Lockout(l *Lockout) {
 		it.Change, it.Status = secrets.Change(it.Change), wire.UndoStatus(secrets.keptTo(string(it.Status), maxChangeText))
 		it.Task, it.Reason = secrets.keptTo(it.Task, maxChangeText), secrets.keptTo(it.Reason, maxChangeText)
 	}
+	for i, text := range l.Warnings {
+		l.Warnings[i] = secrets.kept(text)
+	}
 	r.Line(l)
 	r.mu.Lock()
 	w := r.w

@@ -11,7 +11,9 @@ import (
 // reversals is the part of a report about undo and the lockout timer.
 type reversals struct {
 	// Undone has the results of volant undo.
-	Undone   []*Undone
+	Undone []*Undone
+	// Untested has the hosts of each warning about settings that no login has tested.
+	Untested map[string][]string
 	lockouts map[[2]string]*Lockout // the last line, by run and host
 }
 
@@ -31,10 +33,21 @@ func (b *Builder) reversal(line Line) {
 			b.out.lockouts = map[[2]string]*Lockout{}
 		}
 		b.out.lockouts[[2]string{l.Run, l.Host}], items = l, l.Items
+		b.addUntested(l)
 		b.weigh(200, l.Host, l.Reason)
 	}
 	for _, it := range items {
 		b.weigh(250, it.Task, it.Reason, string(it.Action), it.Change.Name, it.Change.Before, it.Change.After, it.Change.Note)
+	}
+}
+
+func (b *Builder) addUntested(l *Lockout) {
+	for _, text := range l.Warnings {
+		if b.out.Untested == nil {
+			b.out.Untested = map[string][]string{}
+		}
+		b.out.Untested[text] = append(b.out.Untested[text], l.Host)
+		b.weigh(50, l.Host, text)
 	}
 }
 

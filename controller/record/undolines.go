@@ -91,6 +91,8 @@ type (
 		State  LockoutState    `json:"state"`
 		Reason string          `json:"reason,omitempty"`
 		Items  []wire.UndoItem `json:"items,omitempty"` // of the revert
+		// Warnings say what the login that disarmed the host has not tested.
+		Warnings []string `json:"warnings,omitempty"`
 	}
 )
 

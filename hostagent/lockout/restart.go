@@ -127,3 +127,27 @@ func (g *guard) checkListening(c connection, addresses []netip.AddrPort) error {
 	}
 	return err
 }
+
+// untestedPorts returns a warning if the run has removed the port of the login from the
+// configuration of sshd, which then has not loaded it.
+func (h *host) untestedPorts(ctx context.Context, r wire.LockoutRequest) []string {
+	if h.guardDir(r.Guard) == "" {
+		return nil
+	}
+	port := parseConnection(r.Connection).Port
+	ofLogin := func(address netip.AddrPort) bool { return int(address.Port()) == port }
+	g, err := h.load(r.Guard)
+	if err != nil || !slices.ContainsFunc(g.SSHD.Listens, ofLogin) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, compareWithin)
+	defer cancel()
+	_, settings := h.sshdSettings(ctx, r)
+	saved := listenAddresses(settings)
+	if len(saved) == 0 || slices.ContainsFunc(saved, ofLogin) {
+		return nil
+	}
+	const text = "Not tested: the saved port %d of sshd. The new login used port %d, so a restart or reboot may lock you out."
+	return []string{fmt.Sprintf(text, saved[0].Port(), port)}
+}

@@ -105,6 +105,10 @@ func TestDisarmExaminesTheUnitArgumentsAndAddressesOfSSHD(t *testing.T) {
 		if (reply.State == wire.LockoutArmed) != (c.refusal != "") || !strings.Contains(reply.Error, c.refusal) {
 			t.Errorf("%+v: expected the refusal %q, got %+v", c, c.refusal, reply)
 		}
+		warned := strings.Contains(strings.Join(reply.Warnings, " "), "Not tested: the saved port")
+		if moved := c.listens == "0.0.0.0:2222"; warned != moved {
+			t.Errorf("%+v: expected a warning only for a new port, got %q", c, reply.Warnings)
+		}
 	}
 }
 

@@ -51,7 +51,7 @@ func Serve(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
 
 func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
 	if r.Op == wire.LockoutKeep {
-		return h.keep(ctx, r.Run)
+		return h.keep(ctx, r)
 	}
 	if r.Op == wire.LockoutDisarm {
 		return h.confirm(ctx, r)
@@ -70,9 +70,10 @@ func (h *host) confirm(ctx context.Context, r wire.LockoutRequest) (*wire.Lockou
 // disarm disarms a guard, and warns of what the login has not tested.
 func (h *host) disarm(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
 	files := h.armedFiles(r.Guard) // disarming removes them
+	ports := h.untestedPorts(ctx, r)
 	reply, err := h.apply(ctx, r)
 	if err == nil && reply.State == wire.LockoutDisarmed {
-		reply.Warnings = h.untestedFiles(ctx, files)
+		reply.Warnings = append(h.untestedFiles(ctx, files), ports...)
 	}
 	return reply, err
 }
@@ -167,14 +168,14 @@ func (h *host) apply(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 }
 
 // keep disarms the guards of a run, whose IDs only its controller knew.
-func (h *host) keep(ctx context.Context, run string) (*wire.LockoutReply, error) {
+func (h *host) keep(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
 	reply := &wire.LockoutReply{State: wire.LockoutUnknown}
 	for _, id := range h.guardUnits() {
-		if run == "" || h.peek(id).Run != run {
+		if r.Run == "" || h.peek(id).Run != r.Run {
 			continue
 		}
 
-		one, err := h.disarm(ctx, wire.LockoutRequest{Op: wire.LockoutDisarm, Guard: id, Within: time.Second})
+		one, err := h.disarm(ctx, wire.LockoutRequest{Op: wire.LockoutDisarm, Guard: id, Within: time.Second, Connection: r.Connection})
 		if err != nil {
 			return nil, err
 		}

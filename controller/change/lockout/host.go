@@ -27,9 +27,10 @@ type host struct {
 	renewer sync.WaitGroup
 	failure error // set by Confirm
 
-	busy   chan struct{} // its token is held during a request, and guards what follows
-	home   string        // of the agent
-	unsure bool          // a request to disarm may have arrived
+	busy     chan struct{} // its token is held during a request, and guards what follows
+	home     string        // of the agent
+	unsure   bool          // a request to disarm may have arrived
+	untested []string      // the new warnings of the last reply
 
 	mu    sync.Mutex // guards what follows
 	id    string
@@ -129,9 +130,9 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, loginTimeout time
 		if err == nil {
 			if state, err = h.accept(l, op, reply.State, start.Add(within)); err == nil {
 				if reply.State == wire.LockoutUnknown {
-					h.warn([]string{"Not tested: saved firewall and network settings, if any changed. The host's reply that names them was lost."})
+					reply.Warnings = []string{"Not tested: saved firewall and network settings, if any changed. The host's reply that names them was lost."}
 				}
-				h.warn(reply.Warnings)
+				h.untested = h.warn(reply.Warnings)
 				return state, nil
 			}
 		} else if op == wire.LockoutDisarm {
@@ -149,12 +150,14 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, loginTimeout time
 }
 
 // warn shows each warning of the host once.
-func (h *host) warn(warnings []string) {
+func (h *host) warn(warnings []string) (printed []string) {
 	for _, text := range warnings[:min(len(warnings), maxWarnings)] {
 		if _, repeated := h.k.warned.LoadOrStore(h.name+text, true); !repeated {
 			h.k.opt.Warn(fmt.Sprintf("%s (--revert-on-lockout): %s", h.name, shown(text)))
+			printed = append(printed, shown(text))
 		}
 	}
+	return printed
 }
 
 // accept takes the state that the host has reported.
@@ -257,6 +260,7 @@ func (h *host) disarm(ctx context.Context, waiting func(cause error)) error {
 		line.State, line.Reason = record.LockoutReverted, fmt.Sprintf("The host has reverted this run, because no new login succeeded for %s.", opt.Within)
 	default:
 		opt.Journal.Put(&journal.Armed{Host: h.name, Confirmed: true})
+		line.Warnings = h.untested
 		opt.Record(line)
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -62,7 +63,8 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			Spent        record.Spent         `json:"spent_milliseconds"`
 			Undone       []*record.Undone     `json:"undone,omitempty"`
 			Lockouts     []*record.Lockout    `json:"lockouts,omitempty"`
-		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts}})
+			Untested     map[string][]string  `json:"lockout_warnings,omitempty"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts, r.Untested}})
 	}
 	if opt.Grouped || onTerminal(j) {
 		return errors.Join(report.printHead(j.Stdout, r.Source, onTerminal(j)), printGroupedReport(j, r))
@@ -206,6 +208,13 @@ func printLockouts(b *strings.Builder, r *record.Report) {
 			b.WriteString("\nREVERTED ON LOCKOUT\n")
 		}
 		fmt.Fprintf(b, "  %s: %s\n", record.Cell(l.Host), record.Cell(cmp.Or(l.Reason, "The run was not confirmed, so the host reverts it.")))
+	}
+	if len(r.Untested) > 0 {
+		b.WriteString("\nLOCKOUT WARNINGS\n")
+	}
+	for _, text := range slices.Sorted(maps.Keys(r.Untested)) {
+		hosts := slices.Sorted(slices.Values(r.Untested[text]))
+		fmt.Fprintf(b, "  %s: %s\n", someHosts(hosts), record.Cell(text))
 	}
 }
 
