@@ -3,6 +3,7 @@ package agentcmd
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
@@ -16,21 +17,42 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 	ranProgram := s.State == "running" || s.State == "stopped"
 	if s.State != "absent" {
 		was := s.Version
-		err := c.Uninstall(ctx, t.Enrol.AsRoot)
-		if err == nil && errors.Is(w.look(ctx, c, s), bootstrap.ErrBlocked) { // an earlier home
-			err = c.Uninstall(ctx, nil)
+		remove := func() error { return c.Uninstall(ctx, t.Enrol.AsRoot) }
+		look := func() error { return w.look(ctx, c, s) }
+		if err := s.removeAll(remove, look); err != nil {
+			return err
 		}
-		if err != nil { // it may be gone all the same, but for what another user keeps
-			if lerr := w.look(ctx, c, s); lerr != nil || s.State != "absent" {
-				return err
-			}
-			s.Error = err.Error()
-		}
-		*s = agentState{Host: s.Host, State: "removed", Was: was, Error: s.Error}
+		s.Was = was
 	}
 	var err error
 	if b := t.Enrol.AsRoot; !ranProgram && b != nil && (b.Password != "" || w.opt.Become) {
 		err = c.RemoveRootCache(ctx, t.Enrol)
 	}
 	return errors.Join(err, c.RemoveRootCopy(ctx, t.Enrol), fleet.RemovePin(ctx, w.j.StateDir(), t))
+}
+
+// maxHomes bounds the directories in which one login has an agent.
+const maxHomes = 5
+
+// removeAll removes agents until look, which updates s, finds none. A login has several if a
+// directory was unusable for a time.
+func (s *agentState) removeAll(remove, look func() error) error {
+	for range maxHomes {
+		err := remove()
+		*s = agentState{Host: s.Host}
+		lookErr := look()
+		switch {
+		case s.State == "absent":
+			s.State = "removed"
+			if err != nil { // about files that another user keeps
+				s.Error = err.Error()
+			}
+			return nil
+		case err != nil:
+			return err
+		case lookErr != nil && !errors.Is(lookErr, bootstrap.ErrBlocked):
+			return fmt.Errorf("the removal could not be verified: %w", lookErr)
+		}
+	}
+	return errors.New("an agent is still installed; a run may have installed it again")
 }
