@@ -44,6 +44,9 @@ func (d diagnosis) agent() (method, Finding) {
 	case s.Remembered != "":
 		return methodTransient, verdict(Slow, "A resident agent can run, but runs still use an earlier fallback.").
 			because(s.Remembered).fix("Run `volant agent upgrade`.")
+	case d.BridgeError != "" && !d.UDP:
+		return methodUnknown, verdict(Unknown, "The agent is running, but was not reached, so runs may fail.").because(d.BridgeError).
+			fix("Kill the process that `volant agent status` names. The next run starts a new one.")
 	case t.Running != "":
 		return methodResident, verdict(Works, "A resident agent is running.")
 	}

@@ -48,6 +48,8 @@ type Observations struct {
 	UDP      bool              `json:"udp"`                 // a QUIC handshake with it succeeded
 	UDPError string            `json:"udp_error,omitempty"` // why it did not
 	Hung     bool              `json:"hung,omitempty"`      // the running agent does not respond
+	// BridgeError says why the running agent cannot be reached through SSH.
+	BridgeError string `json:"bridge_error,omitempty"`
 	// Stranded says that an agent is running in one of the directories that Placement refused.
 	Stranded bool `json:"stranded,omitempty"`
 	// Outdated says that the installed agent is older, and that runs do not upgrade it.
@@ -121,7 +123,9 @@ func (e *Examiner) Examine(ctx context.Context, h Host) (*Observations, error) {
 		e.tryProgram(ctx, c, h.Target.Enrol, become, o)
 	}
 	if isRunning := o.Trial != nil && o.Trial.Running != ""; isRunning {
-		o.Hung = AgentHangs(ctx, c, o.Placement.Home)
+		if o.Hung, err = AgentHangs(ctx, c, o.Placement.Home); err != nil {
+			o.BridgeError = e.Text(err.Error())
+		}
 	} else if o.Trial != nil && len(o.Placement.Refused) > 0 {
 		o.Stranded = hasRunningAgent(ctx, c)
 	}

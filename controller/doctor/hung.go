@@ -12,11 +12,11 @@ import (
 	"volant/wire/session"
 )
 
-// AgentHangs reports whether a handshake through SSH with the agent in home times out. Other
-// failures do not count.
-func AgentHangs(ctx context.Context, c *bootstrap.Client, home string) bool {
+// AgentHangs reports whether a handshake through SSH with the agent in home times out. It fails if
+// none can be attempted.
+func AgentHangs(ctx context.Context, c *bootstrap.Client, home string) (bool, error) {
 	bridge, err := c.Bridge(ctx, home)
-	return err == nil && handshakeTimesOut(ctx, bridge)
+	return err == nil && handshakeTimesOut(ctx, bridge), err
 }
 
 // handshakeTimesOut closes bridge. It expects a key that no agent has, so that the handshake ends

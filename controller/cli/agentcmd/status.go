@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/bootstrap"
+	"volant/controller/doctor"
 	"volant/internal/agenthome"
 	"volant/wire"
 	"volant/wire/session"
@@ -113,4 +115,18 @@ func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState
 		s.Controllers = append(s.Controllers, controller{Key: session.Fingerprint(k.Key), Name: k.Name, Expires: k.Expires})
 	}
 	return nil
+}
+
+// noteResponse adds a note if a running agent does not answer a handshake through SSH.
+func (s *agentState) noteResponse(ctx context.Context, c *bootstrap.Client) (hangs bool) {
+	if s.State != "running" {
+		return false
+	}
+	hangs, err := doctor.AgentHangs(ctx, c, s.Home)
+	if err != nil {
+		s.Cause = strings.TrimSpace("(not reachable through SSH) " + s.Cause)
+	} else if hangs {
+		s.Cause = strings.TrimSpace("(not responding) " + s.Cause)
+	}
+	return hangs
 }

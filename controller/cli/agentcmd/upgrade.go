@@ -79,6 +79,9 @@ func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Ta
 	if refused {
 		return w.notUpgraded(ctx)
 	}
+	if confirmed := info.Trial != ""; !confirmed && s.noteResponse(ctx, c) {
+		return errors.New("the agent does not respond; check the host's load, or kill its process and upgrade again")
+	}
 	return nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/cli"
-	"volant/controller/doctor"
 	"volant/controller/fleet"
 	"volant/controller/run"
 	"volant/wire"
@@ -78,12 +77,10 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 	case dropUndo, releaseUndo:
 		return w.undoOverSSH(ctx, c, t, s)
 	}
-	if s.State == "running" && doctor.AgentHangs(ctx, c, s.Home) {
-		s.Cause = "(not responding)"
-	}
 	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
 		s.noteFallback(chosen.Cause, chosen.To == fleet.ToAgentless)
 	}
+	s.noteResponse(ctx, c)
 	return nil
 }
 
