@@ -47,6 +47,9 @@ func (d diagnosis) agent() (method, Finding) {
 	case d.BridgeError != "" && !d.UDP:
 		return methodUnknown, verdict(Unknown, "The agent is running, but was not reached, so runs may fail.").because(d.BridgeError).
 			fix("Kill the process that `volant agent status` names. The next run starts a new one.")
+	case t.OtherLimits != "":
+		return methodResident, verdict(Limited, "Tasks get the resource limits of the agent's unit, which differ from those of a login.").
+			because(t.OtherLimits).fix("Run `volant agent upgrade` and reboot the host, or set `volant_agent: transient`.")
 	case t.Running != "":
 		return methodResident, verdict(Works, "A resident agent is running.")
 	}

@@ -54,6 +54,7 @@ func TestDiagnose(t *testing.T) {
 		{"agent_port is in use", func(o *Observations) { o.Trial.StartError, o.Settings.Port = "in use", 24000 }, "agent=unavailable " + noResident},
 		{"agent hangs", func(o *Observations) { o.Hung = true }, "agent=unavailable " + noResident},
 		{"agent not reached", func(o *Observations) { o.BridgeError, o.UDP = "no socket", false }, "agent=unknown " + notTried},
+		{"old limits", func(o *Observations) { o.Trial.OtherLimits = "nofile" }, "agent=limited"},
 		{"read-only home", func(o *Observations) { o.Stranded = true }, "agent=unknown " + notTried},
 		{"changed UID", func(o *Observations) { o.Trial.OtherUser = true }, "agent=unavailable " + noResident},
 		{"disabled unit", func(o *Observations) { o.Trial.UnitDisabled = true }, "reboot=limited"},

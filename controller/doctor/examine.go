@@ -180,7 +180,7 @@ func (e *Examiner) tryProgram(ctx context.Context, c *bootstrap.Client, agent en
 			}
 		}
 		t.Key, t.Address = nil, ""
-		for _, text := range []*string{&t.Running, &t.HomeError, &t.StartError, &t.Unit, &t.NoUnit, &t.BecomeError} {
+		for _, text := range []*string{&t.Running, &t.HomeError, &t.StartError, &t.Unit, &t.NoUnit, &t.BecomeError, &t.OtherLimits} {
 			*text = e.Text(*text)
 		}
 		if t.Root != nil {

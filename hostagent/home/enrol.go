@@ -120,6 +120,9 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		e.Restart = true
 	}
 	if s != nil && !mustReplace(s, exe, version, key.Public().(ed25519.PublicKey), e, listen) {
+		if u != nil && !e.Local && !e.Passive {
+			_ = u.updateLimits(ctx, login) // the agent works with the old ones
+		}
 		if candidate && s.Exe == exe && upgrade.Trial(s) == "" {
 			return s, false, upgrade.startRevertTimer(s)
 		}

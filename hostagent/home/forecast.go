@@ -25,6 +25,8 @@ type Forecast struct {
 	EndsWithSession        bool
 	UnitPending            bool // the next enrollment moves the running agent to a unit
 	UnitDisabled           bool // the unit is installed, but would not start at boot
+
+	OtherLimits string // how the resource limits of tasks differ from those of this login
 }
 
 // Forecast makes the decisions of Enrol for the setting agent_listen, and changes nothing. It runs
@@ -37,6 +39,7 @@ func (h Home) Forecast(ctx context.Context, listen string) Forecast {
 	if s := f.Serving; s != nil && !lostLingering(s.Unit) {
 		f.Unit, f.EndsWithSession = s.Unit, s.EndsWithSession()
 		f.NoLingering = u != nil && lostLingering(u.kind) && !u.mayLinger(ctx)
+		f.OtherLimits = differentLimits(s.TaskLimits, SSHLogin().Limits)
 		f.UnitPending = s.canMoveTo(u) && !u.outdated(SSHLogin())
 		return f
 	}

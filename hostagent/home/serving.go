@@ -35,6 +35,8 @@ type Serving struct {
 	LingeringOff bool `json:"lingering_off,omitempty"` // when it started
 
 	Limits limits.Limits `json:"limits,omitzero"` // in effect; zero from earlier releases
+	// TaskLimits are the resource limits that tasks inherit in a unit; nil from earlier releases.
+	TaskLimits []Limit `json:"task_limits,omitempty"`
 }
 
 // LockServing takes the lock of the agent that serves the home.
@@ -63,8 +65,11 @@ func (h Home) lock(ctx context.Context, name string, wait time.Duration) (*os.Fi
 	}
 }
 
-// SaveServing records which agent serves the home.
+// SaveServing records that this process serves the home.
 func (h Home) SaveServing(s Serving) error {
+	if s.Unit != "" {
+		s.TaskLimits = inheritedLimits()
+	}
 	b, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
 		return fmt.Errorf("recording the agent: %w", err)

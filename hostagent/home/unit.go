@@ -171,6 +171,16 @@ func (u *unit) install(ctx context.Context) error {
 	if b, err := os.ReadFile(u.file); err == nil && string(b) == text {
 		return nil
 	}
+	if err := u.write(ctx, text); err != nil {
+		return err
+	}
+	if err := u.systemctl(ctx, "daemon-reload"); err != nil {
+		return err
+	}
+	return u.systemctl(ctx, "enable", "--quiet", u.name())
+}
+
+func (u *unit) write(ctx context.Context, text string) error {
 	if err := os.MkdirAll(filepath.Dir(u.file), 0o755); err != nil {
 		return fmt.Errorf("installing the unit: %w", err)
 	}
@@ -183,10 +193,7 @@ func (u *unit) install(ctx context.Context) error {
 	if u.kind == unitUser && newSELinux().on() { // the file has the type of the home directory, which the policy does not start
 		_ = u.run(ctx, restorecon, u.file)
 	}
-	if err := u.systemctl(ctx, "daemon-reload"); err != nil {
-		return err
-	}
-	return u.systemctl(ctx, "enable", "--quiet", u.name())
+	return nil
 }
 
 // start installs the unit and starts the agent in it, returning once it listens.

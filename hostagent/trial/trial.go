@@ -35,6 +35,7 @@ func Run(ctx context.Context, h home.Home, exe string, r hosttrial.Request) (t h
 	s := f.Serving
 	if s != nil {
 		t.Running, t.OtherUser = s.Version, s.CheckUser() != nil
+		t.OtherLimits = f.OtherLimits
 	}
 	err := f.Refusal
 	switch keepsPort := s != nil && s.Port != 0 && (r.Port == 0 || r.Port == s.Port); {

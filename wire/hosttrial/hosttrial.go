@@ -37,6 +37,8 @@ type Result struct {
 	Session bool   `json:"session"`           // as in enrol.Reply
 	// UnitDisabled says that the unit is installed, but would not start at boot.
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
+	// OtherLimits says how the resource limits of tasks differ from those of a login.
+	OtherLimits string `json:"other_limits,omitempty"`
 
 	VolatileHome bool `json:"volatile_home"` // the home is in memory
 	DiskFull     bool `json:"disk_full"`     // as in wire.Hello
