@@ -273,7 +273,7 @@ func TestLockoutStopsRollout(t *testing.T) {
       delegate_to: localhost
       become: false
 `, "--revert-on-lockout", "20s")
-	g.Want(out, code, 2, "fatal: [h3]")
+	g.Want(out, code, 2, "fatal: [h3]", "h1,h2,h4")
 	for host, want := range map[string]string{"h1": "changed", "h2": "changed", "h4": "changed", "h5": ""} {
 		g.host = host
 		g.wantOutput("cat /etc/marker 2>/dev/null; "+guardFiles, want)

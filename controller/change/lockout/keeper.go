@@ -50,6 +50,7 @@ type Options struct {
 	Record  func(*record.Lockout)
 	Journal *journal.Writer // may be nil
 	Warn    func(text string)
+	Changed func(host string) bool // whether the run has changed a host; may be nil
 }
 
 // Login is how to log in to a host and become root.
@@ -67,15 +68,16 @@ type Keeper struct {
 	warned                     sync.Map // the warnings of hosts that were shown
 	blocked                    sync.Map // errors by the names of hosts that another run has armed
 
-	mu     sync.Mutex // guards what follows
-	hosts  map[string]*host
-	recent map[string]*recentLogins // outlives Confirm
+	mu        sync.Mutex // guards what follows
+	hosts     map[string]*host
+	recent    map[string]*recentLogins // outlives Confirm
+	confirmed map[string]bool          // whether the last Confirm of each host succeeded
 }
 
 // New returns a Keeper without armed hosts.
 func New(opt Options) *Keeper {
 	return &Keeper{
-		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{},
+		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{}, confirmed: map[string]bool{},
 		arming: make(chan struct{}, maxArming), renewing: make(chan struct{}, maxRenewing), retrying: make(chan struct{}, maxRetrying),
 	}
 }
@@ -262,6 +264,7 @@ func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 		}
 	}
 	all.Wait()
+	k.warnOfSplit(hosts)
 	for name, h := range hosts {
 		if h.failure != nil {
 			failures = append(failures, Failure{Host: name, Err: h.failure})
