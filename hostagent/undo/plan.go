@@ -36,6 +36,7 @@ type plan struct {
 	configRead   int64                   // bytes of configuration that were read for mentions
 	caches       map[string]bool         // see adoptCaches
 	abandoned    []string                // new directories whose links are restored
+	neededLinks  []int                   // items; see keepLinkFor
 	locks        map[string]*system.Lock // of the new users, should they stay
 	serviceUsers []string                // new users that run services
 
@@ -183,7 +184,8 @@ func (p *plan) note(ctx context.Context, e *entry, err error) {
 func (p *plan) needs() (list []wire.UndoItem) {
 	for i, it := range p.host.Items {
 		action := p.decided.Items[i]
-		if it.Origin == decide.OtherStore && it.Obstacle == nil && action.Verb == decide.Keep && len(list) < wire.MaxChanges {
+		decidedHere := it.Obstacle == nil || slices.Contains(p.neededLinks, i)
+		if it.Origin == decide.OtherStore && decidedHere && action.Verb == decide.Keep && len(list) < wire.MaxChanges {
 			change := wire.Change{Kind: it.Kind, Name: it.Name}
 			list = append(list, wire.UndoItem{Change: change, Status: action.Status, Reason: clip(action.Reason), Harmless: action.Harmless})
 		}

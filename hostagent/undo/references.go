@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/hostagent/undo/decide"
@@ -186,8 +187,12 @@ func (p *plan) addReference(it decide.Item, paths []string) {
 		}
 
 		target, links := p.surroundings().targets.Follow(path)
-		for _, hop := range append(links, target) {
-			if _, own := p.index[subject{wire.ChangeFile, hop}]; own && !p.created(hop) {
+		hops := slices.Concat(links, []string{target})
+		for n, hop := range hops {
+			if i, own := p.index[subject{wire.ChangeFile, hop}]; own && !p.created(hop) {
+				if slices.ContainsFunc(hops[n:], p.created) && !missing(target) {
+					keepLinkFor(p, i, it.Name, path)
+				}
 				break // the undo decides where this link leads
 			}
 			if p.created(hop) && !p.internal(&it, hop) {
@@ -202,6 +207,36 @@ func (p *plan) addReference(it decide.Item, paths []string) {
 		p.read[len(p.host.Items)] = true
 		p.host.Items = append(p.host.Items, it)
 	}
+}
+
+// keepLinkFor keeps a link that the run pointed elsewhere, if a newer file uses a path through it
+// that its old target lacks.
+func keepLinkFor(p *plan, item int, user, path string) {
+	link := &p.host.Items[item]
+	old := oldTargetOf(p, link.Name)
+	goesOutOfUse := slices.ContainsFunc(p.abandoned, func(dir string) bool { return within(user, dir) })
+	mayCauseLockout := p.host.Lockout && link.Access
+	if old == "" || link.Obstacle != nil || goesOutOfUse || mayCauseLockout || !writtenSince(p, user) {
+		return
+	}
+
+	if target, _ := (usage.Links{link.Name: old}).Follow(path); missing(target) && !p.changesPath(target) {
+		obstruct(p, item, conflict(user+" is newer than the run and uses "+path+", which the old target lacks"))
+		p.neededLinks = append(p.neededLinks, item)
+	}
+}
+
+// oldTargetOf returns where a link of any store led before the run, or "".
+func oldTargetOf(p *plan, link string) (target string) {
+	key := subject{wire.ChangeFile, link}
+	if chain := p.sim.chains[key]; len(chain) > 0 {
+		return chain[0].oldTarget()
+	}
+	if states := p.sim.preview.others[key]; len(states) > 0 { // the earliest is the last
+		_, quoted, _ := strings.Cut(states[len(states)-1], ", link to ")
+		target, _ = strconv.Unquote(quoted) // then it was no link
+	}
+	return target
 }
 
 // internal reports whether a link is part of the new directory that it points to, or of a release

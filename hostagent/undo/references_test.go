@@ -85,3 +85,17 @@ func TestNewFilesStayForNewerScripts(t *testing.T) {
 		})
 	}
 }
+
+func TestLinkStaysIfItsOldTargetLacksWhatANewerFileUses(t *testing.T) {
+	for script, status := range map[string]string{"bill": "conflict", "app": "restored", "absent": "restored"} {
+		inBothModes(t, func(h *host) {
+			h.put("v1/app", "one")
+			h.check(os.Symlink("v1", h.path("current")))
+			h.mkdir("v2")
+			h.write("v2/app", "two")
+			h.write("v2/bill", "new")
+			h.link("current", "v2")
+			h.putLater("jobs.conf", "0 3 * * * shop "+h.path("current/"+script))
+		}, strings.ReplaceAll("current X, v2/bill X, v2/app X, v2 X", "X", status))
+	}
+}
