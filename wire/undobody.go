@@ -4,8 +4,10 @@ import "fmt"
 
 // Limits of the lists in an UndoReply and an UndoRequest.
 const (
-	MaxUndoKeys  = 16384
-	MaxUndoTimes = 1 << 20
+	MaxUndoKeys      = 16384
+	MaxUndoTimes     = 1 << 20
+	MaxUndoPorts     = 64
+	MaxUndoAddresses = 1024 // of a host, and of the clients of a port
 )
 
 // listOf reads a list of at most limit items.
@@ -263,6 +265,14 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 	}
 	f.Bool(10, r.Broken)
 	f.Bool(11, r.Aborted)
+	if len(r.Ports) > 0 {
+		f.key(12)
+		f.B = appendHead(f.B, 4, uint64(len(r.Ports)))
+		for _, port := range r.Ports {
+			f.B = port.append(f.B)
+		}
+	}
+	f.Texts(13, r.Addresses)
 	return f.B, nil
 }
 
@@ -295,6 +305,10 @@ func (r *UndoReply) parse(p *Parser) error {
 			return p.Bool(&r.Broken)
 		case 11:
 			return p.Bool(&r.Aborted)
+		case 12:
+			return listOf(p, &r.Ports, MaxUndoPorts, (*UndoPort).parse)
+		case 13:
+			return parseAddresses(p, &r.Addresses)
 		}
 		return p.Skip()
 	})

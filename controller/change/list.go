@@ -199,7 +199,7 @@ func (l *lister) add(line record.Line) {
 		l.task(line)
 	case *record.Undone:
 		line.Classify()
-		if line.Exact() || (line.State == record.HostPartlyUndone && !line.ChangesRemain) {
+		if line.State == record.HostUndone || (line.State == record.HostPartlyUndone && !line.ChangesRemain) {
 			l.reversed(line.Run, line.Host)
 		}
 	case *record.Lockout:

@@ -77,6 +77,8 @@ type (
 		Offline bool `json:"offline,omitempty"`
 		// Commands has the command lines of the items that are programs.
 		Commands []UndoneCommand `json:"commands,omitempty"`
+		// Ports are those that the undo closes, with some of their clients outside the undo.
+		Ports []wire.UndoPort `json:"closed_ports,omitempty"`
 	}
 	// UndoneCommand is a command line that a task of the undone run had.
 	UndoneCommand struct {

@@ -44,13 +44,19 @@ func (l *Undone) Departed() bool { return l.State == HostDeparted }
 // Incomplete reports whether the host is present and not fully undone.
 func (l *Undone) Incomplete() bool { return l.State != HostUndone && !l.Departed() }
 
-// Exact reports whether the whole run was reversed on the host, or in a preview would be.
-func (l *Undone) Exact() bool { return l.State == HostUndone }
+// Exact reports whether the whole run was reversed on the host, or in a preview would be, without
+// cutting off a client.
+func (l *Undone) Exact() bool { return l.State == HostUndone && !l.CutsOffClients() }
+
+// CutsOffClients reports whether the undo closes a port that a machine outside the undo uses.
+func (l *Undone) CutsOffClients() bool {
+	return slices.ContainsFunc(l.Ports, func(p wire.UndoPort) bool { return len(p.Clients) > 0 })
+}
 
 // Mixed reports whether the host was examined and is not exact.
 func (l *Undone) Mixed() bool {
 	examined := l.State != HostUndoFailed || len(l.Items) > 0
-	return examined && l.Incomplete()
+	return examined && (l.Incomplete() || l.CutsOffClients())
 }
 
 // UndoResult combines the results of the hosts of an undo that ended in state. It returns "" if
@@ -97,6 +103,14 @@ func (r *Recorder) Undone(l *Undone) {
 	line.Commands = nil
 	for _, c := range l.Commands { // they come from a record, so they are bounded
 		line.Commands = append(line.Commands, UndoneCommand{Task: secrets.keptTo(c.Task, maxChangeText), Program: secrets.Hide(c.Program), Text: secrets.Hide(c.Text)})
+	}
+	line.Ports = nil
+	for _, port := range l.Ports {
+		kept := wire.UndoPort{Address: secrets.keptTo(port.Address, maxChangeText)}
+		for _, client := range port.Clients {
+			kept.Clients = append(kept.Clients, secrets.keptTo(client, maxChangeText))
+		}
+		line.Ports = append(line.Ports, kept)
 	}
 	var omitted []string
 	size, keep := 0, make([]*wire.UndoItem, len(l.Items))

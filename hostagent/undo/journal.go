@@ -47,6 +47,8 @@ type journal struct {
 	Sites        websites               `cbor:"13,keyasint,omitempty"`
 	// EndedBy is the provisional undo that may reopen the journal, which therefore stays whole.
 	EndedBy string `cbor:"14,keyasint,omitempty"`
+	// NewPorts are those that the undo may close, as the first attempt found them.
+	NewPorts []newPort `cbor:"15,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.

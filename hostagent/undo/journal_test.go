@@ -59,18 +59,32 @@ func TestInterruptedUndoOfFirstFormatOpens(t *testing.T) {
 }
 
 func TestEndedJournalOfFirstFormatOpens(t *testing.T) {
-	var j journal
-	if err := cbor.Unmarshal(must(os.ReadFile("testdata/ended-1.cbor")), &j); err != nil {
-		t.Fatal(err)
-	}
-
 	want := journal{Ended: true, Unresolved: unresolved{
 		Down:      []health.Expected{{ServiceStatus: system.ServiceStatus{Name: "db"}, Worked: true}},
 		Actions:   []serviceAction{{Name: "proxy", Verb: verbStop, Added: true}},
 		Differing: []health.Reloaded{{Name: "nginx", Ports: []uint16{80}}},
 		Time:      1,
 	}}
-	if diff := cmp.Diff(want, j); diff != "" {
-		t.Errorf("the journal differs (-want +got):\n%s", diff)
+	wantFixture(t, "ended-1.cbor", want)
+}
+
+func wantFixture[T any](t *testing.T, name string, want T) {
+	t.Helper()
+	var got T
+	if err := cbor.Unmarshal(must(os.ReadFile("testdata/"+name)), &got); err != nil {
+		t.Fatal(err)
 	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("%s differs (-want +got):\n%s", name, diff)
+	}
+}
+
+func TestProvisionalJournalOfFirstFormatOpens(t *testing.T) {
+	port := newPort{listenerAt("0.0.0.0", 80), []string{"192.0.2.7"}}
+	wantFixture(t, "ended-2.cbor", journal{Ended: true, EndedBy: "undo", NewPorts: []newPort{port}})
+}
+
+func TestReplacedFileOfFirstFormatOpens(t *testing.T) {
+	change := wire.Change{Kind: wire.ChangeFile, Name: "/etc/app"}
+	wantFixture(t, "blamed-1.cbor", blamed{Change: change, Stamp: [3]int64{1, 2, 4}, Replaced: 3})
 }

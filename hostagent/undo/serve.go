@@ -72,6 +72,8 @@ func list(d *directory, req *wire.UndoRequest, reply *wire.UndoReply) error {
 		return fmt.Errorf("the run has too many changes to undo: %d tasks with %d keys", len(h.steps), len(h.wrapped))
 	}
 	reply.Keys, reply.Incomplete = h.wrapped, h.incomplete()
+	names := localNames()
+	reply.Addresses = names[:min(len(names), wire.MaxUndoAddresses)]
 	for _, s := range h.steps {
 		reply.Times = append(reply.Times, s.time)
 	}

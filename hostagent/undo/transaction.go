@@ -143,6 +143,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 
 	if !open {
 		t.Expected = t.expected(ctx, down)
+		t.NewPorts = readNewPorts(t)
 		t.Sites = t.readSites(ctx)
 		t.Reloaded = t.reloaded()
 		t.RuntimeRules = readRuntimeRules(ctx, t.plan)
@@ -254,6 +255,7 @@ func (t *transaction) commit(ctx context.Context) error {
 	for _, f := range t.Failures {
 		t.reportFailure(f.Name, t.describeFailure(f))
 	}
+	t.reply.Ports = closedPorts(t)
 	t.noteDown(t.Failures)
 	if t.req.Provisional && t.opt.Scope != nil {
 		t.EndedBy = t.opt.Scope.Run

@@ -11,6 +11,9 @@ import (
 // MixedHosts returns the sorted names of the mixed hosts.
 func MixedHosts(results []*record.Undone) []string { return hostsWith(results, (*record.Undone).Mixed) }
 
+// PartStays reports whether a host is mixed for another reason than the clients of its ports.
+func PartStays(u *record.Undone) bool { return u.Mixed() && u.Incomplete() }
+
 // LeftAlone returns the sorted names of the hosts that an undo left alone because they are mixed.
 func LeftAlone(results []*record.Undone) []string {
 	return hostsWith(results, func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
@@ -90,7 +93,7 @@ func RollbackAdvice(results []*record.Undone) string {
 // part of the run stays on others, or else "".
 func DependencyWarning(results []*record.Undone) string {
 	changes := func(u *record.Undone) bool { return u.Exact() && Acts(u) }
-	if !slices.ContainsFunc(results, changes) || !slices.ContainsFunc(results, (*record.Undone).Mixed) {
+	if !slices.ContainsFunc(results, changes) || !slices.ContainsFunc(results, PartStays) {
 		return ""
 	}
 	return "Each host is examined alone. What stays on the mixed hosts may depend on the run's changes to the exact ones."

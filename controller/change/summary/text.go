@@ -47,6 +47,13 @@ func Text(u *record.Undone, s Style) string {
 	if u.Reason != "" {
 		line("", record.Cell(u.Reason))
 	}
+	for _, port := range u.Ports {
+		verb := "closed"
+		if s.Check || u.State == record.HostLeftAlone {
+			verb = "would close"
+		}
+		line("", fmt.Sprintf(s.Format, verb, record.Cell(Port(port))))
+	}
 	section, indent, summarized := Done, "", false
 	for _, l := range HostLines(u, s.All) {
 		if l.Section != section {
@@ -62,7 +69,7 @@ func Text(u *record.Undone, s Style) string {
 		}
 		summarized = summarized || l.Files > 0
 	}
-	if services := Restarts(u); s.Check && u.Mixed() && len(services) > 0 {
+	if services := Restarts(u); s.Check && u.Incomplete() && len(services) > 0 {
 		line("", record.Cell("Would restart or reload on top of what stays: "+strings.Join(services, ", ")))
 	}
 	if u.Omitted > 0 {
@@ -72,6 +79,14 @@ func Text(u *record.Undone, s Style) string {
 		line("", "Add -v to list every file.")
 	}
 	return b.String()
+}
+
+// Port describes a port that an undo closes.
+func Port(p wire.UndoPort) string {
+	if len(p.Clients) == 0 {
+		return "port " + p.Address
+	}
+	return "port " + p.Address + ", whose clients include " + strings.Join(p.Clients, ", ")
 }
 
 // Omitted describes the items that a result has no room for.

@@ -72,7 +72,11 @@ func (u *undoing) selectDependents(selected []*inventory.Host) {
 
 	u.dependents = map[string]dependent{}
 	for _, d := range u.plan.dependents {
-		if allowed[d.name] && len(u.dependents) < maxDependents {
+		switch {
+		case !allowed[d.name]:
+		case len(u.dependents) == maxDependents:
+			u.unchecked = append(u.unchecked, d.name)
+		default:
 			d.run.MoveTo(u.plan.Locate(d.run.Dir), u.plan.home)
 			u.dependents[d.name] = d
 		}
@@ -83,6 +87,11 @@ func (u *undoing) selectDependents(selected []*inventory.Host) {
 func (u *undoing) noteDependentSites(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
+
+	if len(u.unchecked) > 0 {
+		const format = "The undo checks the web sites of only %d hosts that later runs have changed. It skips %d more, such as %s."
+		u.project.Display.Note(format, maxDependents, len(u.unchecked), u.unchecked[0])
+	}
 
 	names := slices.Sorted(maps.Keys(u.dependents))
 	var errs map[string]error

@@ -31,6 +31,9 @@ func TestDependentsAreBoundedAndWithinTheLimit(t *testing.T) {
 	}
 
 	u.selectDependents(hosts[1:])
+	if len(u.unchecked) != maxDependents-2 {
+		t.Errorf("expected the other hosts within the limit to be reported, got %q", u.unchecked)
+	}
 	for i, h := range hosts {
 		want := i >= 2 && i < 2+maxDependents
 		if _, got := u.dependents[h.Name]; got != want {

@@ -36,6 +36,6 @@ func leaveAlone(preview *record.Undone) *record.Undone {
 	obstacles := slices.DeleteFunc(preview.Items, func(it wire.UndoItem) bool { return record.Succeeded(it) || record.Harmless(it) })
 	return &record.Undone{
 		Run: preview.Run, Host: preview.Host, State: record.HostLeftAlone, Reason: preview.Reason,
-		Items: obstacles, Commands: preview.Commands, ChangesRemain: true,
+		Items: obstacles, Commands: preview.Commands, Ports: preview.Ports, ChangesRemain: true,
 	}
 }

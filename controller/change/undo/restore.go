@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/wire"
 	"volant/wire/multistore"
@@ -33,9 +34,11 @@ type hostUndo struct {
 	unwrap func(file []byte) ([]byte, error)
 	// answered, unless nil, is set when the host replies. Copies for a preview share it.
 	answered      *bool
-	othersPending bool // see wire.UndoRequest
-	provisional   bool // see wire.UndoRequest
+	othersPending bool      // see wire.UndoRequest
+	provisional   bool      // see wire.UndoRequest
+	addresses     *sync.Map // see undoing.addresses; nil for a dependent
 
+	ports    []wire.UndoPort
 	stores   []*store
 	accounts []string // of the logins that work
 	items    []wire.UndoItem
@@ -59,7 +62,7 @@ func (u *hostUndo) undo(ctx context.Context) error {
 	first := u.items
 	*u = hostUndo{
 		hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered,
-		othersPending: u.othersPending, provisional: u.provisional,
+		othersPending: u.othersPending, provisional: u.provisional, addresses: u.addresses, ports: u.ports,
 	}
 	err = u.undoStores(ctx)
 	for i, it := range u.items {
@@ -131,6 +134,7 @@ func (u *hostUndo) list(ctx context.Context) error {
 			continue
 		}
 		read[via.owner()] = true
+		u.addAddresses(reply.Addresses)
 		if u.answered != nil {
 			*u.answered = true
 		}
@@ -223,6 +227,7 @@ func (u *hostUndo) collect(reply *wire.UndoReply) {
 	}
 	u.items = append(u.items, reply.Items...)
 	u.omitted += reply.Omitted
+	u.addPorts(reply.Ports)
 }
 
 // ownerRemoved reports whether the undo has removed the user of a store.

@@ -16,7 +16,7 @@ func Succeeded(it wire.UndoItem) bool { return record.Succeeded(it) }
 
 // result grades the undo of a host. err is what stopped it, if anything.
 func (u *hostUndo) result(err error) *record.Undone {
-	out := &record.Undone{Run: u.run, Host: u.name, Items: u.items, Omitted: u.omitted}
+	out := &record.Undone{Run: u.run, Host: u.name, Items: u.items, Omitted: u.omitted, Ports: u.ports}
 	out.Cover(u.omittedFiles())
 	if err != nil {
 		out.State, out.Reason = record.HostUndoFailed, err.Error()

@@ -78,6 +78,8 @@ type undoing struct {
 
 	names      []string // of the hosts to undo
 	dependents map[string]dependent
+	unchecked  []string // the dependents beyond maxDependents
+	addresses  sync.Map // of the hosts to undo, as keys
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -215,6 +217,9 @@ func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo 
 	of := cmp.Or(u.dependents[plan.name].run, u.plan)
 	h := &hostUndo{hostPlan: plan, run: of.ID, opt: opt, ask: send, answered: new(false)}
 	h.othersPending = u.awaiting[plan.name]
+	if of == u.plan {
+		h.addresses = &u.addresses
+	}
 	h.provisional = u.hasNotedSites()
 	h.logins = route{given: opt.Given, locate: of.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, of.ID, plan.name) }

@@ -18,16 +18,21 @@ import (
 const skipHint = "to undo it despite HTTP errors, add --skip-http-check"
 
 // noteSites notes the working web sites if there are several hosts. The undo of one can
-// break a site of another before or after that host's own check.
+// break a site of another before or after that host's own check. It also notes their addresses.
 func (u *undoing) noteSites(ctx context.Context, names []string) {
-	if u.opt.Request.Check || u.opt.SkipHTTPCheck || u.plan.IsRevert() {
+	if u.plan.IsRevert() {
+		return
+	}
+
+	present := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return u.departed[name] || (u.added[name] && u.plan.hosts[name].listed)
+	})
+	if u.opt.Request.Check || u.opt.SkipHTTPCheck {
+		u.noteAddresses(ctx, present)
 		return
 	}
 
 	u.noteDependentSites(ctx)
-	present := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return u.departed[name] || (u.added[name] && u.plan.hosts[name].listed)
-	})
 	if len(present) > 1 {
 		u.sites, _ = u.askSites(ctx, present, false) // the undo itself reports such hosts
 	}
@@ -40,7 +45,7 @@ func (u *undoing) hasNotedSites() bool { return len(u.sites)+len(u.dependentSite
 func (u *undoing) checkSites(ctx context.Context, batches [][]string) {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(u.sites)), func(name string) bool {
 		done := u.results[name]
-		mayBeMeant := done.Exact() && slices.ContainsFunc(done.Items, stopsService) && !u.anyResult(staysBehind)
+		mayBeMeant := done.State == record.HostUndone && slices.ContainsFunc(done.Items, stopsService) && !u.anyResult(staysBehind)
 		return done.Offline || mayBeMeant
 	})
 	if len(names) == 0 {
@@ -83,7 +88,7 @@ func addReason(done *record.Undone, reason string) {
 		done.Reason += "; "
 	}
 	done.Reason += reason
-	if done.Exact() {
+	if done.State == record.HostUndone {
 		done.State = record.HostPartlyUndone
 	}
 	done.Classify()
@@ -98,7 +103,7 @@ func addFailingSites(done *record.Undone, failing []wire.UndoItem) {
 		})
 		done.Items = append(done.Items, site)
 	}
-	if done.Exact() {
+	if done.State == record.HostUndone {
 		done.State = record.HostPartlyUndone
 	}
 	done.Classify()

@@ -32,7 +32,7 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		itemOptions
 		Stage *int `placeholder:"N" help:"Take the action only if the pipeline is at this stage."`
-		Exact bool `help:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects."`
+		Exact bool `help:"Leave mixed hosts alone: a change would stay, a used port would close, or a command had unknown effects."`
 		Yes   bool `short:"y" help:"Do not ask about mixed hosts in a terminal."`
 	}
 	if err := opt.parse(p, &opt, args); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"volant/controller/change/summary"
@@ -108,7 +109,7 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 		return nil, nil
 	}
 
-	yes, err := confirm(fmt.Sprintf("%s on %s (%s), leaving a state that never existed?", start, plural.Count(len(mixed), "mixed host"), someHosts(mixed)))
+	yes, err := confirm(fmt.Sprintf("%s on %s (%s), %s?", start, plural.Count(len(mixed), "mixed host"), someHosts(mixed), consequences(changing)))
 	switch {
 	case err != nil:
 		return nil, err
@@ -118,6 +119,18 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 		return nil, errDeclined
 	}
 	return nil, nil
+}
+
+// consequences says what the user accepts by undoing the mixed hosts of a preview.
+func consequences(preview []*record.Undone) string {
+	var list []string
+	if slices.ContainsFunc(preview, summary.PartStays) {
+		list = append(list, "leaving a state that never existed")
+	}
+	if slices.ContainsFunc(preview, (*record.Undone).CutsOffClients) {
+		list = append(list, "closing ports that other machines use")
+	}
+	return strings.Join(list, " and ")
 }
 
 // reusableAnswer matches the questions of SSH logins that are not about a one-time code.

@@ -117,8 +117,15 @@ var previewGroups = []struct {
 	heading, color string
 }{
 	{(*record.Undone).Exact, "EXACT (%s): the whole run can be reversed", "ok"},
-	{(*record.Undone).Mixed, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
+	{onlyCutsOff, "MIXED (%s): an undo closes a port that other machines use", "error"},
+	{func(u *record.Undone) bool { return u.Mixed() && !onlyCutsOff(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
 	{func(u *record.Undone) bool { return !u.Exact() && !u.Mixed() }, "NOT EXAMINED (%s)", "error"},
+}
+
+// onlyCutsOff reports whether nothing but the clients of its ports makes a host mixed.
+func onlyCutsOff(u *record.Undone) bool {
+	hasNoObstacle := u.State == record.HostLeftAlone && len(u.Items) == 0 && u.Reason == ""
+	return u.CutsOffClients() && (u.State == record.HostUndone || hasNoObstacle)
 }
 
 // printPreview is printHosts with the exact and the mixed hosts apart.

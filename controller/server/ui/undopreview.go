@@ -45,6 +45,7 @@ type mixedGroup struct {
 func undoPreviewOf(results []*record.Undone) *undoPreview {
 	p := &undoPreview{Advice: summary.RollbackAdvice(results), Warning: summary.DependencyWarning(results)}
 	p.Notices = summary.Notices(results, true)
+	p.Notices = append(p.Notices, portNotices(results)...)
 	groups := map[string]*mixedGroup{}
 	byName := func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) }
 	for _, u := range slices.SortedFunc(slices.Values(results), byName) {
@@ -58,6 +59,32 @@ func undoPreviewOf(results []*record.Undone) *undoPreview {
 		}
 	}
 	return p
+}
+
+// portNotices names the ports that an undo would close, those with clients first.
+func portNotices(results []*record.Undone) (notices []string) {
+	hosts := map[string][]string{}
+	var used, unused []string
+	for _, u := range results {
+		for _, port := range u.Ports {
+			text := summary.Port(port)
+			switch {
+			case hosts[text] != nil:
+			case len(port.Clients) > 0:
+				used = append(used, text)
+			default:
+				unused = append(unused, text)
+			}
+			hosts[text] = append(hosts[text], u.Host)
+		}
+	}
+	for i, text := range slices.Concat(used, unused) {
+		if i == shownLeftovers {
+			return append(notices, fmt.Sprintf("It would close %d more.", len(hosts)-i))
+		}
+		notices = append(notices, "On "+model.HostList(hosts[text])+", the undo would close "+text+".")
+	}
+	return notices
 }
 
 func (p *undoPreview) addMixed(u *record.Undone, groups map[string]*mixedGroup) {

@@ -23,7 +23,7 @@ type Connection struct {
 func ReadConnections(wanted func(netip.AddrPort) bool) (list []Connection) {
 	clients := map[Connection]string{} // their descriptors' targets in /proc
 	for _, table := range []string{"tcp", "tcp6"} {
-		readEstablished(table, func(inode string, near, far netip.AddrPort) {
+		readConnected(table, []string{established}, func(inode string, near, far netip.AddrPort) {
 			if wanted(near) && len(list) < maxRunning {
 				list = append(list, Connection{Server: near, Client: far})
 			}
@@ -62,8 +62,30 @@ func addUnits(bySocket map[string]*Connection) {
 	}
 }
 
-func readEstablished(table string, visit func(inode string, near, far netip.AddrPort)) {
-	const established = "01"
+// ReadClients returns the sorted clients of each listener. It includes the connections that this
+// host has closed within the last minute, since those of a proxy are short.
+func ReadClients(listeners []Listener, wanted func(server netip.AddrPort, client netip.Addr) bool) map[Listener][]string {
+	clients := map[Listener][]string{}
+	for _, table := range []string{"tcp", "tcp6"} {
+		readConnected(table, []string{established, timeWait}, func(_ string, near, far netip.AddrPort) {
+			for _, l := range listeners {
+				if Accepts([]Listener{l}, near) && wanted(near, far.Addr()) {
+					clients[l] = append(clients[l], far.Addr().String())
+				}
+			}
+		})
+	}
+	for l, list := range clients {
+		slices.Sort(list)
+		clients[l] = slices.Compact(list)
+	}
+	return clients
+}
+
+// States of a socket in /proc/net/tcp.
+const established, timeWait = "01", "06"
+
+func readConnected(table string, states []string, visit func(inode string, near, far netip.AddrPort)) {
 	f, err := os.Open("/proc/net/" + table)
 	if err != nil {
 		return
@@ -75,7 +97,7 @@ func readEstablished(table string, visit func(inode string, near, far netip.Addr
 		if !rows.Scan() {
 			return
 		}
-		if fields := strings.Fields(rows.Text()); len(fields) >= 10 && fields[3] == established {
+		if fields := strings.Fields(rows.Text()); len(fields) >= 10 && slices.Contains(states, fields[3]) {
 			visit(fields[9], parseEndpoint(fields[1]), parseEndpoint(fields[2]))
 		}
 	}

@@ -1,0 +1,46 @@
+package undo
+
+import (
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"volant/hostagent/undo/system"
+	"volant/internal/testkit/testwait"
+)
+
+func listenerAt(address string, port uint16) system.Listener {
+	return system.Listener{Address: address, Port: system.Port{Number: port}}
+}
+
+func TestAddedListenersAreThoseThatOthersCanNewlyReach(t *testing.T) {
+	before := &system.Running{Listeners: []system.Listener{listenerAt("0.0.0.0", 80), listenerAt("127.0.0.1", 3306)}}
+	want := []system.Listener{listenerAt("0.0.0.0", 3306), listenerAt("::", 8088)}
+	now := append([]system.Listener{listenerAt("192.0.2.1", 80), listenerAt("::1", 9000)}, want...)
+	if got := addedListeners(before, now); !slices.Equal(got, want) {
+		t.Errorf("expected %v, got %v", want, got)
+	}
+}
+
+func TestPortIsReportedWithItsRecentClientsOnceItIsClosed(t *testing.T) {
+	server := must(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))
+	client := must(new(net.Dialer).DialContext(t.Context(), "tcp", server.Addr().String()))
+	_ = must(server.Accept()).Close()
+	must(io.ReadAll(client))
+	_ = client.Close()
+
+	l := listenerAt("127.0.0.1", netip.MustParseAddrPort(server.Addr().String()).Port())
+	var clients []string
+	testwait.Until(t, "a client in TIME_WAIT", func() bool {
+		clients = system.ReadClients([]system.Listener{l}, func(netip.AddrPort, netip.Addr) bool { return true })[l]
+		return len(clients) > 0
+	})
+	undo := &transaction{undoer: &undoer{}, journal: journal{NewPorts: []newPort{{l, clients}}}}
+	if got := closedPorts(undo); len(got) > 0 {
+		t.Errorf("expected no closed port, got %v", got)
+	}
+	_ = server.Close()
+	testwait.Until(t, "the closed port", func() bool { return len(closedPorts(undo)) == 1 })
+}
