@@ -75,10 +75,10 @@
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
-        # Prints "running UNIT" and "stopped UNIT".
+        # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if no other unit starts it.
         [ -d /run/systemd/system ] || exit 0
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
-        services=$(systemctl show -p Id,ActiveState,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy '*.service' '*.socket' '*.timer') || exit
+        services=$(systemctl show -p Id,ActiveState,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
         printf '%s\n' "$services" | awk -v RS= -F '\n' '{
           split("", unit)
           for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
@@ -87,7 +87,10 @@
           on_demand = unit["TriggeredBy"] != "" || unit["StopWhenUnneeded"] == "yes" || (unit["BusName"] != "" && !enabled)
           session = unit["Id"] ~ /^user@|getty[@.]|^volant-agent/
           running = (unit["Id"] ~ /[.]service$/) ? (unit["SubState"] == "running") : (enabled && unit["ActiveState"] == "active")
-          if (running && !job && !on_demand && !session) print "running", unit["Id"]
+          if (!running || job || on_demand || session) next
+          print "running", unit["Id"]
+          wanted = (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) != ""
+          if (unit["UnitFileState"] == "disabled" && !wanted) print "disabled", unit["Id"]
         }' | sort
       register: units_before
       changed_when: false
@@ -529,14 +532,28 @@
             httpd) as_unit "$program" -t $(options '-[dfD]') ;;
             sshd) as_unit "$program" -t $(options -f) ;;
             php-fpm*) as_unit "$program" -t -R $(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.*master process \((.+)\).*/-y \1/p') ;;
+            named) ! command -v named-checkconf || named-checkconf $(options -t) $(options -c | cut -c 5-) ;;
+            squid) as_unit "$program" -k parse $(options -f) ;;
+            freeradius | radiusd) as_unit "$program" -C -l stdout $(options '-[dDn]') ;;
           esac || { echo "$unit fails its configuration test. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
         done
       environment:
-        SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service
+        SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd
         RESTARTS: "{{ restarts | join(' ') }}"
         REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"
       changed_when: false
       when: not ansible_check_mode
+
+    - name: Check that the running services start at boot
+      ansible.builtin.assert:
+        that: disabled | length == 0
+        fail_msg: >-
+          A reboot is required, but these running services are not enabled: {{ disabled | sort | join(', ') }}.
+          Enable them, add them to patch_ignore_failed, or set patch_reboot=false.
+        quiet: true
+      vars:
+        disabled: "{{ before | regex_findall('disabled (.+)') | difference(excused) }}"
+      when: not ansible_check_mode and reboots | bool
 
     - name: Restart systemd
       ansible.builtin.systemd_service:

@@ -96,6 +96,10 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.ask("outdated services", 0, "yes", "user@1000")
 	h.patch(2, "ssh.service fails its configuration test", "-e", `{"patch_ignore_failed": ["ssh"]}`)
 	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
+	h.MustExec("h1", `printf '[Install]\nWantedBy=multi-user.target\n' >>/etc/systemd/system/php-fpm.service
+		systemctl daemon-reload; touch /run/reboot-required`)
+	h.patch(2, "not enabled: php-fpm.service.")
+	h.MustExec("h1", "rm /run/reboot-required")
 	h.patch(0, "item=ssh.service")
 	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm")
 }
