@@ -153,11 +153,22 @@ const maxVersions = 10
 
 func askPackage(ctx context.Context, c *native.Call, name, op, want string) (termResult, error) {
 	found, compare, err := installedVersions(ctx, c, name)
+	var other otherNames
+	if err == nil && len(found) == 0 {
+		other = findOtherNames(ctx, c, name)
+	}
+	if other.spelling != "" {
+		found, compare, err = installedVersions(ctx, c, other.spelling)
+	}
 	if err != nil {
 		return termResult{}, unknown("%w", err)
 	}
 	if len(found) == 0 {
-		return termResult{"not installed", op == "missing" || op == "!="}, nil
+		text := "not installed"
+		if want != "" && len(other.built) > 0 {
+			text += " under this name; ask for the packages built from it: " + abbreviatedList(other.built)
+		}
+		return termResult{text, op == "missing" || op == "!="}, nil
 	}
 	var texts []string
 	matches := false
@@ -178,10 +189,7 @@ func askPackage(ctx context.Context, c *native.Call, name, op, want string) (ter
 		}
 		matches = matches || compared(have, op, want, compare) || op == "contains" && strings.Contains(p.version, want)
 	}
-	if len(texts) > maxVersions {
-		texts = append(texts[:maxVersions], fmt.Sprintf("and %d others", len(texts)-maxVersions))
-	}
-	return termResult{strings.Join(texts, ", "), matches}, nil
+	return termResult{abbreviatedList(texts), matches}, nil
 }
 
 type installedPackage struct{ name, version string }
