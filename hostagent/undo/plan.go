@@ -88,6 +88,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addUnproven()
 	p.addLaterNeeds(ctx, d, log)
 	p.addRemainingFiles(ctx)
+	addRenumbered(ctx, p)
 	addGenerated(ctx, p)
 	addPolicyUsers(p)
 	p.addRestarts(ctx)

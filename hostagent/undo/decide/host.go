@@ -60,6 +60,8 @@ type Item struct {
 	Link   bool
 	// Cycled says that the run stopped a service and started it again.
 	Cycled bool
+	// Renumbered says that the run changed the ID of a user or group.
+	Renumbered bool
 
 	// Obstacle, if set, is why the item cannot be restored.
 	Obstacle *Action

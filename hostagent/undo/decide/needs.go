@@ -34,6 +34,7 @@ func (d *decision) keepNeeds() {
 				d.keepFor(other, i, neededBy)
 			}
 		}
+		d.keepIDs(i)
 		if d.plan.Items[i].Harmless {
 			continue
 		}
@@ -68,6 +69,25 @@ func (d *decision) keepNeeds() {
 		d.keepPolicy(i)
 		d.keepTogether(i)
 		d.keepSameValues(i)
+	}
+}
+
+// keepIDs keeps a renumbered account together with its files, since it would lose them if only one
+// side got the old ID back.
+func (d *decision) keepIDs(i int) {
+	it := &d.Items[i]
+	for _, key := range it.Requires {
+		if account, ok := d.find(key.Kind, key.Name); ok && d.Items[account].Renumbered {
+			d.keepFor(account, i, "%s stays and has its new ID")
+		}
+	}
+	if !it.Renumbered {
+		return
+	}
+	for other, owned := range d.Items {
+		if !owned.New && slices.Contains(owned.Requires, it.Key) {
+			d.keepFor(other, i, "%s keeps its new ID")
+		}
 	}
 }
 

@@ -19,6 +19,18 @@ func IdentityOf(s resource.State) Identity {
 	return Identity{UID: user.Passwd[fieldID], GID: user.Passwd[fieldGID], Home: user.Passwd[fieldHome]}
 }
 
+// Renumbered reports whether a user or group exists in both states, with different IDs.
+func Renumbered(before, after resource.State) bool {
+	id := func(s resource.State) string {
+		if g, _ := decode[groupState](s.Data); len(g.Group) > fieldID {
+			return g.Group[fieldID]
+		}
+		return IdentityOf(s).UID
+	}
+	old, now := id(before), id(after)
+	return old != "" && now != "" && old != now
+}
+
 // HasProcess reports whether a process runs as the user.
 func (id Identity) HasProcess() bool { return processOf(id.UID, false) != 0 }
 
