@@ -205,6 +205,8 @@ func runWorker(ctx context.Context, cfg become.Config, b BecomeRecord, password 
 // agent and removes what workers cached and saved for undo, unless the user also has an agent. agentHome is
 // as for NewWorkerDirs.
 func PurgeWorker(agentHome Home, keepUndo bool) error {
+	defer removeStreamedProgram()
+
 	if exe, err := proc.Executable(); err == nil {
 		agent := Home(filepath.Dir(filepath.Dir(exe)))
 		jobs := slices.DeleteFunc(agent.processes(), func(p process) bool { return !p.job })
