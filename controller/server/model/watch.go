@@ -7,6 +7,9 @@ type Watch struct {
 	Root bool `json:"root,omitempty" doc:"Runs install a watcher that can read what only root can"`
 }
 
+// ProblemUnchecked is the problem of a host whose agent still reports a change after a check.
+const ProblemUnchecked = "Something has changed, but the checks have not reached the task that manages it. Run or check the job."
+
 // WatchStatus is what is known about the watching of one job on one host.
 type WatchStatus struct {
 	Project string `json:"project"`

@@ -24,6 +24,7 @@ const (
 	causeIncomplete = "The host may have a part of another revision, whose run or undo is incomplete"
 	causeTagged     = "A run with tags has applied only a part of another revision"
 
+	causeUncheckedChange  = "A watched resource has changed, but the check has not evaluated its task. Run the job"
 	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
 	causeUnreadableSecret = "A secret cannot be read, so it may have changed"
 	causeUnlisted         = "The inventory cannot be listed, so it may have changed"
@@ -32,7 +33,7 @@ const (
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
-	causeTagged,
+	causeTagged, causeUncheckedChange,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -150,7 +151,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host))
+		a.cause = cmp.Or(a.cause, e.leftovers[host], e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host])
 	}
 	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
 		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: waitTagged}

@@ -8,6 +8,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -45,6 +46,7 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		"nothing":                    {func(*evidence) {}, "", ""},
 		"a restore":                  {func(e *evidence) { e.restore.At = later }, model.HostUnknown, causeRestored + "."},
 		"a lost agent":               {func(e *evidence) { e.agentLost = map[string]time.Time{"h": later} }, model.HostUnknown, causeAgentLost + "."},
+		"an unchecked change":        {func(e *evidence) { e.unchecked = map[string]runindex.Cause{"h": {Status: model.HostUnknown}} }, model.HostUnknown, ""},
 		"a short absence":            {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later} }, model.HostUnknown, causeReturned + "."},
 		"its first listing":          {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later, New: true} }, "", ""},
 		"a failure of a newer one":   {failsWith("b", model.HostFailed), "", causeIncomplete + "."},

@@ -28,6 +28,7 @@ type evidence struct {
 	sets      map[string]store.RunInputSet // by run
 	restore   model.Restore
 	agentLost map[string]time.Time
+	unchecked map[string]runindex.Cause    // by host; see watchProblems
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
 	leftovers map[string]runindex.Cause    // of the latest rollback that has left any, by host
@@ -92,7 +93,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if e.results, err = rc.DB.HostResults(ctx, e.jobID); err != nil {
 		return nil, err
 	}
-	if e.agentLost, err = rc.lostAgents(ctx, project, j); err != nil {
+	if e.agentLost, e.unchecked, err = rc.watchProblems(ctx, project, j); err != nil {
 		return nil, err
 	}
 	maps.DeleteFunc(e.results, func(host string, _ store.HostResult) bool { return rows[host].State == model.ConvergenceDeparted })
@@ -142,19 +143,25 @@ func (rc *Service) readFailures(ctx context.Context, e *evidence) (err error) {
 	return nil
 }
 
-func (rc *Service) lostAgents(ctx context.Context, project string, j *jobs.Job) (map[string]time.Time, error) {
+// watchProblems returns when hosts lost their agents, and the causes of the hosts with a change
+// that no check has evaluated.
+func (rc *Service) watchProblems(ctx context.Context, project string, j *jobs.Job) (map[string]time.Time, map[string]runindex.Cause, error) {
 	if !j.Watch.On {
-		return nil, nil
+		return nil, nil, nil
 	}
 
 	statuses, err := rc.DB.WatchProblems(ctx, project, j.Name)
 	lost := map[string]time.Time{}
+	unchecked := map[string]runindex.Cause{}
 	for _, s := range statuses {
 		if !s.AgentLost.IsZero() {
 			lost[s.Host] = s.AgentLost
 		}
+		if s.Problem == model.ProblemUnchecked {
+			unchecked[s.Host] = runindex.Cause{Text: causeUncheckedChange, Status: model.HostUnknown}
+		}
 	}
-	return lost, err
+	return lost, unchecked, err
 }
 
 // earlierRun returns a run whose inputs a host may still have in part, because the run that gave it

@@ -25,14 +25,15 @@ const reassessAfter = 10 * time.Minute
 
 // assessedState is what the assessment of a job depends on.
 type assessedState struct {
-	lastRun    string
-	open       string // its open requests
-	restored   time.Time
-	agentsLost int
-	lastMark   int64 // an acknowledgment may end a cause
-	inventory  *record.Listing
-	unlisted   bool
-	secrets    string
+	lastRun        string
+	open           string // its open requests
+	restored       time.Time
+	agentsLost     int
+	uncheckedHosts int
+	lastMark       int64 // an acknowledgment may end a cause
+	inventory      *record.Listing
+	unlisted       bool
+	secrets        string
 	// These say whether the inventory and the secrets were read after the last run.
 	inventoryIsNewer, secretsAreNewer bool
 }
@@ -105,12 +106,13 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		s = rc.surveyOf(ctx, order)
 	}
 	secrets := rc.secretsOf(ctx, project, j, m.secrets)
-	lost, err := rc.lostAgents(ctx, project, j)
+	lost, unchecked, err := rc.watchProblems(ctx, project, j)
 	if err != nil {
 		return err
 	}
 
 	state.agentsLost = len(lost)
+	state.uncheckedHosts = len(unchecked)
 	state.inventory = s.inventory
 	state.unlisted = s.unlisted
 	state.inventoryIsNewer = s.valid.After(indexed.Started)

@@ -194,6 +194,19 @@ func TestHintsWaitForARunOnTheirHost(t *testing.T) {
 	f.expect("after the runs", "b")
 }
 
+func TestHintThatOutlastsItsCheckIsAProblem(t *testing.T) {
+	f := newFixture(t, "a")
+	f.hint("a", 1)
+	f.after(time.Second)
+	f.finish()
+	for _, want := range []string{"", model.ProblemUnchecked} {
+		f.after(2 * clearWithin)
+		if got := f.status("a").Problem; got != want {
+			t.Errorf("expected the problem %q, got %q", want, got)
+		}
+	}
+}
+
 func TestHintThatStaysIsCheckedThreeTimes(t *testing.T) {
 	f := newFixture(t, "a")
 	f.hint("a", 1)

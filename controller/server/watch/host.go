@@ -14,6 +14,9 @@ const (
 	retryFinished   = time.Minute
 )
 
+// clearWithin is how long after the end of a check a busy agent may take to withdraw its hint.
+const clearWithin = 5 * time.Second
+
 // host is what is known about one host of a job.
 type host struct {
 	line  listen.Line // the latest, which may be of an earlier listener
@@ -26,6 +29,8 @@ type host struct {
 	tries   int       // checks that were requested for serial
 	retry   time.Time // when the next of them is due; zero for never
 	refusal string    // why the last one could not be requested
+	// clearedBy is when the first check for serial should have cleared the hint.
+	clearedBy time.Time
 	// introduced is set if it has no set, although a check was requested to register one.
 	introduced bool
 
@@ -52,6 +57,7 @@ func (h *host) receive(line listen.Line) bool {
 		return false
 	}
 	h.serial, h.tries, h.retry, h.refusal = line.Hint.Serial, 0, time.Time{}, ""
+	h.clearedBy = time.Time{}
 	return h.serial != 0
 }
 
@@ -96,13 +102,17 @@ func (h *host) requested(now time.Time, refusal string) {
 
 // checked notes the end of a check. If the hint stays, it is checked again after a pause.
 func (h *host) checked(now time.Time, pause time.Duration) {
+	if h.tries == 1 {
+		h.clearedBy = now.Add(clearWithin)
+	}
 	if h.tries > 0 && h.tries < maxTries {
 		h.retry = now.Add(pause)
 	}
 }
 
 // problem says why a change on the host would not be found.
-func (h *host) problem() string {
+func (h *host) problem(now time.Time) string {
+	outlastsCheck := !h.clearedBy.IsZero() && now.After(h.clearedBy)
 	switch hint := h.line.Hint; {
 	case hint == nil:
 		return h.line.Problem
@@ -110,8 +120,8 @@ func (h *host) problem() string {
 		return "A check could not be requested. " + h.refusal
 	case !hint.Registered:
 		return "Nothing is watched until a run or a check of the job reaches the host."
-	case h.serial != 0 && h.tries >= maxTries:
-		return "Something has changed, but the checks have not reached the task that manages it. Run or check the job."
+	case h.serial != 0 && (h.tries >= maxTries || outlastsCheck):
+		return model.ProblemUnchecked
 	}
 	return ""
 }

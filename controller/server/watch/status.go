@@ -29,7 +29,7 @@ func (j *job) status(name string, now time.Time) *model.WatchStatus {
 	case j.failure != "":
 		s.Problem = clip(j.failure)
 	case h.heard:
-		s.Problem = clip(h.problem())
+		s.Problem = clip(h.problem(now))
 	case j.listener != nil && now.Sub(j.listener.started) > reportTimeout:
 		s.Problem = "The server does not listen to this host. It may not be in the job's inventory."
 	default:
