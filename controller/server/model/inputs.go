@@ -14,11 +14,13 @@ func (s RunSpec) FollowsInventory() bool {
 }
 
 // UsesKeptSecrets reports whether the run gets the values that its job shares with others, instead
-// of newer ones that they cannot follow yet. Checks and the runs of users get the present values.
+// of newer ones that they cannot follow yet. Checks and the runs of users get the present values,
+// except a rollback that replaces a revision: its waves would lock hosts out while they bake.
 func (s RunSpec) UsesKeptSecrets() bool {
 	followsSecrets := s.Converges() && slices.Contains(s.Definition.Converge.Follow, FollowSecrets)
 	changesHosts := !s.Options.Check || s.Options.PlanFor != 0
-	return followsSecrets && changesHosts && s.Requester.Kind.IsTrigger()
+	replacesRevision := s.Options.Rollback != nil && len(s.Options.Rollback.Replaces) > 0
+	return followsSecrets && changesHosts && (s.Requester.Kind.IsTrigger() || replacesRevision)
 }
 
 // VisibleHosts divides the inventory of a job that follows it. Its JSON is stored.

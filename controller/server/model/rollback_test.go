@@ -17,3 +17,16 @@ func TestDirectionNeverGoesFromACommitToItself(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackUsesKeptSecretsIfItReplacesARevision(t *testing.T) {
+	s := RunSpec{Definition: &Definition{Converge: &Converge{Follow: []string{FollowSecrets}}}}
+	s.Requester.Kind = ByUser
+	s.Options.Rollback = &Rollback{}
+	if s.UsesKeptSecrets() {
+		t.Error("expected present secrets for a repetition of the release")
+	}
+	s.Options.Rollback.Replaces = []ReplacedRevision{{ID: "bad"}}
+	if !s.UsesKeptSecrets() {
+		t.Error("expected kept secrets")
+	}
+}
