@@ -354,6 +354,8 @@ func (d *decider) obstacle(c model.Convergence) string {
 		return decision.Why
 	case known && applied.Open: // its gates would judge another revision
 		return fmt.Sprintf("The host is part of rollout %d, which has not ended.", applied.Rollout)
+	case known && !c.New && d.isRollingBack(applied): // a run would overtake its waves and gates
+		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
 	case d.Wait != "":
 		return d.Wait
 	case stopped:
@@ -367,6 +369,12 @@ func (d *decider) obstacle(c model.Convergence) string {
 		return whyOutsideWindows
 	}
 	return ""
+}
+
+// isRollingBack reports whether the running rollout is the rollback of a host's revision.
+func (d *decider) isRollingBack(applied revision.Applied) bool {
+	r := d.History.ByID(applied.Revision)
+	return r != nil && r.RolledBack && r.Request == d.Rollout
 }
 
 // addBatch adds a batch of the new hosts that are due, or of the others. While such a request is

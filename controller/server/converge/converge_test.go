@@ -299,3 +299,16 @@ func TestRowOfFormat1OpensWhole(t *testing.T) {
 		t.Errorf("expected the same row, got %s, %v", text, err)
 	}
 }
+
+func TestConvergenceDoesNotOvertakeARollback(t *testing.T) {
+	j := converged(t, "w1")
+	j.run(revision.Event{Revision: "b", Verdict: revision.Rejected, Applied: []string{"w1"}})
+	replaced := j.History.ByID("b")
+	replaced.RolledBack = true
+	j.Rollout = replaced.Request
+	j.expect(time.Hour)
+	j.expectState("w1", model.ConvergencePending, "in progress")
+
+	j.Rollout = 0
+	j.expect(0, "w1")
+}
