@@ -23,6 +23,7 @@ const (
 	causeReturned   = "The host was out of the inventory, so it may be another machine"
 	causeIncomplete = "The host may have a part of another revision, whose run or undo is incomplete"
 	causeTagged     = "A run with tags has applied only a part of another revision"
+	causeUnreleased = "The host has another revision than the released one"
 
 	causeUncheckedChange  = "A watched resource has changed, but the check has not evaluated its task. Run the job"
 	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
@@ -33,7 +34,7 @@ const (
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
-	causeTagged, causeUncheckedChange,
+	causeTagged, causeUncheckedChange, causeUnreleased,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -156,7 +157,18 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
 		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: waitTagged}
 	}
+	if a.doubt.Cause == "" && e.isUnknownOnOtherRevision(host) {
+		a.doubt = converge.Doubt{Cause: causeUnreleased + ".", Wait: "Run the job, or roll it back."}
+	}
 	return a
+}
+
+// isUnknownOnOtherRevision reports whether a host has a newer revision than the released one from a
+// run that does not represent the job, such as one of another ref.
+func (e *evidence) isUnknownOnOtherRevision(host string) bool {
+	released := e.history.Released
+	hasNewer := released != nil && !e.history.Hosts[host].Of(released.ID) && !e.history.Lacks(host)
+	return hasNewer && e.results[host].Found() == model.HostUnknown
 }
 
 // keepsRejectedAfterTags reports whether a run with tags has replaced only a part of a rejected
