@@ -60,10 +60,15 @@ func (rb Rollbacks) storeLeftovers(ctx context.Context, q *model.Request) (err e
 	if err := s.readRuns(ctx); err != nil {
 		return err
 	}
-	names := s.names()
-	if err := s.addConvergedHosts(ctx, names); err != nil {
+	converged, err := rb.DB.LastConvergenceRequests(ctx, q.Project, q.Job, maxConvergenceRequests)
+	if err != nil {
 		return err
 	}
+	if err := s.readRemovals(ctx, converged); err != nil {
+		return err
+	}
+	names := s.names()
+	s.addConvergedHosts(converged, names)
 
 	var list []store.Leftovers
 	revisions := strings.Join(s.revisions, " ")
@@ -149,6 +154,42 @@ func (s *leftoverSearch) addReplaced(q *model.Request, changes *runindex.RunChan
 	}
 }
 
+// readRemovals reads the last convergence runs on hosts with leftovers, since those may have
+// removed some, as when a playbook deletes the directories of other releases.
+func (s *leftoverSearch) readRemovals(ctx context.Context, converged []*model.Request) error {
+	names := s.names()
+	for _, q := range converged[:min(len(converged), maxExaminedRequests)] {
+		followsLeftovers := func(host string) bool { return len(names[host]) > 0 && s.changed[host][0].id < q.Run }
+		if !slices.ContainsFunc(q.Options.Hosts, followsLeftovers) {
+			continue
+		}
+		changes, err := s.changesOf(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, h := range changes.Hosts {
+			if followsLeftovers(h.Name) {
+				s.addLaterChanges(q.Run, h.Name, h.Steps, names[h.Name])
+			}
+		}
+	}
+	return nil
+}
+
+// addLaterChanges adds what a run has done to the leftovers of a host, in the order of the runs.
+func (s *leftoverSearch) addLaterChanges(run, host string, steps []change.Step, leftovers []string) {
+	var later change.Step
+	for _, step := range steps {
+		for _, c := range step.Changes {
+			if slices.Contains(leftovers, effectName(c)) {
+				later.Changes = append(later.Changes, c)
+			}
+		}
+	}
+	s.changed[host] = append(s.changed[host], replacedRun{id: run, steps: []change.Step{later}})
+	slices.SortStableFunc(s.changed[host], func(a, b replacedRun) int { return strings.Compare(a.id, b.id) })
+}
+
 // addCompleted counts the hosts with some outcomes in a run as completed.
 func (s *leftoverSearch) addCompleted(ctx context.Context, id string, outcomes ...byte) error {
 	run, err := s.DB.RunOutcomes(ctx, id)
@@ -190,15 +231,14 @@ func (s *leftoverSearch) names() map[string][]string {
 
 // addConvergedHosts gives the leftovers of all others to the hosts that got a replaced revision by
 // convergence. Their own runs do not tell: on a new host, those create what both revisions manage.
-func (s *leftoverSearch) addConvergedHosts(ctx context.Context, names map[string][]string) error {
+func (s *leftoverSearch) addConvergedHosts(converged []*model.Request, names map[string][]string) {
 	all := slices.Concat(slices.Collect(maps.Values(names))...)
 	if len(all) == 0 {
-		return nil
+		return
 	}
 	slices.Sort(all)
 	all = slices.Compact(all)
 
-	converged, err := s.DB.LastConvergenceRequests(ctx, s.rollback.Project, s.rollback.Job, maxConvergenceRequests)
 	for _, q := range converged {
 		if !slices.Contains(s.revisions, revision.ID(q.RunSpec)) {
 			continue
@@ -209,7 +249,6 @@ func (s *leftoverSearch) addConvergedHosts(ctx context.Context, names map[string
 			}
 		}
 	}
-	return err
 }
 
 // Conclude calls storeLeftovers for a request that is about to be closed, and returns the result
