@@ -161,7 +161,7 @@ func term(words []word) (Term, error) {
 		if strings.Contains(t.Value, ",") {
 			return t, fmt.Errorf("%s is a list: ask for one name at a time", short(t.Value))
 		}
-		return t, rejectAdvisory(t.Value)
+		return t, checkName(t.Value)
 	}
 	first := strings.ToLower(words[0].text)
 	switch kind := kinds[first]; {
@@ -178,7 +178,7 @@ func term(words []word) (Term, error) {
 	case strings.HasPrefix(first, "/"):
 		t.Kind, t.Name, words = "file", words[0].text, words[1:]
 	default:
-		if err := rejectAdvisory(words[0].text); err != nil {
+		if err := checkName(words[0].text); err != nil {
 			return t, err
 		}
 		t.Kind, t.Name, words = "package", words[0].text, words[1:]
@@ -287,8 +287,12 @@ var versionSuffix = lazyregexp.New(`(\.(x86_64|aarch64|noarch|i686|ppc64le|s390x
 // advisoryID matches the IDs of vulnerabilities and advisories, such as CVE-2024-3094 or DSA-5649.
 var advisoryID = lazyregexp.New(`^((?i:cve|rh[sbe]a|alsa|rlsa|elsa|dsa|dla|usn)|[A-Z]*SA|ALAS[0-9]*|FEDORA(-EPEL)?)-[0-9*]`)
 
-// rejectAdvisory rejects an advisory in place of a name, for which affected hosts would answer no.
-func rejectAdvisory(name string) error {
+// checkName rejects an advisory or a versioned name, for which affected hosts would answer no.
+func checkName(name string) error {
+	namesKernel := strings.HasPrefix(name, "kmod-") // akmods appends the release of the kernel
+	if versionedName.MatchString(name) && !namesKernel {
+		return fmt.Errorf("%s includes a version: separate it from the name, as in openssl is 3.0.7-27.el9", short(name))
+	}
 	if advisoryID.MatchString(name) {
 		return fmt.Errorf("%s names an advisory: ask for its package and fixed version, such as openssl older than 3.0.16", short(name))
 	}
@@ -316,6 +320,8 @@ func (t *Term) check(words int) error {
 		return fmt.Errorf("invalid version %s: expected a single word", short(t.Value))
 	case comparesVersions && !version.MatchString(t.Value):
 		return fmt.Errorf("invalid version %s: expected one that starts with a digit, such as 3.0.16 or 1:9.2p1-2", short(t.Value))
+	case comparesVersions && strings.HasSuffix(strings.ToLower(t.Value), ".x"):
+		return fmt.Errorf("invalid version %s: leave out .x, since omitted parts match anything", short(t.Value))
 	case comparesVersions && t.Kind == "package" && versionSuffix.MatchString(t.Value):
 		return fmt.Errorf("invalid version %s: leave out the architecture, as in %s", short(t.Value), short(versionSuffix.ReplaceAllString(t.Value, "")))
 	case t.Kind == "fact" && order && !strings.ContainsAny(t.Value, "0123456789"):
@@ -352,3 +358,7 @@ func (q *Question) Args() (string, error) {
 	b, err := json.Marshal(map[string]string{"terms": strings.ReplaceAll(string(list), "{", `\u007b`)})
 	return string(b), err
 }
+
+// versionedName matches a package's file, and NAME-VERSION-RELEASE with an architecture of rpm or
+// a distribution's tag. Digits alone prove nothing, as in linux-image-6.1.0-18-amd64.
+var versionedName = lazyregexp.New(`-\d[^-]*-\d[^-]*\.(x86_64|aarch64|noarch|i686|ppc64le|s390x|rpm|(el|fc|amzn)\d[^-]*)$|_\d.*\.deb$`)
