@@ -117,3 +117,15 @@ func TestErrorLineKeepsTheOutputOfACommand(t *testing.T) {
 		}
 	}
 }
+
+func TestChangesOfPackagesShowTheirVersions(t *testing.T) {
+	for want, c := range map[string]change{
+		"jq: 1 -> 2": {Kind: "package", Name: "jq", Before: "1", After: "2"},
+		"jq: 1 -> 2 (varies by host; use --host)": {Kind: "package", Name: "jq", Before: "1", After: "2", Varied: true},
+		"/etc/motd": {Kind: "file", Name: "/etc/motd", Before: "0600", After: "0644"},
+	} {
+		if got := c.subject(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

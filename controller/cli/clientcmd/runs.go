@@ -315,7 +315,21 @@ func (r *remote) showRun(ctx context.Context, path string, v *run) error {
 
 type change struct {
 	Task, Kind, Name, Reversal, Note string
+	Before, After                    string
+	Varied                           bool
 	Hosts                            []string
+}
+
+// subject returns the name of what has changed, with the versions of a package.
+func (c change) subject() string {
+	if c.Kind != "package" || c.Before == c.After {
+		return cmp.Or(c.Name, "-")
+	}
+	text := fmt.Sprintf("%s: %s -> %s", c.Name, cmp.Or(c.Before, "unknown"), cmp.Or(c.After, "unknown"))
+	if c.Varied {
+		text += " (varies by host; use --host)"
+	}
+	return text
 }
 
 func (r *remote) listChanges(ctx context.Context, path string, query url.Values) error {
@@ -333,6 +347,6 @@ func (r *remote) listChanges(ctx context.Context, path string, query url.Values)
 		r.Display.Note("%s", first.Incomplete)
 	}
 	return listAll(ctx, r, path, query, "TASK\tKIND\tNAME\tHOSTS\tUNDO\tNOTE", func(c change) []string {
-		return []string{c.Task, cmp.Or(c.Kind, "-"), cmp.Or(c.Name, "-"), someHosts(c.Hosts), label(c.Reversal), c.Note}
+		return []string{c.Task, cmp.Or(c.Kind, "-"), c.subject(), someHosts(c.Hosts), label(c.Reversal), c.Note}
 	})
 }
