@@ -20,7 +20,8 @@ import (
 // Job is what a Fleet needs to know about a job of the server.
 type Job struct {
 	Project, Name string
-	Inventory     string        // equal for jobs with the same inventories
+	Inventory     string // equal for jobs with the same inventories
+	Limit         string
 	MaxAge        time.Duration // of answers; 0 if the job does not collect any
 	ChangesHosts  bool
 }

@@ -92,7 +92,9 @@ func (f *Fleet) namesIn(j *Job, hosts []*Host) (names []string) {
 	}
 	for _, h := range hosts {
 		for _, n := range h.names {
-			if n.job.Project == j.Project && n.job.Inventory == j.Inventory {
+			sameInventory := n.job.Project == j.Project && n.job.Inventory == j.Inventory
+			withinLimit := j.Limit == "" || n.job.Limit == j.Limit
+			if sameInventory && withinLimit {
 				names = append(names, n.name)
 			}
 			if n.job == j {

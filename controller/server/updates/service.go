@@ -77,6 +77,9 @@ func (s *Service) load(ctx context.Context, host string) (*Fleet, error) {
 		}
 	}
 	markSuperseded(ctx, visible, rows)
+	if err := s.markContradicted(ctx, host, rows); err != nil {
+		return nil, err
+	}
 	for _, j := range visible {
 		unasked, err := s.unaskedHosts(ctx, j)
 		if err != nil {
@@ -129,7 +132,7 @@ func (s *Service) jobs(ctx context.Context) (visible []*Job, unread map[string]b
 			if len(j.Playbook) == 0 || j.Adhoc != nil || !may.May(model.RightView, project, j.Name) {
 				continue
 			}
-			job := &Job{Project: project, Name: j.Name, Inventory: strings.Join(runspec.Values(j.Inventory), "\n"), ChangesHosts: !j.Check}
+			job := &Job{Project: project, Name: j.Name, Inventory: strings.Join(runspec.Values(j.Inventory), "\n"), Limit: j.Limit, ChangesHosts: !j.Check}
 			if j.CollectsUpdates() {
 				job.MaxAge = j.Updates.Age()
 			}
@@ -174,6 +177,10 @@ func (s *Service) HostsInNeed(ctx context.Context, project, job string, selectio
 	var names []string
 	if i >= 0 {
 		names = f.namesIn(f.jobs[i], hosts)
+	}
+	limited := i >= 0 && f.jobs[i].Limit != ""
+	if len(names) == 0 && len(hosts) > 0 && limited {
+		return nil, model.UserError("No host that needs that is known to be within this job's limit. Nothing was requested. A check of the job with updates: true finds its hosts.")
 	}
 	if len(names) == 0 {
 		return nil, model.UserError("No host of this job is known to need that. Nothing was requested.")

@@ -312,3 +312,17 @@ func TestASupersededAnswerDoesNotReturn(t *testing.T) {
 	s.ask("infra/audit", 1, a, b)
 	s.wantHosts("a [up_to_date]", "b [up_to_date]")
 }
+
+func TestAJobIsRequestedOnlyWithinItsLimit(t *testing.T) {
+	s := newSite(t)
+	s.projects["infra"][1].Limit = "web"
+	web, openssl := lacks("web1", "1", "2", true), updates.Selection{Package: "openssl"}
+	s.ask("infra/audit", 2, web, lacks("db1", "1", "2", true))
+	if got, err := s.HostsInNeed(t.Context(), "infra", "patch", openssl); err == nil || !strings.Contains(err.Error(), "limit") {
+		t.Errorf("got the hosts %q (%v), want an error about the limit", got, err)
+	}
+	s.ask("infra/patch", 1, web)
+	if got, err := s.HostsInNeed(t.Context(), "infra", "patch", openssl); !slices.Equal(got, []string{"web1"}) {
+		t.Errorf("got the hosts %q (%v), want web1", got, err)
+	}
+}
