@@ -33,7 +33,7 @@ type Term struct {
 
 // Forms is the grammar, for the manual and for error messages.
 var Forms = []struct{ Form, Example, Asks string }{
-	{"`NAME`, `package NAME`", "openssl", "the installed version of a package; `*` is a wildcard"},
+	{"`NAME`, `package NAME`", "openssl", "a binary package's installed version; `*` is a wildcard"},
 	{"`kernel`, `runs kernel V`", "runs kernel 6.1", "the running kernel"},
 	{"`fact NAME`", "fact default_ipv4.address", "a fact gathered by `setup`"},
 	{"`unit NAME`", "unit nginx is active", "the state of a systemd unit: active, inactive, failed, enabled, disabled, masked"},
