@@ -170,6 +170,8 @@ type Task struct {
 	Marked func(arg string) bool
 	// Password returns the login password or the become password, for action plugins. May be nil.
 	Password func(become bool) (string, error)
+	// SSHArguments returns an option such as ssh_common_args, for action plugins. May be nil.
+	SSHArguments func(option string) (string, error)
 	// Masker gets the secrets that an action learns. May be nil.
 	Masker *masking.Masker
 	// Chosen returns an error when a host's text in that argument chose the

@@ -248,7 +248,7 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	switch frame.Lookup("ask") {
 	case "module", "raw", "put", "get", "reset":
 		b.view.s.tainted = true // by the host's answer, or by its error
-	case "find", "password", "secrets", "admit":
+	case "find", "password", "ssh_arguments", "secrets", "admit":
 	default:
 		return b.view.answer(frame)
 	}
@@ -277,6 +277,11 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 			return "", nil
 		}
 		return b.r.Password(frame.Bool("become"))
+	case "ssh_arguments":
+		if b.r.SSHArguments == nil {
+			return "", nil
+		}
+		return b.r.SSHArguments(word("name"))
 	case "admit":
 		keeper, ok := c.(gatekeeper)
 		return ok && keeper.Admit(word("cmd")), nil

@@ -37,6 +37,8 @@ def bridge(channel):
         def get_option(self, option, hostvars=None):
             if option == 'password' and self.transport == 'ssh':
                 return channel.ask('password', become=False) or None
+            if option in ('ssh_args', 'ssh_common_args', 'ssh_extra_args') and self.transport == 'ssh':
+                return channel.ask('ssh_arguments', name=option)
             found = {'remote_user': self._play_context.remote_user, 'host': self._play_context.remote_addr,
                      'remote_addr': self._play_context.remote_addr, 'port': self._play_context.port,
                      'private_key_file': self._play_context.private_key_file, 'pipelining': True}
@@ -88,8 +90,9 @@ def bridge(channel):
             if not self._task.check_mode:
                 gate.change()
             with guard.trusting(), gate.opened():
-                return own_module(self, module_name=module_name, module_args=module_args, tmp=tmp, task_vars=task_vars,
-                                  persist_files=persist_files, delete_remote_tmp=delete_remote_tmp, wrap_async=wrap_async, **kwargs)
+                result = own_module(self, module_name=module_name, module_args=module_args, tmp=tmp, task_vars=task_vars,
+                                    persist_files=persist_files, delete_remote_tmp=delete_remote_tmp, wrap_async=wrap_async, **kwargs)
+            return core.plain_result(result, with_error=False)
         if kwargs.get('ignore_unknown_opts'):  # ActionBase's own stat asks for what only win_stat knows
             args = {k: v for k, v in args.items() if k != 'get_size'}
         return channel.ask('module', name=module_name or self._task.action, args=encode(args), background=bool(wrap_async))

@@ -87,6 +87,7 @@ func (g *guarded) run(t *testing.T, action string, args, host *value.Dict, marke
 	task := &actions.Task{Action: action, Args: args, RawArgs: value.NewDict(0), Hostname: "h1", Marked: func(arg string) bool {
 		return strings.Contains(" "+strings.Join(marked, " ")+" ", " "+arg+" ")
 	}}
+	task.SSHArguments = func(option string) (string, error) { return "-o" + option, nil }
 	res, err := spec.Run(t.Context(), &actions.Run{Task: task, Host: f, Controller: f})
 	return fmt.Sprint(value.Repr(res), f.sent), err
 }
@@ -156,6 +157,8 @@ func TestCollectionActionsReadOnlyOperatorPaths(t *testing.T) {
 	}{
 		{value.DictOf("src", own, "dest", secret), "dest", own},
 		{value.DictOf("src", secret, "dest", own), "src", ""},
+		{value.DictOf("src", own, "dest", "/srv", "rsync_timeout", "soon"), "", "unable to convert to int"},
+		{value.DictOf("src", own, "dest", "/srv", "use_ssh_args", true), "", "-ossh_args -ossh_common_args -ossh_extra_args"},
 		{value.DictOf("src", secret, "dest", own, "mode", "pull"), "src", own},
 		{value.DictOf("src", own, "dest", secret, "mode", "pull"), "dest", ""},
 		{value.DictOf("src", own, "dest", "/srv", "rsync_opts", value.ListOf("--rsh="+secret)), "rsync_opts", ""},

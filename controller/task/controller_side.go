@@ -77,6 +77,7 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 	}
 	t.RemoteUser, _ = h.User(ctx)
 	t.Password = func(become bool) (string, error) { return it.reach.Password(ctx, become) }
+	t.SSHArguments = func(option string) (string, error) { return it.reach.SSHArguments(ctx, option) }
 	if it.runner.opt.Behavior.Has(compat.CallbacksSeeConnection) {
 		ev := *it.out.Shown
 		ev.Connection, _ = it.reach.Connection(ctx)
