@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/server/converge"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 )
 
 // If a database followed a secret while its clients cannot, or the reverse, they would be locked
@@ -25,6 +26,8 @@ type secretUse struct {
 	progress map[string]secretProgress // by secret
 	// unreachable has the hosts whose only obstacle is that their last run did not reach them.
 	unreachable map[string]converge.FollowObstacle
+	// unrecorded has, by secret, the obstacle of a host that may have any value of it.
+	unrecorded map[string]converge.FollowObstacle
 }
 
 // secretValue has no digest for a host whose run has ended before it read the secret.
@@ -40,6 +43,7 @@ type valueUse struct {
 func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.FollowObstacle) secretUse {
 	use := secretUse{values: map[secretValue]valueUse{}, applied: map[secretValue]bool{}, progress: map[string]secretProgress{}}
 	use.unreachable = map[string]converge.FollowObstacle{}
+	use.unrecorded = map[string]converge.FollowObstacle{}
 	for _, w := range e.job.Windows {
 		use.windows = append(use.windows, w.Value.String())
 	}
@@ -53,6 +57,11 @@ func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.Fol
 		}
 
 		applied := e.history.Hosts[host]
+		if e.hasUnrecordedInputs(applied) {
+			for _, name := range e.job.SecretNames() {
+				use.unrecorded[name] = longerObstacle(use.unrecorded[name], obstacles[host])
+			}
+		}
 		for _, name := range names {
 			value := secretValue{name, e.snapshotOf(applied.Run).SecretDigest(name)}
 			hasValue := value.digest != "" && e.hasSecret(host, name)
@@ -84,6 +93,14 @@ func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.Fol
 		}
 	}
 	return use
+}
+
+// hasUnrecordedInputs reports whether a host has another revision than the released one from a run
+// whose inputs are not stored, such as one of another ref.
+func (e *evidence) hasUnrecordedInputs(applied revision.Applied) bool {
+	released := e.history.Released
+	hasOtherRevision := released != nil && !applied.Of(released.ID)
+	return hasOtherRevision && !applied.Incomplete && e.snapshotOf(applied.Run) == nil
 }
 
 // longerObstacle returns a, unless it is zero or only b needs a user.
@@ -166,6 +183,7 @@ func (s secretSharing) sharedObstacle(f converge.Facts, present secretValue) (o 
 			}
 
 			next := longerObstacle(use.values[value].obstacle, use.values[secretValue{name: value.name}].obstacle)
+			next = longerObstacle(next, use.unrecorded[value.name])
 			if mayHaveSecret(f, job, value.name) {
 				next = converge.FollowObstacle{Job: job, Host: "a new or renamed job", Why: whyUnreleased, NeedsUser: true}
 			}
@@ -203,8 +221,10 @@ func (s secretSharing) jobsSharing(f converge.Facts, value secretValue) []string
 	for i := 0; i < len(sharing); i++ {
 		for _, pair := range f.OrderedPairs(sharing[i]) {
 			for _, job := range []string{pair.Earlier, pair.Later} {
-				_, hasValue := s.memoryOf(job).secretUse.values[value]
-				shares := hasValue || mayHaveSecret(f, job, value.name)
+				use := s.memoryOf(job).secretUse
+				_, hasValue := use.values[value]
+				_, isUnrecorded := use.unrecorded[value.name]
+				shares := hasValue || isUnrecorded || mayHaveSecret(f, job, value.name)
 				if shares && !slices.Contains(sharing, job) {
 					sharing = append(sharing, job)
 				}
