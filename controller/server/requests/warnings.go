@@ -23,10 +23,7 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 	case q.Options.RollsBack():
 		return rb.RollbackWarnings(ctx, q.RunSpec)
 	case q.Options.Undo != nil:
-		var undone *model.Request
-		if undone, err = rb.DB.RequestOfRun(ctx, q.Options.Undo.Run); undone != nil {
-			text = undone.Options.UndoWarning()
-		}
+		return rb.UndoWarnings(ctx, q.Options)
 	default:
 		warnings = append(rb.outdatedProjectWarnings(q), rb.sharedSecretWarnings(ctx, q.RunSpec)...)
 		text, err = rb.rejectionWarning(ctx, q)

@@ -47,6 +47,13 @@ func (r Reader) RunInputSets(ctx context.Context, runs []string) (map[string]Run
 	return sets, nil
 }
 
+// EarlierRunsWithInputs returns the real runs of a run's job before it that have inputs, the latest
+// first.
+func (r Reader) EarlierRunsWithInputs(ctx context.Context, run string, limit int) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], `SELECT i.run FROM run_inputs i JOIN runs r ON r.id = i.run
+		WHERE i.job = (SELECT job FROM run_inputs WHERE run = $1) AND i.run < $1 AND NOT r.checked ORDER BY i.run DESC LIMIT $2`, run, limit)
+}
+
 // InputSet returns what SaveRunInputSet has stored under a digest, or "".
 func (r Reader) InputSet(ctx context.Context, digest string) (string, error) {
 	return selectValue[string](ctx, r, "SELECT body FROM input_sets WHERE digest = $1", digest)

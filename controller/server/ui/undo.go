@@ -27,6 +27,7 @@ type undoPage struct {
 	Rules     model.Rules
 	Reason    string
 	Refusal   string
+	Warnings  []string
 	Paused    *model.Pause
 
 	May, Open, Admin bool
@@ -73,6 +74,9 @@ func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 	}
 	page.Of, page.Rules, page.May = of, runspec.RulesOf(j), p.Services.Requests.MayRun(ctx, of.Project, of.Job)
 	page.Open, page.Admin = page.Rules.InWindow(p.Services.Now()), page.May && isAdmin(ctx)
+	if page.Warnings, err = p.Services.Requests.Rollbacks().UndoWarnings(ctx, page.Options); err != nil {
+		return nil, err
+	}
 	page.Paused, err = p.Services.DB.Pause(ctx)
 	return page, err
 }
