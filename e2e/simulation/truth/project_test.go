@@ -65,7 +65,7 @@ func (r rules) yaml() string {
 			keys = append(keys, "watch: true")
 		}
 		if job == web && r.shared {
-			keys = append(keys, "after: [base, lb]")
+			keys = append(keys, "after: [base, lb]", "launch: [ref]")
 		} else if job == web {
 			keys = append(keys, "after: [base]")
 		}

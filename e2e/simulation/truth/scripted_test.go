@@ -94,6 +94,7 @@ var scripts = []struct {
 	{"shared secret while a host is unreachable", rules{dynamic: true, follow: followAll, shared: true}, rotateWhileUnreachable},
 	{"failed canary while a shared secret waits", sharedSecret, failCanaryWhileSecretWaits},
 	{"undo after the rotation of a shared secret", sharedSecret, undoAfterRotation},
+	{"shared secret while hosts have another ref", sharedSecret, rotateOnOtherRef},
 	{"changes that the server has stored", rules{enrolled: true}, func(w *world) {
 		w.settle()
 		w.settle()

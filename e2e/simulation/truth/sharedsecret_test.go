@@ -3,6 +3,7 @@ package truth
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/controller/server/model"
@@ -183,11 +184,48 @@ func rotateWhileAgentIsDown(w *world) {
 	w.expectPassword(w.password, "web1")
 }
 
+func rotateOnOtherRef(w *world) {
+	ctx, stop := context.WithCancel(w.t.Context())
+	var checkouts sync.WaitGroup
+	checkouts.Go(func() { _ = w.server.Projects.Run(ctx) }) // it returns nil
+	defer checkouts.Wait()
+	defer stop()
+
+	shared := w.password
+	w.settle()
+	w.commit(good, web)
+	w.git.Git("branch", "hotfix")
+	w.must(w.server.Projects.Sync(w.t.Context(), project))
+	_, err := w.server.Requests.Submit(w.ana(), project, web, model.Options{Ref: "hotfix"}, "")
+	w.must(err)
+	w.finishRequests()
+	w.rotate()
+	w.wait(time.Minute)
+	w.expectPassword(shared, "web1", "web2")
+
+	w.push(web, good)
+	w.settle()
+	w.expectPassword(w.password, "web1", "web2")
+}
+
+// undoWarnings returns the warnings for previewing the undo of a job's last run on a host.
+func (w *world) undoWarnings(job, host string) string {
+	history, err := w.index.Revisions(w.ana(), project, job)
+	w.must(err)
+	q := &model.Request{State: model.RequestRunning}
+	q.Options = model.Options{Check: true, Undo: &model.Undo{Run: history.Hosts[host].Run}}
+	warnings, err := w.server.Requests.Rollbacks().Warnings(w.ana(), q)
+	w.must(err)
+	return strings.Join(warnings, " ")
+}
+
 func undoAfterRotation(w *world) {
 	w.push(web, good)
 	w.settle()
+	w.expect(w.undoWarnings(web, "web1") == "", "no warning before the rotation")
 	w.rotate()
 	w.settle()
+	w.expect(strings.Contains(w.undoWarnings(web, "web1"), "earlier value of the secret"), "a warning for the undo of the rotation")
 	w.expect(!w.undoLast(web), "the undo to be refused")
 	w.expect(w.rollBack(web), "the rollback to be accepted")
 	w.settle()

@@ -74,7 +74,7 @@ func newWorld(t *testing.T, r rules, seed uint64) *world {
 		inventory: inventory{}, machines: map[string]*machine{}, processes: map[int64]*process{}, started: map[string]int{},
 	}
 	w.note("%+v", r)
-	w.settings.Projects = map[string]settings.Project{project: {Git: "file://" + w.git.Dir, Branch: "main"}}
+	w.settings.Projects = map[string]settings.Project{project: {Git: "file://" + w.git.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"hotfix"}}}
 	w.must(os.WriteFile(filepath.Join(w.git.Dir, script), []byte("#!/bin/sh\n"), 0o700))
 	w.must(os.WriteFile(filepath.Join(w.git.Dir, "volant.yml"), []byte(r.yaml()), 0o600))
 	w.commit(good, jobs...)
