@@ -225,7 +225,9 @@ type (
 		Deprecations []*Deprecation  `json:"deprecations,omitempty"`
 		// ChangedBy is who made the change that check mode would change back.
 		ChangedBy *events.Cause `json:"changed_by,omitempty"`
-		// Input is the events.Outcome.Input of a change.
+		// AppliedInput is Input outside check mode.
+		AppliedInput string `json:"applied_input,omitempty"`
+		// Input is the events.Outcome.Input of a change in check mode.
 		Input   string `json:"input,omitempty"`
 		Offline bool   `json:"offline,omitempty"` // see events.Counts
 		Rescued bool   `json:"rescued,omitempty"` // see events.Outcome

@@ -325,6 +325,8 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 	}
 	if c == Changed && t.Check {
 		l.Input = o.Input
+	} else if c == Changed {
+		l.AppliedInput = o.Input
 	}
 	if by := o.ChangedBy; by != nil {
 		l.ChangedBy = &events.Cause{Who: hider.kept(by.Who), At: by.At, Command: hider.kept(commandLine(by.Command)), Guess: by.Guess}

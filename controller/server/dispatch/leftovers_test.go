@@ -8,6 +8,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 	"volant/wire"
 )
@@ -117,4 +118,37 @@ func TestRequestedRollbackNamesTheLeftoversOfEachHost(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFileThatTheReleaseWouldWriteTooIsNoLeftover(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		finish := func(outcome byte, inputs map[string]string, lines ...record.Line) {
+			q := r.running()
+			*r.now = r.now.Add(time.Second)
+			id, err := sample.Write(string(r.History.Records()), sample.Run{
+				Begun: *r.now, Job: q.FullName(), Request: q.ID, Hosts: strings.Fields("web1 web2 web3 web4"),
+				Files: map[string]string{"play.yml": "1"}, Inputs: inputs, Lines: lines,
+				Tasks: []sample.Task{{Name: "Write", Action: "template", On: func(string) sample.Outcome {
+					return sample.Outcome{Is: outcome, Input: "write/rotated"}
+				}}},
+			})
+			must(t, err, r.History.Add(t.Context(), id))
+			r.settle()
+		}
+		rewrites := func(host string) record.Line {
+			return &record.Changes{Task: 1, Host: host, Changes: []wire.Change{{Kind: wire.ChangeFile, Name: "/conf", Before: "old", After: "new"}}}
+		}
+
+		good := r.release("1")
+		r.push("", "play.yml", "- hosts: all # 2")
+		ask(r.ana, t, r.Services, model.Options{})
+		finish(record.Changed, nil, rewrites("web1"), rewrites("web2"))
+		r.rollBack(good)
+		finish(record.OK, map[string]string{"write": "0-3", "rotated": "0", "another path": "1-3"})
+
+		r.expectHostStatus("web1", model.HostInSync)
+		r.expectHostStatus("web2", model.HostPending)
+	})
 }

@@ -2,7 +2,6 @@ package requests
 
 import (
 	"slices"
-	"strings"
 
 	"volant/controller/change"
 	"volant/wire"
@@ -23,7 +22,7 @@ type fileEdits struct {
 func editsOf(steps []change.Step) map[string]*fileEdits {
 	byFile := map[string]*fileEdits{}
 	for _, step := range steps {
-		module := step.Action[strings.LastIndex(step.Action, ".")+1:]
+		module := moduleOf(step.Action)
 		for _, c := range step.Changes {
 			if c.Kind != wire.ChangeFile {
 				continue

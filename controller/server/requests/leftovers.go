@@ -34,6 +34,9 @@ type leftoverSearch struct {
 	changed   map[string][]replacedRun
 	restored  map[string][]change.Step
 	completed map[string]bool // the rollback has nothing more to do there
+
+	ownRuns []string // of the restored revision
+	managed ManagedFiles
 }
 
 // storeLeftovers stores what the replaced revisions have changed and a rollback has not, as far as
@@ -65,6 +68,9 @@ func (rb Rollbacks) storeLeftovers(ctx context.Context, q *model.Request) (err e
 		return err
 	}
 	if err := s.readRemovals(ctx, converged); err != nil {
+		return err
+	}
+	if err := s.readManagedFiles(ctx); err != nil {
 		return err
 	}
 	names := s.names()
@@ -114,6 +120,7 @@ func (s *leftoverSearch) addRun(ctx context.Context, q *model.Request) error {
 	switch id := revision.ID(q.RunSpec); {
 	case !q.Options.RunsJob():
 	case id == target.Revision:
+		s.ownRuns = append(s.ownRuns, q.Run)
 		for _, h := range changes.Hosts {
 			s.restored[h.Name] = append(s.restored[h.Name], h.Steps...)
 		}
@@ -178,16 +185,35 @@ func (s *leftoverSearch) readRemovals(ctx context.Context, converged []*model.Re
 
 // addLaterChanges adds what a run has done to the leftovers of a host, in the order of the runs.
 func (s *leftoverSearch) addLaterChanges(run, host string, steps []change.Step, leftovers []string) {
-	var later change.Step
+	var later []change.Step
 	for _, step := range steps {
+		kept := change.Step{Task: step.Task, Path: step.Path, Action: step.Action}
 		for _, c := range step.Changes {
 			if slices.Contains(leftovers, effectName(c)) {
-				later.Changes = append(later.Changes, c)
+				kept.Changes = append(kept.Changes, c)
 			}
 		}
+		later = append(later, kept)
 	}
-	s.changed[host] = append(s.changed[host], replacedRun{id: run, steps: []change.Step{later}})
+	s.changed[host] = append(s.changed[host], replacedRun{id: run, steps: later})
 	slices.SortStableFunc(s.changed[host], func(a, b replacedRun) int { return strings.Compare(a.id, b.id) })
+}
+
+// readManagedFiles sets managed for the hosts that would have leftovers without it.
+func (s *leftoverSearch) readManagedFiles(ctx context.Context) (err error) {
+	replaced := map[string]bool{}
+	for host := range s.names() {
+		for _, r := range s.changed[host] {
+			replaced[r.id] = true
+		}
+	}
+	if len(replaced) == 0 {
+		return nil
+	}
+
+	own := append([]string{firstRunOf(s.rollback)}, s.ownRuns...)
+	s.managed, err = ReadManagedFiles(ctx, s.History, slices.Collect(maps.Keys(replaced)), slices.Compact(own))
+	return err
 }
 
 // addCompleted counts the hosts with some outcomes in a run as completed.
@@ -213,7 +239,7 @@ func (s *leftoverSearch) names() map[string][]string {
 	for host, runs := range s.changed {
 		var steps []change.Step
 		for _, r := range runs {
-			steps = append(steps, r.steps...)
+			steps = s.managed.Append(steps, r.id, host, r.steps)
 		}
 		names := Unrestored(steps, s.restored[host])
 		if !s.completed[host] {

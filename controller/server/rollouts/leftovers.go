@@ -30,6 +30,11 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 		return err
 	}
 
+	managed, err := requests.ReadManagedFiles(ctx, ro.History, runsOfWaves(p), []string{ended.Run})
+	if err != nil {
+		return err
+	}
+
 	changed := map[string][]change.Step{}
 	unrecorded := map[string]bool{}
 	for _, wave := range p.Stages {
@@ -37,7 +42,7 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 			if wave.Kind != model.StageWave || a.Run == "" {
 				continue
 			}
-			unlisted, err := ro.addSteps(ctx, changed, a.Run, wave.Hosts)
+			unlisted, err := ro.addSteps(ctx, changed, a.Run, wave.Hosts, managed)
 			if err != nil {
 				return err
 			}
@@ -47,7 +52,7 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 		}
 	}
 	restored := map[string][]change.Step{}
-	if _, err := ro.addSteps(ctx, restored, ended.Run, nil); err != nil {
+	if _, err := ro.addSteps(ctx, restored, ended.Run, nil, requests.ManagedFiles{}); err != nil {
 		return err
 	}
 
@@ -98,6 +103,17 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 	return ro.DB.Update(ctx, func(tx *store.Tx) error { return runindex.SaveLeftovers(ctx, tx, p.Project, p.Job, kept, ro.Now()) })
 }
 
+func runsOfWaves(p *model.Pipeline) (runs []string) {
+	for _, stage := range p.Stages {
+		for _, a := range stage.Attempts {
+			if stage.Kind == model.StageWave && a.Run != "" {
+				runs = append(runs, a.Run)
+			}
+		}
+	}
+	return runs
+}
+
 // keptUpgrades returns the packages that some steps have replaced, and later ones have not changed.
 func keptUpgrades(changed, restored []change.Step) []transaction.Change {
 	touched := requests.EffectsOf(restored)
@@ -110,7 +126,7 @@ func keptUpgrades(changed, restored []change.Step) []transaction.Change {
 
 // addSteps adds what a run on some hosts has changed, by host. It returns the hosts that may have
 // changes that its record does not list.
-func (ro *Service) addSteps(ctx context.Context, steps map[string][]change.Step, run string, hosts []string) (unlisted []string, _ error) {
+func (ro *Service) addSteps(ctx context.Context, steps map[string][]change.Step, run string, hosts []string, managed requests.ManagedFiles) (unlisted []string, _ error) {
 	changes, err := ro.History.ChangesOf(ctx, run)
 	if errors.Is(err, store.ErrUnavailable) {
 		return nil, err
@@ -120,7 +136,7 @@ func (ro *Service) addSteps(ctx context.Context, steps map[string][]change.Step,
 	}
 
 	for _, h := range changes.Hosts {
-		steps[h.Name] = append(steps[h.Name], h.Steps...)
+		steps[h.Name] = managed.Append(steps[h.Name], run, h.Name, h.Steps)
 	}
 	if !changes.Tracked || changes.Incomplete != "" {
 		return changes.Affected, nil

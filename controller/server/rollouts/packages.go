@@ -153,7 +153,7 @@ func (ro *Service) installedByWaves(ctx context.Context, report *plan.Report, p 
 	steps := map[string][]change.Step{}
 	runs, _ := appliedWaves(p)
 	for _, run := range runs {
-		if _, err := ro.addSteps(ctx, steps, run, nil); err != nil {
+		if _, err := ro.addSteps(ctx, steps, run, nil, requests.ManagedFiles{}); err != nil {
 			return nil, err
 		}
 	}
