@@ -140,6 +140,9 @@ func (s *services) refresh(v *system.ServiceStatus, reloaded bool) []serviceActi
 	case configured && v.Unit.CanReload && !reloaded && obstacle == "": // a signal leaves no trace
 		a.Verb = verbReload
 		a.Reason = "it may have loaded the run's files"
+	case !reloaded && cachesRestoredScripts(s.plan, v.Name):
+		a.Verb = verbReport
+		a.Reason = stillRuns + "opcache.validate_timestamps is off, so cached scripts stay until it is reloaded"
 	default:
 		return nil
 	}

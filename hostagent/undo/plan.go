@@ -83,6 +83,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 		addUninstalledServices(p)
 	}
 	addUsedWebModules(ctx, p)
+	addUsedPHPExtensions(ctx, p)
 	addLastSudoRules(p, "/etc/sudoers")
 	p.addEvidence(ctx)
 	p.addUnproven()

@@ -56,6 +56,7 @@ func (p *plan) addEvidence(ctx context.Context) {
 	data.addJournaledData()
 
 	p.addKeyPairs(ctx)
+	addRenewedCertificates(p)
 	p.addChangedValues(ctx)
 	copySurvey{p}.addOnlyCopies(ctx)
 	p.addReferences()
