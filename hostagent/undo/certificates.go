@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -19,20 +20,37 @@ func addRenewedCertificates(p *plan) {
 	}
 
 	for it, chain := range p.undecided(wire.ChangeFile) {
-		if it.New || it.Dir || it.Link || !rewrites(chain) {
+		if it.New || it.Dir || !rewrites(chain) {
 			continue
 		}
-		renewed := leafCertificate(readStart(it.Name))
+		present := readThroughLinks(it.Name)
+		renewed := leafCertificate(present)
 		if renewed == nil || time.Now().After(renewed.NotAfter) {
 			continue
 		}
 
-		content, _ := p.oldContent(chain)
-		if old := leafCertificate(content); old != nil && time.Now().After(old.NotAfter) {
+		if old := leafCertificate(contentBeforeRun(p, chain)); old != nil && time.Now().After(old.NotAfter) {
 			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "the certificate that it replaced has expired"}
-			keepKeyOf(p, readStart(it.Name))
+			keepKeyOf(p, present)
 		}
 	}
+}
+
+func readThroughLinks(name string) []byte {
+	target, _ := usage.Follow(name)
+	return readStart(target)
+}
+
+// contentBeforeRun returns the old content of a file, or that of the old target of a link.
+func contentBeforeRun(p *plan, chain []*entry) []byte {
+	if target := chain[0].oldTarget(); target != "" {
+		chain = p.sim.chains[subject{wire.ChangeFile, target}]
+		if !rewrites(chain) {
+			return readThroughLinks(target)
+		}
+	}
+	content, _ := p.oldContent(chain)
+	return content
 }
 
 // leafCertificate returns the first certificate of a file, or nil for a bundle of authorities.
@@ -57,7 +75,7 @@ func leafCertificate(content []byte) *x509.Certificate {
 // keepKeyOf keeps the private key that the run wrote for a certificate that stays.
 func keepKeyOf(p *plan, certificate []byte) {
 	for it := range p.undecided(wire.ChangeFile) {
-		if !it.Dir && !it.Link && isKeyPair(certificate, readStart(it.Name)) {
+		if !it.Dir && isKeyPair(certificate, readThroughLinks(it.Name)) {
 			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "its certificate stays"}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
+	"os"
 	"testing"
 	"time"
 )
@@ -22,6 +23,13 @@ func TestExpiredCertificateIsNotRestored(t *testing.T) {
 		h.put("site.crt", validFor(left))
 		h.write("site.crt", validFor(24*time.Hour))
 
+		h.undo("run", want)
+
+		h = newHost(t)
+		h.put("1.pem", validFor(left))
+		h.put("2.pem", validFor(24*time.Hour))
+		h.check(os.Symlink("1.pem", h.path("site.crt")))
+		h.link("site.crt", "2.pem")
 		h.undo("run", want)
 	}
 }

@@ -33,6 +33,10 @@ var (
 // addUsedPHPExtensions keeps a package with an extension of PHP if a newer script may call it. The
 // check of the web sites comes too late, since packages cannot be put back.
 func addUsedPHPExtensions(ctx context.Context, p *plan) {
+	if p.host.Lockout && !p.sim.opt.Applications.haveOtherCause(p.host.Items) {
+		return
+	}
+
 	scripts := sync.OnceValue(func() []string { return otherPHPScripts(ctx, p) })
 	for it := range p.undecided(wire.ChangePackage) {
 		pkg := p.packages[it.Name]
