@@ -43,6 +43,7 @@ func (g *guard) findApplications(ctx context.Context, services []system.ServiceS
 	marked := g.marked()
 	found := &undo.Applications{NetworkChanged: marked[gate.Firewall] || marked[gate.Network]}
 	own := pathSet{}
+	workers := pathSet{}
 	shared := pathSet{}
 	for _, s := range services {
 		if g.isApplication(ctx, &s) {
@@ -50,7 +51,15 @@ func (g *guard) findApplications(ctx context.Context, services []system.ServiceS
 			// A revert keeps the configuration with the program only for a TCP server.
 			if slices.ContainsFunc(s.Ports, func(p system.Port) bool { return !p.UDP && !p.Ephemeral }) {
 				own.addNamed([]byte(s.Unit.Settings), 1)
+			} else {
+				workers.addNamed([]byte(s.Unit.Settings), 1)
 			}
+			continue
+		}
+
+		idle := s.Condition < system.ServiceChanging && !slices.Contains(g.Services, s.Name+".service")
+		if idle && g.isUnprivileged(ctx, &s) {
+			workers.addNamed([]byte(s.Unit.Settings), 1)
 			continue
 		}
 
@@ -62,6 +71,7 @@ func (g *guard) findApplications(ctx context.Context, services []system.ServiceS
 	}
 
 	found.Paths = slices.Sorted(maps.Keys(own))
+	found.Workers = slices.Sorted(maps.Keys(workers))
 	found.Shared = slices.Concat(g.LoginInputs, slices.Sorted(maps.Keys(shared)))
 	return found
 }
@@ -69,11 +79,15 @@ func (g *guard) findApplications(ctx context.Context, services []system.ServiceS
 // isApplication reports whether a service ran before the run, still runs, and lacks the rights to
 // interfere with a login.
 func (g *guard) isApplication(ctx context.Context, s *system.ServiceStatus) bool {
+	keptRunning := s.Up() && s.Unit.Resident && slices.Contains(g.Services, s.Name+".service")
+	return keptRunning && g.isUnprivileged(ctx, s)
+}
+
+func (g *guard) isUnprivileged(ctx context.Context, s *system.ServiceStatus) bool {
 	const firstUnprivileged = 1024
 	user := s.Unit.User
-	keptRunning := s.Up() && s.Unit.Resident && slices.Contains(g.Services, s.Name+".service")
 	ofSystem := func(p system.Port) bool { return p.Number < firstUnprivileged || int(p.Number) == g.Connection.Port }
-	if user == "" || !keptRunning || slices.ContainsFunc(s.Ports, ofSystem) {
+	if user == "" || slices.ContainsFunc(s.Ports, ofSystem) {
 		return false
 	}
 

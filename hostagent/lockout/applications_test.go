@@ -80,6 +80,12 @@ func TestOnlyUnprivilegedServicesAreApplications(t *testing.T) {
 		if slices.Contains(got.Paths, s.Unit.Settings) != c.want || slices.Contains(got.Shared, s.Unit.Settings) == c.want {
 			t.Errorf("%+v: got %+v", c, got)
 		}
+
+		idle := system.ServiceStatus{Name: "job", Unit: s.Unit, Ports: s.Ports}
+		got = g.findApplications(t.Context(), []system.ServiceStatus{idle})
+		if len(got.Paths) > 0 || slices.Contains(got.Shared, s.Unit.Settings) == c.want {
+			t.Errorf("%+v, idle: got %+v", c, got)
+		}
 	}
 }
 

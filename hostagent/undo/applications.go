@@ -7,6 +7,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -18,7 +19,11 @@ type Applications struct {
 	Shared []string `cbor:"3,keyasint,omitempty"`
 	// NetworkChanged says that the run may have changed the live firewall or network.
 	NetworkChanged bool `cbor:"4,keyasint,omitempty"`
+	// Workers are the paths that unprivileged units without a TCP port name.
+	Workers []string `cbor:"5,keyasint,omitempty"`
 }
+
+const mayBeMigrated = "the run may have migrated data that the old release cannot read"
 
 func overlapsAny(paths []string, name string) bool {
 	return slices.ContainsFunc(paths, func(path string) bool { return within(path, name) || within(name, path) })
@@ -53,6 +58,71 @@ func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
 	}
 
 	reasons, trees := a.dependOnDatabases(p)
+	a.keepUnlessCause(ctx, p, reasons, trees)
+	a.keepServedReleases(ctx, p)
+	a.keepSharedSettings(ctx, p)
+}
+
+// keepServedReleases keeps the releases that no server's unit names, such as those that PHP-FPM
+// finds through a web server, unless something privileged uses them.
+func (a *Applications) keepServedReleases(ctx context.Context, p *plan) {
+	for it, chain := range p.undecided(wire.ChangeFile) {
+		_, release, ok := switchedRelease(chain)
+		ofSystem := within(it.Name, "/etc") || within(it.Name, "/usr")
+		if !ok || ofSystem || overlapsAny(a.Paths, it.Name) {
+			continue
+		}
+
+		trees := []string{it.Name, release, sharedDirOf(it.Name)}
+		mayBeCause := !a.owns(it, trees) || overlapsAny(a.Shared, release) || rootRunsFrom(p, trees)
+		losesSettings := overlapsAny(a.Workers, it.Name) && a.restoresWorkerSettings(p, trees)
+		if !mayBeCause && !losesSettings {
+			a.keepUnlessCause(ctx, p, map[*decide.Item]string{it: mayBeMigrated}, trees)
+		}
+	}
+}
+
+// keepSharedSettings keeps the shared files of the releases that stay in any store.
+func (a *Applications) keepSharedSettings(ctx context.Context, p *plan) {
+	var dirs []string
+	for _, it := range p.host.Items {
+		if it.Kind == wire.ChangeFile && it.Obstacle != nil && it.Obstacle.Reason == mayBeMigrated {
+			dirs = append(dirs, sharedDirOf(it.Name))
+		}
+	}
+
+	reasons := map[*decide.Item]string{}
+	for it := range p.undecided(wire.ChangeFile) {
+		if !it.Dir && overlapsAny(dirs, it.Name) && a.owns(it, dirs) {
+			reasons[it] = "its release stays"
+		}
+	}
+	a.keepUnlessCause(ctx, p, reasons, dirs)
+}
+
+// sharedDirOf returns the directory that the releases behind a link have in common.
+func sharedDirOf(link string) string { return filepath.Join(filepath.Dir(link), "shared") }
+
+// rootRunsFrom reports whether a process of root runs in some trees or names a file there.
+func rootRunsFrom(p *plan, trees []string) bool {
+	inTrees := func(path string) bool {
+		return slices.ContainsFunc(trees, func(tree string) bool { return within(path, tree) })
+	}
+	return slices.ContainsFunc(p.processes(), func(v usage.Process) bool {
+		return v.UID == 0 && (inTrees(v.Program) || inTrees(v.Dir) || slices.ContainsFunc(v.Args, inTrees))
+	})
+}
+
+// restoresWorkerSettings reports whether the run changed a unit or a worker's file outside trees.
+func (a *Applications) restoresWorkerSettings(p *plan, trees []string) bool {
+	return slices.ContainsFunc(p.host.Items, func(it decide.Item) bool {
+		isSetting := decide.IsServiceFile(it.Name) || slices.Contains(a.Workers, it.Name)
+		return isSetting && it.Origin != decide.LaterRun && !overlapsAny(trees, it.Name)
+	})
+}
+
+// keepUnlessCause keeps all items of reasons, or none if they need more than applications own.
+func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map[*decide.Item]string, trees []string) {
 	if len(reasons) == 0 {
 		return
 	}
@@ -77,7 +147,6 @@ func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
 
 // dependOnDatabases returns why items should stay, and the directories of the releases among them.
 func (a *Applications) dependOnDatabases(p *plan) (reasons map[*decide.Item]string, trees []string) {
-	const migrated = "the run may have migrated data that the old release cannot read"
 	const rotated = "the run replaced a password in it, and may have changed that password elsewhere too"
 	reasons = map[*decide.Item]string{}
 	for _, f := range p.rewrittenFiles() {
@@ -88,14 +157,14 @@ func (a *Applications) dependOnDatabases(p *plan) (reasons map[*decide.Item]stri
 
 	for it := range p.undecided(wire.ChangeCheckout) {
 		if a.owns(it, nil) {
-			reasons[it] = migrated
+			reasons[it] = mayBeMigrated
 			trees = append(trees, it.Name)
 		}
 	}
 	for it, chain := range p.undecided(wire.ChangeFile) {
 		if _, release, ok := switchedRelease(chain); ok && a.owns(it, nil) {
-			reasons[it] = migrated
-			trees = append(trees, release, filepath.Join(filepath.Dir(it.Name), "shared"))
+			reasons[it] = mayBeMigrated
+			trees = append(trees, release, sharedDirOf(it.Name))
 		}
 	}
 	return reasons, trees

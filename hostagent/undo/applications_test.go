@@ -25,6 +25,10 @@ func TestRevertKeepsOnlyWhatBelongsToApplications(t *testing.T) {
 		"no other cause":    {&Applications{Paths: all}, "/etc/motd", ""},
 		"needed by logins":  {nil, "/etc/ssh/sshd_config", ""},
 		"shared script":     {&Applications{Paths: all, Shared: []string{h.path("current/firewall.sh")}}, "/etc/sudoers", "client env"},
+		"named by no unit":  {&Applications{}, "/etc/sudoers", "current v2 v2/app.py"},
+		"only root's unit":  {&Applications{Shared: all[:1]}, "/etc/sudoers", ""},
+		"worker":            {&Applications{Workers: all[:1]}, "/etc/sudoers", "current v2 v2/app.py"},
+		"worker's settings": {&Applications{Workers: all}, "/etc/sudoers", ""},
 		"password of a VPN": {&Applications{Paths: all[:2]}, "/etc/sudoers", ""},
 	} {
 		req := h.request("run")
