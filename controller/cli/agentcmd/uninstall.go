@@ -7,6 +7,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
+	"volant/internal/plural"
 )
 
 func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
@@ -16,6 +17,9 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 
 	ranProgram := s.State == "running" || s.State == "stopped"
 	if s.State != "absent" {
+		if err := w.confirmStoppingJobs(ctx, c, s); err != nil {
+			return err
+		}
 		was := s.Version
 		remove := func() error { return c.Uninstall(ctx, t.Enrol.AsRoot) }
 		look := func() error { return w.look(ctx, c, s) }
@@ -29,6 +33,30 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 		err = c.RemoveRootCache(ctx, t.Enrol)
 	}
 	return errors.Join(err, c.RemoveRootCopy(ctx, t.Enrol), fleet.RemovePin(ctx, w.j.StateDir(), t))
+}
+
+// confirmStoppingJobs warns of async tasks, which may have outlived their run, and asks on a
+// terminal. It returns an error if the user keeps them.
+func (w *agentWork) confirmStoppingJobs(ctx context.Context, c *bootstrap.Client, s *agentState) error {
+	if s.Home == "" {
+		return nil
+	}
+	count, err := c.CountJobs(ctx, s.Home)
+	if err != nil || count == 0 {
+		return err
+	}
+
+	w.terminal.Lock()
+	defer w.terminal.Unlock()
+	tasks := plural.Count(count, "async task")
+	w.j.Warn(fmt.Sprintf("%s is still running %s, which an uninstall stops.", s.Host, tasks))
+	if w.opt.JSON {
+		return nil
+	}
+	if yes, err := sure(ctx, w.j, "Remove the agent of "+s.Host+"?"); yes || err != nil {
+		return err
+	}
+	return errors.New("the agent was not removed, because it is running " + tasks)
 }
 
 // maxHomes bounds the directories in which one login has an agent.

@@ -24,6 +24,7 @@ type agentWork struct {
 	shared  bootstrap.Shared
 
 	upgrades fleet.Upgrades
+	terminal sync.Mutex // held during a question about one host
 }
 
 func (w *agentWork) all(ctx context.Context, targets []fleet.Target) []agentState {
