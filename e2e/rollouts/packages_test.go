@@ -67,6 +67,9 @@ func TestWavesGetTheSameVersions(t *testing.T) {
 
 func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	l := harness.ProfileLab(t, profile, 2)
+	if *versionProfiles != "" { // to take it offline
+		l.MustExec("h2", "command -v nft || { apt-get update -qq && apt-get install -qq --no-install-recommends nftables; }")
+	}
 	module, refresh, newRepository := "apt", "apt-get clean && apt-get update", l.AptRepository
 	if profile == "redhat" {
 		module, refresh, newRepository = "dnf", "dnf clean all", l.DNFRepository
