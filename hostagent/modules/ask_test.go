@@ -15,6 +15,9 @@ func TestAskAnswersEachTerm(t *testing.T) {
 	if err := os.WriteFile(file, []byte("hello {{ x }}\n"), 0o640); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Symlink(file, file+".link"); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		terms   string
 		matches bool
@@ -26,6 +29,8 @@ func TestAskAnswersEachTerm(t *testing.T) {
 		{`[["file","` + file + `","<","3600"]]`, false, "changed on "},
 		{`[["file","` + file + `",">","3600"]]`, true, "changed on "},
 		{`[["file","` + file + `2","missing",""]]`, true, "there is none"},
+		{`[["file","` + file + `*","missing",""]]`, false, "wildcards are not supported"},
+		{`[["file","` + file + `.link","contains","hello"]]`, true, "contains it"},
 		{`[["file","/","=","directory"],["kernel","","=","0.1"]]`, false, "/ directory"},
 		{`[["kernel","",">","2.6"]]`, true, "."},
 		{`[["moon","","",""]]`, false, "does not support queries about a moon"},

@@ -387,6 +387,9 @@ const maxSearched = 64 << 20
 func askFile(ctx context.Context, c *native.Call, name, op, want string) (termResult, error) {
 	st, err := os.Lstat(name)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		if strings.ContainsAny(name, "*?") {
+			return termResult{}, unknown("wildcards are not supported in paths: %s", name)
+		}
 		return termResult{"there is none", op == "missing" || op == "!="}, nil
 	}
 	if err != nil {
@@ -427,7 +430,11 @@ func askFile(ctx context.Context, c *native.Call, name, op, want string) (termRe
 		text = "changed on " + st.ModTime().In(c.Zone()).Format("2 January 2006")
 		is = old == (op[0] == '<') // older is less
 	case "contains":
-		if kind != "file" {
+		target, err := os.Stat(name)
+		if errors.Is(err, os.ErrPermission) {
+			return termResult{}, unknown("%w", err)
+		}
+		if err != nil || !target.Mode().IsRegular() {
 			return termResult{text, false}, nil
 		}
 		f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
