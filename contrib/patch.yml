@@ -507,7 +507,7 @@
 
     - name: Test the configuration of servers before they stop
       ansible.builtin.shell: |
-        # Fails if a running server rejects its configuration files, since it might not start again.
+        # Fails if a running service lacks or rejects its configuration files, since it might not start again.
         PATH=$PATH:/usr/sbin:/sbin
         options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
         variables() {
@@ -516,8 +516,22 @@
             xargs -r grep -hsE '^\s*\w+\s*=' | sed -E "s/^\s*(\w+)\s*=\s*/\1=/; s/\s+$//; s/^(\w+=)[\"'](.*)[\"']$/\1\2/"
         }
         as_unit() { variables | { while read -r variable; do export "$variable"; done; "$@"; }; }
+        refuse() { echo "$unit $1. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
+        required_paths() {  # without patterns and those in /run, which a start may create
+          systemctl show -p EnvironmentFiles,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths -- "$unit" | awk '
+            /^(Root|Bind)[A-Za-z]+=./ { has_own_mounts = 1 }
+            /=(\/var)?\/run\/|[*?[]/ { next }
+            sub(/^EnvironmentFiles=/, "") && sub(/ \(ignore_errors=no\)$/, "") { print }
+            sub(/^WorkingDirectory=\//, "/") { directory = $0 }
+            END { if (directory && !has_own_mounts) print directory }'
+        }
         [ -d /run/systemd/system ] || exit 0
         set -f
+        for unit in $RESTARTS; do
+          required_paths | while read -r path; do
+            if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi
+          done || exit
+        done
         for unit in $(systemctl show -p Id --value $SERVERS); do
           [ "$REBOOTS" = yes ] || printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
           pid=$(systemctl show -p MainPID --value "$unit")
@@ -535,11 +549,14 @@
             named) ! command -v named-checkconf || named-checkconf $(options -t) $(options -c | cut -c 5-) ;;
             squid) as_unit "$program" -k parse $(options -f) ;;
             freeradius | radiusd) as_unit "$program" -C -l stdout $(options '-[dDn]') ;;
-          esac || { echo "$unit fails its configuration test. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
+            varnishd)
+              stores=$(options -s | sed -n 's/=.*/=malloc/p')  # VCL needs their names, not their files
+              [ -z "$(options -f)" ] || errors=$(as_unit "$program" -C $(options '-[fjpE]') $stores 2>&1) || { echo "$errors" >&2; false; } ;;
+          esac || refuse 'fails its configuration test'
         done
       environment:
-        SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd
-        RESTARTS: "{{ restarts | join(' ') }}"
+        SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd varnish
+        RESTARTS: "{{ (expected | difference(excused) if reboots | bool else restarts) | join(' ') }}"
         REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"
       changed_when: false
       when: not ansible_check_mode

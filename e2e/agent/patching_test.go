@@ -94,6 +94,9 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 		for f in /usr/sbin/sshd /usr/lib/systemd/systemd; do cp $f $f.new; mv $f.new $f; done
 		echo 'Prot 22' >/etc/ssh/sshd_config.d/typo.conf`)
 	h.ask("outdated services", 0, "yes", "user@1000")
+	h.MustExec("h1", "mv /etc/default/fpm /root")
+	h.patch(2, "php-fpm.service would not start without /etc/default/fpm.")
+	h.MustExec("h1", "systemctl is-active php-fpm && mv /root/fpm /etc/default")
 	h.patch(2, "ssh.service fails its configuration test", "-e", `{"patch_ignore_failed": ["ssh"]}`)
 	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
 	h.MustExec("h1", `printf '[Install]\nWantedBy=multi-user.target\n' >>/etc/systemd/system/php-fpm.service
