@@ -9,6 +9,8 @@
 #   patch_no_restart     a list of shell patterns of units to leave on old code (default: see below);
 #                        a reboot or a package's own script still restarts them
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
+#   patch_ignore_edited  a list of names of units that may restart with untested edits of their
+#                        configuration (default: cups and redis-sentinel, which write their own)
 #   patch_ignore_held    a list of names of packages that may be blocked or installed twice
 #   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
 #   patch_ignore_vars    a list of your own variables that start with patch_; any other is an error
@@ -25,6 +27,7 @@
     no_restart: "{{ patch_no_restart | default(['docker.*', 'NetworkManager.*', 'network.*', 'networking.*', 'ifup@*', 'openvpn*', 'user@*/dbus*']) }}"
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
     excused: "{{ ignored_units | list + ignored_units | map('regex_replace', '$', '.service') | list }}"
+    may_be_edited: "{{ patch_ignore_edited | default(['cups', 'redis-sentinel']) }}"
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
     lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}\n{{ dnf_left.stdout | default('') }}"
     held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
@@ -53,7 +56,7 @@
         fail_msg: "Unknown variables: {{ misspelled | sort | join(', ') }}. Correct them, or add them to patch_ignore_vars."
         quiet: true
       vars:
-        supported_regex: patch_(packages|security_only|reboot|no_restart|ignore_failed|ignore_held|ignore_vars|serial)$
+        supported_regex: patch_(packages|security_only|reboot|no_restart|ignore_failed|ignore_edited|ignore_held|ignore_vars|serial)$
         misspelled: "{{ query('ansible.builtin.varnames', '(?i)^patch[_-]') | reject('match', supported_regex) | list | difference(patch_ignore_vars | default([])) }}"
 
     - name: Check the host and the variables
@@ -67,16 +70,29 @@
           - names | reject('match', '(@.+|[^ ,=<>]+)$') | list | length == 0
         fail_msg: >-
           This playbook requires apt or dnf. patch_security_only and patch_reboot must be true or false,
-          patch_no_restart, patch_ignore_failed and patch_ignore_held lists, and patch_packages a list of one or more names without versions.
+          patch_no_restart and patch_ignore_* lists, and patch_packages a list of one or more names without versions.
         quiet: true
       vars:
-        list_vars: "{{ [names, no_restart, ignored_units, ignored_packages] }}"
+        list_vars: "{{ [names, no_restart, ignored_units, may_be_edited, ignored_packages] }}"
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
         # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if no other unit starts it.
+        # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
         [ -d /run/systemd/system ] || exit 0
+        set -f
+        for unit in $(systemctl list-units --type=service --state=running --plain --no-legend --full | cut -d ' ' -f 1); do
+          settings=$(TZ=UTC systemctl show -p Names,MainPID,StateChangeTimestamp,ExecStart,EnvironmentFiles -- "$unit")
+          setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
+          loaded="$(setting StateChangeTimestamp) 1 second"  # it is rounded down
+          named=$(printf '%s\n' "$settings" | cat - "/proc/$(setting MainPID)/cmdline" | grep -aoE '/etc/[[:alnum:]_./@-]+')
+          usual=$(printf '%s\n' $(setting Names) | sed -E 's,(@.*)?[.]service$,,; s,.*,/etc/& /etc/&.d /etc/&.conf,')
+          {
+            [ -z "$named" ] || find -H $named -maxdepth 0 -type f -newermt "$loaded"
+            find -H $usual -maxdepth 2 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](conf|cnf|cfg|cf|ini|toml)$'
+          } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
+        done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
         services=$(systemctl show -p Id,ActiveState,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
         printf '%s\n' "$services" | awk -v RS= -F '\n' '{
@@ -507,7 +523,7 @@
 
     - name: Test the configuration of servers before they stop
       ansible.builtin.shell: |
-        # Fails if a running service lacks or rejects its configuration files, since it might not start again.
+        # Fails if a running service might not start again: its configuration is missing, invalid, or edited and untested.
         PATH=$PATH:/usr/sbin:/sbin
         options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
         variables() {
@@ -552,9 +568,20 @@
             varnishd)
               stores=$(options -s | sed -n 's/=.*/=malloc/p')  # VCL needs their names, not their files
               [ -z "$(options -f)" ] || errors=$(as_unit "$program" -C $(options '-[fjpE]') $stores 2>&1) || { echo "$errors" >&2; false; } ;;
+            *) continue ;;
           esac || refuse 'fails its configuration test'
+          tested="$tested $unit"
+        done
+        for edit in $EDITS; do
+          unit=${edit%%=*}
+          printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
+          if printf '%s\n' $tested $MAY_BE_EDITED | grep -qxF -e "$unit" -e "${unit%.service}"; then continue; fi
+          echo "${edit#*=} changed after systemd last started or reloaded $unit. Restart it yourself, or add it to patch_ignore_edited." >&2
+          exit 1
         done
       environment:
+        EDITS: "{{ before | regex_findall('edited (.+)') | join(' ') }}"
+        MAY_BE_EDITED: "{{ may_be_edited | join(' ') }}"
         SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd varnish
         RESTARTS: "{{ (expected | difference(excused) if reboots | bool else restarts) | join(' ') }}"
         REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"

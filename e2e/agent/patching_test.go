@@ -77,7 +77,10 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		cp masked.service required.service
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
 		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
-	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
+	h.MustExec("h1", "sleep 1.1; touch /etc/legacy.conf")
+	h.patch(2, "/etc/legacy.conf changed after systemd last started or reloaded legacy.service.")
+	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e",
+		`{"patch_no_restart": ["purged", "exempt"], "patch_ignore_edited": ["legacy"]}`)
 	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, masked.service")
 	h.MustExec("h1", "systemctl stop masked purged legacy once required")
 }
