@@ -206,8 +206,8 @@ func createdSince(f files.Found, since time.Time) bool {
 // the given depth, a file that appeared during an installation is taken for its work.
 var packagePlaces = map[string]int{"boot": 2, "opt": 2, "srv": 2, "usr": 4, "var": 4}
 
-// creator returns the step whose packages created a file, or nil. Their services may have done so
-// later. Deeper trees are those of other programs, such as the root file systems of containers.
+// creator returns the step whose packages probably created a file, or nil. Their services may have
+// done so later. Deeper trees are those of other programs, such as the file systems of containers.
 func (p *plan) creator(installations []installation, f files.Found) *step {
 	elements := strings.Split(f.Path, "/")[1:]
 	depth, usual := packagePlaces[elements[0]]
@@ -265,8 +265,9 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 			add(c, "", false)
 			u.items[len(u.items)-1].Status, u.items[len(u.items)-1].Action = wire.UndoRestored, wire.UndoPurged
 		} else if !gone {
+			// The writer is unknown: a user's backup may have the name of a package.
 			// On overlayfs, the first change of a file also gives it a new creation time.
-			add(c, "a package or its service created or changed it", true)
+			add(c, "it is new or changed, and may belong to a package or its service", true)
 		}
 	}
 	if first := slices.IndexFunc(u.h.steps, func(s *step) bool { return slices.ContainsFunc(s.entries, (*entry).installs) }); u.h.steps[first] == s {

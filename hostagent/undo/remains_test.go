@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -34,5 +35,15 @@ func TestOnlyFilesNearAPackageAreTakenForItsWork(t *testing.T) {
 		if got := p.creator([]installation{in}, files.Found{Path: c.path, Born: c.born}) != nil; got != c.want {
 			t.Errorf("%s: got %t, want %t", c.path, got, c.want)
 		}
+	}
+}
+
+func TestOriginOfARemainingFileIsNotStatedAsCertain(t *testing.T) {
+	installed := resource.State{Data: encode(struct{ Status string }{"installed"})}
+	s := &step{entries: []*entry{{Kind: wire.ChangePackage, Name: "db", After: installed}}}
+	u := &undoer{h: &history{steps: []*step{s}}, req: &wire.UndoRequest{}}
+	u.reportRemains(&plan{remains: map[*step][]string{s: {t.TempDir()}}}, s, nil)
+	if it := u.items[0]; !it.Harmless || !strings.Contains(it.Reason, "may belong to a package") {
+		t.Errorf("expected a note that the file may belong to a package, got %+v", it)
 	}
 }
