@@ -94,6 +94,15 @@ func TestWarningListsAllButPrograms(t *testing.T) {
 	}
 }
 
+func TestWarningNamesTheTaskOfAProgram(t *testing.T) {
+	raw := wire.Change{Kind: wire.ChangeProgram, Name: "raw"}
+	items := []wire.UndoItem{{Change: raw, Task: "Reboot", Status: wire.UndoNotReversed}}
+	text := describe("web1", &wire.LockoutVerdict{Remaining: 1, Items: items}, "")
+	if !strings.Contains(text, "[task: Reboot]") {
+		t.Errorf("expected the name of the task, got: %s", text)
+	}
+}
+
 func TestWarningEndsWithACommandThatTheHostCannotChoose(t *testing.T) {
 	const (
 		run     = "20260102-030405-abcd"

@@ -108,6 +108,9 @@ func remaining(v *wire.LockoutVerdict) []string {
 		if it.Change.Kind != wire.ChangeProgram {
 			list = append(list, text)
 		} else if len(programs) < shownPrograms {
+			if it.Task != "" && !it.Private { // a name such as "raw" does not identify it
+				text += " [task: " + it.Task + "]"
+			}
 			programs = append(programs, text)
 		}
 	}
