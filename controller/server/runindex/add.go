@@ -99,7 +99,7 @@ type indexer struct {
 	results map[string]*store.HostJob // of this run; nil if it changes no status
 	pending map[hostFinding]bool      // pending changes on hosts that were applied before
 	present *inputs.State             // the inputs of this run, made on demand
-	causes  map[Cause][]int64         // the hosts that would be in sync without a cause
+	causes  map[Cause][]int64         // the hosts that have each cause
 
 	keptFailures   []*record.Finding // see keepSkippedFailures
 	hiddenFailures []*record.Finding // the same on hosts with another status

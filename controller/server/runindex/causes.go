@@ -32,6 +32,8 @@ type Cause struct {
 	Text string
 	// Status replaces In sync. Other statuses stay.
 	Status model.HostStatus
+	// besideChanges says that the run has found Status too, so that it outlasts the cause.
+	besideChanges bool
 }
 
 // causeUpdate is the new cause and status of some results.
@@ -140,14 +142,17 @@ func showsCause(r *store.HostJob) bool {
 // keepCauses leaves hosts pending after a run that may not have ended the cause, such as a check
 // that skips the command that reads a changed secret. Package reconcile then decides.
 func (x *indexer) keepCauses(ctx context.Context) error {
-	var cleared []string
+	var cleared, stillPending []string
 	for host, r := range x.results {
 		before := x.before[r.Host].Status
 		if r.Status == model.HostInSync && (before == model.HostPending || before == model.HostUnreachable) {
 			cleared = append(cleared, host)
 		}
+		if r.Status == model.HostPending && before == model.HostPending && x.run.Check {
+			stillPending = append(stillPending, host)
+		}
 	}
-	if _, job := x.serverJob(); job == "" || len(cleared) == 0 {
+	if _, job := x.serverJob(); job == "" || len(cleared)+len(stillPending) == 0 {
 		return nil
 	}
 
@@ -165,6 +170,7 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 	mayBeOutdated := !x.run.Check && (followsInputs || (q != nil && q.UsesKeptSecrets()))
 
 	before, err := x.tx.HostResults(ctx, x.run.JobID)
+	x.keepLeftovers(stillPending, before)
 	for _, host := range cleared {
 		was := before[host]
 		if was.Cause == "" || was.Cause == CauseRejected { // keepGateFailures has decided the latter
@@ -181,4 +187,22 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// keepLeftovers keeps CauseLeftovers on hosts where a check has found pending changes.
+func (x *indexer) keepLeftovers(hosts []string, before map[string]store.HostResult) {
+	hasCause := map[int64]bool{}
+	for _, ids := range x.causes {
+		for _, id := range ids {
+			hasCause[id] = true
+		}
+	}
+
+	for _, host := range hosts {
+		was := before[host]
+		if strings.HasPrefix(was.Cause, CauseLeftovers) && !hasCause[was.Host] {
+			cause := Cause{Text: was.Cause, Status: model.HostPending, besideChanges: true}
+			x.causes[cause] = append(x.causes[cause], was.Host)
+		}
+	}
 }

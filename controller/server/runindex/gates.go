@@ -73,7 +73,7 @@ func (x *indexer) saveCaused(ctx context.Context) error {
 		if len(hosts) == 0 {
 			continue
 		}
-		if err := x.tx.SetCause(ctx, x.run.JobID, hosts, cause.Text, cause.Status, true, x.run.Started); err != nil {
+		if err := x.tx.SetCause(ctx, x.run.JobID, hosts, cause.Text, cause.Status, !cause.besideChanges, x.run.Started); err != nil {
 			return err
 		}
 	}

@@ -52,11 +52,12 @@ func (r Reader) HostResults(ctx context.Context, job int64) (map[string]HostResu
 		hostJobsWithInventories+" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult, job)
 }
 
-// StatusCauses returns the causes that keep hosts from being in sync. host filters unless it is
-// empty.
+// StatusCauses returns the causes that keep hosts from being in sync, also if a check has found
+// pending changes as well. host filters unless it is empty.
 func (r Reader) StatusCauses(ctx context.Context, host string) (map[JobHost]string, error) {
 	var f filter
-	f.add("h.state <> 'ok' AND " + statusIsCaused)
+	const pendingWithCause = "h.state = 'intended' AND " + currentCause + " <> ''"
+	f.add("h.state <> 'ok' AND (" + statusIsCaused + " OR " + pendingWithCause + ")")
 	f.add(currentResult)
 	f.addIf("o.name = ?", host)
 	scan := func(rows *sql.Rows, key *JobHost, cause *string) error { return rows.Scan(&key.Job, &key.Host, cause) }
