@@ -83,15 +83,18 @@
         [ -d /run/systemd/system ] || exit 0
         set -f
         for unit in $(systemctl list-units --type=service --state=running --plain --no-legend --full | cut -d ' ' -f 1); do
-          settings=$(TZ=UTC systemctl show -p Names,MainPID,StateChangeTimestamp,ExecStart,EnvironmentFiles -- "$unit")
+          settings=$(TZ=UTC systemctl show -p Names,MainPID,StateChangeTimestamp,ExecStart,EnvironmentFiles,FragmentPath,DropInPaths -- "$unit")
           setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
           loaded="$(setting StateChangeTimestamp) 1 second"  # it is rounded down
           named=$(printf '%s\n' "$settings" | cat - "/proc/$(setting MainPID)/cmdline" | grep -aoE '/etc/[[:alnum:]_./@-]+')
           usual=$(printf '%s\n' $(setting Names) | sed -E 's,(@.*)?[.]service$,,; s,.*,/etc/& /etc/&.d /etc/&.conf,')
+          nearby=$(printf '%s\n' $named | sed -nE '\,^/etc/(default|sysconfig|systemd)/,d; s,^(/etc/.+)/[^/]+[.](conf|cnf|cfg)$,\1,p')
+          data=$(readlink "/proc/$(setting MainPID)/cwd")
+          if [ -e "$data/PG_VERSION" ]; then nearby="$nearby $data/postgresql.conf $data/pg_hba.conf"; fi
           {
             [ -z "$named" ] || find -H $named -maxdepth 0 -type f -newermt "$loaded"
-            find -H $usual -maxdepth 2 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](conf|cnf|cfg|cf|ini|toml)$'
-          } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
+            find -H $usual $nearby -maxdepth 2 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](conf|cnf|cfg|cf|ini|toml)$'
+          } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
         services=$(systemctl show -p Id,ActiveState,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
@@ -523,7 +526,7 @@
 
     - name: Test the configuration of servers before they stop
       ansible.builtin.shell: |
-        # Fails if a running service might not start again: its configuration is missing, invalid, or edited and untested.
+        # Fails if the host or a running service might not start again: its configuration is missing, invalid, or edited and untested.
         PATH=$PATH:/usr/sbin:/sbin
         options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
         variables() {
@@ -534,15 +537,33 @@
         as_unit() { variables | { while read -r variable; do export "$variable"; done; "$@"; }; }
         refuse() { echo "$unit $1. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
         required_paths() {  # without patterns and those in /run, which a start may create
-          systemctl show -p EnvironmentFiles,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths -- "$unit" | awk '
+          systemctl show -p ExecStartPre,ExecStart,EnvironmentFiles,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths -- "$unit" | awk '
             /^(Root|Bind)[A-Za-z]+=./ { has_own_mounts = 1 }
+            /^Exec/ && /ignore_errors=no/ { sub(/ ; argv.*/, ""); sub(/.* path=/, "Program=") }
             /=(\/var)?\/run\/|[*?[]/ { next }
             sub(/^EnvironmentFiles=/, "") && sub(/ \(ignore_errors=no\)$/, "") { print }
-            sub(/^WorkingDirectory=\//, "/") { directory = $0 }
-            END { if (directory && !has_own_mounts) print directory }'
+            sub(/^(WorkingDirectory|Program)=\//, "/") { paths = paths $0 "\n" }
+            END { if (!has_own_mounts) printf "%s", paths }'
+        }
+        doubtful_mounts() {  # the local ones that a boot requires, if they are not mounted or their source is gone
+          findmnt --fstab -rn -o SOURCE,TARGET,FSTYPE,OPTIONS | while read -r source target type flags; do
+            source=$(env printf %b "$source") target=$(env printf %b "$target")
+            case ,$flags, in *,noauto,* | *,nofail,* | *,_netdev,* | *,x-systemd.automount,*) continue ;; esac
+            case $type in swap | nfs* | cifs | smb* | *ceph | *glusterfs | *sshfs) continue ;; esac
+            [ "$target" != / ] || continue
+            case $source in
+              /dev/* | *UUID=* | *LABEL=*)
+                [ ! -e /run/systemd/container ] || continue  # systemd ignores devices there
+                [ -e "$(findfs "$source")" ] ;;
+            esac && findmnt -M "$target" >/dev/null || printf ' %s' "$target"
+          done
         }
         [ -d /run/systemd/system ] || exit 0
         set -f
+        if [ "$REBOOTS" = yes ] && mounts=$(doubtful_mounts) && [ -n "$mounts" ]; then
+          echo "/etc/fstab requires file systems that are not mounted or have no device:$mounts. Repair them, add nofail, or set patch_reboot=false." >&2
+          exit 1
+        fi
         for unit in $RESTARTS; do
           required_paths | while read -r path; do
             if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi

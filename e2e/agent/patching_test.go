@@ -69,16 +69,19 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
-		cp /usr/bin/sleep /opt/legacy
-		printf '[Service]\nType=forking\nGuessMainPID=no\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy infinity\n' >legacy.service
+		cp /usr/bin/sleep /opt/legacy; mkdir /etc/vendor
+		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy infinity\n' >legacy.service
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/sleep /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
 		systemctl start once; until pidof leftover; do sleep 0.1; done
 		cp masked.service required.service
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
 		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
-	h.MustExec("h1", "sleep 1.1; touch /etc/legacy.conf")
-	h.patch(2, "/etc/legacy.conf changed after systemd last started or reloaded legacy.service.")
+	for _, file := range []string{"/etc/vendor/access.conf", "/etc/legacy.conf"} {
+		h.MustExec("h1", "sleep 1.1; touch "+file)
+		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
+			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
+	}
 	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e",
 		`{"patch_no_restart": ["purged", "exempt"], "patch_ignore_edited": ["legacy"]}`)
 	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, masked.service")
@@ -99,11 +102,16 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.ask("outdated services", 0, "yes", "user@1000")
 	h.MustExec("h1", "mv /etc/default/fpm /root")
 	h.patch(2, "php-fpm.service would not start without /etc/default/fpm.")
-	h.MustExec("h1", "systemctl is-active php-fpm && mv /root/fpm /etc/default")
+	h.MustExec("h1", "mv /root/fpm /etc/default && mv /opt/php-fpm /root")
+	h.patch(2, "php-fpm.service would not start without /opt/php-fpm.")
+	h.MustExec("h1", "systemctl is-active php-fpm && mv /root/php-fpm /opt")
 	h.patch(2, "ssh.service fails its configuration test", "-e", `{"patch_ignore_failed": ["ssh"]}`)
 	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
 	h.MustExec("h1", `printf '[Install]\nWantedBy=multi-user.target\n' >>/etc/systemd/system/php-fpm.service
 		systemctl daemon-reload; touch /run/reboot-required`)
+	h.MustExec("h1", "echo '/srv/gone /srv/data ext4 defaults' >>/etc/fstab")
+	h.patch(2, "not mounted or have no device: /srv/data.")
+	h.MustExec("h1", "sed -i '$s/defaults/nofail/' /etc/fstab")
 	h.patch(2, "not enabled: php-fpm.service.")
 	h.MustExec("h1", "rm /run/reboot-required")
 	h.patch(0, "item=ssh.service")
