@@ -26,6 +26,8 @@ type Login struct {
 	Variables []LoginVariable // later ones replace earlier ones
 	// PlayFile, PlayDir and PlayKey name the play that it came from, for the record of the undo.
 	PlayFile, PlayDir, PlayKey string
+	// Connected, if set, receives the account that has logged in, or "" if ssh chose it.
+	Connected func(account string)
 }
 
 // LoginVariable is a connection or become variable for one request.

@@ -155,6 +155,8 @@ type UndoRequest struct {
 	OthersPending bool `cbor:"25,keyasint,omitempty"`
 	// Provisional says that UndoReopen follows if a site of any host fails after the last batch.
 	Provisional bool `cbor:"26,keyasint,omitempty"`
+	// LoginChanged says that Logins lacks the account through which the run first reached the host.
+	LoginChanged bool `cbor:"27,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.

@@ -159,6 +159,7 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Bool(24, r.AskSites)
 	f.Bool(25, r.OthersPending)
 	f.Bool(26, r.Provisional)
+	f.Bool(27, r.LoginChanged)
 	return f.B, nil
 }
 
@@ -234,6 +235,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.OthersPending)
 		case 26:
 			return p.Bool(&r.Provisional)
+		case 27:
+			return p.Bool(&r.LoginChanged)
 		}
 		return p.Skip()
 	})

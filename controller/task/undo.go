@@ -37,6 +37,10 @@ func requestUndo(ctx context.Context, h *managedHost, login actions.Login, r *wi
 	if err := connectLogin(ctx, h, login.Variables); err != nil {
 		return nil, err
 	}
+	if login.Connected != nil {
+		login.Connected(h.target.Fleet.SSH.User)
+	}
+
 	reads := r.Op == wire.UndoList || r.Op == wire.UndoBlame
 	if !reads {
 		if err := h.requireUndoCheck(); err != nil {

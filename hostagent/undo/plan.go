@@ -60,7 +60,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p := &plan{
 		sim: sim, foreseen: map[*entry]outcome{}, index: map[subject]int{}, read: map[int]bool{}, begun: map[int]bool{},
 		caches: map[string]bool{}, budget: maxMentionBytes, due: readDue(d, log), accounts: system.ReadAccounts(),
-		host: decide.Host{Logins: u.req.Logins, Credentials: u.req.Credentials, Lockout: u.req.Lockout},
+		host: decide.Host{Logins: u.req.Logins, LoginChanged: u.req.LoginChanged, Credentials: u.req.Credentials, Lockout: u.req.Lockout},
 	}
 	if user := os.Getenv("SUDO_USER"); user != "" && len(p.host.Logins) == 0 { // the SSH configuration chose the login
 		p.host.Logins = []string{user}

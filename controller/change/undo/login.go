@@ -23,6 +23,7 @@ type login struct {
 	hint      string // added to its errors
 	completed bool   // see plays.complete
 	used      bool   // the record has changes of its user
+	account   string // that has logged in; the inventory and options may replace the recorded one
 }
 
 // owner is the user whose store the login reaches; "" if that is left to ssh or the become method.
@@ -54,6 +55,18 @@ func (l *login) explain(err error) error {
 func (l *login) lacksUser(err error) bool {
 	messages := []string{"unknown user", "user '" + l.BecomeUser + "' not found", "user " + l.BecomeUser + " does not exist"}
 	return l.BecomeMethod != "" && slices.ContainsFunc(messages, func(m string) bool { return strings.Contains(err.Error(), m) })
+}
+
+// loginChanged reports whether the account that the run began with is known, and is not among
+// those that work now.
+func loginChanged(logins []*login, working []string) bool {
+	if len(logins) == 0 {
+		return false
+	}
+
+	first := logins[0].User
+	known := first != "" && !strings.Contains(first, record.Hidden)
+	return known && !slices.Contains(working, first)
 }
 
 func lacksStore(err error) bool { return errors.As(err, new(actions.NoStore)) }

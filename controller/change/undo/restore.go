@@ -138,8 +138,8 @@ func (u *hostUndo) list(ctx context.Context) error {
 		if u.answered != nil {
 			*u.answered = true
 		}
-		if account := cmp.Or(u.opt.Given.User, via.User); account != "" && !slices.Contains(u.accounts, account) {
-			u.accounts = append(u.accounts, account)
+		if via.account != "" && !slices.Contains(u.accounts, via.account) {
+			u.accounts = append(u.accounts, via.account)
 		}
 		if err := u.add(via, reply); err != nil {
 			return err
@@ -202,6 +202,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.AskSites = !u.opt.SkipHTTPCheck
 	req.OthersPending = u.othersPending
 	req.Provisional = u.provisional
+	req.LoginChanged = loginChanged(u.logins, u.accounts)
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)

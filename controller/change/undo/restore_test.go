@@ -97,3 +97,25 @@ func TestOrderAndResult(t *testing.T) {
 		})
 	}
 }
+
+func TestStoreLearnsTheAccountThatHasLoggedIn(t *testing.T) {
+	for recorded, wantChanged := range map[string]bool{"old": true, "ops": false, "": false, record.Hidden: false} {
+		via := route{}.login(change.Login{Login: record.Login{User: recorded}})
+		u := &hostUndo{hostPlan: &hostPlan{}, logins: []*login{via}, opt: &Options{}}
+		var got wire.UndoRequest
+		u.ask = func(_ context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
+			via.account, got = "ops", req
+			return &wire.UndoReply{}, nil
+		}
+
+		if err := u.list(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := u.send(t.Context(), &store{logins: u.logins}, wire.UndoRequest{Op: wire.UndoPlan}); err != nil {
+			t.Fatal(err)
+		}
+		if !cmp.Equal(got.Logins, []string{"ops"}) || got.LoginChanged != wantChanged {
+			t.Errorf("recorded %q: got logins %q, changed %t", recorded, got.Logins, got.LoginChanged)
+		}
+	}
+}

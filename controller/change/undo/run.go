@@ -253,7 +253,10 @@ func askerWith(r *actions.Run, p *plays, send undoMethod) ask {
 			via.completed = true
 			p.complete(ctx, r.Hostname, via)
 		}
-		reply, err := send(host, ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
+		reply, err := send(host, ctx, actions.Login{
+			Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key,
+			Connected: func(account string) { via.account = account },
+		}, &req)
 		if errors.As(err, new(*actions.Unreachable)) {
 			unreachable[ssh] = err
 		}

@@ -151,6 +151,15 @@ func (d *decision) riskToAccess() string {
 	if len(d.Logins) > 0 && !slices.ContainsFunc(d.Logins, isOld) {
 		return "the run created the account that the undo logs in with"
 	}
+
+	grantsToLogin := func(it Item) bool {
+		ofLogin := slices.ContainsFunc(it.Accounts, func(account string) bool { return slices.Contains(d.Logins, account) })
+		mayGrant := !it.Absent && it.Kind != wire.ChangeCrontab
+		return ofLogin && mayGrant
+	}
+	if d.LoginChanged && slices.ContainsFunc(d.Items, grantsToLogin) {
+		return "the run set up the account that the undo logs in with"
+	}
 	return ""
 }
 

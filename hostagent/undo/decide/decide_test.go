@@ -118,6 +118,11 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 			access + " /home/ops/.ssh/authorized_keys",
 		},
 		"a new login if the undo has no other": {Host{Logins: []string{"deploy"}, Items: bootstrap()}, access},
+		"the access of an existing account that has become the login": {
+			Host{Logins: []string{"deploy"}, LoginChanged: true, Items: bootstrap()[1:]},
+			"/home/deploy/.ssh/authorized_keys /etc/sudoers.d/deploy",
+		},
+		"no new login if the undo has an unrelated one": {Host{Logins: []string{"ops"}, LoginChanged: true, Items: bootstrap()}, ""},
 		"no new login if somebody else has left": {
 			Host{Logins: []string{"ops"}, Items: bootstrap(item("user bob revoked", of("bob")), item("/etc/sudoers.d/bob absent", of("bob")), item("crontab bob", of("bob")))},
 			"bob /etc/sudoers.d/bob bob",

@@ -22,6 +22,8 @@ type Host struct {
 	Listeners map[string][]string
 	// Logins are the accounts through which the host is managed.
 	Logins []string
+	// LoginChanged says that the run began with another login, which may no longer work.
+	LoginChanged bool
 	// Credentials allows revoked access to be restored.
 	Credentials bool
 	// Lockout says that the host cannot be reached, so only what is certainly needed stays.
