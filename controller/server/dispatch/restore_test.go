@@ -142,3 +142,17 @@ func TestReleaseWithoutItsCommitIsNotConfirmed(t *testing.T) {
 		}
 	})
 }
+
+func TestRollbackAfterARestoreNeedsANamedRevision(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		r.release("1")
+		backedUp := r.release("2")
+		must(t, backup.NoteRestore(t.Context(), r.DB, "from a backup"))
+
+		r.refusesRollback("", "database was restored")
+		if q := r.rollBack(backedUp); q.Content.Commit != backedUp {
+			t.Errorf("expected the commit %s, got %s", backedUp, q.Content.Commit)
+		}
+	})
+}

@@ -22,3 +22,14 @@ func restoreWait(ctx context.Context, r store.Reader, q *model.Request) (string,
 	}
 	return "The database was restored, and the job's release has not been confirmed since. Confirm it on the job's page.", nil
 }
+
+// refuseDefaultRollback returns a refusal until the job's release is confirmed after a restore. If
+// the hosts have a later release, the default would reject the one that the user wants back.
+func refuseDefaultRollback(ctx context.Context, r store.Reader, project, job string) error {
+	restore, err := r.RestoreOf(ctx, project, job)
+	if !restore.AwaitsConfirmation() {
+		return err
+	}
+	return model.Conflict("The database was restored, so the hosts may have a later release than the server knows. " +
+		"Name the revision to roll back to (volant rollback --to), or confirm the job's release first.")
+}

@@ -116,6 +116,11 @@ func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (
 	if err != nil {
 		return s, err
 	}
+	if to == "" {
+		if err := refuseDefaultRollback(ctx, rb.DB.Reader, project, job); err != nil {
+			return s, err
+		}
+	}
 	target, err := history.Target(to)
 	if err != nil {
 		return s, err
