@@ -150,7 +150,7 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 	if err == nil && otherInputs(was, now, host)[digestLength] > 0 {
 		a.Behind = hasOtherInput(was, now, host) && hasOtherInput(now, was, host)
 		a.Ahead = hasOtherInput(was, now, host) && hasOtherInput(h.inputsInSync(ctx, check, now, host), was, host)
-		a.Claimed, err = h.markedSince(ctx, job, host, a.Started)
+		a.Claimed, err = markedSince(ctx, h.db.Reader, job, host, a.Started)
 	}
 	_, before, _ := strings.Cut(was[hostPrefix+host], " ")
 	_, after, _ := strings.Cut(now[hostPrefix+host], " ")
@@ -176,8 +176,8 @@ func (h *History) inputsInSync(ctx context.Context, check string, inputs map[str
 }
 
 // markedSince reports whether drift of a job on a host has been acknowledged or silenced after a time.
-func (h *History) markedSince(ctx context.Context, job, host string, since time.Time) (bool, error) {
-	marks, err := h.db.Marks(ctx, time.Now())
+func markedSince(ctx context.Context, db store.Reader, job, host string, since time.Time) (bool, error) {
+	marks, err := db.Marks(ctx, time.Now())
 	return slices.ContainsFunc(marks, func(m model.Mark) bool {
 		return m.Key.Job == job && m.Key.State == model.HostDrifted && m.At.After(since) && slices.Contains(m.Key.Hosts, host)
 	}), err

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 // maxRunsBeforeRotation bounds the search for the secrets that hosts had before a run.
@@ -20,7 +21,7 @@ func (h *History) RotatedSecrets(ctx context.Context, job, run string, limit []s
 	if now == nil || len(now.Secrets()) == 0 {
 		return nil, err
 	}
-	hosts, hostsErr := h.hostsWithOutcome(ctx, run, record.Changed, record.Failed)
+	hosts, hostsErr := hostsWithOutcome(ctx, h.db.Reader, run, record.Changed, record.Failed)
 	earlier, earlierErr := h.db.EarlierRunsWithInputs(ctx, run, maxRunsBeforeRotation)
 	reversals, err := h.db.JobReversals(ctx, job)
 	if err := errors.Join(hostsErr, earlierErr, err); err != nil {
@@ -33,7 +34,7 @@ func (h *History) RotatedSecrets(ctx context.Context, job, run string, limit []s
 		if len(hosts) == 0 {
 			break
 		}
-		completed, completedErr := h.hostsWithOutcome(ctx, id, record.OK, record.Changed)
+		completed, completedErr := hostsWithOutcome(ctx, h.db.Reader, id, record.OK, record.Changed)
 		was, err := inputsOf(ctx, h.db.Reader, id)
 		if err := errors.Join(completedErr, err); err != nil {
 			return nil, err
@@ -56,12 +57,12 @@ func (h *History) RotatedSecrets(ctx context.Context, job, run string, limit []s
 	return slices.Sorted(maps.Keys(rotated)), nil
 }
 
-func (h *History) hostsWithOutcome(ctx context.Context, id string, outcomes ...byte) (map[string]bool, error) {
-	run, err := h.db.RunOutcomes(ctx, id)
+func hostsWithOutcome(ctx context.Context, db store.Reader, id string, outcomes ...byte) (map[string]bool, error) {
+	run, err := db.RunOutcomes(ctx, id)
 	if run == nil {
 		return nil, err
 	}
-	names, err := h.db.HostSetNames(ctx, run.HostSet)
+	names, err := db.HostSetNames(ctx, run.HostSet)
 	hosts := map[string]bool{}
 	for place, outcome := range run.Outcomes.All {
 		if slices.Contains(outcomes, outcome) {
