@@ -155,7 +155,7 @@ func askPackage(ctx context.Context, c *native.Call, name, op, want string) (ter
 	found, compare, err := installedVersions(ctx, c, name)
 	var other otherNames
 	if err == nil && len(found) == 0 {
-		other = findOtherNames(ctx, c, name)
+		other, err = findOtherNames(ctx, c, name)
 	}
 	if other.spelling != "" {
 		found, compare, err = installedVersions(ctx, c, other.spelling)
@@ -164,12 +164,30 @@ func askPackage(ctx context.Context, c *native.Call, name, op, want string) (ter
 		return termResult{}, unknown("%w", err)
 	}
 	if len(found) == 0 {
-		text := "not installed"
-		if want != "" && len(other.built) > 0 {
-			text += " under this name; ask for the packages built from it: " + abbreviatedList(other.built)
-		}
-		return termResult{text, op == "missing" || op == "!="}, nil
+		return answerAbsent(name, op, want, other.built, compare)
 	}
+	return answerInstalled(name, op, want, found, compare), nil
+}
+
+// answerAbsent answers for a name that no installed package has. If packages that are built from a
+// source of that name give the opposite answer, there is none: an advisory for bind9 may concern
+// bind9-libs, but that library must not select a host for a playbook that installs bind9.
+func answerAbsent(name, op, want string, built []installedPackage, compare func(a, b string) int) (termResult, error) {
+	absent := termResult{"not installed", op == "missing" || op == "!="}
+	if want == "" || len(built) == 0 {
+		return absent, nil
+	}
+
+	source := answerInstalled(name, op, want, built, compare)
+	if source.matches != absent.matches {
+		return termResult{}, unknown("%s is a source package here; ask for the packages built from it: %s", name, source.text)
+	}
+	absent.text += " under this name; built from it: " + source.text
+	return absent, nil
+}
+
+// answerInstalled lists packages, and matches if any of them satisfies the comparison.
+func answerInstalled(name, op, want string, found []installedPackage, compare func(a, b string) int) termResult {
 	var texts []string
 	matches := false
 	for _, p := range found {
@@ -189,7 +207,7 @@ func askPackage(ctx context.Context, c *native.Call, name, op, want string) (ter
 		}
 		matches = matches || compared(have, op, want, compare) || op == "contains" && strings.Contains(p.version, want)
 	}
-	return termResult{abbreviatedList(texts), matches}, nil
+	return termResult{abbreviatedList(texts), matches}
 }
 
 type installedPackage struct{ name, version string }
@@ -235,7 +253,7 @@ func installedVersions(ctx context.Context, c *native.Call, name string) ([]inst
 		}
 		return out, packages.CompareRPM, err
 	}
-	out, err := apkVersions(name)
+	out, err := apkVersions(apkInstalled, apkName, name)
 	return out, packages.CompareApk, err
 }
 
@@ -269,10 +287,17 @@ func rpmVersions(ctx context.Context, c *native.Call, selectors ...string) (out 
 	return out, nil
 }
 
-const apkInstalled = "/lib/apk/db/installed"
+// The database of apk, and the keys of its records.
+const (
+	apkInstalled = "/lib/apk/db/installed"
+	apkName      = "P"
+	apkVersion   = "V"
+	apkSource    = "o"
+)
 
-func apkVersions(name string) ([]installedPackage, error) {
-	f, err := os.Open(apkInstalled)
+// apkVersions returns the packages of a database in which the value of a key matches a pattern.
+func apkVersions(database, key, pattern string) ([]installedPackage, error) {
+	f, err := os.Open(database)
 	if err != nil {
 		return nil, errors.New("none of dpkg, rpm and apk was found")
 	}
@@ -282,15 +307,14 @@ func apkVersions(name string) ([]installedPackage, error) {
 		return nil, err
 	}
 	var out []installedPackage
-	at := ""
-	for line := range strings.Lines(string(b)) {
-		line = strings.TrimSuffix(line, "\n")
-		if n, ok := strings.CutPrefix(line, "P:"); ok {
-			at = n
-		} else if v, ok := strings.CutPrefix(line, "V:"); ok {
-			if match, _ := path.Match(name, at); match {
-				out = append(out, installedPackage{at, v})
-			}
+	for record := range strings.SplitSeq(string(b), "\n\n") {
+		fields := map[string]string{}
+		for line := range strings.SplitSeq(record, "\n") {
+			k, v, _ := strings.Cut(line, ":")
+			fields[k] = v
+		}
+		if match, _ := path.Match(pattern, fields[key]); match && fields[apkVersion] != "" {
+			out = append(out, installedPackage{fields[apkName], fields[apkVersion]})
 		}
 	}
 	return out, nil

@@ -12,30 +12,35 @@ import (
 
 // otherNames are the installed packages that a name from an advisory can mean.
 type otherNames struct {
-	spelling string   // the package whose name differs only in case
-	built    []string // the packages that are built from a source package of that name
+	spelling string             // the package whose name differs only in case
+	built    []installedPackage // the packages that are built from a source package of that name
 }
 
-// findOtherNames looks a name up in dpkg or rpm. It finds nothing if neither can list its packages.
-func findOtherNames(ctx context.Context, c *native.Call, name string) otherNames {
-	argv := []string{"rpm", "-qa", "--qf", `installed %{NAME} %{SOURCERPM}\n`}
+// findOtherNames looks a name up in dpkg, rpm or apk. With dpkg, the versions are those of the
+// source, as in advisories.
+func findOtherNames(ctx context.Context, c *native.Call, name string) (otherNames, error) {
+	argv := []string{"rpm", "-qa", "--qf", `installed %{NAME} %{SOURCERPM} %|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`}
 	if native.Exists(packages.DpkgStatus) {
-		argv = []string{"dpkg-query", "-W", "-f", `${db:Status-Status} ${Package} ${source:Package}\n`}
+		argv = []string{"dpkg-query", "-W", "-f", `${db:Status-Status} ${Package} ${source:Package} ${source:Version}\n`}
 	} else if database, _ := packages.RPMStamp(); database == "" {
-		return otherNames{}
+		built, err := apkVersions(apkInstalled, apkSource, name)
+		return otherNames{built: built}, err
+	}
+	if _, ok := c.BinPath(argv[0]); !ok { // some images have only the database
+		return otherNames{}, nil
 	}
 	r, err := c.Run(ctx, &native.Command{Argv: argv, Reads: true})
 	if err != nil || r.RC != 0 {
-		return otherNames{}
+		return otherNames{}, fmt.Errorf("%s cannot list the packages", argv[0])
 	}
-	return parseOtherNames(string(r.Stdout), name)
+	return parseOtherNames(string(r.Stdout), name), nil
 }
 
-// parseOtherNames reads lines of a state, a package and its source.
+// parseOtherNames reads lines of a state, a package, its source and a version.
 func parseOtherNames(listing, name string) (other otherNames) {
 	for line := range strings.Lines(listing) {
 		fields := strings.Fields(line)
-		if len(fields) != 3 || fields[0] == "not-installed" || fields[0] == "config-files" {
+		if len(fields) != 4 || fields[0] == "not-installed" || fields[0] == "config-files" {
 			continue
 		}
 		binary, source := fields[1], fields[2]
@@ -45,10 +50,10 @@ func parseOtherNames(listing, name string) (other otherNames) {
 		if strings.EqualFold(binary, name) {
 			other.spelling = binary
 		} else if strings.EqualFold(source, name) {
-			other.built = append(other.built, binary)
+			other.built = append(other.built, installedPackage{binary, fields[3]})
 		}
 	}
-	slices.Sort(other.built)
+	slices.SortFunc(other.built, func(a, b installedPackage) int { return strings.Compare(a.name, b.name) })
 	other.built = slices.Compact(other.built)
 	return other
 }
