@@ -67,6 +67,8 @@ func TestParseReturnsTermsOrError(t *testing.T) {
 		"file /etc older than tomorrow": "invalid age",
 		"nginx contains 'x":             "unclosed quote",
 		"--root=/tmp":                   "not a valid package name",
+		"no patches":                    "expected `updates` or `package patches`",
+		"not vulnerable":                "expected `security updates`",
 		"needs-reboot":                  "expected `reboot required` or `package needs-reboot`",
 		"updates older than 3":          "expected contains and a name",
 		"reboot required contains x":    "expected `and` or the end",

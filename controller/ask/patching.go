@@ -12,10 +12,14 @@ var patching = []string{"updates", "security updates", "reboot required", "outda
 // nearMisses are words that look like package names, and the questions that they probably mean.
 // As packages they would be missing everywhere, which reads as "no" to that question.
 var nearMisses = map[string][]string{
-	"updates":           {"update", "upgrades", "upgradable", "pendingupdates", "availableupdates", "updatesavailable", "outdatedpackages"},
-	"security updates":  {"security", "securityupdate", "securityupgrades", "securitypatches"},
-	"reboot required":   {"reboot", "needsreboot", "rebootneeded", "requiresreboot", "pendingreboot", "rebootpending", "restartrequired"},
-	"outdated services": {"outdated", "outdatedservice"},
+	"updates": {
+		"update", "upgrade", "upgrades", "upgradable", "upgradeable", "updated", "uptodate", "pending", "fixes",
+		"pendingupdates", "pendingupgrades", "availableupdates", "missingupdates", "updatesavailable", "outdatedpackages",
+		"patches", "patched", "unpatched", "pendingpatches", "missingpatches",
+	},
+	"security updates":  {"security", "securityupdate", "securityupgrades", "securitypatches", "securityfixes", "vulnerable", "vulnerabilities", "cve", "cves", "advisories", "errata"},
+	"reboot required":   {"reboot", "reboots", "needsreboot", "rebootneeded", "requiresreboot", "pendingreboot", "rebootpending", "restartrequired"},
+	"outdated services": {"outdated", "outdatedservice", "restart", "restarts", "needsrestart"},
 }
 
 // withoutSeparators returns a phrase as one lowercase word.
