@@ -69,7 +69,7 @@ func (q *request) overview() *details {
 	if check := review.LastCheck; check.ID != "" {
 		parts := []string{check.ID, check.status()}
 		if check.Limit != "" {
-			parts = append(parts, "limit "+check.Limit)
+			parts = append(parts, "limit "+model.LimitText(check.Limit))
 		}
 		bothKnown := q.Content.Commit != "" && check.Commit != ""
 		if bothKnown && check.Commit != q.Content.Commit {

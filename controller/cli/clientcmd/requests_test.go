@@ -45,3 +45,12 @@ func TestRequestHasTheSubstatusOfItsPipeline(t *testing.T) {
 		t.Errorf("expected Rolling back, got:\n%s", got)
 	}
 }
+
+func TestLimitOfACheckNamesNoFileDescriptor(t *testing.T) {
+	got := answer(t, map[string]string{
+		"requests/7": `{"id":7,"parameters":[{}],"review":{"last_check":{"id":"r","limit":"web,&@/proc/self/fd/3"}}}`,
+	}, RequestsCommand, "show", "7")
+	if want := "limit web, narrowed to individually selected hosts"; !strings.Contains(got, want) {
+		t.Errorf("expected %q, got:\n%s", want, got)
+	}
+}

@@ -294,7 +294,7 @@ func (r *remote) showRun(ctx context.Context, path string, v *run) error {
 	d.add("Run", r.URL+"/"+path)
 	d.add("Job", v.name())
 	d.add("Commit", strings.TrimSpace(model.ShortCommit(v.Commit)+" "+v.Subject))
-	d.add("Limit", v.Limit)
+	d.add("Limit", model.LimitText(v.Limit))
 	d.add("User", v.User)
 	d.add("Reason", v.Reason)
 	d.add("Started", localTime(v.Started))

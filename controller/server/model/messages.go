@@ -21,6 +21,21 @@ func HostList(hosts []string) string {
 	return strings.Join(hosts, ", ")
 }
 
+// LimitText formats a limit for display. A long list of hosts was passed as a file.
+func LimitText(limit string) string {
+	const chosen = "individually selected hosts"
+	if own, _, ok := strings.Cut(limit, ",@/proc/self/fd/"); ok {
+		return own + ", without held hosts"
+	}
+	own, _, ok := strings.Cut(limit, "&@")
+	if own = strings.TrimSuffix(own, ","); ok && own != "" {
+		return own + ", narrowed to " + chosen
+	} else if ok {
+		return chosen
+	}
+	return limit
+}
+
 // Refusal returns the text of an error that says why a run is not admitted, or "".
 func Refusal(err error) string {
 	if text, ok := errors.AsType[UserError](err); ok {

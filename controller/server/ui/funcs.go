@@ -34,7 +34,7 @@ func functions() template.FuncMap {
 		"hostURL":      hostURL,
 		"hosts":        someHosts,
 		"join":         strings.Join,
-		"limited":      limited,
+		"limited":      model.LimitText,
 		"lines":        func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") },
 		"loginhint":    loginHint,
 		"marked_code":  markedCode,
@@ -137,21 +137,6 @@ func class(state any) string {
 		return "ok"
 	}
 	return "none"
-}
-
-// limited formats a limit for display. A long list of hosts was passed as a file.
-func limited(limit string) string {
-	const chosen = "individually selected hosts"
-	if own, _, ok := strings.Cut(limit, ",@/proc/self/fd/"); ok {
-		return own + ", without held hosts"
-	}
-	own, _, ok := strings.Cut(limit, "&@")
-	if own = strings.TrimSuffix(own, ","); ok && own != "" {
-		return own + ", narrowed to " + chosen
-	} else if ok {
-		return chosen
-	}
-	return limit
 }
 
 func short(commit string) string { return commit[:min(8, len(commit))] }
