@@ -29,7 +29,8 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	writeTree(t, f.project, map[string]string{
 		"hosts":      string(inventory),
 		"local":      "here ansible_connection=local\n",
-		"volant.yml": "jobs: {patch: {playbook: patch.yml, inventory: [hosts, local], updates: true, plan: true}}\n",
+		"volant.yml": "jobs: {patch: {playbook: patch.yml, inventory: [hosts, local], updates: true, plan: true}, other: {playbook: other.yml, inventory: [hosts, local]}}\n",
+		"other.yml":  "- {hosts: here, gather_facts: false}\n",
 		"patch.yml":  "- {hosts: here, gather_facts: false, tasks: [debug: {}]}\n- {hosts: h1, gather_facts: false, become: true, tasks: [apt: {name: demo, state: latest}]}\n",
 	})
 	f.start()
@@ -59,6 +60,7 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	expect("list", 0, `\ndemo +2 +no +1 `, "Answers are unknown for . of 2 hosts")
 	expect("hosts --package demo=2 --csv", 0, "\nh1,1,2,false,,20")
 	expect("show h1 --json", 0, `"installed": "1"`)
+	expect("run infra/other --package demo", 1, "select none of these hosts: h1")
 	expect("run infra/patch --package demo=3", 1, "Nothing was requested")
 	if got := lab.InstalledVersion("h1", "demo"); got != "1" {
 		t.Fatalf("got version %q after the check, want 1", got)

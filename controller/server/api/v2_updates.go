@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/updates"
 )
 
@@ -143,6 +144,9 @@ func (v *v2) packageUpdates() {
 		}
 		if len(o.Hosts) == 0 {
 			o.Hosts = hosts
+		}
+		if o.Hosts, err = requests.WithinPlays(ctx, v.Services.Requests, in.Project, in.Job, o, b.Reason); err != nil {
+			return nil, err
 		}
 		return v.Services.Requests.Submit(ctx, in.Project, in.Job, o, b.Reason)
 	})

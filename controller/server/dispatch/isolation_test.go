@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/controller/server/requests"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
@@ -156,6 +157,20 @@ func TestInterruptThatFailsIsSentAgain(t *testing.T) {
 		steps(t, e)
 		if attempts != 2 {
 			t.Errorf("expected one failed and one successful interrupt, got %d attempts", attempts)
+		}
+	})
+}
+
+func TestSelectedHostsAreNarrowedToThePlays(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		selected := model.Options{Hosts: []string{"db1", "web1"}}
+		for listed, want := range map[string][]string{"localhost web1": {"web1"}, "": nil} {
+			e.Executor.System = listing{e.Executor.System, map[string]string{"site.yml": listed}, t.Context().Done()}
+			got, err := requests.WithinPlays(ana, e.Requests, "infra", "site", selected, "")
+			if !slices.Equal(got, want) || (err != nil) != (want == nil) {
+				t.Errorf("plays on %q: got %v, %v; want %v", listed, got, err, want)
+			}
 		}
 	})
 }

@@ -70,6 +70,34 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 	return executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
 }
 
+// WithinPlays returns those of o.Hosts that the plays of a job select in today's inventory, and an
+// error if there are none. If they cannot be listed, it returns all: the run shows the reason.
+func WithinPlays(ctx context.Context, rs *Service, project, job string, o model.Options, reason string) ([]string, error) {
+	const patience = 15 * time.Second // a client is waiting
+
+	q, err := rs.Draft(ctx, project, job, o, reason)
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	listed, err := rs.ListHosts(ctx, q, false)
+	if err != nil {
+		rs.Log.Warn("The hosts of a request cannot be listed", "project", project, "job", job, "error", err)
+		return o.Hosts, nil
+	}
+
+	within := slices.DeleteFunc(slices.Clone(o.Hosts), func(host string) bool {
+		_, found := slices.BinarySearch(listed, host)
+		return !found
+	})
+	if len(within) == 0 {
+		return nil, model.Errorf("The plays of this job select none of these hosts: %s. Nothing was requested.", model.HostList(o.Hosts))
+	}
+	return within, nil
+}
+
 // ReachableHosts connects to the hosts of a queued request, and returns those that answer, sorted.
 func (rs *Service) ReachableHosts(ctx context.Context, q *model.Request) ([]string, error) {
 	spec, p, err := rs.Listable(ctx, q)
