@@ -37,6 +37,7 @@ import (
 	"volant/controller/server/watch"
 	"volant/internal/filelock"
 	"volant/internal/panics"
+	"volant/internal/wait"
 	"volant/metrics"
 )
 
@@ -106,9 +107,13 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	records := record.Dir(filepath.Join(o.Dir, datadir.Records))
+	jobsChanged := make(chan struct{}, 1)
 	s.projects = projects.New(projects.Config{
 		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ,
-		Changed: func() { s.history.Changes.Add() },
+		Changed: func() {
+			s.history.Changes.Add()
+			wait.Signal(jobsChanged)
+		},
 		Pushed: func(ctx context.Context, project, branch string, record func(*store.Tx) error) error {
 			return s.services.Requests.SubmitPush(model.Unrestricted(ctx), project, branch, record)
 		},
@@ -150,7 +155,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	s.scheduler = scheduler.New(scheduler.Config{
 		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.services.Holds.Unreachable,
-		Jobs:   s.services.AllJobs,
+		Jobs: s.services.AllJobs, JobsChanged: jobsChanged,
 		Submit: s.services.Queue.SubmitScheduled,
 	})
 	if s.notifier, err = notify.New(notify.Config{

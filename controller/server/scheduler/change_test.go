@@ -1,11 +1,13 @@
 package scheduler
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"volant/controller/server/jobs"
 	"volant/internal/testkit/storetest"
 )
 
@@ -67,4 +69,29 @@ func TestWarningIsLoggedOnce(t *testing.T) {
 	if n := strings.Count(log.String(), "days: any"); n != 1 {
 		t.Errorf("want one warning in:\n%s", &log)
 	}
+}
+
+func TestScheduleAddedJustBeforeItsTimeFires(t *testing.T) {
+	f := newFixture(t, "{every: 1h}")
+	f.now = start.Add(30*time.Minute - time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), reloadInterval/2)
+	defer cancel()
+	changed, added, passes := make(chan struct{}, 1), f.Jobs, 0
+	f.JobsChanged = changed
+	f.Jobs = func(yield func(string, *jobs.Job) bool) {
+		passes++
+		switch passes {
+		case 1: // the job is added during this pass
+			changed <- struct{}{}
+		case 2:
+			added(yield)
+			changed <- struct{}{}
+		default:
+			cancel()
+		}
+	}
+	must(t, f.Run(ctx))
+
+	f.Jobs = added
+	f.expect(30*time.Minute, 1)
 }

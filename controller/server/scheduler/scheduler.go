@@ -46,6 +46,8 @@ type Config struct {
 	Now func() time.Time
 	// Jobs yields each job with the name of its project.
 	Jobs iter.Seq2[string, *jobs.Job]
+	// JobsChanged receives when Jobs may have changed. A new schedule starts when it is first seen.
+	JobsChanged <-chan struct{}
 	// Submit requests a run. It calls record in the transaction that adds the request, and an error
 	// from record aborts it. If the run is not admitted, Submit has no effect and returns the reason.
 	Submit func(ctx context.Context, run model.ScheduledRun, record func(tx *store.Tx, request int64) error) (rejected string, err error)
@@ -138,6 +140,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 			s.logFailure(ctx, s.catchUp(ctx))
 			continue
 		case <-timer.C:
+		case <-s.JobsChanged:
 		case <-reconnected:
 		}
 		next, err := s.pass(ctx)
