@@ -230,7 +230,8 @@ func readReport(dir string, out *wire.Outcome) (report pluginReport) {
 }
 
 // announcedPackage matches a line of the results, such as "Installed: demo-1:2.0-1.noarch".
-var announcedPackage = lazyregexp.New(`^(Installed|Removed): (\S+)-([^-\s]+-[^-\s]+)(\.\w+)$`)
+// Only dnf5 has other words for a downgrade and a reinstallation.
+var announcedPackage = lazyregexp.New(`^(Installed|Downgrade|Reinstall|Removed): (\S+)-([^-\s]+-[^-\s]+)(\.\w+)$`)
 
 // changes joins the removal and the installation of a package to a replacement, unless the host has
 // several versions of it, as of a kernel.
@@ -252,7 +253,7 @@ func (d *dnf) changes(result *value.Dict) (changes []transaction.Change) {
 			places[name] = i
 			changes = append(changes, transaction.Change{Name: name})
 		}
-		if m[1] == "Installed" {
+		if m[1] != "Removed" {
 			changes[i].New = version
 		} else {
 			changes[i].Old = version

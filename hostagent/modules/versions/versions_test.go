@@ -37,6 +37,15 @@ func TestChangesOfDNFKeepKernelsApart(t *testing.T) {
 	}
 }
 
+func TestDowngradeOfDNF5IsNotARemoval(t *testing.T) {
+	d := &dnf{task: &task{before: installed{"a.noarch": {"2-1"}}}, isDNF5: true}
+	results := value.ListOf("Downgrade: a-1-1.noarch", "Removed: a-2-1.noarch")
+	want := changes{{Name: "a.noarch", Old: "2-1", New: "1-1"}}
+	if got := d.changes(value.DictOf("results", results)); !slices.Equal(got, want) {
+		t.Errorf("expected %#v, got %#v", want, got)
+	}
+}
+
 func TestExpiredStoresAreRemovedUnlessInUse(t *testing.T) {
 	root := t.TempDir()
 	for _, name := range []string{"expired", "expired-in-use", "recent"} {
