@@ -46,9 +46,9 @@
     before: "{{ units_before.stdout | default('') }}"
     after: "{{ units_after.stdout | default('') }}"
     expected: "{{ before | regex_findall('(?:running|stopped) (.+)') | unique }}"
+    workers: "{{ before | regex_findall('worker (.+)') | difference(before | regex_findall('stopped (.+)')) }}"
     failing: "{{ after | regex_findall('failed (.+)') | difference(excused) }}"
-    stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | difference(excused) }}"
-
+    stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | union(after | regex_findall('exited (.+)') | difference(workers)) | difference(excused) }}"
   tasks:
     - name: Check for misspelled variables
       ansible.builtin.assert:
@@ -78,7 +78,7 @@
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
-        # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if no other unit starts it.
+        # Prints "running UNIT", "stopped UNIT", "worker UNIT" if systemd restarts it, and "disabled UNIT" if no other unit starts it.
         # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
         [ -d /run/systemd/system ] || exit 0
         set -f
@@ -97,7 +97,7 @@
           } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
-        services=$(systemctl show -p Id,ActiveState,SubState,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
+        services=$(systemctl show -p Id,ActiveState,SubState,NRestarts,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
         printf '%s\n' "$services" | awk -v RS= -F '\n' '{
           split("", unit)
           for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
@@ -106,10 +106,10 @@
           on_demand = unit["TriggeredBy"] != "" || unit["StopWhenUnneeded"] == "yes" || (unit["BusName"] != "" && !enabled)
           session = unit["Id"] ~ /^user@|getty[@.]|^volant-agent/
           running = (unit["Id"] ~ /[.]service$/) ? (unit["SubState"] == "running") : (enabled && unit["ActiveState"] == "active")
+          if (unit["NRestarts"] > 0 || unit["SubState"] == "auto-restart") print "worker", unit["Id"]
           if (!running || job || on_demand || session) next
           print "running", unit["Id"]
-          wanted = (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) != ""
-          if (unit["UnitFileState"] == "disabled" && !wanted) print "disabled", unit["Id"]
+          if (unit["UnitFileState"] == "disabled" && (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) == "") print "disabled", unit["Id"]
         }' | sort
       register: units_before
       changed_when: false
@@ -264,9 +264,9 @@
 
         all=$(upgrades $unlocked) || exit
         if held=$(printf '%s\n' $all | grep . | grep -vxF "$possible"); then
-          fixes=$(query $unlocked updateinfo list --security $held) || exit
+          fixes=$(query $unlocked updateinfo list --security) || exit  # dnf5 takes no package names here
           printf 'held %s\n' $held
-          echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/security \1/p'
+          echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/\1/p' | grep -xF "$held" | sed 's/^/security /'
         fi
 
         # Without advisories, as on CentOS Stream, dnf finds no security update and reports success.
@@ -316,8 +316,8 @@
         hidden=$(offered '--setopt=*.priority=99' | grep -xF "$pending") && hidden=$(echo "$hidden" | grep -vxF "$(offered)")
         [ -n "$skipped$hidden" ] || exit 0
         printf 'held %s\n' $skipped $hidden
-        fixes=$(dnf -qy updateinfo list --security $skipped $hidden) || exit  # repoquery also counts installed fixes
-        echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/security \1/p'
+        fixes=$(dnf -qy updateinfo list --security) || exit  # repoquery also counts installed fixes
+        echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/\1/p' | grep -xF -e "$skipped" -e "$hidden" | sed 's/^/security /'
       register: dnf_left
       changed_when: false
       when: not uses_apt | bool and not ansible_check_mode
@@ -670,27 +670,28 @@
       when: not reboots | bool and leftovers | length > 0
 
     # A unit that was failed before this run counts too, since an earlier attempt may have broken it.
-    # One that crashes and is restarted forever never reaches the state "failed".
+    # One that is restarted forever is never "failed". Only a worker may exit, and only with success.
     - name: Watch the units
       ansible.builtin.shell: |
-        # Prints "failed UNIT" and "active UNIT" once the boot has finished.
+        # Prints "failed UNIT", "exited UNIT" and "active UNIT" once the boot has finished.
         [ -d /run/systemd/system ] || exit 0
         for _ in $(seq 300); do
           case $(systemctl is-system-running) in initializing | starting) sleep 1 ;; *) break ;; esac
         done
-        restart_counts() {
-          systemctl show -p Id,NRestarts '*.service' | awk -v RS= '/NRestarts=[1-9]/ && !/getty[@.]/ { print $1, $2 }'
-        }
+        restart_counts() { systemctl show -p Id,NRestarts '*.service' | awk -v RS= '/NRestarts=[1-9]/ && !/getty[@.]/ { print $1, $2 }'; }
         list() {
           units=$(systemctl list-units --state="$2" --plain --no-legend --full "$3") || exit
           printf '%s\n' "$units" | awk -v label="$1" 'NF { print label, $1 }'
         }
         counts=$(restart_counts)
         if [ "$CHANGED" = yes ] || [ -n "$counts" ]; then sleep 5; fi
-        list failed failed,auto-restart '*'
+        list failed failed '*'
         list active running,activating,reloading '*.service'  # an init script stays active without its daemon
         list active active --type=socket,timer
-        restart_counts | grep -vxF "$counts" | sed -E 's/.*Id=([^ ]+).*/failed \1/'
+        for unit in $(list '' auto-restart '*') $(restart_counts | grep -vxF "$counts" | sed -E 's/.*Id=([^ ]+).*/\1/'); do
+          exits=$(journalctl -qb -n 10 -o cat _PID=1 UNIT="$unit" | grep -E ': (Failed with result|Deactivated successfully|Succeeded)')
+          case $exits in '' | *': Failed'*) printf 'failed %s\n' "$unit" ;; *) printf 'exited %s\n' "$unit" ;; esac
+        done
       environment:
         CHANGED: "{{ 'yes' if found or [all_apt, security_apt, named_apt, all_dnf] | select('changed') | list else 'no' }}"
       register: units_after
@@ -732,7 +733,6 @@
       ansible.builtin.assert:
         that: outdated | length == 0
         fail_msg: >-
-          Still running old code: {{ outdated | sort | join(', ') }}.
-          Restart these units or reboot, or add them to patch_no_restart.
+          Still running old code: {{ outdated | sort | join(', ') }}. Restart these units or reboot, or add them to patch_no_restart.
         quiet: true
       when: not ansible_check_mode and units_after.stdout is defined

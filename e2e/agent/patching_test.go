@@ -187,21 +187,25 @@ func (h patchedHost) wantTimeoutToSparePackageManager(repository *harness.Reposi
 
 // wantBrokenServicesToFailPatch installs an update after which one service crashes repeatedly and
 // one exits. Two others end as well, as a job and a socket-activated service may. An enabled
-// socket must not stop.
+// socket must not stop. A worker may keep exiting with success, but no service may begin to.
 func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repository) {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /etc/systemd/system
-		for name in crashes exits activated; do
+		for name in crashes exits activated loops; do
 			echo 'exec sleep infinity' >/opt/$name
 			printf '[Service]\nExecStart=/bin/sh /opt/%s\nRestart=on-failure\n' $name >$name.service
 		done
 		printf '[Socket]\nListenStream=/run/activated\n' >activated.socket
 		printf '[Socket]\nListenStream=/run/port\nAccept=yes\n[Install]\nWantedBy=sockets.target\n' >port.socket
 		systemctl enable --now port.socket
+		printf 'Restart=always\nRestartSec=3\n' >>loops.service; systemctl start loops
+		systemd-run -u worker -p Restart=always -p StartLimitIntervalSec=0 sleep 0.5
+		until [ "$(systemctl show -P NRestarts worker)" -gt 0 ]; do sleep 0.1; done
 		systemctl start activated.socket; systemctl start crashes exits activated; systemd-run -u job sleep infinity`)
 	repository.Publish(harness.Package{Name: "daemon", Version: "3", Script: `cp /usr/bin/false /opt/new && mv /opt/new /opt/daemon
-		echo 'sleep 2; exit 1' >/opt/crashes; echo >/opt/exits; systemctl restart crashes exits; systemctl stop activated job port.socket`})
-	h.patch(2, "Failed or restarting: crashes.service, daemon.service. Stopped: exits.service, port.socket.", "-e", `{"patch_packages": ["daemon"]}`)
+		echo 'sleep 2; exit 1' >/opt/crashes; echo | tee /opt/exits /opt/loops; systemctl restart crashes exits loops; systemctl stop activated job port.socket`})
+	h.patch(2, "Failed or restarting: crashes.service, daemon.service. Stopped: exits.service, loops.service, port.socket.", "-e", `{"patch_packages": ["daemon"]}`)
+	h.MustExec("h1", "systemctl stop worker; cp /opt/activated /opt/loops; systemctl restart loops")
 	h.MustExec("h1", "systemctl start port.socket; systemctl stop crashes; systemctl reset-failed crashes; true")
 }
 
@@ -302,6 +306,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.MustExec("h1", "cd /tmp && apt-get -qq download fixed && dpkg --unpack fixed_3_all.deb")
 	h.ask("fixed older than 4", 4, "fixed 3 is only partly installed")
 	h.MustExec("h1", "dpkg --configure fixed")
+	h.ask("glibc older than 99", 4, "source package", "libc6 2.")
 
 	h.MustExec("h1", "touch -d '30 days ago' /var/lib/apt/lists/partial")
 	h.ask("updates", 4, "days old")
