@@ -1,8 +1,8 @@
 #!/bin/sh
 # Prints crashed/UNIT for each service that has failed, or that systemd has restarted, since a wave
 # began. Prints stopped/UNIT for each enabled one that has exited by itself since then, or was
-# stopped after the wave: its tasks may stop services on purpose. It leaves out jobs, logins and
-# the units in $ignored. $began and $finished are the Unix times of the wave.
+# stopped after the wave: its tasks may stop services on purpose. It leaves out jobs, logins, workers
+# and the units in $ignored. $began and $finished are the Unix times of the wave.
 # shellcheck disable=SC2154 # the caller assigns those three
 [ -d /run/systemd/system ] || exit 0
 export LC_ALL=C TZ=UTC
@@ -11,6 +11,22 @@ units=$(systemctl show --all -p Id,Type,Transient,SubState,NRestarts,IOSchedulin
   -p TriggeredBy,StopWhenUnneeded,BusName,UnitFileState,WantedBy,RequiredBy \
   -p InactiveExitTimestamp,StateChangeTimestamp,ActiveExitTimestamp \
   -p InactiveExitTimestampMonotonic,ActiveExitTimestampMonotonic,ExecMainExitTimestampMonotonic '*.service') || exit
+
+# Succeeds if the journal shows that systemd has restarted a unit, and only after successful exits.
+restarts_cleanly() {
+  case $(journalctl -q -o cat _PID=1 "$@" 2>/dev/null) in
+    *': Failed '*) return 1 ;;
+    *': Deactivated successfully'*': Scheduled restart'* | *': Succeeded'*': Scheduled restart'*) return 0 ;;
+  esac
+  return 1
+}
+
+# A worker exits regularly. A service that has begun to do so with the wave is broken.
+is_worker() {
+  day_before=$((began - 86400))
+  restarts_cleanly UNIT="$1" --since "@$day_before" --until "@$began" &&
+    restarts_cleanly UNIT="$1" --since "@$day_before"
+}
 
 printf '%s\n' "$units" | awk -v RS= -v OFS=, -v booted="${booted#*=}" -F '\n' '{
   split("", unit)
@@ -35,7 +51,7 @@ printf '%s\n' "$units" | awk -v RS= -v OFS=, -v booted="${booted#*=}" -F '\n' '{
   time=$(date -d "$time" +%s)
   [ "$time" -ge "$began" ] || continue
   case $kind in
-    crashed) printf 'crashed/%s\n' "$unit"; continue ;;
+    crashed) is_worker "$unit" || printf 'crashed/%s\n' "$unit"; continue ;;
     stopped) [ "$time" -gt "$finished" ] || continue ;;
     started_at_boot) # it may be a job, unless it was running at the end of the wave
       [ "$time" -gt "$finished" ] || continue
