@@ -71,20 +71,23 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 }
 
 // WithinPlays returns those of o.Hosts that the plays of a job select in today's inventory, and an
-// error if there are none. If they cannot be listed, it returns all: the run shows the reason.
+// error if there are none. If they cannot be listed, it returns all, and leaves the error to
+// Submit or the run.
 func WithinPlays(ctx context.Context, rs *Service, project, job string, o model.Options, reason string) ([]string, error) {
 	const patience = 15 * time.Second // a client is waiting
 
-	q, err := rs.Draft(ctx, project, job, o, reason)
-	if err != nil {
-		return nil, err
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	listed, err := rs.ListHosts(ctx, q, false)
+
+	unlimited := o
+	unlimited.Hosts = nil // a limit that matches no host would fail the listing
+	var listed []string
+	q, err := rs.Draft(ctx, project, job, unlimited, reason)
+	if err == nil {
+		listed, err = rs.ListHosts(ctx, q, false)
+	}
 	if err != nil {
-		rs.Log.Warn("The hosts of a request cannot be listed", "project", project, "job", job, "error", err)
+		rs.Log.Debug("The hosts of a request cannot be listed", "project", project, "job", job, "error", err)
 		return o.Hosts, nil
 	}
 
