@@ -1,8 +1,8 @@
 #!/bin/sh
 # Prints crashed/UNIT for each service that has failed, or that systemd has restarted, since a wave
 # began. Prints stopped/UNIT for each enabled one that has exited by itself since then, or was
-# stopped after the wave: its tasks may stop services on purpose. It leaves out jobs, logins, workers
-# and the units in $ignored. $began and $finished are the Unix times of the wave.
+# stopped after the wave: its tasks may stop services on purpose. It leaves out jobs, logins,
+# workers and the units in $ignored. $began and $finished are the Unix times of the wave.
 # shellcheck disable=SC2154 # the caller assigns those three
 [ -d /run/systemd/system ] || exit 0
 export LC_ALL=C TZ=UTC
