@@ -76,6 +76,9 @@ func TestHostThatOnlyTheReplacedRevisionSelectedKeepsItUntilItsHoldEnds(t *testi
 		if host.State != model.HostPending || host.Departed {
 			t.Errorf("expected web2 to have pending changes, got %+v", host.HostLine)
 		}
+		if rows, err := r.History.Convergences(r.ana, "infra", "", "web2"); len(rows) != 1 || rows[0].State != model.ConvergencePending {
+			t.Errorf("expected web2 among the pending hosts, got %+v, %v", rows, err)
+		}
 
 		r.push("", "play.yml", "- hosts: all # corrected")
 		r.settle()

@@ -28,6 +28,9 @@ type Adviser func(ctx context.Context, job, reason string) (string, error)
 // arguments do not filter.
 func (h *History) Convergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
 	rows, err := h.contradictedConvergences(ctx, project, job, host)
+	if err == nil {
+		rows, err = h.withUnselected(ctx, rows, project, job, host)
+	}
 	advise := h.Advise.Load()
 	if err != nil || advise == nil {
 		return rows, err

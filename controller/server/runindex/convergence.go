@@ -148,9 +148,6 @@ func (h *History) findHost(ctx context.Context, name string) (*store.Host, []mod
 	if err != nil {
 		return nil, nil, err
 	}
-	if rows, err = h.withUnselected(ctx, rows, "", "", name); err != nil {
-		return nil, nil, err
-	}
 	if host == nil && len(rows) > 0 {
 		host = &store.Host{ID: -1, Name: name, FirstSeen: rows[0].Arrived}
 	}

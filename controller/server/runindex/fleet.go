@@ -206,9 +206,6 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	if convergences, err = h.withUnselected(ctx, convergences, "", "", ""); err != nil {
-		return nil, err
-	}
 	f := summarize(&rows, newOverlay(convergences, rows.hosts, rows.jobs, group == ""))
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
 	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
