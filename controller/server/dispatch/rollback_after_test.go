@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )
 
@@ -180,5 +181,46 @@ func TestRenamingAJobDoesNotEndItsRollback(t *testing.T) {
 		if why := schedule("web"); why != "" {
 			t.Errorf("expected the renamed job to run after a correction, got %q", why)
 		}
+	})
+}
+
+func TestHostsAreNotConvergedDuringOrRightAfterTheUndoOfARollback(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		r.release("1")
+		r.release("2")
+		r.rollBack("")
+		run := r.record(r.running(), bothHosts, nil)
+		expectPending := func(why string) {
+			t.Helper()
+			rows, err := r.History.Convergences(r.ana, "infra", "site", "web1")
+			if len(rows) != 1 || rows[0].State != model.ConvergencePending || !strings.Contains(rows[0].Why, why) {
+				t.Errorf("expected web1 to be pending because of %q, got %+v, %v", why, rows, err)
+			}
+		}
+
+		_, err := r.Requests.Undo(r.ana, model.Options{Undo: &model.Undo{Run: run}}, "")
+		must(t, err)
+		undo := r.running()
+		r.expectHostStatus("web1", model.HostUnknown)
+		r.reconciles(t)
+		r.expectHostStatus("web2", model.HostUnknown)
+		converged := model.Convergence{Project: "infra", Job: "site", Host: "web1", State: model.ConvergenceDone}
+		must(t, r.DB.Update(r.ana, func(tx *store.Tx) error { return tx.SaveConvergence(r.ana, converged) }))
+		expectPending("An undo is in progress")
+
+		*r.now = r.now.Add(time.Second)
+		results := []record.Line{
+			&record.Undone{Run: run, Host: "web1", State: record.HostUndone},
+			&record.Undone{Run: run, Host: "web2", State: record.HostLeftAlone},
+		}
+		id, err := sample.Write(string(r.History.Records()), sample.Run{
+			Command: "undo", Begun: *r.now, Job: undo.FullName(), Request: undo.ID, Hosts: bothHosts, Lines: results,
+		})
+		must(t, err, r.History.Add(t.Context(), id))
+		expectPending("rejected revision")
+		r.settle()
+		r.reconciles(t)
+		r.expectHostStatus("web2", model.HostInSync)
 	})
 }

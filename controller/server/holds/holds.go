@@ -26,6 +26,7 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/requests"
+	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
@@ -82,8 +83,8 @@ func (hs *Service) jobDigest(p *projects.Project, j *jobs.Job, files []string) (
 	return store.Digest(string(definition), content), err
 }
 
-// HoldStep returns what the claim of a request does about holds. An undo adds one. Another run
-// makes sure that none has appeared.
+// HoldStep returns what the claim of a request does about holds. An undo adds one, and its hosts
+// are no longer in sync. Another run makes sure that none has appeared.
 func (hs *Service) HoldStep(ctx context.Context, q *model.Request, held []string) (func(*store.Tx) error, error) {
 	if o := q.Options; o.Undo != nil && !o.Check && !o.Adhoc() {
 		hosts, err := hs.Requests.HostsOfUndo(ctx, o)
@@ -92,7 +93,13 @@ func (hs *Service) HoldStep(ctx context.Context, q *model.Request, held []string
 		}
 		hold := &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Initiator()}
 		hold.Provisional = holdsProvisionally(o)
-		return hs.NewHold(ctx, hs.Projects.Get(q.Project), hold)
+		add, err := hs.NewHold(ctx, hs.Projects.Get(q.Project), hold)
+		return func(tx *store.Tx) error {
+			if err := add(tx); err != nil {
+				return err
+			}
+			return runindex.MarkUndoing(ctx, tx, q.FullName(), hosts, hs.Now())
+		}, err
 	}
 	return func(tx *store.Tx) error {
 		now, err := tx.HostsHeldFor(ctx, q.RunSpec)

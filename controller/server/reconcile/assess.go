@@ -34,7 +34,7 @@ const (
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
-	causeTagged, causeUncheckedChange, causeUnreleased,
+	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -151,6 +151,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
+	a.cause = cmp.Or(e.undoing[host], a.cause)
 	if r.Found() == model.HostInSync || r.Found() == model.HostPending {
 		a.cause = cmp.Or(a.cause, e.leftovers[host])
 	}

@@ -32,6 +32,7 @@ type evidence struct {
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
 	leftovers map[string]runindex.Cause    // of the latest rollback that has left any, by host
+	undoing   map[string]runindex.Cause    // by host; see readUndoing
 
 	recorded recordedSecrets // see recordSecrets
 
@@ -104,6 +105,9 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if err := e.readLeftovers(ctx, rc.DB, rc.Now()); err != nil {
 		return nil, err
 	}
+	if err := e.readUndoing(ctx, rc.DB.Reader); err != nil {
+		return nil, err
+	}
 
 	runs := map[string]bool{}
 	for host, r := range e.results {
@@ -141,6 +145,26 @@ func (rc *Service) readFailures(ctx context.Context, e *evidence) (err error) {
 		}
 	}
 	return nil
+}
+
+// readUndoing keeps runindex.CauseUndoing while an undo of the job runs.
+func (e *evidence) readUndoing(ctx context.Context, db store.Reader) error {
+	causes := map[string]runindex.Cause{}
+	for host, r := range e.results {
+		if r.Cause == runindex.CauseUndoing {
+			causes[host] = runindex.Cause{Text: r.Cause, Status: model.HostUnknown}
+		}
+	}
+	if len(causes) == 0 {
+		return nil
+	}
+
+	open, err := db.OpenRequestsOfJob(ctx, e.project, e.job.Name)
+	isRunningUndo := func(q *model.Request) bool { return q.Options.Undo != nil && q.State == model.RequestRunning }
+	if slices.ContainsFunc(open, isRunningUndo) {
+		e.undoing = causes
+	}
+	return err
 }
 
 // watchProblems returns when hosts lost their agents, and the causes of the hosts with a change

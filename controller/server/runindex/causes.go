@@ -3,8 +3,6 @@ package runindex
 import (
 	"cmp"
 	"context"
-	"errors"
-	"maps"
 	"strings"
 	"time"
 
@@ -17,6 +15,7 @@ const (
 	CauseRebuilt      = "The host was rebuilt"
 	CauseOtherMachine = "Another job has found that the host may be another machine"
 	CauseRejected     = "The host runs a rejected revision"
+	CauseUndoing      = "An undo is in progress on the host"
 )
 
 // CauseOfHandler ends the cause of changes that only handlers read. It is no evidence that a run
@@ -81,27 +80,6 @@ func (h *History) SetCauses(ctx context.Context, job int64, results map[string]s
 		}
 		return saveCauses(ctx, tx, job, unchanged, causes, now)
 	})
-}
-
-// MarkRejected gives CauseRejected to the hosts of a job that are in sync on a rejected revision.
-// It is for the transaction that rejects it, since package reconcile takes some seconds.
-func MarkRejected(ctx context.Context, tx *store.Tx, project, job string, now time.Time) error {
-	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
-	id, idErr := tx.JobID(ctx, project+"/"+job)
-	results, resultsErr := tx.HostResults(ctx, id)
-	history, _, err := new(revisionCache).read(ctx, tx.Reader, project, job)
-	if err := errors.Join(idErr, resultsErr, err); err != nil {
-		return err
-	}
-
-	maps.DeleteFunc(results, func(host string, r store.HostResult) bool {
-		return r.Status != model.HostInSync || !history.RunsRejected(host)
-	})
-	causes := map[string]Cause{}
-	for host := range results {
-		causes[host] = Cause{Text: CauseRejected, Status: model.HostPending}
-	}
-	return saveCauses(ctx, tx, id, results, causes, now)
 }
 
 // saveCauses gives current results of a job their causes.

@@ -1,0 +1,72 @@
+package runindex
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// Package reconcile takes some seconds to find a cause. These are set in the transaction that makes
+// them true, so that no host counts as in sync or converged meanwhile.
+
+// MarkUndoing gives CauseUndoing to those hosts of a starting undo that are in sync in PROJECT/JOB.
+// Its results are indexed only when it has ended on all of them.
+func MarkUndoing(ctx context.Context, tx *store.Tx, job string, hosts []string, now time.Time) error {
+	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
+	id, idErr := tx.JobID(ctx, job)
+	results, err := tx.HostResults(ctx, id)
+	if err := errors.Join(idErr, err); err != nil {
+		return err
+	}
+
+	inSync := map[string]store.HostResult{}
+	causes := map[string]Cause{}
+	for _, host := range hosts {
+		if r := results[host]; r.Status == model.HostInSync {
+			inSync[host] = r
+			causes[host] = Cause{Text: CauseUndoing, Status: model.HostUnknown}
+		}
+	}
+	return saveCauses(ctx, tx, id, inSync, causes, now)
+}
+
+// MarkRejected gives CauseRejected to the hosts of a job that are on a rejected revision, and are
+// in sync or have pending changes without a cause.
+func MarkRejected(ctx context.Context, tx *store.Tx, project, job string, now time.Time) error {
+	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
+	id, idErr := tx.JobID(ctx, project+"/"+job)
+	results, resultsErr := tx.HostResults(ctx, id)
+	history, _, err := new(revisionCache).read(ctx, tx.Reader, project, job)
+	if err := errors.Join(idErr, resultsErr, err); err != nil {
+		return err
+	}
+
+	maps.DeleteFunc(results, func(host string, r store.HostResult) bool {
+		looksConverged := r.Status == model.HostInSync || (r.Status == model.HostPending && r.Cause == "")
+		return !looksConverged || !history.RunsRejected(host)
+	})
+	causes := map[string]Cause{}
+	for host := range results {
+		causes[host] = Cause{Text: CauseRejected, Status: model.HostPending}
+	}
+	return saveCauses(ctx, tx, id, results, causes, now)
+}
+
+// markRejectedAfterUndo calls MarkRejected for an undo that has just ended. It may have brought a
+// rejected revision back, or rejected one that some hosts keep.
+func (x *indexer) markRejectedAfterUndo(ctx context.Context) error {
+	project, job := x.serverJob()
+	if job == "" || !x.run.Undo || x.run.Check || x.report.End == nil {
+		return nil
+	}
+
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || !q.State.Open() { // it is indexed again
+		return err
+	}
+	return MarkRejected(ctx, x.tx, project, job, finishedAt(x.run))
+}
