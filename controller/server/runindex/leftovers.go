@@ -13,7 +13,8 @@ import (
 
 // LeftoversCause returns the cause of a host with leftovers.
 func LeftoversCause(l store.Leftovers) Cause {
-	const format = "%s after the rollback in request %d: %s. Remove those that you do not want, and acknowledge this finding"
+	const format = "%s after the rollback in request %d: %s. " +
+		"The release may use the same files. Revert the changes that you do not want, and acknowledge this finding"
 	return Cause{Text: fmt.Sprintf(format, CauseLeftovers, l.Request, l.Names), Status: model.HostPending}
 }
 
