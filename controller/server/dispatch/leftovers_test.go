@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
@@ -151,4 +152,35 @@ func TestFileThatTheReleaseWouldWriteTooIsNoLeftover(t *testing.T) {
 		r.expectHostStatus("web1", model.HostInSync)
 		r.expectHostStatus("web2", model.HostPending)
 	})
+}
+
+func TestRejectedPlanLeavesAHostPendingOnlyForWhatItHadBefore(t *testing.T) {
+	t.Parallel()
+	for earlierChecks, want := range []model.HostStatus{model.HostInSync, model.HostPending} {
+		storetest.Simulate(t, func(t *testing.T) {
+			e, ana, now, push := inGit(t, "tags: old")
+			e.runs(t, model.Options{}, "cc")
+			leftovers := []store.Leftovers{{Request: 1, Host: "web1", Names: "file /extra", At: *now}}
+			must(t, e.DB.Update(ana, func(tx *store.Tx) error { return runindex.SaveLeftovers(ana, tx, "infra", "site", leftovers, *now) }))
+			push("tags: new")
+			for range earlierChecks + 1 {
+				e.runs(t, checkOnly, "P.")
+			}
+			result := func() store.HostResult {
+				job, jobErr := e.DB.JobID(ana, "infra/site")
+				results, err := e.DB.HostResults(ana, job)
+				must(t, jobErr, err)
+				return results["web1"]
+			}
+
+			plan := result()
+			if plan.Found() != model.HostPending {
+				t.Fatalf("expected the plan to find pending changes, got %+v", plan)
+			}
+			must(t, e.DB.Update(ana, func(tx *store.Tx) error { return runindex.RevertPlan(ana, tx, plan.Run, []string{"web1"}, *now) }))
+			if r := result(); r.Found() != want || r.Status != model.HostPending || !strings.Contains(r.Cause, "/extra") {
+				t.Errorf("after %d earlier checks: expected %s apart from the leftovers, got %+v", earlierChecks, want, r)
+			}
+		})
+	}
 }

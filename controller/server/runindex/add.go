@@ -101,6 +101,8 @@ type indexer struct {
 	present *inputs.State             // the inputs of this run, made on demand
 	causes  map[Cause][]int64         // the hosts that have each cause
 
+	hadOnlyLeftovers []int64 // the hosts that were otherwise in sync until this check
+
 	keptFailures   []*record.Finding // see keepSkippedFailures
 	hiddenFailures []*record.Finding // the same on hosts with another status
 }

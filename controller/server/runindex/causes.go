@@ -181,6 +181,9 @@ func (x *indexer) keepLeftovers(hosts []string, before map[string]store.HostResu
 		if strings.HasPrefix(was.Cause, CauseLeftovers) && !hasCause[was.Host] {
 			cause := Cause{Text: was.Cause, Status: model.HostPending, besideChanges: true}
 			x.causes[cause] = append(x.causes[cause], was.Host)
+			if was.Caused {
+				x.hadOnlyLeftovers = append(x.hadOnlyLeftovers, was.Host)
+			}
 		}
 	}
 }

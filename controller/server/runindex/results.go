@@ -104,18 +104,15 @@ func DropPending(ctx context.Context, tx *store.Tx, check string, hosts []string
 	if run == nil {
 		return false, err
 	}
-	before, err := tx.HostJobsToReplace(ctx, run.JobID)
+	before, err := tx.HostResults(ctx, run.JobID)
 	if err != nil {
 		return false, err
 	}
 	x := &indexer{tx: tx, hosts: map[string]int64{}, run: &store.IndexedRun{Run: model.Run{Started: now, Finished: now}}}
-	if _, err := x.hostIDs(ctx, hosts); err != nil {
-		return false, err
-	}
 
 	pending := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
-		result := before[x.hosts[host]]
-		return result.Run != check || result.Status != model.HostPending
+		result := before[host]
+		return result.Run != check || result.Found() != model.HostPending
 	})
 	return len(pending) > 0, x.setStatus(ctx, run, pending, model.HostUnknown, "")
 }

@@ -98,5 +98,10 @@ func (x *indexer) transitions(removedBefore, removed, answeredBefore map[int64]b
 			t.add(host, previous, status)
 		}
 	}
+	for _, host := range x.hadOnlyLeftovers { // for RevertPlan
+		if saved[host] == model.HostPending {
+			t.add(host, model.HostPending, model.HostPending)
+		}
+	}
 	return t
 }
