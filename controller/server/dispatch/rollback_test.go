@@ -220,3 +220,32 @@ func TestDirectoryProjectCannotBeRolledBack(t *testing.T) {
 		}
 	})
 }
+
+func TestRollbackAfterARestoreRejectsTheCommitThatTheBackupLacks(t *testing.T) {
+	for i, name := range []string{"to an older release", "to the release of the backup"} {
+		t.Run(name, func(t *testing.T) {
+			storetest.Simulate(t, func(t *testing.T) {
+				r := newReleases(t)
+				commits := []string{r.release("1"), r.release("2")}
+				lost := r.push("", "play.yml", "- hosts: all # 3")
+				must(t, r.DB.Update(r.ana, func(tx *store.Tx) error { return tx.NoteRestore(r.ana, *r.now) }))
+				r.wait(time.Minute)
+
+				q := r.rollBack(commits[i])
+				r.expectWarning(q, "cannot tell which revision")
+				if got := q.Options.Rollback.Direction(); !strings.HasPrefix(got, "from "+model.ShortCommit(lost)) {
+					t.Errorf("expected a rollback from %s, got %q", lost, got)
+				}
+				r.record(r.running(), bothHosts, nil)
+				r.push("", "README", "This corrects nothing.")
+				if why := r.schedule(); !strings.Contains(why, "rolled it back") {
+					t.Errorf("expected the schedule to be refused, got %q", why)
+				}
+				r.push("", "play.yml", "- hosts: all # 4")
+				if why := r.schedule(); why != "" {
+					t.Errorf("expected the schedule to run after a correction, got %q", why)
+				}
+			})
+		})
+	}
+}

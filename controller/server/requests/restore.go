@@ -2,8 +2,10 @@ package requests
 
 import (
 	"context"
+	"slices"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
@@ -33,3 +35,48 @@ func refuseDefaultRollback(ctx context.Context, r store.Reader, project, job str
 	return model.Conflict("The database was restored, so the hosts may have a later release than the server knows. " +
 		"Name the revision to roll back to (volant rollback --to), or confirm the job's release first.")
 }
+
+// replaceLostRelease makes a rollback after an unconfirmed restore also reject the project's
+// present revision, which may have been released since the backup. The rollback confirms the job,
+// so a waiting push or a schedule would apply that again. target is the release that it restores.
+func (rb Rollbacks) replaceLostRelease(ctx context.Context, r *model.Rollback, target *model.Request, history revision.History) error {
+	restore, err := rb.DB.RestoreOf(ctx, target.Project, target.Job)
+	if !restore.AwaitsConfirmation() {
+		return err
+	}
+
+	present, err := rb.presentSpec(target)
+	if err != nil {
+		return err
+	}
+	isKnown := slices.ContainsFunc(history.All(), func(known *revision.Revision) bool { return known.Content == present.Content })
+	if !isKnown {
+		r.Replaces = slices.Insert(r.Replaces, 0, model.ReplacedRevision{ID: revision.ID(present), Content: present.Content})
+	}
+	return nil
+}
+
+// presentSpec returns what the job of a release would apply now, with the same prompt values.
+func (rb Rollbacks) presentSpec(release *model.Request) (s model.RunSpec, _ error) {
+	p, j, err := rb.CurrentJob(release)
+	if err != nil {
+		return s, err
+	}
+	content, _, err := rb.Projects.Content(p)
+	if err != nil {
+		return s, err
+	}
+
+	s = model.RunSpec{Project: release.Project, Job: release.Job, Requester: release.Requester}
+	s.Options.Answers = release.Options.Answers
+	s, err = rb.BuildSpec(s, p, j, content)
+	if model.Refusal(err) != "" { // the prompts have changed, so only the files can be compared
+		s = release.RunSpec
+		s.Content = content
+		return s, nil
+	}
+	return s, err
+}
+
+const restoredRollbackWarning = "The database was restored, so the server cannot tell which revision the hosts have. " +
+	"The rollback rejects those that they may have, and cannot list the leftovers of runs since the backup."

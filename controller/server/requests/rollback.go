@@ -149,6 +149,9 @@ func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (
 	for _, replaced := range history.ReplacedBy(target) {
 		r.Replaces = append(r.Replaces, model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content})
 	}
+	if err := rb.replaceLostRelease(ctx, r, was, history); err != nil {
+		return s, err
+	}
 	s.Options.Rollback = r
 	if r.Holds, err = rb.holdsOfOtherRevisions(ctx, project, job, r.Revision); err != nil {
 		return s, err

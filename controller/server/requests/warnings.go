@@ -70,6 +70,10 @@ func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warn
 	if older != "" {
 		warnings = append(warnings, older)
 	}
+	restore, restoreErr := rb.DB.RestoreOf(ctx, s.Project, s.Job)
+	if restore.AwaitsConfirmation() {
+		warnings = append(warnings, restoredRollbackWarning)
+	}
 	others, err := rb.jobsOnReplacedCommits(ctx, s)
 	if len(others) > 0 {
 		warnings = append(warnings, "Other jobs have released a commit that this rollback rejects, and keep it: "+model.HostList(others)+
@@ -84,7 +88,7 @@ func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warn
 		warnings = append(warnings, "A rollback does not downgrade packages, unless the playbook names their versions and sets allow_downgrade. "+
 			"It leaves out upgrades to other versions than that release installed.")
 	}
-	return warnings, errors.Join(olderErr, err, packagesErr)
+	return warnings, errors.Join(olderErr, restoreErr, err, packagesErr)
 }
 
 // involvesPackages reports whether the plan of a rollback's release, or of one of the requests
