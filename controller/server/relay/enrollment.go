@@ -157,6 +157,24 @@ func (h *Hosts) checkProject(project string) error {
 // ErrNoHost is returned for a host that is not enrolled.
 const ErrNoHost = auth.InputError("There is no such enrolled host.")
 
+// departedError is ErrNoHost for a host that has left or expired.
+type departedError struct{}
+
+func (departedError) Error() string {
+	return "The host has departed. Change it after it returns, or replace it with volant agent enroll --replace."
+}
+
+func (departedError) Unwrap() error { return ErrNoHost }
+
+// missingHost returns the error for a name that no enrolled host has.
+func missingHost(ctx context.Context, db store.Reader, name string) error {
+	departed, err := db.LastHostNamed(ctx, store.CleanText(name))
+	if departed == nil {
+		return cmp.Or[error](err, ErrNoHost)
+	}
+	return departedError{}
+}
+
 // Assign moves a host to a project, or to none.
 func (h *Hosts) Assign(ctx context.Context, name, project string) error {
 	if err := h.checkProject(project); err != nil {

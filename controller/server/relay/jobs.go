@@ -116,7 +116,7 @@ func (h *Hosts) Admit(ctx context.Context, names []string, change JobChange) err
 	for _, name := range sorted(names) { // outside the transaction, because it reads the files of projects
 		host, err := h.DB.EnrolledHostNamed(ctx, name)
 		if host == nil {
-			return cmp.Or(err, fmt.Errorf("%.220s: %w", name, ErrNoHost))
+			return cmp.Or(err, fmt.Errorf("%.220s: %w", name, missingHost(ctx, h.DB.Reader, name)))
 		}
 		before = append(before, *host)
 		if host.Jobs, err = h.changedJobs(ctx, host, change); err != nil {

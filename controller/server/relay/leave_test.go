@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -214,4 +215,15 @@ func TestHostLearnsThatItsNewLinkIsUnused(t *testing.T) {
 	s.leaves(1)
 	s.later(stayAway)
 	connect(second)
+}
+
+func TestConfiguringADepartedHostSaysThatItHasDeparted(t *testing.T) {
+	s := newSite(t)
+	s.wantName(1, s.link(model.Enrollment{}), "web", "web")
+	s.leaves(1)
+	for host, want := range map[string]string{"web": "has departed", "other": "no such"} {
+		if err := s.setVariables(host, "zone=a"); !errors.Is(err, ErrNoHost) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: expected ErrNoHost with %q, got %v", host, want, err)
+		}
+	}
 }

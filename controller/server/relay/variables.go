@@ -144,7 +144,7 @@ func (h *Hosts) Configure(ctx context.Context, names []string, change HostChange
 func configure(ctx context.Context, tx *store.Tx, name string, change HostChange) error {
 	before, err := tx.EnrolledHostNamed(ctx, store.CleanText(name))
 	if before == nil {
-		return cmp.Or[error](err, ErrNoHost)
+		return cmp.Or(err, missingHost(ctx, tx.Reader, name))
 	}
 	if before.ByRun {
 		return invalid("A run has added this host, so it is not in %s.", jobs.Enrolled)
