@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/cli"
@@ -98,10 +99,11 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
 	until := time.Now().Add(opt.Within)
-	token, err := enrolled.Enroll(ctx, &model.Enrollment{
+	link := &model.Enrollment{
 		Hosts: opt.Hosts, Groups: opt.Group, Project: opt.Project, Expires: until, Who: run.UserName(),
 		Jobs: opt.Job, Names: opt.Name, Replaces: opt.Replace, Ephemeral: opt.Ephemeral, Proof: opt.RequireProof, Variables: variables,
-	})
+	}
+	token, err := enrolled.Enroll(ctx, link)
 	if err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
@@ -112,7 +114,35 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 	if opt.Wait {
 		command += " -s -- --wait"
 	}
+	if link.Replaces != "" {
+		old, err := enrolled.DB.LastHostNamed(ctx, link.Replaces)
+		if err != nil {
+			return err
+		}
+		for _, note := range replacementNotes(link, old) {
+			_, _ = fmt.Fprintln(p.Stderr, note)
+		}
+	}
 	_, _ = fmt.Fprintln(p.Stdout, command)
 	_, err = fmt.Fprintf(p.Stderr, "Run this command on the host. It is valid for %s until %s.\n", plural.Count(opt.Hosts, "host"), until.Format("2 January 2006 15:04"))
 	return err
+}
+
+// replacementNotes says what the host of a link does not inherit from the one that it replaces,
+// which may be nil.
+func replacementNotes(link *model.Enrollment, old *model.EnrolledHost) (notes []string) {
+	if old == nil {
+		return nil
+	}
+
+	note := func(option, kind string, given, had []string) {
+		lost := model.Without(had, slices.Sorted(slices.Values(given)))
+		if len(given) > 0 && len(lost) > 0 {
+			notes = append(notes, fmt.Sprintf("%s replaces all %s of %s. The new host will not have: %s.", option, kind, old.Name, strings.Join(lost, ", ")))
+		}
+	}
+	note("--group", "groups", link.Groups, old.Groups)
+	note("--var", "variables", link.Variables.Names(), old.Variables.Names())
+	note("--job", "jobs", link.Jobs, old.Jobs)
+	return notes
 }
