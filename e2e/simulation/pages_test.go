@@ -28,6 +28,10 @@ func (w *world) compare() {
 		if len(w.rejected[w.hosts[name].revision(name)]) > 0 && slices.Contains(want, model.HostInSync) {
 			want = w.statusOnRejected(name)
 		}
+		if i := slices.Index(want, model.HostInSync); i >= 0 && w.isBeingUndone(name) {
+			want = slices.Clone(want)
+			want[i] = model.HostUnknown
+		}
 		if slices.Contains(w.held(true), name) {
 			want = failed
 		}
@@ -44,6 +48,13 @@ func (w *world) compare() {
 			w.compareHost(name, fleet[i].State)
 		}
 	}
+}
+
+// isBeingUndone reports whether a running undo may change a host.
+func (w *world) isBeingUndone(name string) bool {
+	return slices.ContainsFunc(w.alive(), func(p *process) bool {
+		return p.command == "undo" && !p.check && slices.Contains(p.hosts, name)
+	})
 }
 
 // statusOnRejected returns what a host with a rejected version shows in place of In sync.

@@ -202,6 +202,7 @@ func TestHostsAreNotConvergedDuringOrRightAfterTheUndoOfARollback(t *testing.T) 
 		_, err := r.Requests.Undo(r.ana, model.Options{Undo: &model.Undo{Run: run}}, "")
 		must(t, err)
 		undo := r.running()
+		must(t, r.History.Add(t.Context(), run)) // as another server may do
 		r.expectHostStatus("web1", model.HostUnknown)
 		r.reconciles(t)
 		r.expectHostStatus("web2", model.HostUnknown)

@@ -151,12 +151,11 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
-	a.cause = cmp.Or(e.undoing[host], a.cause)
 	if r.Found() == model.HostInSync || r.Found() == model.HostPending {
 		a.cause = cmp.Or(a.cause, e.leftovers[host])
 	}
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host])
+		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host], e.undoing[host])
 	}
 	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
 		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: waitTagged}

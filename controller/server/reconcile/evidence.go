@@ -147,22 +147,27 @@ func (rc *Service) readFailures(ctx context.Context, e *evidence) (err error) {
 	return nil
 }
 
-// readUndoing keeps runindex.CauseUndoing while an undo of the job runs.
+// readUndoing finds the hosts on which an undo of the job is running.
 func (e *evidence) readUndoing(ctx context.Context, db store.Reader) error {
-	causes := map[string]runindex.Cause{}
-	for host, r := range e.results {
-		if r.Cause == runindex.CauseUndoing {
-			causes[host] = runindex.Cause{Text: r.Cause, Status: model.HostUnknown}
+	open, err := db.OpenRequestsOfJob(ctx, e.project, e.job.Name)
+	undos := map[int64]bool{}
+	for _, q := range open {
+		if q.Options.Undo != nil && !q.Options.Check && q.State == model.RequestRunning {
+			undos[q.ID] = true
 		}
 	}
-	if len(causes) == 0 {
-		return nil
+	if len(undos) == 0 {
+		return err
 	}
 
-	open, err := db.OpenRequestsOfJob(ctx, e.project, e.job.Name)
-	isRunningUndo := func(q *model.Request) bool { return q.Options.Undo != nil && q.State == model.RequestRunning }
-	if slices.ContainsFunc(open, isRunningUndo) {
-		e.undoing = causes
+	holds, err := db.Holds(ctx, e.project, e.job.Name)
+	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !undos[h.Request] }))
+	e.undoing = map[string]runindex.Cause{}
+	for host, r := range e.results {
+		isInUndo := held[host] != nil || r.Cause == runindex.CauseUndoing // a commit may end the hold
+		if isInUndo {
+			e.undoing[host] = runindex.Cause{Text: runindex.CauseUndoing, Status: model.HostUnknown}
+		}
 	}
 	return err
 }

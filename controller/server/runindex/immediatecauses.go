@@ -34,6 +34,30 @@ func MarkUndoing(ctx context.Context, tx *store.Tx, job string, hosts []string, 
 	return saveCauses(ctx, tx, id, inSync, causes, now)
 }
 
+// keepUndoing keeps CauseUndoing if the run before the undo is indexed again.
+func (x *indexer) keepUndoing(ctx context.Context) error {
+	var cleared []string
+	for host, r := range x.results {
+		before := x.before[r.Host]
+		if r.Status == model.HostInSync && before.Status == model.HostUnknown && before.Run == x.run.ID {
+			cleared = append(cleared, host)
+		}
+	}
+	if len(cleared) == 0 {
+		return nil
+	}
+
+	before, err := x.tx.HostResults(ctx, x.run.JobID)
+	cause := Cause{Text: CauseUndoing, Status: model.HostUnknown}
+	for _, host := range cleared {
+		if was := before[host]; was.Cause == CauseUndoing {
+			x.results[host].Status = cause.Status
+			x.causes[cause] = append(x.causes[cause], was.Host)
+		}
+	}
+	return err
+}
+
 // MarkRejected gives CauseRejected to the hosts of a job that are on a rejected revision, and are
 // in sync or have pending changes without a cause.
 func MarkRejected(ctx context.Context, tx *store.Tx, project, job string, now time.Time) error {
