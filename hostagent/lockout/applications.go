@@ -91,18 +91,27 @@ func (g *guard) isUnprivileged(ctx context.Context, s *system.ServiceStatus) boo
 		return false
 	}
 
-	output := func(args ...string) string {
-		out, _ := g.runner(ctx, command{args: args, within: commandWithin, limit: maxInputBytes}) // no output fails the tests
-		return strings.TrimSpace(string(out))
+	if !isOrdinaryUser(ctx, g, user) {
+		return false
 	}
-	uid, err := strconv.Atoi(output("id", "-u", "--", user))
+	unit := outputOf(ctx, g, "systemctl", "cat", "--", s.Name+".service")
+	return unit != "" && !privilegedSetting.MatchString(unit)
+}
+
+// isOrdinaryUser reports whether a user is neither root nor the login, and has no further rights.
+func isOrdinaryUser(ctx context.Context, g *guard, user string) bool {
+	uid, err := strconv.Atoi(outputOf(ctx, g, "id", "-u", "--", user))
 	if err != nil || uid == 0 || uid == g.UID {
 		return false
 	}
 
-	onlyOwnGroup := output("id", "-Gn", "--", user) == user
-	unit := output("systemctl", "cat", "--", s.Name+".service")
-	return onlyOwnGroup && unit != "" && !privilegedSetting.MatchString(unit) && !g.mayBecome(user)
+	onlyOwnGroup := outputOf(ctx, g, "id", "-Gn", "--", user) == user
+	return onlyOwnGroup && !g.mayBecome(user)
+}
+
+func outputOf(ctx context.Context, g *guard, args ...string) string {
+	out, _ := g.runner(ctx, command{args: args, within: commandWithin, limit: maxInputBytes}) // no output fails the tests
+	return strings.TrimSpace(string(out))
 }
 
 // mayBecome reports whether a rule of sudo or doas names a user or the group of that name.

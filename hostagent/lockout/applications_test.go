@@ -101,3 +101,31 @@ func TestRunWithoutCommandsHasApplications(t *testing.T) {
 		t.Error("expected applications, since another host may have migrated their database")
 	}
 }
+
+func TestOnlyPrivilegedCronJobsAreLoginInputs(t *testing.T) {
+	uids := map[string]string{"root": "0", "www-data": "33", "vpn": "900", "ops": "1000"}
+	for _, c := range []struct {
+		file, start string
+		want        bool
+	}{
+		{"/etc/cron.d/app", "*/5 * * * * www-data", false},
+		{"/etc/crontab", "@hourly www-data", false},
+		{"/var/spool/cron/crontabs/www-data", "* * * * *", false},
+		{"/var/spool/cron/www-data", "* * * * *", false},
+		{"/etc/cron.d/www-data", "@daily www-data true\n* * * * * root", true},
+		{"/etc/cron.d/app", "* * * * * vpn", true},
+		{"/etc/cron.d/app", "* * * * * unknown", true},
+		{"/var/spool/cron/crontabs/ops", "* * * * *", true},
+		{"/etc/cron.daily/www-data", "", true},
+	} {
+		const script = "/srv/app/current/artisan"
+		g := guardWithFiles(t, map[string]string{c.file: c.start + " php $ROOT" + script, script: "", "/etc/sudoers": "vpn ALL=ALL"})
+		g.runner = func(_ context.Context, cmd command) ([]byte, error) {
+			user := cmd.args[3]
+			return []byte(map[string]string{"-u": uids[user], "-Gn": user}[cmd.args[1]]), nil
+		}
+		if got := g.readLoginInputs(t.Context(), "/home/ops"); slices.Contains(got, g.path(script)) != c.want {
+			t.Errorf("%+v: got the inputs %q", c, got)
+		}
+	}
+}

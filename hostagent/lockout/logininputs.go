@@ -61,13 +61,14 @@ func (g *guard) readLoginInputs(ctx context.Context, home string) []string {
 
 	inputs := pathSet{}
 	inputs.add(g.path(home), 0)
+	jobs := cronJobs{guard: g, ordinary: map[string]bool{"root": false}}
 	local := true
 	visit := func(path string, _ fs.DirEntry) bool {
 		target, _ := usage.Follow(path)
 		content := usage.Head(target, maxInputBytes)
 		local = local && !asksService(path, string(content))
 		inputs.add(path, 0)
-		inputs.addNamed(content, maxNaming)
+		inputs.addNamed(jobs.privileged(ctx, path, content), maxNaming)
 		return local
 	}
 	for _, pattern := range patterns {
