@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/internal/lazyregexp"
 	"volant/wire"
@@ -25,8 +26,8 @@ var (
 		"/etc/php/*/fpm/php.ini", "/etc/php/*/fpm/*.d/*", "/etc/php.ini", "/etc/php.d/*", "/etc/php-fpm.d/*",
 	}
 
-	// phpCall matches the use of a function or class.
-	phpCall      = lazyregexp.New(`(\w{4,})\s*(?:\(|::)`)
+	// phpName matches a name, with what marks it as a variable or member, and as being called.
+	phpName      = lazyregexp.New(`(\$|->)?(\w+)\s*(\(|::)?`)
 	noTimestamps = lazyregexp.New(`(?im)^[^;\n]*opcache\.validate_timestamps\]?\s*=\s*"?(0|off|false|no)\b`)
 )
 
@@ -48,7 +49,8 @@ func addUsedPHPExtensions(ctx context.Context, p *plan) {
 			if filepath.Ext(path) != ".so" || !strings.Contains(path, "/php/") {
 				continue
 			}
-			if script := callerOfExtension(path, scripts(), it.Time); script != "" {
+			provides := sync.OnceValue(func() nameTest { return namesOfExtension(ctx, path) })
+			if script := callerOfExtension(provides, scripts(), it.Time); script != "" {
 				it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: script + " is newer and may use its extension"}
 				break
 			}
@@ -77,24 +79,65 @@ func otherPHPScripts(ctx context.Context, p *plan) (scripts []string) {
 	return scripts
 }
 
-// callerOfExtension returns a script that changed after a time and calls a name that is among the
-// strings of an extension, or "".
-func callerOfExtension(extension string, scripts []string, since int64) string {
-	code := usage.Head(extension, maxWebModule)
-	tried := map[string]bool{}
+// callerOfExtension returns a script that changed after a time and uses an extension, or "".
+func callerOfExtension(provides func() nameTest, scripts []string, since int64) string {
 	for _, script := range scripts {
 		if changeTime(script).UnixNano() <= since { // an archive brings its own modification times
 			continue
 		}
-		for _, call := range phpCall.FindAllStringSubmatch(string(readStart(script)), -1) {
-			name := call[1]
-			if !tried[name] && bytes.Contains(code, []byte(name+"\x00")) {
+		for _, match := range phpName.FindAllStringSubmatch(string(readStart(script)), -1) {
+			global, name, called := match[1] == "", match[2], match[3] != ""
+			if global && provides()(name, called) {
 				return script
 			}
-			tried[name] = true
 		}
 	}
 	return ""
+}
+
+// nameTest reports whether a name in a script may be a function or class of an extension.
+type nameTest func(name string, called bool) bool
+
+// namesOfExtension asks PHP about the extension in a file.
+func namesOfExtension(ctx context.Context, file string) nameTest {
+	extension := strings.TrimSuffix(filepath.Base(file), ".so")
+	names, known := system.PHPNames(ctx, extension)
+	if !known {
+		return stringsOfExtension(file)
+	}
+	return listedNames(extension, names)
+}
+
+// listedNames accepts the functions, classes and outermost namespaces of an extension.
+func listedNames(extension string, names []string) nameTest {
+	if driver, ok := strings.CutPrefix(extension, "pdo_"); ok { // it has no names of its own
+		names = append(names, "PDO", driver)
+	}
+	spellings := map[string]string{}
+	for _, qualified := range names {
+		name, _, _ := strings.Cut(qualified, `\`)
+		spellings[strings.ToLower(name)] = name
+	}
+	return func(name string, called bool) bool {
+		spelling, ok := spellings[strings.ToLower(name)]
+		return ok && (called || name == spelling)
+	}
+}
+
+// stringsOfExtension accepts the call of any string in a file.
+func stringsOfExtension(file string) nameTest {
+	const minLength = 4
+	code := usage.Head(file, maxWebModule)
+	found := map[string]bool{}
+	return func(name string, called bool) bool {
+		if !called || len(name) < minLength {
+			return false
+		}
+		if _, tried := found[name]; !tried {
+			found[strings.Clone(name)] = bytes.Contains(code, []byte(name+"\x00"))
+		}
+		return found[name]
+	}
 }
 
 // cachesRestoredScripts reports whether a service is PHP-FPM, and does not notice that the plan
