@@ -122,3 +122,17 @@ func TestWarningEndsWithACommandThatTheHostCannotChoose(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningSummarizesATree(t *testing.T) {
+	v := &wire.LockoutVerdict{Remaining: 15}
+	for _, name := range "abcdefghijklm" {
+		file := wire.Change{Kind: wire.ChangeFile, Name: "/srv/app/.git/" + string(name)}
+		v.Items = append(v.Items, wire.UndoItem{Change: file, Status: wire.UndoConflict, Reason: "needed"})
+	}
+	v.Items[0].Reason = "edited"
+
+	const want = "file /srv/app/.git/a (conflict: edited); 12 files in /srv/app/.git (conflict: needed); 2 more"
+	if text := describe("web1", v, ""); !strings.Contains(text, want) {
+		t.Errorf("expected %q, got: %s", want, text)
+	}
+}

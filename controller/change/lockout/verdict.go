@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"volant/controller/fleet"
 	"volant/controller/record"
+	"volant/internal/pathgroup"
 	"volant/internal/py/shlex"
 	"volant/wire"
 )
@@ -21,6 +23,7 @@ const (
 	maxShown      = 500  // bytes of a text from a host
 	maxList       = 2000 // bytes after which a list in a warning ends
 	shownPrograms = 5
+	shownFiles    = 10 // that stay for one reason, before their directories stand for them
 )
 
 // shown makes a text from a host fit for a message.
@@ -55,7 +58,7 @@ func describe(name string, v *wire.LockoutVerdict, server string) string {
 
 	switch {
 	case v.Remaining > 0:
-		text += " It was only partly undone: " + listOf(remaining(v), v.Remaining, "; ") + "."
+		text += " It was only partly undone: " + remaining(v) + "."
 	case len(v.Down) == 0:
 		text += " All of its changes were undone."
 	}
@@ -97,14 +100,16 @@ func describe(name string, v *wire.LockoutVerdict, server string) string {
 
 // remaining describes the changes that were not undone. Programs are last, since they are many and
 // say the least.
-func remaining(v *wire.LockoutVerdict) []string {
-	var list, programs []string
-	for _, it := range v.Items[:min(len(v.Items), v.Remaining, wire.MaxChanges)] {
-		if it.Harmless || it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged { // the host had no room for the rest
-			break
-		}
+func remaining(v *wire.LockoutVerdict) string {
+	items := v.Items[:min(len(v.Items), v.Remaining, wire.MaxChanges)]
+	if end := slices.IndexFunc(items, func(it wire.UndoItem) bool { return it.Harmless || record.Succeeded(it) }); end >= 0 {
+		items = items[:end] // the host had no room for the rest
+	}
 
-		text := fmt.Sprintf("%s %s (%s: %s)", it.Change.Kind, it.Change.Name, strings.ReplaceAll(string(it.Status), "_", " "), it.Reason)
+	trees, others := summarizeFiles(items)
+	var list, programs []string
+	for _, it := range others {
+		text := fmt.Sprintf("%s %s (%s)", it.Change.Kind, it.Change.Name, whyKept(it))
 		if it.Change.Kind != wire.ChangeProgram {
 			list = append(list, text)
 		} else if len(programs) < shownPrograms {
@@ -114,7 +119,44 @@ func remaining(v *wire.LockoutVerdict) []string {
 			programs = append(programs, text)
 		}
 	}
-	return append(list, programs...)
+	unlisted := v.Remaining - len(items)
+	return listOf(slices.Concat(list, trees, programs), len(others)+len(trees)+unlisted, "; ")
+}
+
+func whyKept(it wire.UndoItem) string {
+	return strings.ReplaceAll(string(it.Status), "_", " ") + ": " + it.Reason
+}
+
+// commonReason is whyKept without the entry for which a directory stays.
+func commonReason(it wire.UndoItem) string {
+	if strings.HasPrefix(it.Reason, "it contains ") {
+		it.Reason = "an entry stays"
+	}
+	return whyKept(it)
+}
+
+// summarizeFiles describes many files that stay for one reason by their directories. It also
+// returns the other items.
+func summarizeFiles(items []wire.UndoItem) (trees []string, others []wire.UndoItem) {
+	isFile := func(it wire.UndoItem) bool { return it.Change.Kind == wire.ChangeFile && it.Change.Name != "" }
+	files := map[string][]string{}
+	for _, it := range items {
+		if isFile(it) {
+			files[commonReason(it)] = append(files[commonReason(it)], it.Change.Name)
+		}
+	}
+	maps.DeleteFunc(files, func(_ string, names []string) bool { return len(names) <= shownFiles })
+
+	for _, why := range slices.Sorted(maps.Keys(files)) {
+		for _, group := range pathgroup.Of(files[why], 0) {
+			noun := "file"
+			if group.Count > 1 {
+				noun = fmt.Sprintf("%d files in", group.Count)
+			}
+			trees = append(trees, fmt.Sprintf("%s %s (%s)", noun, group.Path, why))
+		}
+	}
+	return trees, slices.DeleteFunc(slices.Clone(items), func(it wire.UndoItem) bool { return isFile(it) && files[commonReason(it)] != nil })
 }
 
 // servicesWith names the services and interfaces on which the revert took an action, except some.
