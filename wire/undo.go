@@ -180,13 +180,13 @@ type UndoReply struct {
 	Broken bool `cbor:"10,keyasint,omitempty"`
 	// Aborted says that the run's state was put back. Items replaces the store's earlier items.
 	Aborted bool `cbor:"11,keyasint,omitempty"`
-	// Ports are those that the undo has closed, or in check mode would close.
+	// Ports are those that the undo has closed, or in check mode may close.
 	Ports []UndoPort `cbor:"12,keyasint,omitempty"`
 	// Addresses are the host's name and IP addresses, in the reply to UndoList.
 	Addresses []string `cbor:"13,keyasint,omitempty"`
 }
 
-// UndoPort is a port that other machines can reach only since the run.
+// UndoPort is a port that the host did not have before the run.
 type UndoPort struct {
 	Address string `cbor:"1,keyasint" json:"address"` // such as 0.0.0.0:8080
 	// Clients are the addresses of other machines that are connected, or were a moment ago.

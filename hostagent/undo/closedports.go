@@ -2,15 +2,21 @@ package undo
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
+	"volant/internal/lazyregexp"
 	"volant/wire"
 )
 
-// newPort is a listener that other machines can reach only since the run.
+// containerTool matches the programs that start containers or hold their published ports.
+var containerTool = lazyregexp.New(`\b(conmon|containerd|dockerd?|nerdctl|podman|rootlessport)\b`)
+
+// newPort is a listener that the host did not have before the run.
 type newPort struct {
 	Listener system.Listener `cbor:"1,keyasint"`
 	Clients  []string        `cbor:"2,keyasint,omitempty"` // see wire.UndoPort
@@ -23,60 +29,98 @@ func covers(listeners []system.Listener, l system.Listener) bool {
 	return accepted || slices.Contains(listeners, l)
 }
 
-// addedListeners returns those of now that are new and not on a loopback address.
+// addedListeners returns those of now that are new.
 func addedListeners(before *system.Running, now []system.Listener) []system.Listener {
 	return slices.DeleteFunc(now, func(l system.Listener) bool {
-		address, _ := netip.ParseAddr(l.Address) // the kernel has reported it
 		mayBeOld := len(before.Listeners) == 0 && slices.Contains(before.Ports, l.Port)
-		return address.IsLoopback() || mayBeOld || covers(before.Listeners, l)
+		return mayBeOld || covers(before.Listeners, l)
 	})
 }
 
 // readNewPorts returns the new ports of the host's services. A preview gets only those that
-// it expects to close.
+// the undo may close.
 func readNewPorts(t *transaction) (ports []newPort) {
 	s := t.services
 	if t.req.Lockout || s.beforeRun == nil || len(t.Actions) == 0 {
 		return nil
 	}
+	survey := portSurvey{services: s, local: localNames()}
+	survey.listening, survey.open = system.AddPorts(slices.Clone(s.list))
+	before := survey.withoutNewPackages()
 	now, _ := system.ReadListeners()
-	added := addedListeners(s.beforeRun, now)
+	added := addedListeners(before, now)
 	if len(added) == 0 {
 		return nil
 	}
 
-	local := localNames()
 	clients := system.ReadClients(added, func(server netip.AddrPort, client netip.Addr) bool {
-		return !decide.IsLocal(client.String(), local) && !system.Accepts(s.beforeRun.Listeners, server)
+		return !decide.IsLocal(client.String(), survey.local) && !system.Accepts(before.Listeners, server)
 	})
-	listening, _ := system.AddPorts(slices.Clone(s.list))
 	for _, l := range added {
-		owner := slices.IndexFunc(listening, func(v system.ServiceStatus) bool {
-			return slices.Contains(v.Ports, l.Port) && (!t.opt.Check || wouldClose(t, &v, l))
-		})
+		used := clients[l][:min(len(clients[l]), wire.MaxUndoAddresses)]
+		mayBeRandom := l.Port.Ephemeral && len(used) == 0
+		owners := ownersOfPort(survey.listening, l.Port)
+		if t.opt.Check || mayBeRandom {
+			owners = slices.DeleteFunc(owners, func(v *system.ServiceStatus) bool { return !mayClose(t, v, l.Port, mayBeRandom) })
+		}
 		switch {
-		case owner < 0, l.Port.Ephemeral && len(clients[l]) == 0:
-		case isAccessService(listening[owner].Name): // the controller itself is a client
+		case len(owners) == 0:
+		case isAccessService(owners[0].Name): // the controller itself is a client
 			ports = append(ports, newPort{Listener: l})
 		default:
-			ports = append(ports, newPort{l, clients[l][:min(len(clients[l]), wire.MaxUndoAddresses)]})
+			ports = append(ports, newPort{l, used})
 		}
 	}
 	return ports
 }
 
-// wouldClose reports whether the undo stops a service, or has it load settings without a listener.
-func wouldClose(t *transaction, v *system.ServiceStatus, l system.Listener) bool {
-	s := t.services
-	opens := func(item int) bool {
-		old, now := s.versions(item)
-		if slices.Contains(s.beforeRun.Ports, l.Port) {
-			return decide.ChangesListening(old, now, []string{l.Address})
+// withoutNewPackages returns the ports from before the run. The services of its first package may
+// have been listening already when those were noted.
+func (s portSurvey) withoutNewPackages() *system.Running {
+	var added []uint16
+	for i := range s.listening {
+		if v := &s.listening[i]; s.plan.addsService(decide.UnitName(v.Name)) {
+			added = append(added, s.addedPorts(v)...)
 		}
-		return namesPort(decide.Words(now), l.Port) && !namesPort(decide.Words(old), l.Port)
 	}
-	loads := t.does(v.Name, verbRestart, verbReload)
-	return t.does(v.Name, verbStop, verbRemove) || (loads && slices.ContainsFunc(s.restoredSettings(v), opens))
+
+	isAdded := func(p system.Port) bool { return slices.Contains(added, p.Number) }
+	return &system.Running{
+		Ports:     slices.DeleteFunc(slices.Clone(s.beforeRun.Ports), isAdded),
+		Listeners: slices.DeleteFunc(slices.Clone(s.beforeRun.Listeners), func(l system.Listener) bool { return isAdded(l.Port) }),
+	}
+}
+
+// ownersOfPort returns the services and socket units that have a port. One that a container engine
+// holds may belong to any service that runs containers.
+func ownersOfPort(listening []system.ServiceStatus, port system.Port) (owners []*system.ServiceStatus) {
+	published := slices.ContainsFunc(listening, func(v system.ServiceStatus) bool {
+		return slices.Contains(v.Ports, port) && containerTool.MatchString(v.Name)
+	})
+	for i := range listening {
+		v := &listening[i]
+		ofSocket := strings.Contains(v.Unit.Listen, fmt.Sprintf(":%d (", port.Number))
+		ofContainer := published && containerTool.MatchString(v.Unit.Settings)
+		if slices.Contains(v.Ports, port) || ofSocket || ofContainer {
+			owners = append(owners, v)
+		}
+	}
+	return owners
+}
+
+// mayClose reports whether the undo stops, restarts or reloads the owner of a new port. Settings
+// need not name a port to open it, but one that may be random changes with every restart.
+func mayClose(t *transaction, v *system.ServiceStatus, port system.Port, mayBeRandom bool) bool {
+	if t.does(v.Name, verbStop, verbRemove) {
+		return true
+	}
+	if !t.does(v.Name, verbRestart, verbReload) {
+		return false
+	}
+	return !mayBeRandom || slices.ContainsFunc(t.services.restoredSettings(v), func(item int) bool {
+		_, now := t.services.versions(item)
+		return namesPort(decide.Words(now), port)
+	})
 }
 
 // closedPorts returns wire.UndoReply.Ports. Those with clients come first.

@@ -15,10 +15,10 @@ func listenerAt(address string, port uint16) system.Listener {
 	return system.Listener{Address: address, Port: system.Port{Number: port}}
 }
 
-func TestAddedListenersAreThoseThatOthersCanNewlyReach(t *testing.T) {
+func TestAddedListenersAreThoseThatClientsCanNewlyReach(t *testing.T) {
 	before := &system.Running{Listeners: []system.Listener{listenerAt("0.0.0.0", 80), listenerAt("127.0.0.1", 3306)}}
-	want := []system.Listener{listenerAt("0.0.0.0", 3306), listenerAt("::", 8088)}
-	now := append([]system.Listener{listenerAt("192.0.2.1", 80), listenerAt("::1", 9000)}, want...)
+	want := []system.Listener{listenerAt("0.0.0.0", 3306), listenerAt("::", 8088), listenerAt("::1", 9000)}
+	now := append([]system.Listener{listenerAt("192.0.2.1", 80)}, want...)
 	if got := addedListeners(before, now); !slices.Equal(got, want) {
 		t.Errorf("expected %v, got %v", want, got)
 	}
@@ -43,4 +43,22 @@ func TestPortIsReportedWithItsRecentClientsOnceItIsClosed(t *testing.T) {
 	}
 	_ = server.Close()
 	testwait.Until(t, "the closed port", func() bool { return len(closedPorts(undo)) == 1 })
+}
+
+func TestSocketUnitsAndServicesWithContainersOwnPorts(t *testing.T) {
+	listening := []system.ServiceStatus{
+		{Name: "api.socket", Unit: system.Unit{Listen: "/run/api (Stream) [::]:8080 (Stream)"}},
+		{Name: "docker", Ports: []system.Port{{Number: 5432}}},
+		{Name: "stack", Unit: system.Unit{Settings: "/usr/bin/docker compose up"}},
+		{Name: "nginx", Ports: []system.Port{{Number: 80}}},
+	}
+	for number, want := range map[uint16][]string{8080: {"api.socket"}, 5432: {"docker", "stack"}, 80: {"nginx"}, 81: nil} {
+		var got []string
+		for _, v := range ownersOfPort(listening, system.Port{Number: number}) {
+			got = append(got, v.Name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("port %d: expected %q, got %q", number, want, got)
+		}
+	}
 }

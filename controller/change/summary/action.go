@@ -3,6 +3,7 @@ package summary
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -116,6 +117,15 @@ func passwordNoun(c wire.Change) string {
 	return "password and expiry date of"
 }
 
+// ReversedNothing reports whether a host is record.HostPartlyUndone although all changes stay.
+func ReversedNothing(u *record.Undone) bool {
+	asBefore := func(it wire.UndoItem) bool {
+		return record.Succeeded(it) && it.Change.Kind != wire.ChangeRestart && it.Change.Kind != wire.ChangeReload
+	}
+	listsChanges := u.State == record.HostPartlyUndone && len(u.Items) > 0
+	return listsChanges && !Acts(u) && !slices.ContainsFunc(u.Items, asBefore)
+}
+
 // State is the result of a host in words. check is whether the undo is only a preview.
 func State(u *record.Undone, check bool) string {
 	text := strings.ReplaceAll(string(u.State), "_", " ")
@@ -124,6 +134,10 @@ func State(u *record.Undone, check bool) string {
 		return "would not be reached"
 	case u.NotReached:
 		return "not reached"
+	case ReversedNothing(u) && check:
+		return "would not be undone"
+	case ReversedNothing(u):
+		return "not undone"
 	case check && u.State == record.HostConflict:
 		return "would have a conflict"
 	case check && (u.State == record.HostUndone || u.State == record.HostPartlyUndone || u.State == record.HostLeftAlone):

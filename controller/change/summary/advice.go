@@ -11,12 +11,17 @@ import (
 // MixedHosts returns the sorted names of the mixed hosts.
 func MixedHosts(results []*record.Undone) []string { return hostsWith(results, (*record.Undone).Mixed) }
 
-// PartStays reports whether a host is mixed for another reason than the clients of its ports.
+// PartStays reports whether a host is mixed for another reason than its ports.
 func PartStays(u *record.Undone) bool { return u.Mixed() && u.Incomplete() }
 
 // LeftAlone returns the sorted names of the hosts that an undo left alone because they are mixed.
 func LeftAlone(results []*record.Undone) []string {
 	return hostsWith(results, func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
+}
+
+// CutOff returns the sorted names of the hosts on which an undo closed a port that had clients.
+func CutOff(results []*record.Undone) []string {
+	return hostsWith(results, func(u *record.Undone) bool { return u.CutsOffClients() && u.State != record.HostLeftAlone })
 }
 
 func hostsWith(results []*record.Undone, matches func(*record.Undone) bool) (names []string) {

@@ -50,7 +50,7 @@ func Text(u *record.Undone, s Style) string {
 	for _, port := range u.Ports {
 		verb := "closed"
 		if s.Check || u.State == record.HostLeftAlone {
-			verb = "would close"
+			verb = "may close"
 		}
 		line("", fmt.Sprintf(s.Format, verb, record.Cell(Port(port))))
 	}

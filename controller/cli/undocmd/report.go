@@ -18,12 +18,13 @@ import (
 
 // states are the results of hosts in the order of the report, with their colors.
 var states = []struct {
-	state      record.UndoState
-	notReached bool
-	color      string
+	state     record.UndoState
+	untouched bool // the host was not reached, or nothing was reversed
+	color     string
 }{
 	{record.HostUndone, false, "ok"},
 	{record.HostPartlyUndone, false, "changed"},
+	{record.HostPartlyUndone, true, "error"},
 	{record.HostConflict, false, "error"},
 	{record.HostLeftAlone, false, "skip"},
 	{record.HostDeparted, false, "skip"},
@@ -117,15 +118,15 @@ var previewGroups = []struct {
 	heading, color string
 }{
 	{(*record.Undone).Exact, "EXACT (%s): the whole run can be reversed", "ok"},
-	{onlyCutsOff, "MIXED (%s): an undo closes a port that other machines use", "error"},
-	{func(u *record.Undone) bool { return u.Mixed() && !onlyCutsOff(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
+	{onlyClosesPorts, "MIXED (%s): an undo may close a port, and cut off whatever uses it", "error"},
+	{func(u *record.Undone) bool { return u.Mixed() && !onlyClosesPorts(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
 	{func(u *record.Undone) bool { return !u.Exact() && !u.Mixed() }, "NOT EXAMINED (%s)", "error"},
 }
 
-// onlyCutsOff reports whether nothing but the clients of its ports makes a host mixed.
-func onlyCutsOff(u *record.Undone) bool {
+// onlyClosesPorts reports whether nothing but its ports makes a host mixed.
+func onlyClosesPorts(u *record.Undone) bool {
 	hasNoObstacle := u.State == record.HostLeftAlone && len(u.Items) == 0 && u.Reason == ""
-	return u.CutsOffClients() && (u.State == record.HostUndone || hasNoObstacle)
+	return u.ClosesPorts() && (u.State == record.HostUndone || hasNoObstacle)
 }
 
 // printPreview is printHosts with the exact and the mixed hosts apart.
@@ -152,7 +153,8 @@ func printHosts(j *cli.Session, results []*record.Undone, style summary.Style) (
 		var texts []string
 		hosts, n, state := map[string][]string{}, 0, ""
 		for _, r := range results {
-			if r.State != s.state || r.NotReached != s.notReached {
+			untouched := r.NotReached || summary.ReversedNothing(r)
+			if r.State != s.state || untouched != s.untouched {
 				continue
 			}
 			text := summary.Text(r, style)
@@ -189,6 +191,9 @@ func leftovers(results []*record.Undone, check bool) (text string) {
 	}
 	if len(unknown) > 0 {
 		text += " Commands whose effects are unknown ran on " + countHosts(len(unknown)) + "."
+	}
+	if hosts := summary.CutOff(results); len(hosts) > 0 && !check {
+		text += " Ports that other machines were using were closed on " + countHosts(len(hosts)) + "."
 	}
 	return text
 }

@@ -61,7 +61,7 @@ func undoPreviewOf(results []*record.Undone) *undoPreview {
 	return p
 }
 
-// portNotices names the ports that an undo would close, those with clients first.
+// portNotices names the ports that an undo may close, those with clients first.
 func portNotices(results []*record.Undone) (notices []string) {
 	hosts := map[string][]string{}
 	var used, unused []string
@@ -80,9 +80,9 @@ func portNotices(results []*record.Undone) (notices []string) {
 	}
 	for i, text := range slices.Concat(used, unused) {
 		if i == shownLeftovers {
-			return append(notices, fmt.Sprintf("It would close %d more.", len(hosts)-i))
+			return append(notices, fmt.Sprintf("It may close %d more.", len(hosts)-i))
 		}
-		notices = append(notices, "On "+model.HostList(hosts[text])+", the undo would close "+text+".")
+		notices = append(notices, "On "+model.HostList(hosts[text])+", the undo may close "+text+".")
 	}
 	return notices
 }

@@ -59,6 +59,8 @@ type Unit struct {
 	User       string
 	// Settings has its command lines, environment, directory and drop-in files.
 	Settings string
+	// Listen has the addresses of a socket unit, such as "[::]:80 (Stream)".
+	Listen string
 	// Follows are the units whose stop is meant to stop it too.
 	Follows []string
 	// Needs are the units without which systemd stops it.
@@ -109,7 +111,7 @@ var settingProperties = []string{"ExecStart", "ExecStartPre", "Environment", "En
 
 const statusProperties = "Id,Names,LoadState,ActiveState,SubState,Type,RemainAfterExit,Transient,TriggeredBy,BusName,StopWhenUnneeded," +
 	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User," +
-	"Conflicts,ConflictedBy,Restart,ExecMainCode"
+	"Conflicts,ConflictedBy,Restart,ExecMainCode,Listen"
 
 // killedBySignal is CLD_KILLED, as a value of ExecMainCode.
 const killedBySignal = "2"
@@ -218,6 +220,7 @@ func statusOf(p map[string]string, scope string) ServiceStatus {
 	s.Unit.Supervised = p["Transient"] == "yes" && restarts && !job && !session && trigger == ""
 	daemon := s.Unit.CanReload || !slices.Contains([]string{"simple", "exec", "idle", "oneshot"}, p["Type"])
 	s.Unit.Finished = s.Condition == ServiceStopped && !daemon && p["ExecMainCode"] != killedBySignal
+	s.Unit.Listen = p["Listen"]
 	s.Unit.Conflicts = names(p["Conflicts"] + " " + p["ConflictedBy"])
 	s.Unit.Restarts, _ = strconv.Atoi(p["NRestarts"]) // older versions do not count
 	for _, key := range settingProperties {
