@@ -280,6 +280,12 @@ func TestLockoutStopsRollout(t *testing.T) {
 	}
 	g.host = "h3"
 	g.wantReverted()
+
+	t.Run("undo on the same hosts", func(t *testing.T) {
+		l := g.With(g.Bin)
+		l.T = t
+		undoConsidersOtherHosts(l)
+	})
 }
 
 func TestLockoutRefusals(t *testing.T) {
