@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"volant/bootstrap/enrol"
 	"volant/cmd/internal/stdio"
 	"volant/hostagent/become"
@@ -26,6 +28,7 @@ import (
 	"volant/hostagent/proc"
 	"volant/hostagent/undo"
 	"volant/hostagent/workers"
+	"volant/internal/plural"
 	"volant/wire"
 )
 
@@ -260,6 +263,7 @@ func (c *uninstallCmd) Run() error {
 	if err := h.CheckHost(); err != nil {
 		return err
 	}
+	warnOfJobs(h)    // before the checks, which its pause would outdate
 	if !c.KeepUndo { // otherwise the guards stay
 		if err := lockout.CheckUnarmed(); err != nil {
 			return err
@@ -270,6 +274,23 @@ func (c *uninstallCmd) Run() error {
 		return err
 	}
 	return errors.Join(purgeGuards(c.KeepUndo), h.Uninstall(ctx, credential, c.KeepUndo), purgeDownloads(ctx, c.KeepUndo))
+}
+
+// warnOfJobs warns of async tasks. On a terminal it leaves time to cancel. It asks nothing, because
+// a script under ssh -t and sudo cannot be told from a person.
+func warnOfJobs(h home.Home) {
+	count := home.CountJobs(h)
+	if count == 0 {
+		return
+	}
+	tasks := plural.Count(count, "async task")
+	fmt.Fprintf(os.Stderr, "Warning: this host is still running %s, which an uninstall stops.\n", tasks)
+
+	if _, err := unix.IoctlGetInt(unix.Stderr, unix.TIOCGPGRP); err == nil {
+		const pause = 10 * time.Second
+		fmt.Fprintf(os.Stderr, "Press Ctrl-C within %s to keep the agent.\n", pause)
+		time.Sleep(pause)
+	}
 }
 
 type sweepCmd struct {

@@ -119,3 +119,13 @@ func TestUninstallOfUnits(t *testing.T) {
 		}
 	})
 }
+
+func TestUninstallOnTheHostWarnsOfAsyncTasks(t *testing.T) {
+	l := harness.NewLab(t, "process", "1")
+	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{command: sleep 87, async: 90, poll: 0}]}\n")
+	l.Want(out, code, 0)
+
+	home := filepath.Join(l.Dir, "hosts/h1/home/.local/share/volant-agent")
+	out, code = l.Run(time.Minute, filepath.Join(home, "bin/volant-agent"), "uninstall", "--home", home)
+	l.Want(out, code, 0, "still running 1 async task, which an uninstall stops")
+}

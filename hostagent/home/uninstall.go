@@ -147,6 +147,19 @@ func (h Home) processes() (list []process) {
 	return list
 }
 
+// CountJobs returns the number of async tasks that an uninstall by this process would stop. It
+// misses those of a become user that has its own copy of the program.
+func CountJobs(h Home) (count int) {
+	callers := ancestors(os.Getpid())
+	for pid, words := range proc.Commands("/proc") {
+		isJob := len(words) > 1 && words[1] == "job" && h.hasProgram(words[0])
+		if isJob && !slices.Contains(callers, pid) && proc.Shares(pid, string(h)) {
+			count++
+		}
+	}
+	return count
+}
+
 // hasProgram reports whether path is a program of the home, or root's copy that the home links to.
 func (h Home) hasProgram(path string) bool {
 	if strings.HasPrefix(path, h.Path("bin")+"/") {
