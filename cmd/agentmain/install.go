@@ -43,20 +43,17 @@ func (c *installCmd) Run() error {
 		return err
 	}
 
-	name := Name
 	e := home.Enrolment{Controller: key, Name: c.Name, Port: c.Port, Listen: c.Listen, Restart: c.Restart, Local: true}
+	var exe string
 	if c.Trial {
-		if _, err := os.Stat(h.Path("bin/" + Name)); err != nil {
-			return fmt.Errorf("finding the installed agent: %w", err)
-		}
-		digest, err := ownDigest()
-		if err != nil {
-			return err
-		}
-		name += "-" + digest[:16]
 		e.Limits = new(limits.Limits(c.limitFlags))
+		if s := h.Serving(); s != nil && s.Version != wire.Release() {
+			e.Restart = true // its file may have been replaced since it started
+		}
+		exe, err = programForTrial(h)
+	} else {
+		exe, err = copySelf(h, Name)
 	}
-	exe, err := copySelf(h, name)
 	if err != nil {
 		return err
 	}
@@ -70,6 +67,23 @@ func (c *installCmd) Run() error {
 	rep := replyOf(h, s, started)
 	rep.Trial = h.Upgrade().Trial(s)
 	return enrol.WriteReply(os.Stdout, rep)
+}
+
+// programForTrial returns the installed program if it equals this executable, so that its agent
+// keeps running. Otherwise it puts a copy next to that program.
+func programForTrial(h home.Home) (string, error) {
+	installed, err := filepath.EvalSymlinks(h.Path("bin/" + Name))
+	if err != nil {
+		return "", fmt.Errorf("finding the installed agent: %w", err)
+	}
+	digest, err := ownDigest()
+	if err != nil {
+		return "", err
+	}
+	if old, err := programDigest(installed); err == nil && old == digest {
+		return installed, nil
+	}
+	return copySelf(h, Name+"-"+digest[:16])
 }
 
 // stagingHome returns the home of the agent that has staged this executable for a sub-task, or "".

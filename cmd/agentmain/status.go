@@ -125,6 +125,10 @@ func ownDigest() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("locating the executable: %w", err)
 	}
+	return programDigest(exe)
+}
+
+func programDigest(exe string) (string, error) {
 	f, err := os.Open(exe)
 	if err != nil {
 		return "", fmt.Errorf("reading this executable: %w", err)

@@ -178,13 +178,21 @@ func upgradeOutbound(l *harness.Lab, next nextController) {
 		return throughRelay(next.with(l, fault), data, "agent", "upgrade", "-e", "volant_agent_cpus=1 volant_agent_memory=64MiB")
 	}
 
+	const mainPID = "systemctl show -p MainPID volant-agent"
+	before := l.MustExec("h1", mainPID)
+	out, code := throughRelay(l, data, "agent", "upgrade")
+	l.Want(out, code, 0, "running")
+	if after := l.MustExec("h1", mainPID); after != before {
+		l.T.Errorf("expected the same program to keep running with %s, got %s", before, after)
+	}
+
 	for _, fault := range []string{"serve-panics", "hangs-when-ready"} {
 		out, code := upgrade(fault)
 		l.Want(out, code, 2, "running", "upgrade failed")
 		wantProgram(l, false)
 	}
 
-	out, code := upgrade("none")
+	out, code = upgrade("none")
 	l.Want(out, code, 0, nextRelease)
 	wantProgram(l, true)
 	out, code = l.Exec("h1", "/var/lib/volant-agent/bin/volant-agent status")

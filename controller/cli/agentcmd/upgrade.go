@@ -153,7 +153,7 @@ func (w *agentWork) installOutbound(ctx context.Context, l fleet.Link, t fleet.T
 	ctx, cancel := context.WithTimeout(ctx, installWithin)
 	defer cancel()
 	key := base64.StdEncoding.EncodeToString(w.key.Public().(ed25519.PublicKey))
-	line := fmt.Sprintf("./agent install --trial --restart --listen none --name %s --controller %s --cpus=%d --memory=%d",
+	line := fmt.Sprintf("./agent install --trial --listen none --name %s --controller %s --cpus=%d --memory=%d",
 		shlex.Quote(run.ControllerName()), key, t.Enrol.Limits.CPUs, t.Enrol.Limits.Memory)
 
 	// The result arrives through the agent that connects next.
