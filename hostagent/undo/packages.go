@@ -251,5 +251,5 @@ func leftoverReason(e *entry, packageStays, purge bool) string {
 	case purge:
 		return "its package left it behind"
 	}
-	return "it remains from a removed package; --purge deletes it"
+	return "it remains from a removed package; --purge may delete it"
 }

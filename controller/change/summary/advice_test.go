@@ -37,3 +37,16 @@ func TestChangedExpiryDateIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestPreviewDoesNotPromiseToPurgeData(t *testing.T) {
+	data := item(wire.UndoRestored, wire.ChangeFile, "/var/lib/app", "", "data")
+	u := &record.Undone{Items: []wire.UndoItem{with(data, wire.UndoPurged, "")}}
+
+	preview := Text(u, Style{Check: true, Format: "%s %s"})
+	if !strings.HasPrefix(preview, "may purge file /var/lib/app\n") || !strings.Contains(preview, "stay unless") {
+		t.Errorf("expected the preview to say that the file may stay, got:\n%s", preview)
+	}
+	if got := Text(u, Style{Format: "%s %s"}); got != "purged file /var/lib/app\n" {
+		t.Errorf("expected a definite result, got:\n%s", got)
+	}
+}

@@ -63,11 +63,18 @@ func Text(u *record.Undone, s Style) string {
 		if l.Reason == record.NoUndoData { // an earlier undo may have reversed it
 			l.Did = "state unknown"
 		}
+		if s.Check && l.Change.Kind == wire.ChangeFile && l.Did == string(wire.UndoPurged) {
+			l.Did = "may purge"
+		}
 		line(indent, fmt.Sprintf(s.Format, record.Cell(Words(l.Did, s.Check)), record.Cell(l.Subject())))
 		for _, diff := range l.Diffs {
 			b.WriteString(s.Diff(diff))
 		}
 		summarized = summarized || l.Files > 0
+	}
+	purges := func(it wire.UndoItem) bool { return it.Action == wire.UndoPurged }
+	if s.Check && slices.ContainsFunc(u.Items, purges) {
+		line("", "Files that a package's scripts or services created stay unless its purge script deletes them.")
 	}
 	if services := Restarts(u); s.Check && u.Incomplete() && len(services) > 0 {
 		line("", record.Cell("Would restart or reload on top of what stays: "+strings.Join(services, ", ")))

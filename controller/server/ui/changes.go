@@ -61,6 +61,8 @@ func itemLabel(g *runindex.ChangeGroup, check bool) statusLabel {
 		l.Class = "none"
 	case g.Kind == wire.ChangeProgram && g.Status == wire.UndoNotReversed:
 		action = "effects unknown"
+	case check && g.Kind == wire.ChangeFile && action == string(wire.UndoPurged):
+		action = "may be purged" // the package's scripts decide
 	}
 	if check && summary.Words(action, true) != action {
 		action = strings.Replace("would be "+action, "be not", "not be", 1)
