@@ -64,6 +64,12 @@ func planAndApply(h *host) {
 
 	h.mustVolant("apply", "site.plan")
 	h.wantOutput(state, "workers = 4\nnew")
+
+	if h.profile() == "minimal" {
+		play := h.File("group.yml", "- {hosts: all, gather_facts: false, tasks: [group: {name: planned}]}\n")
+		out, code := h.volant("plan", "-i", h.inventory, play)
+		h.Want(out, code, 2, "needs Python")
+	}
 }
 
 func undo(h *host) {

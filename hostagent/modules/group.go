@@ -38,12 +38,12 @@ func group(ctx context.Context, c *native.Call, a *groupArgs) (native.Result, er
 		return nil, native.HandBack("groups are managed by BusyBox")
 	}
 	gid, there := native.Groups.ID(a.Name)
+	argv, err := a.command(c, gid, there)
+	if err != nil { // also in check mode, which then fails if the host has no Python
+		return nil, err
+	}
 	if there == (a.State == "absent") && c.Check {
 		return value.DictOf("changed", true), nil
-	}
-	argv, err := a.command(c, gid, there)
-	if err != nil {
-		return nil, err
 	}
 	res := value.DictOf("name", a.Name, "state", a.State, "changed", false)
 	if len(argv) > 0 {

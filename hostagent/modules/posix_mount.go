@@ -97,18 +97,20 @@ func posixMount(ctx context.Context, c *native.Call, a *mountArgs) (native.Resul
 	case "unmounted":
 		changed = isMounted(c, a.Path)
 	}
+	// Check mode must not predict a change that the host cannot make.
+	predicts := c.Check && !c.NoInterpreter
 	switch a.State {
 	case "mounted":
 		if !isMounted(c, a.Path) {
-			if !c.Check {
+			if !predicts {
 				return nil, native.HandBack("it must be mounted")
 			}
 			changed = true
-		} else if changed && !c.Check {
+		} else if changed && !predicts {
 			return nil, native.HandBack("it must be remounted")
 		}
 	case "absent", "unmounted":
-		if changed && !c.Check {
+		if changed && !predicts {
 			return nil, native.HandBack("it must be unmounted")
 		}
 	}
