@@ -92,7 +92,7 @@ def bridge(channel):
             with guard.trusting(), gate.opened():
                 result = own_module(self, module_name=module_name, module_args=module_args, tmp=tmp, task_vars=task_vars,
                                     persist_files=persist_files, delete_remote_tmp=delete_remote_tmp, wrap_async=wrap_async, **kwargs)
-            return core.plain_result(result, with_error=False)
+            return core.module_result(result)
         if kwargs.get('ignore_unknown_opts'):  # ActionBase's own stat asks for what only win_stat knows
             args = {k: v for k, v in args.items() if k != 'get_size'}
         return channel.ask('module', name=module_name or self._task.action, args=encode(args), background=bool(wrap_async))

@@ -500,6 +500,10 @@ class Tasks(Messages):
     def run_module(self, action: Any, name: str, args: object, variables: object, background: bool = False) -> dict[str, Any]:
         """Runs a module through the connection of an action, and returns a result like that of execute."""
         result = action._execute_module(module_name=name, module_args=args, task_vars=variables, wrap_async=background)
+        return self.module_result(result)
+
+    def module_result(self, result: Mapping[str, Any]) -> dict[str, Any]:
+        """Is plain_result for a module's result, whose error is marked as the module's."""
         out = self.plain_result(result, with_error=False)
         if event := getattr(result.get("exception"), "event", None):
             out["exception"] = {"msg": "Module failed.", "chain": {"event": self._plain_event(event)}}

@@ -42,6 +42,9 @@ func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result
 	}
 	task := *run.Task // the action may replace its arguments
 	res, err = actions.Start(ctx, run)
+	if exc, ok := res.Lookup("exception").(*value.Dict); ok && value.Str(exc.Lookup("msg")) == moduleFailed {
+		convertException(res) // of a module that a plugin ran through its own connection
+	}
 	if !it.host.agentless || it.host.continued {
 		return res, true, err
 	}
