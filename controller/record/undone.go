@@ -45,12 +45,8 @@ func (l *Undone) Departed() bool { return l.State == HostDeparted }
 func (l *Undone) Incomplete() bool { return l.State != HostUndone && !l.Departed() }
 
 // Exact reports whether the whole run was reversed on the host, or in a preview would be, without
-// closing a port.
-func (l *Undone) Exact() bool { return l.State == HostUndone && !l.ClosesPorts() }
-
-// ClosesPorts reports whether the undo closes a port, or in a preview may. A host cannot show that
-// a port is unused, since it sees only the clients of the moment.
-func (l *Undone) ClosesPorts() bool { return len(l.Ports) > 0 }
+// cutting off a client.
+func (l *Undone) Exact() bool { return l.State == HostUndone && !l.CutsOffClients() }
 
 // CutsOffClients reports whether the undo closes a port that a machine outside the undo uses.
 func (l *Undone) CutsOffClients() bool {
@@ -60,7 +56,7 @@ func (l *Undone) CutsOffClients() bool {
 // Mixed reports whether the host was examined and is not exact.
 func (l *Undone) Mixed() bool {
 	examined := l.State != HostUndoFailed || len(l.Items) > 0
-	return examined && (l.Incomplete() || l.ClosesPorts())
+	return examined && (l.Incomplete() || l.CutsOffClients())
 }
 
 // UndoResult combines the results of the hosts of an undo that ended in state. It returns "" if

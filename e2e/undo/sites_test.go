@@ -48,7 +48,7 @@ printf '[Service]\nExecStart=/bin/cat /etc/format\nStandardOutput=socket\n' >bac
 func undoConsidersOtherHosts(l *harness.Lab) {
 	l.MustExec("h1", backendUnits)
 	opening := applyPlay(l, socketPlay)
-	wantVolant(l, "undo --exact "+opening, 2, "left alone: h1", "port 0.0.0.0:7000")
+	wantVolant(l, "undo --check "+opening, 0, "EXACT", "may close", "port 0.0.0.0:7000")
 
 	run := applyPlay(l, formatPlay)
 	address, _ := l.Exec("h1", "hostname -I")
@@ -63,6 +63,8 @@ func undoConsidersOtherHosts(l *harness.Lab) {
 	}
 	l.MustExec("h2", askFront)
 
-	// A client does not stop a script.
+	// A client makes the host mixed, which stops a script only with --exact.
+	wantVolant(l, "undo --exact "+opening, 2, "left alone: h1", "port 0.0.0.0:7000")
+	l.MustExec("h2", askFront)
 	wantVolant(l, "undo --limit h1 "+opening, 0, "port 0.0.0.0:7000, whose clients include", "were closed on 1 host")
 }

@@ -11,7 +11,7 @@ import (
 // MixedHosts returns the sorted names of the mixed hosts.
 func MixedHosts(results []*record.Undone) []string { return hostsWith(results, (*record.Undone).Mixed) }
 
-// PartStays reports whether a host is mixed for another reason than its ports.
+// PartStays reports whether a host is mixed for another reason than the clients of its ports.
 func PartStays(u *record.Undone) bool { return u.Mixed() && u.Incomplete() }
 
 // LeftAlone returns the sorted names of the hosts that an undo left alone because they are mixed.

@@ -9,18 +9,18 @@ import (
 	"volant/wire"
 )
 
-func TestClosedPortMakesAHostMixedAndNamesOutsideClients(t *testing.T) {
-	for client, outside := range map[string]bool{"192.0.2.1": false, "192.0.2.2": true} {
+func TestOnlyClientsOutsideTheUndoMakeAHostMixed(t *testing.T) {
+	for client, mixed := range map[string]bool{"192.0.2.1": false, "192.0.2.2": true} {
 		u := &hostUndo{hostPlan: &hostPlan{}, addresses: new(sync.Map)}
 		u.addAddresses([]string{"192.0.2.1"})
 		u.collect(&wire.UndoReply{Ports: []wire.UndoPort{{Address: "0.0.0.0:81", Clients: []string{client}}}})
 
 		done := u.result(nil)
-		if done.Incomplete() || !done.Mixed() || done.Exact() || done.CutsOffClients() != outside {
-			t.Errorf("%s: expected an undone, mixed host with clients = %t, got %+v", client, outside, done)
+		if done.Incomplete() || done.Mixed() != mixed || done.Exact() == mixed {
+			t.Errorf("%s: expected an undone host with mixed = %t, got %+v", client, mixed, done)
 		}
 		text := summary.Text(leaveAlone(done), summary.Style{Format: "%s %s"})
-		if !strings.Contains(text, "may close port 0.0.0.0:81") || strings.Contains(text, client) != outside {
+		if !strings.Contains(text, "may close port 0.0.0.0:81") || strings.Contains(text, client) != mixed {
 			t.Errorf("%s: got %q", client, text)
 		}
 	}

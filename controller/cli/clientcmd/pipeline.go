@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	mixedQuestion = "Undo all hosts, even mixed ones, on which a change stays, a port may close, or a command had unknown effects?"
+	mixedQuestion = "Undo all hosts, even mixed ones, on which a change stays, a used port may close, or a command had unknown effects?"
 	exactQuestion = "Undo only the exact hosts, although mixed ones may need the run's changes on those?"
 )
 
@@ -32,7 +32,7 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		itemOptions
 		Stage *int `placeholder:"N" help:"Take the action only if the pipeline is at this stage."`
-		Exact bool `help:"Leave mixed hosts alone: a change would stay, a port may close, or a command had unknown effects."`
+		Exact bool `help:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects."`
 		Yes   bool `short:"y" help:"Do not ask about mixed hosts in a terminal."`
 	}
 	if err := opt.parse(p, &opt, args); err != nil {

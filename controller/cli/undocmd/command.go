@@ -19,7 +19,7 @@ var Command = &cli.Command{
 			"RUN-revert stands for the revert of a run that had --revert-on-lockout. Undoing it applies the run's changes again. Those that may lock you out need --restore-credentials, and a host reverts them once more unless a new login succeeds.",
 			"The run's directory, configuration file, inventory, logins and become users are used, unless options override them. Records have no secrets, so passwords and -e values must be given again.",
 			"Hosts are undone in the run's batches, in reverse, and a failed batch stops the rest. Packages are removed and keep their data, unless --purge is given.",
-			"A host is exact if the whole run can be reversed, and mixed if a change stays, a port may close, or a command's effects are unknown. --exact leaves mixed hosts alone. If an undo breaks a service, the run's state is put back and the host fails.",
+			"A host is exact if the whole run can be reversed, and mixed if a change stays, a used port may close, or a command's effects are unknown. --exact leaves mixed hosts alone. If an undo breaks a service, the run's state is put back and the host fails.",
 			"When you type the command in a terminal, it shows the run and a preview, and asks for confirmation, separately for mixed hosts. It never asks in a script or a pipe, and then undoes both groups.",
 		},
 		Environment: append(slices.Clone(cli.ConfigEnvironment), manual.Item{Term: cli.UndoYesVariable, Text: "With 1, true, yes or on, do not ask for confirmation, like --yes."}),

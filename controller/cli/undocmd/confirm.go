@@ -129,8 +129,6 @@ func consequences(preview []*record.Undone) string {
 	}
 	if slices.ContainsFunc(preview, (*record.Undone).CutsOffClients) {
 		list = append(list, "closing ports that other machines use")
-	} else if slices.ContainsFunc(preview, (*record.Undone).ClosesPorts) {
-		list = append(list, "closing ports that may be in use")
 	}
 	return strings.Join(list, " and ")
 }

@@ -118,15 +118,15 @@ var previewGroups = []struct {
 	heading, color string
 }{
 	{(*record.Undone).Exact, "EXACT (%s): the whole run can be reversed", "ok"},
-	{onlyClosesPorts, "MIXED (%s): an undo may close a port, and cut off whatever uses it", "error"},
-	{func(u *record.Undone) bool { return u.Mixed() && !onlyClosesPorts(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
+	{onlyCutsOff, "MIXED (%s): an undo may close a port that other machines use", "error"},
+	{func(u *record.Undone) bool { return u.Mixed() && !onlyCutsOff(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
 	{func(u *record.Undone) bool { return !u.Exact() && !u.Mixed() }, "NOT EXAMINED (%s)", "error"},
 }
 
-// onlyClosesPorts reports whether nothing but its ports makes a host mixed.
-func onlyClosesPorts(u *record.Undone) bool {
+// onlyCutsOff reports whether nothing but the clients of its ports makes a host mixed.
+func onlyCutsOff(u *record.Undone) bool {
 	hasNoObstacle := u.State == record.HostLeftAlone && len(u.Items) == 0 && u.Reason == ""
-	return u.ClosesPorts() && (u.State == record.HostUndone || hasNoObstacle)
+	return u.CutsOffClients() && (u.State == record.HostUndone || hasNoObstacle)
 }
 
 // printPreview is printHosts with the exact and the mixed hosts apart.

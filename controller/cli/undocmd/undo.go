@@ -26,7 +26,7 @@ type undoOptions struct {
 	Check              bool     `short:"C" help:"Preview the undo without making changes."`
 	Diff               bool     `short:"D" help:"Show the differences in restored files."`
 	Yes                bool     `short:"y" help:"Do not ask for confirmation in a terminal."`
-	Exact              bool     `help:"Leave mixed hosts alone: a change would stay, a port may close, or a command had unknown effects."`
+	Exact              bool     `help:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects."`
 	AllowMixed         []string `sep:"none" placeholder:"HOST" help:"With --exact: undo this host even if it is mixed. Can be repeated."`
 	RestoreCredentials bool     `help:"Also restore the passwords and SSH keys that the run revoked."`
 	RunHandlers        bool     `help:"Also repeat the run's handlers that are commands."`

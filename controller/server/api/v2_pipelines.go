@@ -91,7 +91,7 @@ type PipelineDecision struct {
 // PipelineUndo is the input of undo-pipeline.
 type PipelineUndo struct {
 	PipelineDecision
-	Exact bool `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a port may close, or a command had unknown effects"`
+	Exact bool `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects"`
 }
 
 func pipelineOf(p *model.Pipeline) Pipeline {

@@ -18,7 +18,7 @@ type Undo struct {
 	Handlers    bool `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
 	Purge       bool `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
 
-	Exact      bool         `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a port may close, or a command had unknown effects"`
+	Exact      bool         `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects"`
 	AllowMixed List[string] `json:"allow_mixed,omitempty" maxItems:"100000" doc:"With exact: the hosts to undo even if they are mixed"`
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`

@@ -17,7 +17,7 @@ type Undo struct {
 	Adhoc       bool   `json:"adhoc,omitempty" doc:"The run is an ad hoc command"`
 	Revert      bool   `json:"lockout_revert,omitempty" doc:"Undo the lockout revert of the run, instead of the run"`
 
-	Exact      bool     `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a port may close, or a command had unknown effects"`
+	Exact      bool     `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects"`
 	AllowMixed []string `json:"allow_mixed,omitempty" doc:"With exact: the hosts to undo even if they are mixed"`
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`
