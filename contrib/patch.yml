@@ -48,7 +48,9 @@
     expected: "{{ before | regex_findall('(?:running|stopped) (.+)') | unique }}"
     workers: "{{ before | regex_findall('worker (.+)') | difference(before | regex_findall('stopped (.+)')) }}"
     failing: "{{ after | regex_findall('failed (.+)') | difference(excused) }}"
-    stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | union(after | regex_findall('exited (.+)') | difference(workers)) | difference(excused) }}"
+    looping: "{{ after | regex_findall('exited (.+)') | difference(workers) }}"
+    stopped: "{{ expected | difference(after | regex_findall(' (.+)')) | union(looping) | difference(excused) }}"
+
   tasks:
     - name: Check for misspelled variables
       ansible.builtin.assert:
@@ -78,7 +80,8 @@
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
-        # Prints "running UNIT", "stopped UNIT", "worker UNIT" if systemd restarts it, and "disabled UNIT" if no other unit starts it.
+        # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if no other unit starts it.
+        # Prints "worker UNIT" if systemd restarts it, and its exits of the last day were successful.
         # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
         [ -d /run/systemd/system ] || exit 0
         set -f
@@ -109,8 +112,15 @@
           if (unit["NRestarts"] > 0 || unit["SubState"] == "auto-restart") print "worker", unit["Id"]
           if (!running || job || on_demand || session) next
           print "running", unit["Id"]
-          if (unit["UnitFileState"] == "disabled" && (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) == "") print "disabled", unit["Id"]
-        }' | sort
+          wanted = (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) != ""
+          if (unit["UnitFileState"] == "disabled" && !wanted) print "disabled", unit["Id"]
+        }' | sort | while read -r label unit; do
+          if [ "$label" = worker ]; then
+            exits=$(journalctl -qb --since=-1d -o cat _PID=1 UNIT="$unit" | grep -E ': (Failed with result|Deactivated successfully|Succeeded)')
+            case $exits in '' | *': Failed'*) continue ;; esac
+          fi
+          printf '%s %s\n' "$label" "$unit"
+        done
       register: units_before
       changed_when: false
       check_mode: false
@@ -678,7 +688,9 @@
         for _ in $(seq 300); do
           case $(systemctl is-system-running) in initializing | starting) sleep 1 ;; *) break ;; esac
         done
-        restart_counts() { systemctl show -p Id,NRestarts '*.service' | awk -v RS= '/NRestarts=[1-9]/ && !/getty[@.]/ { print $1, $2 }'; }
+        restart_counts() {
+          systemctl show -p Id,NRestarts '*.service' | awk -v RS= '/NRestarts=[1-9]/ && !/getty[@.]/ { print $1, $2 }'
+        }
         list() {
           units=$(systemctl list-units --state="$2" --plain --no-legend --full "$3") || exit
           printf '%s\n' "$units" | awk -v label="$1" 'NF { print label, $1 }'
@@ -733,6 +745,7 @@
       ansible.builtin.assert:
         that: outdated | length == 0
         fail_msg: >-
-          Still running old code: {{ outdated | sort | join(', ') }}. Restart these units or reboot, or add them to patch_no_restart.
+          Still running old code: {{ outdated | sort | join(', ') }}.
+          Restart these units or reboot, or add them to patch_no_restart.
         quiet: true
       when: not ansible_check_mode and units_after.stdout is defined

@@ -199,6 +199,8 @@ func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repositor
 		printf '[Socket]\nListenStream=/run/port\nAccept=yes\n[Install]\nWantedBy=sockets.target\n' >port.socket
 		systemctl enable --now port.socket
 		printf 'Restart=always\nRestartSec=3\n' >>loops.service; systemctl start loops
+		systemctl kill -s KILL loops # an earlier crash does not make it a worker
+		until [ "$(systemctl show -P NRestarts loops)" -gt 0 ] && systemctl -q is-active loops; do sleep 0.1; done
 		systemd-run -u worker -p Restart=always -p StartLimitIntervalSec=0 sleep 0.5
 		until [ "$(systemctl show -P NRestarts worker)" -gt 0 ]; do sleep 0.1; done
 		systemctl start activated.socket; systemctl start crashes exits activated; systemd-run -u job sleep infinity`)
