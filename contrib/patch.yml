@@ -86,10 +86,15 @@
         [ -d /run/systemd/system ] || exit 0
         set -f
         for unit in $(systemctl list-units --type=service --state=running --plain --no-legend --full | cut -d ' ' -f 1); do
-          settings=$(TZ=UTC systemctl show -p Names,MainPID,StateChangeTimestamp,ExecStart,EnvironmentFiles,FragmentPath,DropInPaths -- "$unit")
+          settings=$(TZ=UTC systemctl show -p Names,MainPID,ControlGroup,StateChangeTimestamp,ExecStart,EnvironmentFiles,FragmentPath,DropInPaths -- "$unit")
           setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
           loaded="$(setting StateChangeTimestamp) 1 second"  # it is rounded down
-          named=$(printf '%s\n' "$settings" | cat - "/proc/$(setting MainPID)/cmdline" | grep -aoE '/etc/[[:alnum:]_./@-]+')
+          pids=$(setting MainPID)
+          if [ "$pids" = 0 ]; then  # as with an init script
+            group=$(setting ControlGroup)
+            pids=$(cat "/sys/fs/cgroup$group/cgroup.procs" "/sys/fs/cgroup/systemd$group/cgroup.procs")
+          fi
+          named=$(printf '%s\n' "$settings" | cat - $(printf '/proc/%s/cmdline ' $pids) | grep -aoE '/etc/[[:alnum:]_./@-]+')
           usual=$(printf '%s\n' $(setting Names) | sed -E 's,(@.*)?[.]service$,,; s,.*,/etc/& /etc/&.d /etc/&.conf,')
           nearby=$(printf '%s\n' $named | sed -nE '\,^/etc/(default|sysconfig|systemd)/,d; s,^(/etc/.+)/[^/]+[.](conf|cnf|cfg)$,\1,p')
           data=$(readlink "/proc/$(setting MainPID)/cwd")
@@ -113,7 +118,7 @@
           if (!running || job || on_demand || session) next
           print "running", unit["Id"]
           wanted = (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) != ""
-          if (unit["UnitFileState"] == "disabled" && !wanted) print "disabled", unit["Id"]
+          if (unit["UnitFileState"] ~ /^(disabled|generated|linked)$/ && !wanted) print "disabled", unit["Id"]
         }' | sort | while read -r label unit; do
           if [ "$label" = worker ]; then
             exits=$(journalctl -qb --since=-1d -o cat _PID=1 UNIT="$unit" | grep -E ': (Failed with result|Deactivated successfully|Succeeded)')
@@ -447,6 +452,11 @@
           systemctl show -p "ActiveState,$1" -- $2 2>/dev/null | awk -v RS= '!/ActiveState=(inactive|failed)/' |
             sed '/^ActiveState=/d; s/^[^=]*=//' | xargs -r printf '%b\n'
         }
+        is_triggered_job() {  # a restart would abort its work and run it again
+          properties=$(systemctl show -p TriggeredBy,Restart,WantedBy -- "$unit")
+          printf '%s\n' "$properties" | grep -qE '^TriggeredBy=.*[.](timer|path)\b' || return 1
+          ! printf '%s\n' "$properties" | grep -qE '^(Restart=always|WantedBy=.*[.]target)'
+        }
         affected_names() {  # of the units that restart with the unit $1, and of those that they are part of
           affected=$1 previous=
           while [ "$affected" != "$previous" ]; do
@@ -514,6 +524,7 @@
             *Type=oneshot) echo "manual $unit"; continue ;;  # its script would run twice
             *RefuseManualStop=yes*) echo "reboot $unit cannot be restarted"; continue ;;
           esac
+          if is_triggered_job; then echo "leftover $unit"; continue; fi
           case $(systemctl is-enabled -- "$unit" 2>/dev/null) in  # older versions print nothing without a file
             '' | not-found | masked*) echo "manual $unit"; continue ;;
           esac

@@ -64,28 +64,29 @@ func (h patchedHost) wantAutomaticMark(name string) {
 
 // wantOnlyInstalledUnitsToRestart patches a host that runs a purged, a masked and a oneshot unit.
 // A fourth unit has no main process, like that of an init script. A fifth must not restart,
-// because a part of an exempt unit requires it.
+// because a part of an exempt unit requires it. Neither must the job of a timer.
 func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
-		cp /usr/bin/sleep /opt/legacy; mkdir /etc/vendor
-		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy infinity\n' >legacy.service
-		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/sleep /opt/legacy
+		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor; touch /etc/stream.xml
+		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy -- -f $FILE\nEnvironment=FILE=/etc/stream.xml\n' >legacy.service
+		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/tail /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
 		systemctl start once; until pidof leftover; do sleep 0.1; done
 		cp masked.service required.service
+		cp masked.service taping.service; printf '[Timer]\nOnActiveSec=1d\n' >taping.timer; systemctl start taping.timer taping
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
 		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
-	for _, file := range []string{"/etc/vendor/access.conf", "/etc/legacy.conf"} {
+	for _, file := range []string{"/etc/vendor/access.conf", "/etc/legacy.conf", "/etc/stream.xml"} {
 		h.MustExec("h1", "sleep 1.1; touch "+file)
 		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
 			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
 	}
 	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e",
 		`{"patch_no_restart": ["purged", "exempt"], "patch_ignore_edited": ["legacy"]}`)
-	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, masked.service")
-	h.MustExec("h1", "systemctl stop masked purged legacy once required")
+	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, taping.service, masked.service")
+	h.MustExec("h1", "systemctl stop masked purged legacy once required taping.timer taping")
 }
 
 // wantRestartsOnlyWithValidConfiguration replaces sshd and the program of the service managers.
@@ -112,8 +113,10 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.MustExec("h1", "echo '/srv/gone /srv/data ext4 defaults' >>/etc/fstab")
 	h.patch(2, "not mounted or have no device: /srv/data.")
 	h.MustExec("h1", "sed -i '$s/defaults/nofail/' /etc/fstab")
-	h.patch(2, "not enabled: php-fpm.service.")
-	h.MustExec("h1", "rm /run/reboot-required")
+	h.MustExec("h1", `set -e; printf '#!/bin/sh\n[ $1 = start ] || exec kill $(cat /run/sysv.pid)\nsleep infinity & echo $! >/run/sysv.pid\n' >/etc/init.d/sysv
+		chmod +x /etc/init.d/sysv; systemctl daemon-reload; systemctl start sysv`)
+	h.patch(2, "not enabled: php-fpm.service, sysv.service.")
+	h.MustExec("h1", "rm /run/reboot-required && systemctl stop sysv")
 	h.patch(0, "item=ssh.service")
 	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm")
 }
