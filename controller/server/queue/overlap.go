@@ -98,8 +98,8 @@ func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unkno
 				return "Another run of this job is in progress, possibly on the same hosts.", nil
 			}
 		case parallel, q.PipelineKind() != "": // its stages wait
-		case n.HostsShared:
-			return n.FullName() + " is running on the same hosts.", nil
+		case n.HostsShared: // by the jobs, whose runs may have different limits
+			return n.FullName() + " is running, possibly on the same hosts.", nil
 		case !n.HostsKnown:
 			return n.FullName() + " is running, possibly on the same hosts.", n.Request
 		}

@@ -34,3 +34,15 @@ func TestConcurrentOverlap(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitDoesNotClaimThatLimitedRunsShareHosts(t *testing.T) {
+	limited := func(id int64, job, host string) *model.Request {
+		return &model.Request{ID: id, RunSpec: model.RunSpec{Project: "infra", Job: job, Options: model.Options{Hosts: []string{host}}}}
+	}
+	c := Conditions{Running: []Neighbor{{Request: limited(1, "site", "db1"), HostsKnown: true, HostsShared: true}}}
+
+	const want = "infra/site is running, possibly on the same hosts."
+	if got, _ := c.overlap(limited(2, "patch", "web1"), false); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
