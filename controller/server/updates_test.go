@@ -63,7 +63,7 @@ func TestUpdatesAreShownAndRequested(t *testing.T) {
 		}
 		return html.UnescapeString(found[1])
 	}
-	preview := link(link("/updates", `href="([^"]*)">openssl<`), `href="([^"]*)">Run shop/deploy on 3,000 hosts…`)
+	preview := link(link("/updates", `href="([^"]*)">openssl<`), `href="([^"]*)">Run shop/deploy on matching hosts…`)
 	if selected := strings.Split(link(preview, `name="selected" value="([^"]*)"`), ","); !slices.Equal(selected, needing) {
 		t.Errorf("the preview has %d hosts, want the %d that lack the update", len(selected), len(needing))
 	}

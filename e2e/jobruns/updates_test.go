@@ -61,6 +61,7 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	expect("hosts --package demo=2 --csv", 0, "\nh1,1,2,false,,20")
 	expect("show h1 --json", 0, `"installed": "1"`)
 	expect("run infra/other --package demo", 1, "select none of these hosts: h1")
+	f.says("/jobs/infra/other/updates?package=demo", "select none of these hosts: h1")
 	expect("run infra/patch --package demo=3", 1, "Nothing was requested")
 	if got := lab.InstalledVersion("h1", "demo"); got != "1" {
 		t.Fatalf("got version %q after the check, want 1", got)

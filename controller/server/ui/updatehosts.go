@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/updates"
 )
 
@@ -19,10 +21,10 @@ type updateHostsPage struct {
 	Runs      []updateRun
 }
 
-// updateRun is a job that the reader may run on the selected hosts.
+// updateRun is a job that the reader may run on the selected hosts. Only its preview counts
+// them, because it takes a process to find those that the plays select.
 type updateRun struct {
 	Job, URL string
-	Hosts    int
 }
 
 // maxUpdateRuns bounds the buttons of a page.
@@ -53,7 +55,7 @@ func (p *updatePages) readHosts(r *http.Request, size int) (*updateHostsPage, er
 		for _, target := range fleet.Targets(hosts) {
 			if len(page.Runs) < maxUpdateRuns && p.Services.Requests.MayRun(r.Context(), target.Project, target.Name) {
 				address := selectionURL(jobURL(target.Project, target.Name)+"/updates", s)
-				page.Runs = append(page.Runs, updateRun{target.FullName(), address, len(target.Hosts)})
+				page.Runs = append(page.Runs, updateRun{target.FullName(), address})
 			}
 		}
 	}
@@ -133,6 +135,11 @@ func (p *jobPages) previewUpdate(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	hosts, err = requests.WithinPlays(ctx, p.Services.Requests, project, job, model.Options{Hosts: hosts}, "")
+	if err != nil {
+		return err
+	}
+
 	s := &selection{Hosts: hosts}
 	if s.Outside, err = p.outsideJob(ctx, project, job, hosts); err != nil {
 		return err
