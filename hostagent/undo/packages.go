@@ -236,16 +236,18 @@ func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 	case !slices.ContainsFunc(e.step.entries, (*entry).installs) || e.Before.Exists() && !e.After.Exists() && !slices.ContainsFunc(e.step.entries, (*entry).reinstalls):
 		u.report(e, outcome{err: notReversed(e.Note)})
 	default:
-		u.report(e, outcome{err: notReversed(leftoverReason(e, stays, u.req.Purge))}).Harmless = true
+		u.report(e, outcome{err: notReversed(leftoverReason(e, stays, u.req.Purge, u.opt.Check))}).Harmless = true
 	}
 }
 
-func leftoverReason(e *entry, packageStays, purge bool) string {
+func leftoverReason(e *entry, packageStays, purge, preview bool) string {
 	switch {
 	case e.Before.Exists():
 		return "a package's scripts changed it"
 	case packageStays:
 		return "it came with a package that stays"
+	case e.Kind != wire.ChangeFile && purge && preview:
+		return "it is the system account of a package, whose scripts may delete it in the purge"
 	case e.Kind != wire.ChangeFile:
 		return "it is the system account of a removed package"
 	case purge:

@@ -285,7 +285,7 @@ func (t *transaction) reportState(ctx context.Context) {
 func (t *transaction) reportAfterPutBack(p *plan, e *entry, undone bool) {
 	switch action := p.action(e); {
 	case e.Packaged:
-		t.report(e, outcome{err: notReversed(leftoverReason(e, true, false))}).Harmless = true
+		t.report(e, outcome{err: notReversed(leftoverReason(e, true, false, false))}).Harmless = true
 	case action.Verb == decide.Keep:
 		t.reportKept(e, action)
 	case action.Verb == decide.Restore && undone:

@@ -275,8 +275,11 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 	}
 	for _, c := range own {
 		_, known := u.chains[subject{c.Kind, c.Name}]
+		user := u.chains[subject{wire.ChangeUser, c.Name}]
 		switch {
 		case known || c.Name == "" || !c.Observed:
+		case c.Kind == wire.ChangePassword && len(user) > 0 && !user[0].Before.Exists():
+			// The password of a new user has no entry of its own.
 		case c.After == "":
 			add(c, "it was deleted while the packages were removed", false)
 		default:

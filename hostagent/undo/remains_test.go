@@ -47,3 +47,19 @@ func TestOriginOfARemainingFileIsNotStatedAsCertain(t *testing.T) {
 		t.Errorf("expected a note that the file may belong to a package, got %+v", it)
 	}
 }
+
+func TestPurgedPasswordIsALossOnlyForAnOlderUser(t *testing.T) {
+	installed := resource.State{Data: encode(struct{ Status string }{"installed"})}
+	s := &step{entries: []*entry{
+		{Kind: wire.ChangePackage, Name: "db", After: installed},
+		{Kind: wire.ChangeUser, Name: "new"},
+		{Kind: wire.ChangeUser, Name: "changed", Before: resource.State{Data: encode("user")}},
+	}}
+	for name, want := range map[string]bool{"new": false, "changed": true, "other": true} {
+		u := newUndoer(nil, &history{steps: []*step{s}}, &wire.UndoRequest{}, Options{})
+		u.reportRemains(&plan{}, s, []wire.Change{{Kind: wire.ChangePassword, Name: name, Observed: true}})
+		if got := !u.items[len(u.items)-1].Harmless; got != want {
+			t.Errorf("%s: reported as lost = %t, want %t", name, got, want)
+		}
+	}
+}
