@@ -1,12 +1,14 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,17 +21,15 @@ import (
 // Bounds of one question to Redis.
 const (
 	redisTimeout  = 2 * time.Second
-	maxRedisReply = 4 << 10
+	maxRedisReply = 128 << 10
 )
 
-// askRedis sends a command that only reads to a Redis of this host, without credentials. It
-// returns "" if there is no reply.
+// askRedis sends a command that only reads to a socket that a Redis of this host holds. It returns
+// "" if there is no reply.
 func askRedis(ctx context.Context, service, command string) string {
-	listening, _ := system.AddPorts([]system.ServiceStatus{{Name: service}})
-	listeners, _ := system.ReadListeners()
-	for _, l := range listeners {
+	for _, l := range system.ListenersOf(service) {
 		address, err := netip.ParseAddr(l.Address)
-		if err != nil || l.Port.UDP || !slices.Contains(listening[0].Ports, l.Port) {
+		if err != nil || l.Port.UDP {
 			continue
 		}
 		if !address.IsLoopback() && !address.IsUnspecified() { // which is this host too
@@ -38,6 +38,14 @@ func askRedis(ctx context.Context, service, command string) string {
 		return exchange(ctx, l.String(), command+"\r\nQUIT\r\n")
 	}
 	return ""
+}
+
+// ask is askRedis with the password of the settings.
+func (c *redisSettings) ask(ctx context.Context, service, command string) string {
+	if c.password != "" {
+		command = "AUTH " + c.password + "\r\n" + command
+	}
+	return askRedis(ctx, service, command)
 }
 
 // exchange sends a request, and returns what arrives until the server closes the connection.
@@ -130,4 +138,29 @@ func (s *services) contentAfterUndo(file string) []byte {
 // becameReplica reports whether the files that the plan restores made a Redis of its own a replica.
 func (s *services) becameReplica(v *system.ServiceStatus) bool {
 	return redisSettingsOf(v, readStart).primary != "" && redisSettingsOf(v, s.contentAfterUndo).primary == ""
+}
+
+// hasRuntimeSettings reports whether a service is a Redis that may have settings from CONFIG SET.
+func hasRuntimeSettings(ctx context.Context, v *system.ServiceStatus) bool {
+	now := redisSettingsOf(v, readStart)
+	return len(now.files) > 0 && now.changedAtRuntime(now.ask(ctx, v.Name, "INFO all"))
+}
+
+// changedAtRuntime reports whether a reply to INFO all shows a use of CONFIG SET. Before version 7,
+// Redis counts that together with CONFIG GET, so the settings that decide about data are compared.
+func (c *redisSettings) changedAtRuntime(reply string) bool {
+	info := map[string]string{}
+	for line := range strings.Lines(reply) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		info[name] = value
+	}
+	if info["cmdstat_config"] == "" {
+		uses := info["cmdstat_config|set"]
+		return uses != "" && !strings.HasPrefix(uses, "calls=0,")
+	}
+
+	sameLimit := info["maxmemory"] == strconv.FormatUint(c.maxMemory, 10)
+	samePolicy := info["maxmemory_policy"] == cmp.Or(c.eviction, "noeviction")
+	sameLog := (info["aof_enabled"] == "1") == c.appendOnly
+	return !sameLimit || !samePolicy || !sameLog
 }

@@ -34,6 +34,8 @@ func isRedis(program string) bool {
 type redisSettings struct {
 	noSnapshots, appendOnly bool
 	maxMemory               uint64   // in bytes; 0 is no limit
+	eviction                string   // the policy at that limit, unless it is the default
+	password                string   // quoted as in the file, which commands accept too
 	databases               int      // 0 is the default
 	primary                 string   // host and port, if it is a replica
 	snapshot                string   // the name of that file, unless it is the default
@@ -79,6 +81,10 @@ func (c *redisSettings) set(fields []string, read func(string) []byte) {
 		c.snapshot = argument
 	case "maxmemory":
 		c.maxMemory = redisSize(argument)
+	case "maxmemory-policy":
+		c.eviction = strings.ToLower(argument)
+	case "requirepass":
+		c.password = strings.Join(fields[1:], " ")
 	case "replicaof", "slaveof":
 		c.primary = redisPrimary(fields[1:])
 	case "include":
@@ -152,7 +158,7 @@ func lossOnReturn(old, now *redisSettings, memory uint64) string {
 	switch {
 	case old.primary != "" && old.primary != now.primary:
 		return "its service would become a replica of its old primary, whose data would replace its own"
-	case now.onlyInMemory() && old.onlyInMemory(): // see restartedWithoutData
+	case now.onlyInMemory() && old.onlyInMemory(): // see keepUnsavedKeys
 	case now.onlyInMemory():
 		return "its service has its data only in memory since the run, so a restart would lose that data"
 	case old.appendOnly && !now.appendOnly:
@@ -257,14 +263,15 @@ func absentFiles(p *plan) (names []string) {
 	return names
 }
 
-// restartedWithoutData returns the services that lose their data when they are restarted.
-func (s *services) restartedWithoutData(actions []serviceAction) (names []string) {
+// restartedWithoutData returns the services that lose data when they are restarted. That restart
+// may be left from an earlier attempt, or be part of a change that keepUnsavedKeys cannot keep.
+func (s *services) restartedWithoutData(ctx context.Context, actions []serviceAction) (names []string) {
 	for at := range s.list {
 		v := &s.list[at]
 		if !hasAction(actions, v.Name, verbRestart) {
 			continue
 		}
-		if now := redisSettingsOf(v, readStart); now.onlyInMemory() {
+		if lossAtRestart(ctx, v) != "" {
 			names = append(names, v.Name)
 		}
 	}

@@ -153,3 +153,32 @@ func TestRedisDatabaseCount(t *testing.T) {
 		}
 	}
 }
+
+func TestRedisWithoutPersistenceIsRestartedOnlyIfItIsEmpty(t *testing.T) {
+	for reply, stays := range map[string]bool{
+		"# Keyspace\r\n\r\n+OK\r\n":               false,
+		"# Keyspace\r\ndb0:keys=1\r\n\r\n+OK\r\n": true,
+		"-NOAUTH\r\n+OK\r\n":                      true,
+		"":                                        true,
+	} {
+		if loss := (&redisSettings{noSnapshots: true}).unsavedKeys(reply); (loss != "") != stays {
+			t.Errorf("%q: expected stays = %t, got %q", reply, stays, loss)
+		}
+	}
+}
+
+func TestRedisSettingsFromConfigSetAreNoticed(t *testing.T) {
+	const version6 = "cmdstat_config:calls=1,\r\nmaxmemory_policy:noeviction\r\n"
+	for reply, want := range map[string]bool{
+		"cmdstat_config|set:calls=1,usec=9\r\n":   true,
+		"cmdstat_config|set:calls=0,usec=0\r\n":   false,
+		"cmdstat_config|get:calls=1,usec=9\r\n":   false,
+		version6 + "maxmemory:0\r\n":              false,
+		version6 + "maxmemory:1024\r\n":           true,
+		version6 + "maxmemory:0\r\naof_enabled:1": true,
+	} {
+		if got := new(redisSettings).changedAtRuntime(reply); got != want {
+			t.Errorf("%q: got %t, want %t", reply, got, want)
+		}
+	}
+}

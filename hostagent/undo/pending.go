@@ -100,21 +100,27 @@ func (s *services) keepForLoadedEdits(ctx context.Context, actions []serviceActi
 // editLoadedByRestart returns a pending edit of a service, or of one that systemd restarts with it.
 // It returns "" if there is none.
 func (s *services) editLoadedByRestart(ctx context.Context, v *system.ServiceStatus) string {
+	for _, other := range restartedWith(v, s.list) {
+		if edited := s.pendingEdits(ctx, other, true); len(edited) > 0 {
+			return edited[0]
+		}
+	}
+	return ""
+}
+
+// restartedWith returns a service and those that systemd restarts with it.
+func restartedWith(v *system.ServiceStatus, all []system.ServiceStatus) []*system.ServiceStatus {
 	restarted := []*system.ServiceStatus{v}
 	for at := 0; at < len(restarted); at++ {
 		next := restarted[at]
-		if edited := s.pendingEdits(ctx, next, true); len(edited) > 0 {
-			return edited[0]
-		}
-
-		for i := range s.list {
-			other := &s.list[i]
+		for i := range all {
+			other := &all[i]
 			if other.Up() && slices.ContainsFunc(other.Unit.StopsWith(), next.Is) && !slices.Contains(restarted, other) {
 				restarted = append(restarted, other)
 			}
 		}
 	}
-	return ""
+	return restarted
 }
 
 // withholdRestart has the undo report a service instead of restarting it. That is for files that
@@ -232,6 +238,9 @@ func (t *transaction) sideEffects(ctx context.Context) (list []*entry) {
 		}
 		for _, file := range t.services.pendingEdits(ctx, v, a.Verb == verbRestart) {
 			add("later edit of "+file, "the service "+a.Name+" had not loaded it, so the undo's "+a.Verb+" puts it into effect")
+		}
+		if a.Verb == verbRestart && hasRuntimeSettings(ctx, v) {
+			add("runtime settings of the service "+a.Name, "the restart discards what was set only with CONFIG SET")
 		}
 		if t.services.becameReplica(v) {
 			add("earlier data of the service "+a.Name, "the run made it a replica, so it has the data of that primary")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
@@ -24,21 +25,47 @@ func savesNothing(reply string) bool {
 	return strings.Contains(reply, "\naof_enabled:0\r") && strings.Contains(reply, "\nsave\r\n$0\r")
 }
 
-// keepUnsavedKeys keeps the files of a Redis that has unsaved changes and, unlike what those files
-// say, does not save when it stops.
+// lossAtRestart returns why a service is a Redis that would lose data in a restart, or "".
+func lossAtRestart(ctx context.Context, v *system.ServiceStatus) string {
+	now := redisSettingsOf(v, readStart)
+	if len(now.files) == 0 {
+		return ""
+	}
+	return now.unsavedKeys(now.ask(ctx, v.Name, askPersistence+"\r\nINFO keyspace"))
+}
+
+// unsavedKeys is lossAtRestart for a reply of Redis.
+func (c *redisSettings) unsavedKeys(reply string) string {
+	switch {
+	case c.onlyInMemory() && hasNoKeys(reply):
+	case c.onlyInMemory():
+		return "holds its keys only in memory, so a restart would lose them"
+	case savesNothing(reply) && !allSaved(reply):
+		return "has unsaved changes and is set not to save them, so a restart would lose them"
+	}
+	return ""
+}
+
+// keepUnsavedKeys prevents the restart of a Redis that would lose data, and of the services with
+// which systemd would restart it.
 func (s *services) keepUnsavedKeys(ctx context.Context) {
-	for at := range s.list {
-		v := &s.list[at]
-		now := redisSettingsOf(v, readStart)
-		if s.plan.host.Lockout || len(now.files) == 0 || now.onlyInMemory() { // see keepDataInMemory
-			continue
-		}
-		if actions, _ := s.actions(ctx); !hasAction(actions, v.Name, verbRestart) {
+	actions, _ := s.actions(ctx)
+	for _, a := range actions {
+		v := health.Find(s.list, a.Name)
+		if a.Verb != verbRestart || (s.plan.host.Lockout && isAccessService(v.Name)) {
 			continue
 		}
 
-		if reply := askRedis(ctx, v.Name, askPersistence); savesNothing(reply) && !allSaved(reply) {
-			s.keepInputs(ctx, v, "its service has unsaved changes and is set not to save them, so a restart would lose them")
+		for _, other := range restartedWith(v, s.list) {
+			loss := lossAtRestart(ctx, other)
+			if loss == "" {
+				continue
+			}
+			s.keepInputs(ctx, v, "Redis "+loss)
+			if left, _ := s.actions(ctx); hasAction(left, v.Name, verbRestart) {
+				s.withholdRestart(ctx, v, "Redis "+loss)
+			}
+			break
 		}
 	}
 }

@@ -172,7 +172,7 @@ func (t *transaction) apply(ctx context.Context) error {
 
 	t.runtimeRules = t.RuntimeRules
 	waits := t.waits()
-	discarded := t.services.restartedWithoutData(t.Actions)
+	discarded := t.services.restartedWithoutData(ctx, t.Actions)
 	effects := t.sideEffects(ctx)
 	t.stopPackagedServices(ctx)
 	t.restore(ctx, p, func(e *entry) bool { return !waits(e) })
