@@ -116,6 +116,9 @@ func TestOnlyPrivilegedCronJobsAreLoginInputs(t *testing.T) {
 		{"/etc/cron.d/app", "* * * * * vpn", true},
 		{"/etc/cron.d/app", "* * * * * unknown", true},
 		{"/var/spool/cron/crontabs/ops", "* * * * *", true},
+		{"/etc/cron.d/app", "* * * * * root sudo -u www-data", false},
+		{"/var/spool/cron/crontabs/root", "@daily runuser -u www-data --", false},
+		{"/etc/cron.d/app", "* * * * * root sudo -u vpn", true},
 		{"/etc/cron.daily/www-data", "", true},
 	} {
 		const script = "/srv/app/current/artisan"
@@ -126,6 +129,29 @@ func TestOnlyPrivilegedCronJobsAreLoginInputs(t *testing.T) {
 		}
 		if got := g.readLoginInputs(t.Context(), "/home/ops"); slices.Contains(got, g.path(script)) != c.want {
 			t.Errorf("%+v: got the inputs %q", c, got)
+		}
+	}
+}
+
+func TestSwitchedUser(t *testing.T) {
+	for command, want := range map[string]string{
+		`cd /srv/app && /usr/bin/sudo -Hu app php job >/dev/null 2>&1`: "app",
+		`sudo --user=app -i /srv/job`:                                  "app",
+		`su - app -c 'cd /srv; ./job' 2>&1`:                            "app",
+		`su -s /bin/sh -c "a && b" app >> /var/log/job`:                "app",
+		`runuser -l app -c /srv/job`:                                   "app",
+		`su -c job`:                                                    "",
+		`su app -c "$(/srv/job)"`:                                      "",
+		`su app -G root -c job`:                                        "",
+		`sudo /srv/job -u app`:                                         "",
+		`sudo -u app -g root /srv/job`:                                 "",
+		`sudo -u app true; /srv/job`:                                   "",
+		`sudo -u app /srv/job | sh`:                                    "",
+		`/srv/sudo -u app job`:                                         "",
+		`'/srv/job' sudo -u app job`:                                   "",
+	} {
+		if got := switchedUser(command); got != want {
+			t.Errorf("%s: got %q, want %q", command, got, want)
 		}
 	}
 }
