@@ -29,7 +29,8 @@ var netplanServices = []string{"/run/netplan/wpa-*", "/run/systemd/system/netpla
 type leftNetwork struct {
 	Files map[string]string `json:"files"` // see readNetworkFiles
 	// Ports are the links, such as those of guests, that have appeared on a bridge since arming.
-	Ports []setting `json:"ports,omitempty"`
+	Ports []setting   `json:"ports,omitempty"`
+	VLANs vlanFilters `json:"vlans,omitempty"` // of those links
 }
 
 // readLeft returns the leftNetwork of the revert's first attempt.
@@ -46,6 +47,8 @@ func (g *guard) readLeft(ctx context.Context, before *live) (left leftNetwork) {
 			left.Ports = append(left.Ports, s)
 		}
 	}
+	left.VLANs = readVLANs(ctx, g.host)
+	maps.DeleteFunc(left.VLANs, func(link string, _ []string) bool { return !hasLink(left.Ports, link) })
 	_ = g.writeJSON(g.file(leftFile), &left, 0o600) // the disk may be full
 	return left
 }

@@ -25,7 +25,8 @@ type live struct {
 	// Zones is the runtime configuration of firewalld. It is nil if that does not run.
 	Zones []zoneEntry `json:"zones,omitempty"`
 	// Network is nil if it could not be read.
-	Network []setting `json:"network"`
+	Network []setting   `json:"network"`
+	VLANs   vlanFilters `json:"vlans,omitempty"`
 	// Connections are the profiles that NetworkManager has activated, and not only found.
 	Connections []activeProfile `json:"connections,omitempty"`
 	// Interfaces are those of ifupdown. Ifreload says that the host has ifupdown2 instead.
@@ -51,13 +52,14 @@ func (h *host) readLive(ctx context.Context) *live {
 		l.Interfaces, l.Ifreload = h.readUpInterfaces(), err == nil
 	}
 	l.Network, _ = h.readNetwork(ctx) // restoreNetwork reports it
+	l.VLANs = readVLANs(ctx, h)
 	return l
 }
 
 // restore restores the classes of state that have changed.
 func (l *live) restore(ctx context.Context, changed map[string]bool) (items []wire.UndoItem) {
 	if changed[gate.Network] {
-		items = l.restoreNetwork(ctx)
+		items = append(l.restoreNetwork(ctx), l.restoreVLANs(ctx)...)
 	}
 	if changed[gate.Firewall] {
 		items = append(items, l.restoreZones(ctx)...)
