@@ -24,6 +24,8 @@ const (
 
 // store is the undo store of one user.
 type store struct {
+	accessOnly bool // see undo.Options
+
 	dir    string
 	uid    int
 	groups []uint32 // nil until they are known

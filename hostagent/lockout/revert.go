@@ -42,6 +42,14 @@ func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
 	if unreadable == nil {
 		settings = before.restore(ctx, g.marked())
 	}
+	var early []wire.UndoItem
+	var resets []string
+	if packages := (packageWait{g}); packages.busy(ctx) {
+		log.Info("A task is changing packages; restoring access and waiting for it")
+		early = packages.restoreAccess(ctx, before, unreadable == nil)
+		resets = g.resetFailedLogins(ctx, g.restored(ctx, early))
+		packages.wait(ctx)
+	}
 	if err := g.drain(ctx, drainWithin); err != nil {
 		items = append(items, result(wire.ChangeExternal, "running task", err))
 	}
@@ -66,10 +74,10 @@ func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
 		}
 	}
 
-	undone = withoutRepaired(undone, reloaded)
+	undone = withoutRepaired(append(early, undone...), reloaded)
 	done := &outcome{items: slices.Concat(items, undone, g.irreversibleTasks(), reloaded, settings), saved: g.saved(ctx)}
 	done.rules = found.rulesNotIn(&live{Tables: g.readFirewall(ctx)})
-	done.rules = append(done.rules, g.resetFailedLogins(ctx, g.restored(ctx, undone))...)
+	done.rules = slices.Concat(done.rules, resets, g.resetFailedLogins(ctx, g.restored(ctx, undone)))
 	g.checkServices(ctx, done)
 	return done
 }

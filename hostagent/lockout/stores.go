@@ -35,6 +35,7 @@ type storeCall struct {
 	Scope   *wire.UndoScope  `cbor:"4,keyasint,omitempty"`
 
 	Applications *undo.Applications `cbor:"5,keyasint,omitempty"`
+	AccessOnly   bool               `cbor:"6,keyasint,omitempty"`
 }
 
 // ServeStore serves one request of a guard, as the owner of an undo store.
@@ -50,7 +51,7 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 	s := undo.Open(call.Dir)
 	defer s.Close()
 
-	opt := undo.Options{Since: call.Since, Scope: call.Scope, Applications: call.Applications}
+	opt := undo.Options{Since: call.Since, Scope: call.Scope, Applications: call.Applications, AccessOnly: call.AccessOnly}
 	var processes []wire.UndoItem
 	if call.Request.Stop {
 		if processes, err = s.StopRun(ctx, &call.Request, opt); err != nil {
@@ -74,7 +75,9 @@ func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.Un
 	r.Run = cmp.Or(r.Run, g.Run)
 	// UnknownEffects stays unset, since its rules may keep the cause of a lockout.
 	r.Host, r.Keys, r.Credentials, r.Lockout = g.Host, s.keys, true, true
-	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), Applications: g.applications})
+	request, err := frame.Marshal(&storeCall{
+		Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), Applications: g.applications, AccessOnly: s.accessOnly,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +170,7 @@ func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoIte
 	var used []multistore.Store
 	for _, s := range stores {
 		s.since = s.armed
-		listed, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList, Stop: true})
+		listed, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList, Stop: !s.accessOnly})
 		s.silent = errors.Is(err, context.DeadlineExceeded)
 		if err != nil {
 			fail(s, err)

@@ -8,7 +8,7 @@ import (
 
 // How long a task that is to be stopped may go on changing packages, and how often it is examined.
 const (
-	packagesFinishWithin = time.Hour
+	PackagesFinishWithin = time.Hour
 	packagesPollEvery    = 200 * time.Millisecond
 )
 
@@ -29,7 +29,7 @@ func ChangesPackages(module string, group int) bool {
 
 // AwaitPackages waits while a task changes packages, until done is closed or for at most an hour.
 func AwaitPackages(changesPackages func() bool, done <-chan struct{}) {
-	deadline := time.Now().Add(packagesFinishWithin)
+	deadline := time.Now().Add(PackagesFinishWithin)
 	for changesPackages() && time.Now().Before(deadline) {
 		select {
 		case <-done:

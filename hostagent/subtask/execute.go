@@ -140,7 +140,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 		if task.Profile {
 			ctx, watch = stopwatch.Start(ctx, stopwatch.Agent)
 		}
-		ctx, leave, err := gate.Enter(ctx, task, x.undoDir)
+		ctx, leave, err := gate.Enter(ctx, task, x.undoDir, &r.group)
 		if err != nil {
 			done <- Fault(wire.FaultInternal, false, err)
 			return

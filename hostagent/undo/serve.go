@@ -22,6 +22,8 @@ type Options struct {
 	Since int64
 	// Applications is set by a lockout guard if no login needs an application.
 	Applications *Applications
+	// AccessOnly restores only what may have caused a lockout, and leaves the undo unfinished.
+	AccessOnly bool
 	// Run runs a handler that is a command. Without it, none is repeated.
 	Run func(ctx context.Context, task *wire.Task, describe func(resource.Change)) (*wire.Outcome, error)
 }

@@ -65,6 +65,10 @@ func (t *transaction) serve(ctx context.Context) error {
 			return err
 		}
 	}
+	if t.opt.AccessOnly {
+		t.restoreAccess(ctx)
+		return nil
+	}
 	if req.Op == wire.UndoCommit {
 		return t.commit(ctx)
 	}

@@ -14,10 +14,12 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/proc"
 	"volant/hostagent/unitfile"
 	"volant/wire"
 )
@@ -69,9 +71,10 @@ func AnyArmed() bool {
 }
 
 // Enter admits a sub-task that saves its changes in the undo store at the path store, which may be empty.
-// The returned context ends with ErrClosed when the host decides to revert.
+// The returned context ends with ErrClosed when the host decides to revert, but not while the
+// sub-task changes packages. group has its latest process group, or 0.
 // The caller calls leave once the sub-task has ended and its changes are saved.
-func Enter(ctx context.Context, t *wire.Task, store string) (_ context.Context, leave func(), err error) {
+func Enter(ctx context.Context, t *wire.Task, store string, group *atomic.Int64) (_ context.Context, leave func(), err error) {
 	if t.Undo == nil || t.Undo.Guard == "" {
 		return ctx, func() {}, nil
 	}
@@ -79,7 +82,9 @@ func Enter(ctx context.Context, t *wire.Task, store string) (_ context.Context, 
 	if dir == "" {
 		return nil, nil, ErrClosed
 	}
-	return enter(ctx, dir, t, store)
+	return enter(ctx, dir, t, store, func() bool {
+		return !t.Check && group.Load() != 0 && proc.ChangesPackages(t.Module, int(group.Load()))
+	})
 }
 
 // join opens what a sub-task locks, and registers its store.
@@ -108,7 +113,7 @@ func join(dir string, scope *wire.UndoScope, store string) (*os.File, error) {
 	return os.Open(filepath.Join(dir, Open)) // 0.3.0 armed the host
 }
 
-func enter(ctx context.Context, dir string, t *wire.Task, store string) (_ context.Context, leave func(), err error) {
+func enter(ctx context.Context, dir string, t *wire.Task, store string, changesPackages func() bool) (_ context.Context, leave func(), err error) {
 	f, err := join(dir, t.Undo, store)
 	if os.IsNotExist(err) {
 		return nil, nil, ErrClosed
@@ -134,6 +139,7 @@ func enter(ctx context.Context, dir string, t *wire.Task, store string) (_ conte
 			}
 			note() // the sub-task may never end, if it has cut off a file server
 			if unix.Access(filepath.Join(dir, Closed), unix.F_OK) == nil {
+				awaitPackages(ctx, f.Name(), changesPackages)
 				cancel(ErrClosed)
 			}
 		}

@@ -47,7 +47,7 @@ func TestLockOnTheGateFileDoesNotRefuseSubTasks(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		_, leave, err := enter(t.Context(), dir, task, "/srv/store")
+		_, leave, err := enter(t.Context(), dir, task, "/srv/store", noPackages)
 		if err != nil {
 			t.Fatalf("expected the sub-task to be admitted, got %v", err)
 		}
@@ -85,7 +85,7 @@ func TestClosingCancelsAndRefusesSubTasks(t *testing.T) {
 func testClosing(t *testing.T, dir string, task *wire.Task, locked string) {
 	t.Helper()
 	f := open(t, filepath.Join(dir, locked))
-	ctx, leave, err := enter(t.Context(), dir, task, "")
+	ctx, leave, err := enter(t.Context(), dir, task, "", noPackages)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,10 +103,36 @@ func testClosing(t *testing.T, dir string, task *wire.Task, locked string) {
 	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
 		t.Error("expected the lock to be free after the sub-task has left")
 	}
-	if _, _, err := enter(t.Context(), dir, task, ""); !errors.Is(err, ErrClosed) {
+	if _, _, err := enter(t.Context(), dir, task, "", noPackages); !errors.Is(err, ErrClosed) {
 		t.Errorf("a later sub-task got %v, want ErrClosed", err)
 	}
-	if _, _, err := Enter(t.Context(), &wire.Task{Undo: &wire.UndoScope{Guard: "../../../../../x"}}, ""); !errors.Is(err, ErrClosed) {
+	if _, _, err := Enter(t.Context(), &wire.Task{Undo: &wire.UndoScope{Guard: "../../../../../x"}}, "", nil); !errors.Is(err, ErrClosed) {
 		t.Errorf("an invalid guard got %v, want ErrClosed", err)
 	}
+}
+
+func noPackages() bool { return false }
+
+func TestClosingWaitsForAPackageManager(t *testing.T) {
+	dir, task := armedDir(t)
+	busy := make(chan bool)
+	ctx, leave, err := enter(t.Context(), dir, task, "", func() bool { return <-busy })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer leave()
+
+	touch(t, filepath.Join(dir, Closed))
+	for range 2 {
+		select {
+		case busy <- true:
+		case <-ctx.Done():
+			t.Fatal("the sub-task was canceled while it changed packages")
+		}
+	}
+	if !AwaitsPackages(filepath.Join(dir, Private("guard"))) {
+		t.Error("expected a marker for the guard")
+	}
+	close(busy)
+	<-ctx.Done()
 }

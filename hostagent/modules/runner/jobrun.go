@@ -68,9 +68,10 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	if err != nil {
 		return fmt.Errorf("reporting the start of the job: %w", err)
 	}
-	admitted, leave, err := gate.Enter(ctx, t, "")
+	var group atomic.Int64
+	admitted, leave, err := gate.Enter(ctx, t, "", &group)
 	if err == nil {
-		err = s.run(admitted, t, log)
+		err = s.run(admitted, t, &group, log)
 		leave()
 	}
 	if errors.Is(context.Cause(ctx), home.ErrUninstalled) { // nobody will ask what became of it
@@ -135,11 +136,10 @@ const jobGrace = 5 * time.Second
 // module and writing, and a poll at the limit must not depend on who is first.
 const jobOver = time.Second
 
-// run is the job itself.
-func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error {
+// run is the job itself. It stores its latest process group in group.
+func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, log *slog.Logger) error {
 	r := New(Options{Log: log, Memory: s.Memory, OneTask: true, KeepStderr: true})
 	defer r.Close()
-	var group atomic.Int64
 	henv := &subtask.Env{
 		Session: "job", Staging: func() string { return s.Dir }, Cache: s.Cache, Home: s.Home, Cwd: s.Cwd, Environ: s.Environ, Umask: s.Umask, Log: log,
 		Layout: func(_ context.Context, m stage.Hash) (string, error) {
