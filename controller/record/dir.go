@@ -197,6 +197,7 @@ func (d Dir) Remove(id string) error {
 	_ = os.Remove(d.Path(id) + unsentAfter) // there is seldom one
 	_ = os.Remove(d.Path(id) + fromAfter)
 	_ = os.Remove(d.Path(id) + startedAfter)
+	_ = os.Remove(d.Path(id) + disarmedAfter)
 	if err := os.Remove(d.Path(id)); err != nil {
 		return fmt.Errorf("removing the record: %w", err)
 	}

@@ -51,12 +51,19 @@ func (b *Builder) addUntested(l *Lockout) {
 	}
 }
 
-// Lockouts returns the last state of each timer, by run and host, without those that this run
-// armed and disarmed. While the run is in progress, its armed timers are left out too.
+// Lockouts returns the last state of each timer, by run and host, without the disarmed ones of
+// this run. While the run is in progress, its armed timers are left out too.
 func (r *Report) Lockouts() []*Lockout {
 	list := slices.DeleteFunc(slices.Collect(maps.Values(r.lockouts)), func(l *Lockout) bool {
 		return l.Run == r.ID && (l.State == LockoutDisarmed || l.State == LockoutArmed && r.State == StateRunning)
 	})
+	if len(list) > 0 {
+		disarmed := r.DisarmedLater()
+		list = slices.DeleteFunc(list, func(l *Lockout) bool {
+			_, found := slices.BinarySearch(disarmed, l.Host)
+			return found && l.Run == r.ID && l.State != LockoutReverted
+		})
+	}
 	slices.SortFunc(list, func(a, b *Lockout) int { return cmp.Or(cmp.Compare(a.Run, b.Run), cmp.Compare(a.Host, b.Host)) })
 	return list
 }

@@ -54,6 +54,6 @@ func unconfirmed(past *journal.Past) error {
 	}
 	return &usererr.Error{
 		Msg:  "The run cannot be resumed: it was not confirmed on " + who + ", where --revert-on-lockout undoes its tasks.",
-		Help: "Start a new run after the deadline.",
+		Help: "Start a new run after the deadline, or after volant agent disarm, which keeps those tasks.",
 	}
 }

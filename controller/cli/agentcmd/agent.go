@@ -122,6 +122,15 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	states := withAgentless(w.all(throttle.With(ctx, limit), targets), agentless)
 	sort.Slice(states, func(a, b int) bool { return states[a].Host < states[b].Host })
+	if opt.Action == disarm {
+		var hosts []string
+		for _, s := range states {
+			if s.State == "disarmed" {
+				hosts = append(hosts, s.Host)
+			}
+		}
+		w.recordDisarmed(hosts)
+	}
 	if w.next != nil {
 		if err := j.ReplaceIdentity(w.next); err != nil {
 			return err

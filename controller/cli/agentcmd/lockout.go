@@ -3,6 +3,7 @@ package agentcmd
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"volant/controller/fleet"
@@ -33,4 +34,12 @@ func (w *agentWork) disarm(t fleet.Target, s *agentState, ask func(*wire.Lockout
 	s.State = "disarmed"
 	s.Cause = fmt.Sprintf("%.1500s", record.Cell(strings.Join(reply.Warnings, " ")))
 	return nil
+}
+
+// recordDisarmed corrects the record of the run, which says that the hosts revert it.
+func (w *agentWork) recordDisarmed(hosts []string) {
+	records := record.Dir(filepath.Join(w.j.StateDir(), "records"))
+	if err := records.NoteDisarmed(w.opt.Run, hosts); err != nil {
+		fmt.Fprintf(w.j.Stderr, "[WARNING]: The record of the run still shows the hosts as not confirmed: %v\n", err)
+	}
 }

@@ -50,7 +50,8 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	report := recorded(r.Summary, own)
 	report.UndoneBy = undosOf(records(j), id)
 	lockouts := r.Lockouts()
-	if slices.ContainsFunc(lockouts, func(l *record.Lockout) bool { return l.Run == id }) {
+	disarmed := r.DisarmedLater()
+	if len(disarmed) > 0 || slices.ContainsFunc(lockouts, func(l *record.Lockout) bool { return l.Run == id }) {
 		report.Resumable = false
 	}
 	if opt.JSON {
@@ -64,7 +65,8 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			Undone       []*record.Undone     `json:"undone,omitempty"`
 			Lockouts     []*record.Lockout    `json:"lockouts,omitempty"`
 			Untested     map[string][]string  `json:"lockout_warnings,omitempty"`
-		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts, r.Untested}})
+			Disarmed     []string             `json:"disarmed_later,omitempty"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts, r.Untested, disarmed}})
 	}
 	if opt.Grouped || onTerminal(j) {
 		return errors.Join(report.printHead(j.Stdout, r.Source, onTerminal(j)), printGroupedReport(j, r))
@@ -208,6 +210,9 @@ func printLockouts(b *strings.Builder, r *record.Report) {
 			b.WriteString("\nREVERTED ON LOCKOUT\n")
 		}
 		fmt.Fprintf(b, "  %s: %s\n", record.Cell(l.Host), record.Cell(cmp.Or(l.Reason, "The run was not confirmed, so the host reverts it.")))
+	}
+	if hosts := r.DisarmedLater(); len(hosts) > 0 {
+		fmt.Fprintf(b, "\nDISARMED\n  %s: volant agent disarm kept the changes of the run.\n", someHosts(hosts))
 	}
 	if len(r.Untested) > 0 {
 		b.WriteString("\nLOCKOUT WARNINGS\n")
