@@ -57,6 +57,8 @@ func describe(name string, v *wire.LockoutVerdict, server string) string {
 	}
 
 	switch {
+	case v.Remaining > 0 && v.Omitted == 0 && !slices.ContainsFunc(v.Items, record.Succeeded):
+		text += " Nothing was undone: " + remaining(v) + "."
 	case v.Remaining > 0:
 		text += " It was only partly undone: " + remaining(v) + "."
 	case len(v.Down) == 0:

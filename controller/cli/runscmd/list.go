@@ -176,7 +176,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 		r.Plan = h.Plan
 		if s.Command == undoCommand {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
-			r.UndoResult = undoResult(s)
+			r.UndoResult, r.reversedNothing = undoResult(s)
 		}
 		r.Lock = h.Lock
 		if h.Core != "" {
@@ -257,7 +257,12 @@ var pageWords = map[record.State]string{
 
 // shownState is how the run ended, for a table. Pipes get the recorded words, which scripts read.
 func (r *runReport) shownState(terminal bool) string {
-	if r.UndoResult != "" {
+	switch {
+	case r.reversedNothing && r.Check:
+		return "would not be undone"
+	case r.reversedNothing:
+		return "not undone"
+	case r.UndoResult != "":
 		return summary.State(&record.Undone{State: r.UndoResult}, r.Check)
 	}
 	state := r.plainState()

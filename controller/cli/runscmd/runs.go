@@ -48,6 +48,8 @@ type runReport struct {
 	Failures   []*journal.Failure `json:"failures,omitempty"`
 
 	onlyPartlyChanged int // hosts with changes that their recap does not count
+
+	reversedNothing bool // although UndoResult is partly_undone
 }
 
 // runsOptions are those of volant runs.

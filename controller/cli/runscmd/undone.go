@@ -20,6 +20,8 @@ const maxLaterRuns = 2000
 type laterUndo struct {
 	Run   string                   `json:"run"`
 	Hosts map[record.UndoState]int `json:"hosts"`
+
+	untouched int // the partly undone hosts on which nothing was reversed
 }
 
 func stateText(s record.UndoState) string {
@@ -29,7 +31,16 @@ func stateText(s record.UndoState) string {
 func (u laterUndo) String() string {
 	var counts []string
 	for _, state := range slices.Sorted(maps.Keys(u.Hosts)) {
-		counts = append(counts, fmt.Sprintf("%d %s", u.Hosts[state], stateText(state)))
+		count := u.Hosts[state]
+		if state == record.HostPartlyUndone {
+			count -= u.untouched
+		}
+		if count > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", count, stateText(state)))
+		}
+	}
+	if u.untouched > 0 {
+		counts = append(counts, fmt.Sprintf("%d not undone", u.untouched))
 	}
 	return fmt.Sprintf("%s (%s)", record.Cell(u.Run), strings.Join(counts, ", "))
 }
@@ -40,50 +51,54 @@ func undosOf(dir record.Dir, id string) (undos []laterUndo) {
 	ids = slices.DeleteFunc(ids, func(other string) bool { return other <= id })
 	slices.Reverse(ids)
 	for _, other := range ids[:min(len(ids), maxLaterRuns)] {
-		if hosts := undoneHosts(dir.Path(other), id, false); len(hosts) > 0 {
-			undos = append(undos, laterUndo{other, hosts})
+		if hosts, untouched := undoneHosts(dir.Path(other), id, false); len(hosts) > 0 {
+			undos = append(undos, laterUndo{other, hosts, untouched})
 		}
 	}
 	return undos
 }
 
 // undoResult returns the record.UndoResult of an undo or its preview.
-func undoResult(s *record.Summary) record.UndoState {
+func undoResult(s *record.Summary) (state record.UndoState, reversedNothing bool) {
 	if !s.State.Bad() {
-		return ""
+		return "", false
 	}
 
-	hosts := undoneHosts(s.Path, s.Pattern, true)
-	return record.UndoResult(s.State, slices.Collect(maps.Keys(hosts)))
+	hosts, untouched := undoneHosts(s.Path, s.Pattern, true)
+	state = record.UndoResult(s.State, slices.Collect(maps.Keys(hosts)))
+	return state, state == record.HostPartlyUndone && len(hosts) == 1 && hosts[state] == untouched
 }
 
 // undoneHosts counts the results of undoing run id in a record. Of other commands it reads only the
-// first line, and it ignores damage.
-func undoneHosts(path, id string, previews bool) map[record.UndoState]int {
+// first line, and it ignores damage. For untouched, see laterUndo.
+func undoneHosts(path, id string, previews bool) (hosts map[record.UndoState]int, untouched int) {
 	r, err := record.Open(path)
 	if err != nil {
-		return nil
+		return nil, 0
 	}
 	defer r.Close() //nolint:errcheck // only read
-	hosts := map[record.UndoState]int{}
+	hosts = map[record.UndoState]int{}
 	for line, err := r.NextChange(); line != nil && err == nil; line, err = r.NextChange() {
 		switch l := line.(type) {
 		case *record.Run:
 			if l.Command != undoCommand {
-				return nil
+				return nil, 0
 			}
 		case *record.Hosts:
 			if l.Check && !previews {
-				return nil
+				return nil, 0
 			}
 		case *record.Undone:
 			if l.Run != id {
-				return nil
+				return nil, 0
 			}
 			hosts[l.State]++
+			if summary.ReversedNothing(l) {
+				untouched++
+			}
 		}
 	}
-	return hosts
+	return hosts, untouched
 }
 
 // printUndone writes the results of an undo: hosts with the same result together.
