@@ -35,6 +35,29 @@ func (c *Client) Agent(ctx context.Context, args ...string) (Output, error) {
 	return c.agent(ctx, "report", nil, args...)
 }
 
+// AgentHomes lists the homes of the login's agents that can be run, starting with that of Agent.
+// A login has several if a directory was unusable for a time.
+func (c *Client) AgentHomes(ctx context.Context) (homes []string, _ error) {
+	out, err := c.script(ctx, probeWithin, agentLine("list", ":", nil), nil)
+	if err != nil {
+		return nil, err
+	}
+	if !bytes.Contains(out.Stdout, []byte("VOLANT-NO-AGENT")) { // the script's last line
+		return nil, hostError(KindNoise, nil, "The agents on this host could not be listed: %s", printed(out))
+	}
+	for line := range strings.Lines(string(out.Stdout)) {
+		if home, ok := strings.CutPrefix(line, "VOLANT-HOME "); ok {
+			homes = append(homes, strings.TrimSuffix(home, "\n"))
+		}
+	}
+	return homes, nil
+}
+
+// AgentIn is Agent for one of AgentHomes.
+func (c *Client) AgentIn(ctx context.Context, home string, args ...string) (Output, error) {
+	return c.runAgentScript(ctx, "VOLANT_AGENT_HOME="+shlex.Quote(home)+"; "+AgentLine(args...), nil)
+}
+
 // AgentBecoming is Agent for a command with the flag --credential, which may become the user of
 // become. That may be nil.
 func (c *Client) AgentBecoming(ctx context.Context, become *wire.Become, args ...string) (Output, error) {
@@ -49,14 +72,14 @@ func (c *Client) AgentBecoming(ctx context.Context, become *wire.Become, args ..
 }
 
 // AgentLine is the shell code with which Agent runs the program. Its output follows the line VOLANT-AGENT.
-func AgentLine(args ...string) string { return agentLine("report", args) }
+func AgentLine(args ...string) string { return agentLine("run", "report", args) }
 
-func agentLine(onBlocked string, args []string) string {
+func agentLine(onUsable, onBlocked string, args []string) string {
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = shlex.Quote(a)
 	}
-	return strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
+	return strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_USABLE", onUsable, "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
 }
 
 // enrolInstalled is EnsureAgent with the program that is installed; ErrNoAgent when there is none.
@@ -141,10 +164,15 @@ func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 
 // agent runs agent.sh. onBlocked is one of its functions; input is for standard input.
 func (c *Client) agent(ctx context.Context, onBlocked string, input []byte, args ...string) (Output, error) {
-	script := agentLine(onBlocked, args)
+	script := agentLine("run", onBlocked, args)
 	if input != nil && onBlocked == "remove" {
 		script = "export " + agenthome.CredentialFollows + "=1; " + script
 	}
+	return c.runAgentScript(ctx, script, input)
+}
+
+// runAgentScript returns the output of the program that agent.sh has run, or why it ran none.
+func (c *Client) runAgentScript(ctx context.Context, script string, input []byte) (Output, error) {
 	out, err := c.script(ctx, probeWithin, script, bytes.NewReader(input))
 	if err != nil {
 		return out, err

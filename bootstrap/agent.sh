@@ -3,12 +3,25 @@
 # whose program cannot be run is blocked. One that is still running is reported first, because
 # it keeps serving its controllers.
 #
-# Replaced before it is sent: ARGUMENTS by quoted words; ON_BLOCKED by report or remove.
+# Replaced before it is sent: ARGUMENTS by quoted words; ON_BLOCKED by report or remove;
+# ON_USABLE by run or list.
 #
 # shellcheck disable=SC2154,SC2317,SC2329,SC3067 # copy and agent_pid are set by shared functions
 u=$(id -u)
 r=
 [ "$u" = 0 ] && r=/var/lib/volant-agent
+
+# run replaces the script with the agent in d.
+run() {
+  echo
+  echo VOLANT-AGENT
+  exec "$d/bin/volant-agent" ARGUMENTS --home "$d"
+}
+
+# list prints the home d.
+list() {
+  printf '\nVOLANT-HOME %s\n' "$d"
+}
 
 # report prints why the agent in d is blocked, and ends the script.
 report() {
@@ -59,6 +72,8 @@ look() {
     why="its program $copy is not used because users other than root can replace it"
   elif [ ! -x "$d/bin/volant-agent" ]; then
     why="its program cannot be executed (check for a noexec mount)"
+  elif [ ! -s "$d/bin/volant-agent" ]; then
+    why="its program is empty"
   fi
 }
 
@@ -71,14 +86,10 @@ for d in "$@"; do
   look && [ -n "$why" ] && [ "$state" = running ] && ON_BLOCKED
 done
 for d in "$@"; do
-  look && [ -z "$why" ] && {
-    echo
-    echo VOLANT-AGENT
-    exec "$d/bin/volant-agent" ARGUMENTS --home "$d"
-  }
+  look && [ -z "$why" ] && ON_USABLE
 done
 for d in "$@"; do
-  look && ON_BLOCKED
+  look && [ -n "$why" ] && ON_BLOCKED
 done
 echo
 echo VOLANT-NO-AGENT

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"volant/internal/shellscript"
 )
 
 // TestOnlyNamedHomeIsUsed: a login with VOLANT_AGENT_HOME must not find, and then uninstall, the
@@ -22,7 +20,7 @@ func TestOnlyNamedHomeIsUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for named, want := range map[string]string{installed: "VOLANT-AGENT", t.TempDir(): "VOLANT-NO-AGENT"} {
-		cmd := exec.Command("sh", "-c", shellscript.Line(agentScript))
+		cmd := exec.Command("sh", "-c", AgentLine("status"))
 		cmd.Env = append(os.Environ(), "HOME="+home, "VOLANT_AGENT_HOME="+named)
 		if out, err := cmd.CombinedOutput(); err != nil || strings.TrimSpace(string(out)) != want {
 			t.Errorf("%s: %q, %v; want %s", named, out, err, want)

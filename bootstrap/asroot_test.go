@@ -69,6 +69,17 @@ func TestBlockedAgentIsReportedAndRemoved(t *testing.T) {
 	}
 }
 
+// A power failure can leave an empty file, which a shell runs successfully.
+func TestEmptyProgramIsBlocked(t *testing.T) {
+	c, dir := shellHost(t, map[string]string{"home/bin/volant-agent": ""})
+	if err := os.Truncate(dir+"/home/bin/volant-agent", 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Agent(t.Context(), "status"); !errors.Is(err, ErrBlocked) {
+		t.Errorf("got %v, want ErrBlocked", err)
+	}
+}
+
 func TestBecomePasswordFailureIsNotLasting(t *testing.T) {
 	c, _ := shellHost(t, map[string]string{"sudo": `while [ $# -gt 0 ] && [ "$1" != -p ]; do shift; done
 [ $# -gt 0 ] || { echo "sudo: a password is required"; exit 1; }
