@@ -84,6 +84,11 @@ func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState
 	if err != nil {
 		return err
 	}
+	return s.parse(out)
+}
+
+// parse replaces the state with the output of volant-agent status --json.
+func (s *agentState) parse(out bootstrap.Output) error {
 	if crashed := out.Code != 0 && len(out.Stdout)+len(out.Stderr) == 0; crashed {
 		return fmt.Errorf("%w, and may be damaged; run `volant agent upgrade` to replace it", bootstrap.ErrBlocked)
 	}

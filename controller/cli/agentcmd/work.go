@@ -82,7 +82,7 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		s.noteFallback(chosen.Cause, chosen.To == fleet.ToAgentless)
 	}
 	s.noteResponse(ctx, c)
-	return nil
+	return s.noteOtherHomes(ctx, c)
 }
 
 func (w *agentWork) enrolment(t fleet.Target, key ed25519.PrivateKey) enrol.Request {
