@@ -22,6 +22,17 @@ func (c *conn) lost() error {
 	return errFlapping
 }
 
+// ReplacedError is ErrLost where the agent did not stop: it refused the connection that carried
+// the sub-task, and the next connection reached another agent.
+type ReplacedError struct{ Refusal error }
+
+func (e *ReplacedError) Error() string {
+	return "Another agent took over on this host, so the task may or may not have run. Before that, " + e.Refusal.Error()
+}
+
+// Unwrap returns ErrLost.
+func (*ReplacedError) Unwrap() error { return ErrLost }
+
 // stableAfter is how long a connection lasts that counts as none that flaps.
 const stableAfter = time.Second
 

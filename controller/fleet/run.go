@@ -28,6 +28,7 @@ type exchange struct {
 	l     *hostLink
 	r     *Request
 	sent  *wire.Hello // from the agent that it was last sent to; nil: not sent yet
+	over  *conn       // on which it was sent; nil if an earlier run sent it
 	ans   Answer
 	due   *wait  // watches whether the agent answers in time
 	paced func() // lets another request go; see conn.pace
@@ -301,7 +302,7 @@ func (x *exchange) onSlot(ctx context.Context, c *conn, s *slot) (body []byte, a
 	}()
 	x.r.SentTo = c.hello
 	if !asking {
-		x.sent = c.hello
+		x.sent, x.over = c.hello, c
 		x.ans.Collected = false
 		if x.r.Sending != nil {
 			x.r.Sending(c.hello, c.quic.Peer() == nil || c.hello.Transient)
@@ -359,6 +360,9 @@ func (x *exchange) state(c *conn, s *slot) (again bool, err error) {
 		if x.sent.BootID == c.hello.BootID && x.sent.JournalID == c.hello.JournalID {
 			x.sent = nil
 			return true, x.restart()
+		}
+		if x.over != nil && !errors.Is(x.over.lost(), errFlapping) {
+			return false, &ReplacedError{Refusal: x.over.lost()}
 		}
 	}
 	return false, ErrLost

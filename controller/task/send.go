@@ -147,6 +147,8 @@ func (h *managedHost) sendError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.As(err, new(*fleet.ReplacedError)):
+		return lostError{err}
 	case errors.Is(err, fleet.ErrLost):
 		return actions.ErrLost
 	case errors.As(err, &gone):
@@ -212,3 +214,8 @@ func (h *managedHost) connect(ctx context.Context) error {
 	}
 	return nil
 }
+
+// lostError is actions.ErrLost with a more precise message.
+type lostError struct{ error }
+
+func (lostError) Unwrap() error { return actions.ErrLost }
