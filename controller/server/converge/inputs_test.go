@@ -245,6 +245,13 @@ func TestHostIsVisibleOnceItHasConvergedAndWhileItServes(t *testing.T) {
 	rebuilt := model.Convergence{State: model.ConvergencePending, New: true, Replaced: true}
 	rejected := withRow(model.Convergence{State: model.ConvergencePending})
 	rejected.Rejected = map[string]bool{"h": true}
+	former := withRow(model.Convergence{State: model.ConvergenceRunning})
+	former.Former = map[string]bool{"h": true}
+	spare := func(listed time.Time) Other {
+		job := withRow(model.Convergence{State: model.ConvergencePending, New: true, Unselected: true})
+		job.Listing = &Listing{Valid: listed}
+		return job
+	}
 
 	for name, c := range map[string]struct {
 		job          Other
@@ -259,6 +266,10 @@ func TestHostIsVisibleOnceItHasConvergedAndWhileItServes(t *testing.T) {
 		"served, but was rebuilt":           {job: withRow(rebuilt), listed: true},
 		"on a rejected revision":            {job: rejected},
 		"serves a rejected revision":        {job: rejected, listed: true, want: true},
+		"missed a release in another group": {job: former},
+		"serves, and was left out":          {job: former, listed: true, want: true},
+		"unselected in its earlier groups":  {job: spare(now.Add(-time.Second))},
+		"unselected in its present groups":  {job: spare(now), want: true},
 		"has left":                          {listed: true, left: true},
 		"not yet listed by a job":           {job: Other{Released: true, Listing: &Listing{Valid: now.Add(-time.Second)}}},
 		"not selected by a later listing":   {job: Other{Released: true, Listing: &Listing{Valid: now}}, want: true},

@@ -20,6 +20,8 @@ type Other struct {
 	Released, Unlisted bool
 	// Rejected has the hosts that are on a rejected revision.
 	Rejected map[string]bool
+	// Former is as in revision.History.
+	Former map[string]bool
 	// After are the jobs that it comes after, as PROJECT/JOB.
 	After []string
 	// UnreleasedSecrets are those that it will follow once it has a release. Its hosts may have

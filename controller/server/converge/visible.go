@@ -52,7 +52,7 @@ func (v Visibility) Hosts() (hosts model.VisibleHosts, relist []string) {
 			row, known := job.State[host]
 			switch {
 			case known && row.State != model.ConvergenceDeparted:
-				waits = waits || awaitsFirstRun(row) || job.Rejected[host]
+				waits = waits || awaitsFirstRun(row) || job.Rejected[host] || v.rejoins(job, host)
 				replaced = replaced || (awaitsFirstRun(row) && row.Replaced)
 			case job.Unlisted: // it may select any host like those that it has
 				waits = waits || kinds[name][v.kindOf(host)]
@@ -73,6 +73,15 @@ func (v Visibility) Hosts() (hosts model.VisibleHosts, relist []string) {
 		}
 	}
 	return hosts, relist
+}
+
+// rejoins reports whether a job has yet to reach a host that its plays did not select for a time.
+func (v Visibility) rejoins(job Other, host string) bool {
+	row := job.State[host]
+	if row.Unselected { // the row may be older than the host's groups
+		return !job.Unlisted && !v.hasSeen(job, host)
+	}
+	return job.Former[host] && !row.HasRelease()
 }
 
 // hasSeen reports whether a job would have a host by now if its plays selected it.

@@ -17,6 +17,7 @@ import (
 // otherOf returns what the decisions of other jobs need to know about a converging job.
 func otherOf(project string, j *jobs.Job, state converge.State, history revision.History, s survey) converge.Other {
 	o := converge.Other{State: state, Listing: s.listing, Released: history.Released != nil, Unlisted: s.wait != "", Rejected: map[string]bool{}}
+	o.Former = history.Former
 	for host := range history.Hosts {
 		if history.RunsRejected(host) {
 			o.Rejected[host] = true
