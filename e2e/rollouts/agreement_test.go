@@ -78,6 +78,16 @@ type webState struct {
 	release, token string
 	// serving has what hosts serve other than the release and the token. They must not be in sync.
 	serving map[string]string
+	// unverified says that the server cannot know the revision of any host, as after a restore.
+	unverified bool
+}
+
+// onRelease returns the hosts that the released revision should list.
+func (w webState) onRelease() []string {
+	if w.unverified {
+		return nil
+	}
+	return w.hosts
 }
 
 // pending returns the hosts that should show Pending changes.
@@ -173,11 +183,11 @@ func (f *fleet) compareRevisions(want webState) string {
 	f.call("jobs/infra/web/revisions", "", &revisions)
 	got := map[string][]string{}
 	for _, r := range revisions.Items {
-		if len(r.Hosts) > 0 {
+		if len(r.Hosts) > 0 || r.Status == "released" {
 			got[r.Status+" "+f.versions[r.Content.Commit]] = r.Hosts
 		}
 	}
-	return difference("the hosts of the revisions", map[string][]string{"released " + want.release: want.hosts}, got)
+	return difference("the hosts of the revisions", map[string][]string{"released " + want.release: want.onRelease()}, got)
 }
 
 var (
@@ -227,6 +237,10 @@ func (f *fleet) compareMetrics(want webState) string {
 	got := submatches(fleetMetric, metrics)
 	delete(got, `convergence_hosts{state="departed"}`)
 
+	series := []any{want.release, len(want.hosts)}
+	if want.unverified {
+		series = nil
+	}
 	released := regexp.MustCompile(`(?m)^volant_server_job_revision_hosts\{commit="(\w+)",job="infra/web".*status="released".* (\d+)$`)
 	var onRelease []string
 	for prefix, hosts := range submatches(released, metrics) {
@@ -238,6 +252,6 @@ func (f *fleet) compareMetrics(want webState) string {
 	}
 	return cmp.Or(
 		difference("the metrics", expected, got),
-		difference("the metric of the release", []any{want.release, len(want.hosts)}, onRelease),
+		difference("the metric of the release", series, onRelease),
 	)
 }

@@ -178,7 +178,7 @@ func (f *fleet) restoreBackup() {
 	// A check cannot show what the tasks that it skips have done since the backup.
 	f.awaitText("/api/v2/convergence?job=infra/lb", "The check has skipped commands")
 	f.run("lb")
-	f.expect(webState{hosts: hosts[1:], release: "v2", token: "second", serving: map[string]string{"h2": "v5 second", "h3": "v5 second"}})
+	f.expect(webState{hosts: hosts[1:], release: "v2", token: "second", serving: map[string]string{"h2": "v5 second", "h3": "v5 second"}, unverified: true})
 	f.awaitText("/api/v2/convergence?job=infra/web", "Confirm the job's release")
 
 	for _, job := range []string{"base", "web"} { // the run of lb has confirmed it

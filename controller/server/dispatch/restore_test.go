@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/server/backup"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
@@ -154,5 +155,17 @@ func TestRollbackAfterARestoreNeedsANamedRevision(t *testing.T) {
 		if q := r.rollBack(backedUp); q.Content.Commit != backedUp {
 			t.Errorf("expected the commit %s, got %s", backedUp, q.Content.Commit)
 		}
+	})
+}
+
+func TestNoRevisionListsAHostThatIsUnverifiedAfterARestore(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		r.release("1")
+		r.expectShown("released [web1 web2] []")
+
+		row := model.Convergence{Project: "infra", Job: "site", Host: "web1", State: model.ConvergencePending, Cause: runindex.CauseRestored + "."}
+		must(t, r.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.SaveConvergence(t.Context(), row) }))
+		r.expectShown("released [web2] []")
 	})
 }

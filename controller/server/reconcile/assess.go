@@ -18,7 +18,7 @@ import (
 
 // The causes other than changed inputs.
 const (
-	causeRestored   = "The server was restored from a backup, so the host may have another revision"
+	causeRestored   = runindex.CauseRestored
 	causeAgentLost  = "The resident agent is missing or was reinstalled, so the host may be another machine"
 	causeReturned   = "The host was out of the inventory, so it may be another machine"
 	causeIncomplete = "The host may have a part of another revision, whose run or undo is incomplete"

@@ -18,6 +18,9 @@ const (
 	CauseUndoing      = "An undo is in progress on the host"
 )
 
+// CauseRestored is the cause of a host whose revision nothing has verified since a restore.
+const CauseRestored = "The server was restored from a backup, so the host may have another revision"
+
 // CauseOfHandler ends the cause of changes that only handlers read. It is no evidence that a run
 // succeeds, so a user must confirm that the host has them.
 const CauseOfHandler = ", and a handler or task that reads it has not succeeded since. Apply it by hand, acknowledge this finding, and run the job"

@@ -103,8 +103,8 @@ func sameEvent(a, b revision.Event) bool {
 	return a.Request == b.Request && sameVerdict && a.Rollout == b.Rollout && a.Open == b.Open && sameHosts
 }
 
-// PresentRevisions is Revisions for display: no revision lists a host that has departed, and a
-// rejected one also lists the hosts that may still have a part of it.
+// PresentRevisions is Revisions for display: no revision lists a host that has departed or is
+// unverified after a restore, and a rejected one also lists the hosts that may have a part of it.
 func (h *History) PresentRevisions(ctx context.Context, project, job string) (revision.History, error) {
 	history, err := h.Revisions(ctx, project, job)
 	if err != nil || len(history.Hosts) == 0 {
@@ -115,9 +115,9 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 	if err == nil {
 		rows, err = h.withUnselected(ctx, rows, project, job, "")
 	}
-	departed := map[string]bool{}
+	omitted := map[string]bool{}
 	for _, c := range rows {
-		departed[c.Host] = c.State == model.ConvergenceDeparted
+		omitted[c.Host] = c.State == model.ConvergenceDeparted || c.Cause == CauseRestored+"."
 	}
 	for host := range history.Earlier {
 		for _, r := range history.EarlierRejected(host) {
@@ -126,10 +126,10 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 		}
 	}
 
-	hasDeparted := func(host string) bool { return departed[host] }
+	isOmitted := func(host string) bool { return omitted[host] }
 	for _, r := range history.Revisions {
-		r.Hosts = slices.DeleteFunc(r.Hosts, hasDeparted)
-		r.Incomplete = slices.DeleteFunc(r.Incomplete, hasDeparted)
+		r.Hosts = slices.DeleteFunc(r.Hosts, isOmitted)
+		r.Incomplete = slices.DeleteFunc(r.Incomplete, isOmitted)
 		slices.Sort(r.Hosts)
 		slices.Sort(r.Incomplete)
 	}
