@@ -33,6 +33,11 @@ type Visibility struct {
 	Jobs map[string]Other
 	// Left has the hosts that have announced their departure.
 	Left map[string]time.Time
+	// Missing has the ephemeral hosts that have not connected since a restore, which may have lost
+	// their departures.
+	Missing map[string]bool
+	// Settled has the hosts that have been connected for as long as any agent takes to reconnect.
+	Settled []string
 	// Listed reports whether a host of the job was already given a host as a member of a group.
 	Listed func(host string) bool
 }
@@ -46,8 +51,17 @@ func (v Visibility) Hosts() (hosts model.VisibleHosts, relist []string) {
 		}
 	}
 
+	// While no host of a kind connects, the relay may be what is missing.
+	reachable := map[string]bool{}
+	for _, host := range v.Settled {
+		if v.Listing.Inventory.Has(host) {
+			reachable[v.kindOf(host)] = true
+		}
+	}
+
 	for _, host := range v.Listing.Inventory.Hosts() {
-		var waits, replaced bool
+		waits := v.Missing[host]
+		var replaced bool
 		for name, job := range v.Jobs {
 			row, known := job.State[host]
 			switch {
@@ -66,7 +80,8 @@ func (v Visibility) Hosts() (hosts model.VisibleHosts, relist []string) {
 
 		// A host that serves stays, even if a job that was added later has yet to reach it.
 		_, left := v.Left[host]
-		if left || replaced || (waits && !v.Listed(host)) {
+		gone := v.Missing[host] && reachable[v.kindOf(host)]
+		if left || gone || replaced || (waits && !v.Listed(host)) {
 			hosts.Waiting = append(hosts.Waiting, host)
 		} else {
 			hosts.Ready = append(hosts.Ready, host)

@@ -272,10 +272,13 @@ func (e *evidence) waitAfterRestore(host string) string {
 	applied := e.snapshotOf(e.history.Hosts[host].Run)
 	readsGroups := applied != nil && len(applied.GroupsOf(host)) > 0
 	usesEnrolled := e.rows[host].Enrolled || slices.Contains(runspec.Values(e.job.Inventory), jobs.Enrolled)
-	if e.restore.Confirmed && readsGroups && usesEnrolled {
-		return waitRestoredGroups
+	if !e.restore.Confirmed || !readsGroups || !usesEnrolled {
+		return ""
 	}
-	return ""
+	if len(e.absent) > 0 {
+		return waitRestoredGroups + " First remove the hosts that have left. These have not connected since the restore: " + model.HostList(e.absent) + "."
+	}
+	return waitRestoredGroups
 }
 
 // assessInputs compares what a host has got with the present inputs.

@@ -203,6 +203,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	f.Busy = rc.busyHosts(e.project, e.job, open)
 	f.Rollout = runningRollout(e.project, e.job.Name, open)
 
+	e.absent = absentSince(e.restore, *f)
 	hidden, err := rc.updateVisible(ctx, e, *f, s)
 	if err != nil {
 		return s, err

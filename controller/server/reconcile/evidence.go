@@ -27,6 +27,7 @@ type evidence struct {
 	results   map[string]store.HostResult
 	sets      map[string]store.RunInputSet // by run
 	restore   model.Restore
+	absent    []string // see absentSince; nil unless it converges
 	agentLost map[string]time.Time
 	unchecked map[string]runindex.Cause    // by host; see watchProblems
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures

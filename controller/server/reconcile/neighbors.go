@@ -162,6 +162,7 @@ func sameHosts(a, b *model.VisibleHosts) bool {
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.
 func (rc *Service) visibleHosts(e *evidence, f converge.Facts, parsed *inputs.Inventory) model.VisibleHosts {
 	v := converge.Visibility{Listing: f.Listing, Jobs: map[string]converge.Other{}, Left: f.Left, Listed: e.lister(parsed)}
+	v.Missing, v.Settled = missingAndSettled(e.absent, f)
 	for name, other := range f.Others {
 		if strings.HasPrefix(name, f.Project+"/") {
 			v.Jobs[name] = other
