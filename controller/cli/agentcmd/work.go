@@ -81,8 +81,9 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
 		s.noteFallback(chosen.Cause, chosen.To == fleet.ToAgentless)
 	}
-	s.noteResponse(ctx, c)
-	return s.noteOtherHomes(ctx, c)
+	err = s.noteOtherHomes(ctx, c)
+	s.noteResponse(ctx, c) // last, because it closes the connection
+	return err
 }
 
 func (w *agentWork) enrolment(t fleet.Target, key ed25519.PrivateKey) enrol.Request {
