@@ -128,3 +128,32 @@ func TestKeys(t *testing.T) {
 		sshd("start")
 	})
 }
+
+// A run installs a second agent while the home of the first is read-only.
+func TestRevokeReachesEveryAgentOfALogin(t *testing.T) {
+	const play = "- {hosts: all, gather_facts: false, tasks: [command: id]}"
+	l := harness.ParallelHost(t)
+	out, code := l.Playbook(play)
+	l.Want(out, code, 0)
+	hostOutput(t, l, "mount --bind /home /home && mount -o remount,bind,ro /home")
+	out, code = newOperator(l, "other").Playbook(play)
+	l.Want(out, code, 0)
+	hostOutput(t, l, "mount -o remount,bind,rw /home")
+
+	authorized := func() int {
+		const list = `for home in /home/deploy/.local/share/volant-agent* /var/tmp/volant-agent-*; do
+			runuser -u deploy -- $home/bin/volant-agent keys --home $home || exit; done`
+		return strings.Count(hostOutput(t, l, list), "serves ")
+	}
+	if got := authorized(); got != 2 {
+		t.Fatalf("expected two agents with a controller, got %d", got)
+	}
+	out, code = volantAgent(l, "status")
+	l.Want(out, code, 0, "another agent is")
+
+	out, code = volantAgent(l, "keys", "--revoke", "all")
+	l.Want(out, code, 0)
+	if got := authorized(); got != 0 {
+		t.Errorf("expected no agent with a controller, got %d", got)
+	}
+}
