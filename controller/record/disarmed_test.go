@@ -15,10 +15,12 @@ func TestHostsThatWereDisarmedLaterDoNotRevert(t *testing.T) {
 	for _, host := range []string{"a", "b", "c"} {
 		b.reversal(&Lockout{Run: id, Host: host, State: LockoutArmed})
 	}
-	for _, host := range []string{"c", "a"} {
-		if err := d.NoteDisarmed(id, []string{host}); err != nil {
-			t.Fatal(err)
-		}
+	const format1 = `["c"]`
+	if err := os.WriteFile(d.Path(id)+".disarmed", []byte(format1), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := d.NoteDisarmed(id, []string{"a"}); err != nil {
+		t.Fatal(err)
 	}
 	if got := b.Report().Lockouts(); len(got) != 1 || got[0].Host != "b" {
 		t.Errorf("expected only b to revert, got %+v", got)

@@ -1,9 +1,13 @@
 package undo
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
+
+	"volant/controller/record"
 )
 
 const wrongUsers = "- copy: {dest: /etc/ssh/sshd_config.d/users.conf, content: \"AllowUsers admin\\n\"}\n- service: {name: ssh, state: reloaded}\n"
@@ -124,6 +128,12 @@ func disarmKeepsUndoData(g *guarded) {
 	wantVolant(g.Lab, disarm+run, 0, "disarmed")
 	g.wantKept("", 0, 0)
 
+	wantVolant(g.Lab, "undo "+run+"-revert", 1, "no host has reverted")
+
+	// Without the note, as after a disarm from another controller, only the host knows.
+	if err := os.Remove(record.Dir(filepath.Join(g.Home, "state", "records")).Path(run) + ".disarmed"); err != nil {
+		g.T.Fatal(err)
+	}
 	wantVolant(g.Lab, "undo "+run+"-revert", 2, "not undoable")
 	wantVolant(g.Lab, "undo "+run, 2, "partly undone")
 	g.sh("test ! -e /etc/marker")
