@@ -35,8 +35,9 @@ func TestUpdatesAreSelectedByPatternAndArchitecture(t *testing.T) {
 	for part, want := range map[string]bool{
 		"": true, "ssl": true, "lib*": true, "libssl3:amd64": true, "libssl3.amd64": true,
 		"libssl3:i386": false, "amd64": false, "tool*": false, "[": false,
+		"LibSSL": true, "libssl3-3.5": true, "libssl3-3.4": false, "libssl3-": false, "3.5": false,
 	} {
-		if got := selectsUpdate(part, updates.Update{Name: "libssl3", Arch: "amd64"}); got != want {
+		if got := selectsUpdate(part, updates.Update{Name: "libssl3", Arch: "amd64", Available: "1:3.5.1-1"}); got != want {
 			t.Errorf("%q: expected %t, got %t", part, want, got)
 		}
 	}

@@ -136,16 +136,25 @@ func (q *patchQuery) services(found updates.Services, part string) (termResult, 
 	return termResult{plural.Count(len(names), "outdated service") + matching(part) + ": " + someNames(names), true}, nil
 }
 
-// nameContains reports whether a name contains a part, which may have wildcards.
+// nameContains reports whether a name contains a part, which may have wildcards. It ignores case,
+// as questions about installed packages do.
 func nameContains(name, part string) bool {
+	name, part = strings.ToLower(name), strings.ToLower(part)
 	matches, _ := path.Match("*"+part+"*", name) // an invalid pattern is only text
 	return matches || strings.Contains(name, part)
 }
 
-// selectsUpdate is nameContains for an update. part may end with its architecture.
+// selectsUpdate is nameContains for an update. part may end with its architecture, or be the
+// name and the start of the new version, such as openssl-3.5.
 func selectsUpdate(part string, u updates.Update) bool {
 	if i := strings.LastIndexAny(part, ".:"); i > 0 && part[i+1:] == u.Arch {
 		part = part[:i]
+	}
+
+	version := u.Available[strings.Index(u.Available, ":")+1:] // without the epoch
+	wanted, hasName := strings.CutPrefix(strings.ToLower(part), strings.ToLower(u.Name)+"-")
+	if hasName && wanted != "" && strings.HasPrefix(strings.ToLower(version), wanted) {
+		return true
 	}
 	return nameContains(u.Name, part) || nameContains(u.Replaces, part)
 }
