@@ -80,7 +80,7 @@
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
-        # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if no other unit starts it.
+        # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if a boot would not start it.
         # Prints "worker UNIT" if systemd restarts it, and its exits of the last day were successful.
         # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
         [ -d /run/systemd/system ] || exit 0
@@ -105,7 +105,7 @@
           } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
-        services=$(systemctl show -p Id,ActiveState,SubState,NRestarts,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
+        services=$(systemctl show -p Id,ActiveState,SubState,NRestarts,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,FragmentPath,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
         printf '%s\n' "$services" | awk -v RS= -F '\n' '{
           split("", unit)
           for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
@@ -118,8 +118,16 @@
           if (!running || job || on_demand || session) next
           print "running", unit["Id"]
           wanted = (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) != ""
-          if (unit["UnitFileState"] ~ /^(disabled|generated|linked)$/ && !wanted) print "disabled", unit["Id"]
+          disabled = unit["UnitFileState"] ~ /^(disabled|generated|linked|linked-runtime)$/
+          static = unit["UnitFileState"] ~ /^(static|indirect)$/
+          packaged = unit["FragmentPath"] ~ "^(/usr)?/lib/"  # programs start these, as with rpc-statd
+          if (!wanted && (disabled || (static && !packaged))) print "disabled", unit["Id"]
+          if (unit["UnitFileState"] == "enabled-runtime") print "runtime", unit["Id"]
         }' | sort | while read -r label unit; do
+          if [ "$label" = runtime ]; then  # generators have other directories, and run at each boot
+            find /run/systemd/system -path '*.target.*/*' -printf '%f\n' | grep -qxF -- "$unit" || continue
+            label=disabled
+          fi
           if [ "$label" = worker ]; then
             exits=$(journalctl -qb --since=-1d -o cat _PID=1 UNIT="$unit" | grep -E ': (Failed with result|Deactivated successfully|Succeeded)')
             case $exits in '' | *': Failed'*) continue ;; esac
@@ -566,6 +574,30 @@
             sub(/^(WorkingDirectory|Program)=\//, "/") { paths = paths $0 "\n" }
             END { if (!has_own_mounts) printf "%s", paths }'
         }
+        removed_libraries() (  # that unchanged code still names; ldd could run untrusted code as root
+          group=$(systemctl show -p ControlGroup --value -- "$unit")
+          [ -n "$group" ] || exit
+          if [ "$(systemctl show -p KillMode --value -- "$unit")" = process ]; then  # the others are jobs, as with cron
+            pids=$(systemctl show -p MainPID --value -- "$unit")
+          else
+            pids=$(cat "/sys/fs/cgroup$group/cgroup.procs" "/sys/fs/cgroup/systemd$group/cgroup.procs" 2>/dev/null)
+          fi
+          for pid in $pids; do
+            code=$(sed -nE 's,^[^ ]+ ..x. [^/]*/,,p' "/proc/$pid/maps")
+            cd "/proc/$pid/root" || continue
+            printf '%s\n' "$code" | sed -nE 's,^((usr|opt|lib[0-9]*)/.*) \(deleted\)$,\1,p' | while read -r library; do
+              # libx.so.1.2 may be required as libx.so.1 or libx.so.
+              while [ ! -e "$library" ] && [ ! -L "$library" ]; do
+                name=${library##*/}
+                case $name in *.so | *.so.*) ;; *) break ;; esac
+                if ldconfig -p | awk '{ print $1 }' | grep -qxF -- "$name"; then break; fi  # it has moved
+                users=$(printf '%s\n' "$code" | xargs -rd '\n' grep -D skip -lszxF -- "$name")
+                if [ -n "$users" ]; then echo "/$library"; break; fi
+                library=${library%.*}
+              done
+            done
+          done 2>/dev/null
+        )
         doubtful_mounts() {  # the local ones that a boot requires, if they are not mounted or their source is gone
           findmnt --fstab -rn -o SOURCE,TARGET,FSTYPE,OPTIONS | while read -r source target type flags; do
             source=$(env printf %b "$source") target=$(env printf %b "$target")
@@ -589,6 +621,8 @@
           required_paths | while read -r path; do
             if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi
           done || exit
+          library=$(removed_libraries | head -n 1)
+          if [ -n "$library" ]; then refuse "would not start without $library"; fi
         done
         for unit in $(systemctl show -p Id --value $SERVERS); do
           [ "$REBOOTS" = yes ] || printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue

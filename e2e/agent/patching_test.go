@@ -115,10 +115,29 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.MustExec("h1", "sed -i '$s/defaults/nofail/' /etc/fstab")
 	h.MustExec("h1", `set -e; printf '#!/bin/sh\n[ $1 = start ] || exec kill $(cat /run/sysv.pid)\nsleep infinity & echo $! >/run/sysv.pid\n' >/etc/init.d/sysv
 		chmod +x /etc/init.d/sysv; systemctl daemon-reload; systemctl start sysv`)
-	h.patch(2, "not enabled: php-fpm.service, sysv.service.")
-	h.MustExec("h1", "rm /run/reboot-required && systemctl stop sysv")
+	h.MustExec("h1", `set -e; cd /etc/systemd/system
+		printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n' >runtime.service
+		printf '#!/bin/sh\nsleep infinity &\n' >/etc/rc.local; chmod +x /etc/rc.local # a generator enables it
+		systemctl enable --runtime --now runtime; systemctl start rc-local`)
+	h.patch(2, "not enabled: daemon.service, php-fpm.service, runtime.service, sysv.service.")
+	h.MustExec("h1", "rm /run/reboot-required && systemctl stop sysv runtime rc-local")
+	h.wantRemovedLibraryToPreventRestart()
 	h.patch(0, "item=ssh.service")
 	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm")
+}
+
+// wantRemovedLibraryToPreventRestart removes the library of a running service. It then installs a
+// compatible version under another file name, with which the service may restart.
+func (h patchedHost) wantRemovedLibraryToPreventRestart() {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; mkdir /opt/fem; cd /opt/fem
+		sed s/libtinfo.so/libsolve.so/ /bin/bash >solver; chmod +x solver
+		cp /usr/lib/*/libtinfo.so.6 libsolve.so.6.1; ln -s libsolve.so.6.1 libsolve.so.6
+		printf '[Service]\nEnvironment=LD_LIBRARY_PATH=/opt/fem\nExecStart=/opt/fem/solver -c "touch /run/solving; sleep infinity; :"\n' >/etc/systemd/system/solver.service
+		systemctl start solver; until [ -e /run/solving ]; do sleep 0.1; done
+		cp libsolve.so.6.1 libsolve.so.6.2; rm libsolve.so.6.1 libsolve.so.6`)
+	h.patch(2, "solver.service would not start without /opt/fem/libsolve.so.6.")
+	h.MustExec("h1", "systemctl is-active solver && ln -s libsolve.so.6.2 /opt/fem/libsolve.so.6")
 }
 
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
