@@ -55,20 +55,24 @@ func (c *Client) AgentHomes(ctx context.Context) (homes []string, _ error) {
 
 // AgentIn is Agent for one of AgentHomes.
 func (c *Client) AgentIn(ctx context.Context, home string, args ...string) (Output, error) {
-	return c.runAgentScript(ctx, "VOLANT_AGENT_HOME="+shlex.Quote(home)+"; "+AgentLine(args...), nil)
+	return c.runAgentScript(ctx, agentLineIn(home, args), nil)
 }
 
-// AgentBecoming is Agent for a command with the flag --credential, which may become the user of
+func agentLineIn(home string, args []string) string {
+	return "VOLANT_AGENT_HOME=" + shlex.Quote(home) + "; " + AgentLine(args...)
+}
+
+// AgentBecoming is AgentIn for a command with the flag --credential, which may become the user of
 // become. That may be nil.
-func (c *Client) AgentBecoming(ctx context.Context, become *wire.Become, args ...string) (Output, error) {
+func (c *Client) AgentBecoming(ctx context.Context, home string, become *wire.Become, args ...string) (Output, error) {
 	if become == nil {
-		return c.Agent(ctx, args...)
+		return c.AgentIn(ctx, home, args...)
 	}
 	input, err := json.Marshal(agenthome.Credential{Method: become.Method, User: become.User, Password: become.Password}) //nolint:gosec // for standard input only
 	if err != nil {
 		return Output{}, fmt.Errorf("encoding the become password: %w", err)
 	}
-	return c.agent(ctx, "report", input, append(args, "--credential")...)
+	return c.runAgentScript(ctx, agentLineIn(home, append(args, "--credential")), input)
 }
 
 // AgentLine is the shell code with which Agent runs the program. Its output follows the line VOLANT-AGENT.

@@ -130,8 +130,8 @@ func TestKeys(t *testing.T) {
 }
 
 // A run installs a second agent while the home of the first is read-only.
-func TestRevokeReachesEveryAgentOfALogin(t *testing.T) {
-	const play = "- {hosts: all, gather_facts: false, tasks: [command: id]}"
+func TestRemovalsReachEveryAgentOfALogin(t *testing.T) {
+	const play = "- {hosts: all, gather_facts: false, tasks: [copy: {dest: /var/tmp/note, content: '{{ now() }}'}]}"
 	l := harness.ParallelHost(t)
 	out, code := l.Playbook(play)
 	l.Want(out, code, 0)
@@ -150,6 +150,9 @@ func TestRevokeReachesEveryAgentOfALogin(t *testing.T) {
 	}
 	out, code = volantAgent(l, "status")
 	l.Want(out, code, 0, "another agent is")
+
+	out, code = volantAgent(l, "drop-undo", "all")
+	l.Want(out, code, 0, "2 runs")
 
 	out, code = volantAgent(l, "keys", "--revoke", "all")
 	l.Want(out, code, 0)

@@ -87,7 +87,7 @@ func (w *agentWork) undoArgs() []string {
 	return args
 }
 
-// undoOverSSH has the agent's program drop or release undo data.
+// undoOverSSH has each agent of the login drop or release undo data.
 func (w *agentWork) undoOverSSH(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
 	if s.State == "absent" {
 		return nil
@@ -96,11 +96,26 @@ func (w *agentWork) undoOverSSH(ctx context.Context, c *bootstrap.Client, t flee
 	if become != nil && become.Password == "" && !w.opt.Become { // the agent knows whom its tasks have become
 		become = nil
 	}
-	out, err := c.AgentBecoming(ctx, become, w.undoArgs()...)
-	if err != nil {
-		return err
+	others, othersErr := otherAgents(ctx, c)
+	var stores []agenthome.UndoStore
+	for _, agent := range append([]agentState{*s}, others...) {
+		out, err := c.AgentBecoming(ctx, agent.Home, become, w.undoArgs()...)
+		if err != nil {
+			return err
+		}
+		found, err := parseUndoStores(out.Stdout, string(out.Stderr))
+		if err != nil {
+			return err
+		}
+		for _, store := range found {
+			// Agents share the stores of the users that they become.
+			counted := slices.ContainsFunc(stores, func(other agenthome.UndoStore) bool { return other.Dir == store.Dir })
+			if !counted || store.Error != "" {
+				stores = append(stores, store)
+			}
+		}
 	}
-	return w.readUndoStores(s, out.Stdout, string(out.Stderr))
+	return errors.Join(w.reportUndoStores(s, stores), othersErr)
 }
 
 // undoThroughAgent is undoOverSSH for an outbound agent.
@@ -110,17 +125,25 @@ func (w *agentWork) undoThroughAgent(ctx context.Context, l fleet.Link, host str
 		return err
 	}
 	_, list, _ := strings.Cut(stdout, "VOLANT-AGENT")
-	return w.readUndoStores(s, []byte(list), stderr+stdout)
+	stores, err := parseUndoStores([]byte(list), stderr+stdout)
+	if err != nil {
+		return err
+	}
+	return w.reportUndoStores(s, stores)
 }
 
-func (w *agentWork) readUndoStores(s *agentState, list []byte, diagnostics string) error {
+func parseUndoStores(list []byte, diagnostics string) ([]agenthome.UndoStore, error) {
 	var stores []agenthome.UndoStore
 	if json.NewDecoder(bytes.NewReader(list)).Decode(&stores) != nil {
 		if strings.Contains(diagnostics, "unexpected argument "+dropUndo) {
-			return errors.New("the agent is too old for this command; run volant agent upgrade")
+			return nil, errors.New("the agent is too old for this command; run volant agent upgrade")
 		}
-		return fmt.Errorf("unexpected answer of the agent: %.300q", strings.TrimSpace(diagnostics))
+		return nil, fmt.Errorf("unexpected answer of the agent: %.300q", strings.TrimSpace(diagnostics))
 	}
+	return stores, nil
+}
+
+func (w *agentWork) reportUndoStores(s *agentState, stores []agenthome.UndoStore) error {
 	sum := agenthome.SumUndoStores(stores)
 	failure := sum.Error
 	sum.Error = ""
