@@ -3,6 +3,7 @@ package clientcmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -118,7 +119,7 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 	case "show":
 		return printResult(ctx, r, http.MethodGet, path, nil, r.showJob)
 	case "confirm":
-		return r.act(ctx, http.MethodPost, path+"/release/confirm", input{Reason: opt.Reason}, "The release of "+opt.Name+" is confirmed.")
+		return r.confirmRelease(ctx, opt.Name, path, opt.Reason)
 	case "convergence", "remediations":
 		return r.listAutomation(ctx, opt.Action, opt.Name, path)
 	}
@@ -128,6 +129,26 @@ func jobsMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	done := map[string]string{"pause": "paused", "resume": "resumed"}[opt.Action]
 	return r.act(ctx, http.MethodPost, path+part+"/"+opt.Action, input{Reason: opt.Reason}, fmt.Sprintf("%s: %s is %s.", opt.Name, name, done))
+}
+
+// confirmRelease confirms the release of a job, and names its revision.
+func (r *remote) confirmRelease(ctx context.Context, name, path, reason string) error {
+	items, _, err := r.List(ctx, path+"/revisions", url.Values{}, 0)
+	if err != nil {
+		return err
+	}
+
+	detail := "The job has no released revision."
+	for _, item := range items {
+		var v revision
+		if err := json.Unmarshal(item, &v); err != nil {
+			return fmt.Errorf("reading the revisions: %w", err)
+		}
+		if v.Status == "released" {
+			detail = "It is " + v.title()
+		}
+	}
+	return r.act(ctx, http.MethodPost, path+"/release/confirm", input{Reason: reason}, "The release of "+name+" is confirmed. "+detail)
 }
 
 // listAutomation prints the collection convergence or remediations of a job, or why it is empty.

@@ -125,8 +125,10 @@ func TestReviewEndsWithWhatElseTheApprovalAllows(t *testing.T) {
 }
 
 func TestJobsConfirmsARelease(t *testing.T) {
-	got := answer(t, nil, JobsCommand, "confirm", "shop/web", "--reason", "checked")
-	if want := "The release of shop/web is confirmed.\n"; got != want {
+	responses := map[string]string{"jobs/shop/web/revisions?limit=500": `{"items":[{"id":"r2","status":"rejected"},
+		{"id":"r1","status":"released","content":{"commit":"abc123"},"commit_subject":"Add TLS"}]}`}
+	got := answer(t, responses, JobsCommand, "confirm", "shop/web", "--reason", "checked")
+	if want := "The release of shop/web is confirmed. It is revision r1, commit abc123: Add TLS\n"; got != want {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 	if _, err := tryAnswer(t, nil, JobsCommand, "confirm", "web"); err == nil {

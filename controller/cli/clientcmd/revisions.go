@@ -51,6 +51,18 @@ func (v revision) description() string {
 	return strings.TrimSpace(v.Subject + " (" + strings.Join(values, ", ") + ")")
 }
 
+// title names a revision with its commit and its description, if it has those.
+func (v revision) title() string {
+	text := "revision " + v.ID
+	if v.Content.Commit != "" {
+		text += ", commit " + model.ShortCommit(v.Content.Commit)
+	}
+	if description := v.description(); description != "" {
+		text += ": " + description
+	}
+	return text
+}
+
 func (v revision) hostCount() string {
 	if len(v.Incomplete) > 0 {
 		return fmt.Sprintf("%d (%d in part)", len(v.Hosts), len(v.Incomplete))
