@@ -34,9 +34,8 @@ func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, 
 
 	examined := 0
 	for _, q := range later {
-		id := revision.ID(q.RunSpec)
-		i := slices.IndexFunc(r.Replaces, func(replaced model.ReplacedRevision) bool { return replaced.ID == id })
-		if i < 0 || !q.Options.RunsJob() {
+		i := replacedIndex(r, q)
+		if i < 0 {
 			continue
 		}
 		r.Replaces[i].Run = cmp.Or(r.Replaces[i].Run, q.Run)
@@ -63,6 +62,15 @@ func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, 
 	return nil
 }
 
+// replacedIndex returns the place in r.Replaces of the revision that a request has run, or -1.
+func replacedIndex(r *model.Rollback, q *model.Request) int {
+	if !q.Options.RunsJob() {
+		return -1
+	}
+	id := revision.ID(q.RunSpec)
+	return slices.IndexFunc(r.Replaces, func(replaced model.ReplacedRevision) bool { return replaced.ID == id })
+}
+
 // firstRunOf returns the run of a request's plan, or else its own.
 func firstRunOf(q *model.Request) string {
 	if q.Options.Plan != nil {
@@ -85,7 +93,8 @@ func (rb Rollbacks) hostsOf(ctx context.Context, q *model.Request) (map[string]b
 	return hosts, err
 }
 
-// Leftovers returns those of a rollback's leftovers that its plan, if it has one, does not change.
+// Leftovers returns those of a rollback's leftovers that its plan, if it has one, neither changes
+// nor finds as they should be.
 func (rb Rollbacks) Leftovers(ctx context.Context, q *model.Request) []model.Leftover {
 	if q.Options.Rollback == nil {
 		return nil
@@ -99,7 +108,53 @@ func (rb Rollbacks) Leftovers(ctx context.Context, q *model.Request) []model.Lef
 		return leftovers
 	}
 	planned := report.Resources()
-	return slices.DeleteFunc(leftovers, func(l model.Leftover) bool {
+	leftovers = slices.DeleteFunc(leftovers, func(l model.Leftover) bool {
 		return slices.ContainsFunc(planned, func(r plan.TaskResource) bool { return r.Name == l.Name })
 	})
+
+	isFile := func(l model.Leftover) bool { return l.Kind == string(wire.ChangeFile) }
+	if !slices.ContainsFunc(leftovers, isFile) {
+		return leftovers
+	}
+	managed, _ := rb.filesManagedByPlan(ctx, q) // without evidence, all stay listed
+	return slices.DeleteFunc(leftovers, func(l model.Leftover) bool { return isFile(l) && managed[l.Name] })
+}
+
+// filesManagedByPlan says for each file that the runs of examineReplacedRuns have created whether
+// the plan of the rollback would write the same on all those hosts.
+func (rb Rollbacks) filesManagedByPlan(ctx context.Context, rollback *model.Request) (map[string]bool, error) {
+	release := *rollback
+	release.ID = rollback.Options.Rollback.Release
+	later, err := rb.DB.ChangingRequestsAfter(ctx, &release, maxExaminedRequests)
+	if err != nil {
+		return nil, err
+	}
+	var runs []string
+	for _, q := range later {
+		if q.ID < rollback.ID && len(runs) < maxExaminedRuns && replacedIndex(rollback.Options.Rollback, q) >= 0 {
+			runs = append(runs, q.Run)
+		}
+	}
+	files, err := ReadManagedFiles(ctx, rb.History, runs, []string{rollback.Options.Plan.Run})
+	if err != nil {
+		return nil, err
+	}
+
+	managed := map[string]bool{}
+	for _, run := range runs {
+		changes, err := rb.History.ChangesOf(ctx, run)
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range changes.Groups {
+			if g.Kind != wire.ChangeFile || g.Before != "" {
+				continue
+			}
+			differs := func(host string) bool { return !files.isRepeated(taskOnHost{run, host, g.Path}, g.Name) }
+			if soFar, known := managed[g.Name]; soFar || !known {
+				managed[g.Name] = !slices.ContainsFunc(g.Hosts, differs)
+			}
+		}
+	}
+	return managed, nil
 }
