@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
@@ -80,3 +81,35 @@ func (rb Rollbacks) presentSpec(release *model.Request) (s model.RunSpec, _ erro
 
 const restoredRollbackWarning = "The database was restored, so the server cannot tell which revision the hosts have. " +
 	"The rollback rejects those that they may have, and cannot list the leftovers of runs since the backup."
+
+// absentHostWarnings names the enrolled hosts that a job that follows its inventory sees in groups,
+// although they have not connected since a restore. Only a user knows whether they have left.
+func (rb Rollbacks) absentHostWarnings(ctx context.Context, s model.RunSpec) ([]string, error) {
+	followsEnrolled := s.FollowsInventory() && slices.Contains(s.Definition.Inventories, jobs.Enrolled)
+	if s.Options.Check || !followsEnrolled || rb.Connected == nil {
+		return nil, nil
+	}
+	restore, err := rb.DB.RestoreOf(ctx, s.Project, s.Job)
+	if restore.At.IsZero() {
+		return nil, err
+	}
+	visible, err := rb.DB.VisibleHosts(ctx, s.Project, s.Job)
+	if visible == nil {
+		return nil, err
+	}
+
+	enrolled, err := rb.DB.EnrolledHosts(model.Unrestricted(ctx)) // only the job's own are named
+	connected := rb.Connected()
+	var absent []string
+	for _, h := range enrolled {
+		_, isVisible := slices.BinarySearch(visible.Ready, h.Name)
+		if isVisible && h.Seen.Before(restore.At) && connected[h.Name].IsZero() {
+			absent = append(absent, h.Name)
+		}
+	}
+	if len(absent) == 0 {
+		return nil, err
+	}
+	return []string{"This run sees hosts in its groups that have not connected since the restore: " + model.HostList(absent) +
+		". Remove those that left after the backup."}, err
+}

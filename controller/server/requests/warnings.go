@@ -26,6 +26,11 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 		return rb.UndoWarnings(ctx, q.Options)
 	default:
 		warnings = append(rb.outdatedProjectWarnings(q), rb.sharedSecretWarnings(ctx, q.RunSpec)...)
+		absent, absentErr := rb.absentHostWarnings(ctx, q.RunSpec)
+		if absentErr != nil {
+			return warnings, absentErr
+		}
+		warnings = append(warnings, absent...)
 		text, err = rb.rejectionWarning(ctx, q)
 	}
 	if text == "" {
