@@ -64,6 +64,25 @@ func (f *fixture) laptopOf(who string) func(args ...string) *exec.Cmd {
 	}
 }
 
+func TestHostIsUnknownAfterAnAdHocChange(t *testing.T) {
+	f := newFixture(t)
+	f.write(fleetFiles)
+	f.write(map[string]string{"broken": ""})
+	at, _ := f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"run"}})
+	f.until(at, "Changed")
+
+	remoteCommand := f.remoteCommand()
+	for _, args := range [][]string{{"adhoc", "infra/web1", "-m", "ping"}, {"adhoc", "infra/web2", "-a", "touch " + filepath.Join(t.TempDir(), "file")}} {
+		if out, err := remoteCommand(args...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", args, err, out)
+		}
+	}
+	f.says("/hosts/web2", "An ad hoc command may have changed the host")
+	if _, body := f.get("ana", "/api/v2/hosts/web1"); !strings.Contains(body, `"status":"in_sync"`) {
+		t.Errorf("expected a ping to leave web1 in sync, got %s", body)
+	}
+}
+
 // TestAdHocStaysInProject runs ad hoc commands on the server: only on the project's hosts, and with literal arguments.
 func TestAdHocStaysInProject(t *testing.T) {
 	f := newFixture(t)

@@ -98,6 +98,9 @@ func (c Change) Follow() string {
 // Secret returns the name of the secret that has changed, or "".
 func (c Change) Secret() string { return c.input.use.secret }
 
+// IsOfOwnGroups reports whether the host has joined or left a group.
+func (c Change) IsOfOwnGroups() bool { return c.input.kind == ownGroups }
+
 // MayRedirect reports whether the change can make a task read other groups than before.
 func (c Change) MayRedirect() bool { return c.input.kind == ownVariable || c.input.kind == ownGroups }
 

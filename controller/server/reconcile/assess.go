@@ -34,7 +34,7 @@ const (
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
-	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing,
+	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing, runindex.CauseConfigured, runindex.CauseUnselected,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -155,7 +155,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		a.cause = cmp.Or(a.cause, e.leftovers[host])
 	}
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host], e.undoing[host])
+		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host], e.undoing[host], e.configuredOf(host))
 	}
 	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
 		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: waitTagged}
@@ -163,7 +163,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	if a.doubt.Cause == "" && e.isUnknownOnOtherRevision(host) {
 		a.doubt = converge.Doubt{Cause: causeUnreleased + ".", Wait: "Run the job, or roll it back."}
 	}
-	return a
+	return e.addUnverified(host, a)
 }
 
 // isUnknownOnOtherRevision reports whether a host has a newer revision than the released one from a
@@ -395,7 +395,7 @@ func (e *evidence) sharesInventory(run revision.Applied) bool {
 // recorded says that the inputs that the host has got are known.
 func (e *evidence) keepCause(host string, recorded bool) assessment {
 	r := e.results[host]
-	cause := r.Cause
+	_, cause := runindex.SplitUnverified(r.Cause)
 	if r.Found() != model.HostInSync { // a later check has ended r.Cause, but not the change
 		cause = cmp.Or(cause, strings.TrimSuffix(e.rows[host].Cause, "."))
 	}

@@ -30,6 +30,7 @@ type assessedState struct {
 	restored       time.Time
 	agentsLost     int
 	uncheckedHosts int
+	unknownHosts   int   // by a cause, which the index may have set
 	lastMark       int64 // an acknowledgment may end a cause
 	inventory      *record.Listing
 	unlisted       bool
@@ -45,7 +46,8 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	indexed, indexErr := rc.DB.IndexedJobs(ctx, 0)
 	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
 	marks, marksErr := rc.DB.Marks(ctx, rc.Now())
-	if err := errors.Join(openErr, indexErr, restoreErr, marksErr); err != nil {
+	unknown, unknownErr := rc.DB.CountUnknownByCause(ctx)
+	if err := errors.Join(openErr, indexErr, restoreErr, marksErr, unknownErr); err != nil {
 		return err
 	}
 
@@ -78,7 +80,9 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 			if !decides[project] {
 				return err
 			}
-			return rc.assessJob(ctx, project, j, job, assessedState{lastRun: job.Run, open: requests[name], restored: restore.At, lastMark: lastMark[name]})
+			return rc.assessJob(ctx, project, j, job, assessedState{
+				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown[job.ID], lastMark: lastMark[name],
+			})
 		})
 		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
 	}
@@ -165,6 +169,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 // actOn assesses the hosts of a job, shows the result and requests checks. It returns the doubts.
 func (rc *Service) actOn(ctx context.Context, e *evidence, f converge.Facts) (doubts map[string]converge.Doubt, wantsCheck bool, _ error) {
 	rc.relist(e.project+"/"+e.job.Name, e.newerInventory())
+	rc.relist(e.project+"/"+e.job.Name, e.lastConfigured())
 	assessments, err := rc.assess(ctx, e, f.Follow)
 	if err != nil {
 		return nil, false, err

@@ -52,6 +52,7 @@ type survey struct {
 	// unknown.
 	inventory *record.Listing
 	parsed    *inputs.Inventory // the same, if there is a listing
+	selected  []string          // the sorted hosts of it that the plays select
 	variables []string          // whose digests it has
 	content   model.Content     // that it was listed from
 	static    bool              // only the content and enrollments can change it
@@ -275,6 +276,7 @@ func (rc *Service) surveyProject(ctx context.Context, o surveyOrder, last survey
 	unchanged := last.subject == next.subject && last.content == next.content
 	if o.release != 0 && unchanged && next.started.Sub(last.valid).Abs() < surveyInterval {
 		next.inventory = last.inventory
+		next.selected = last.selected
 		next.valid = last.valid
 		next.projectUnlisted = last.projectUnlisted
 		return nil
@@ -310,6 +312,7 @@ func (s *survey) reuse(last survey) bool {
 	}
 
 	s.inventory = last.inventory
+	s.selected = last.selected
 	s.static = true
 	s.listed = last.listed
 	s.sources = last.sources
@@ -326,6 +329,7 @@ func (s *survey) differsFrom(last survey) bool {
 
 func (s *survey) take(listed requests.Listed) {
 	s.inventory = listed.Inventory
+	s.selected = slices.Sorted(slices.Values(listed.Hosts))
 	s.static = listed.Static
 	s.sources = listed.Sources
 	s.valid = s.started

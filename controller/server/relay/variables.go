@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
@@ -132,52 +133,58 @@ type HostChange func(*model.EnrolledHost) error
 func (h *Hosts) Configure(ctx context.Context, names []string, change HostChange) error {
 	defer h.Changed()
 	return h.DB.Update(ctx, func(tx *store.Tx) error {
+		var changed []string
 		for _, name := range sorted(names) {
-			if err := configure(ctx, tx, name, change); err != nil {
+			stored, err := configure(ctx, tx, name, change)
+			if err != nil {
 				return fmt.Errorf("%.220s: %w", name, err)
 			}
+			if stored != "" {
+				changed = append(changed, stored)
+			}
 		}
-		return nil
+		return runindex.MarkConfigured(ctx, tx, changed, h.Now())
 	})
 }
 
-func configure(ctx context.Context, tx *store.Tx, name string, change HostChange) error {
+// configure returns the stored name of the host, or "" if nothing has changed.
+func configure(ctx context.Context, tx *store.Tx, name string, change HostChange) (string, error) {
 	before, err := tx.EnrolledHostNamed(ctx, store.CleanText(name))
 	if before == nil {
-		return cmp.Or(err, missingHost(ctx, tx.Reader, name))
+		return "", cmp.Or(err, missingHost(ctx, tx.Reader, name))
 	}
 	if before.ByRun {
-		return invalid("A run has added this host, so it is not in %s.", jobs.Enrolled)
+		return "", invalid("A run has added this host, so it is not in %s.", jobs.Enrolled)
 	}
 	host := *before
 	host.Groups = slices.Clone(before.Groups)
 	host.Variables = model.HostVariables{}
 	maps.Copy(host.Variables, before.Variables)
 	if err := change(&host); err != nil {
-		return err
+		return "", err
 	}
 	host.Groups = sorted(host.Groups)
 	if err := cmp.Or(checkGroups(host.Groups), checkVariables(host.Variables)); err != nil {
-		return err
+		return "", err
 	}
 
 	var changes []string
 	if !slices.Equal(host.Groups, sorted(before.Groups)) {
 		changes = append(changes, "groups: "+cmp.Or(strings.Join(host.Groups, ", "), "none"))
 		if err := tx.SetEnrolledHostGroups(ctx, host); err != nil {
-			return err
+			return "", err
 		}
 	}
 	if changed := describeVariables(before.Variables, host.Variables); len(changed) > 0 {
 		changes = append(changes, changed...)
 		if err := tx.SetEnrolledHostVariables(ctx, host); err != nil {
-			return err
+			return "", err
 		}
 	}
 	if len(changes) == 0 {
-		return nil
+		return "", nil
 	}
-	return auth.Audit(ctx, tx, "host configured", host.Name, strings.Join(changes, "; "))
+	return host.Name, auth.Audit(ctx, tx, "host configured", host.Name, strings.Join(changes, "; "))
 }
 
 // describeVariables names the variables that differ. It has no values, since any may be a secret.

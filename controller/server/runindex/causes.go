@@ -16,6 +16,7 @@ const (
 	CauseOtherMachine = "Another job has found that the host may be another machine"
 	CauseRejected     = "The host runs a rejected revision"
 	CauseUndoing      = "An undo is in progress on the host"
+	CauseConfigured   = "The groups or variables of the host have changed, and have not been compared yet"
 )
 
 // CauseRestored is the cause of a host whose revision nothing has verified since a restore.
@@ -154,6 +155,9 @@ func (x *indexer) keepCauses(ctx context.Context) error {
 	x.keepLeftovers(stillPending, before)
 	for _, host := range cleared {
 		was := before[host]
+		if was.Run != x.run.ID {
+			_, was.Cause = SplitUnverified(was.Cause)
+		}
 		if was.Cause == "" || was.Cause == CauseRejected { // keepGateFailures has decided the latter
 			continue
 		}

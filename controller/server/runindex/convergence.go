@@ -176,7 +176,7 @@ func (h *History) applyConvergence(ctx context.Context, host *Host) (least model
 		j := host.Jobs[i]
 		switch {
 		case c.State == model.ConvergenceDeparted:
-			*j = HostJob{Job: j.Job, State: model.HostUnknown, Since: c.Finished, At: j.At, Run: j.Run, Removed: true}
+			*j = HostJob{Job: j.Job, State: model.HostUnknown, Since: cmp.Or(c.Finished, j.Since), At: j.At, Run: j.Run, Removed: true}
 		case status != "" && (j.Removed || status.Severity() > j.State.Severity()):
 			since, err := h.lacksSince(ctx, c, j.At)
 			if err != nil {

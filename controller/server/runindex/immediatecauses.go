@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -17,9 +18,17 @@ import (
 // Its results are indexed only when it has ended on all of them.
 func MarkUndoing(ctx context.Context, tx *store.Tx, job string, hosts []string, now time.Time) error {
 	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
-	id, idErr := tx.JobID(ctx, job)
-	results, err := tx.HostResults(ctx, id)
-	if err := errors.Join(idErr, err); err != nil {
+	id, err := tx.JobID(ctx, job)
+	if err != nil {
+		return err
+	}
+	return markInSync(ctx, tx, id, hosts, CauseUndoing, now)
+}
+
+// markInSync gives a cause and the status Unknown to those of some hosts that are in sync in a job.
+func markInSync(ctx context.Context, tx *store.Tx, job int64, hosts []string, cause string, now time.Time) error {
+	results, err := tx.HostResults(ctx, job)
+	if err != nil {
 		return err
 	}
 
@@ -28,14 +37,34 @@ func MarkUndoing(ctx context.Context, tx *store.Tx, job string, hosts []string, 
 	for _, host := range hosts {
 		if r := results[host]; r.Status == model.HostInSync {
 			inSync[host] = r
-			causes[host] = Cause{Text: CauseUndoing, Status: model.HostUnknown}
+			causes[host] = Cause{Text: cause, Status: model.HostUnknown}
 		}
 	}
-	return saveCauses(ctx, tx, id, inSync, causes, now)
+	return saveCauses(ctx, tx, job, inSync, causes, now)
 }
 
-// keepUndoing keeps CauseUndoing if the run before the undo is indexed again.
-func (x *indexer) keepUndoing(ctx context.Context) error {
+// MarkConfigured gives CauseConfigured to enrolled hosts whose groups or variables change, in the
+// jobs with volant.enrolled in which they are in sync.
+func MarkConfigured(ctx context.Context, tx *store.Tx, hosts []string, now time.Time) error {
+	if len(hosts) == 0 {
+		return nil
+	}
+	ctx = model.Unrestricted(ctx) // nothing that is read is returned
+	jobs, err := tx.ServerJobsWithInventory(ctx, datadir.Enrolled)
+	if err != nil {
+		return err
+	}
+
+	for job := range jobs {
+		if err := markInSync(ctx, tx, job, hosts, CauseConfigured, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keepUnknown keeps the causes that have arisen after a run, if that is indexed again.
+func (x *indexer) keepUnknown(ctx context.Context) error {
 	var cleared []string
 	for host, r := range x.results {
 		before := x.before[r.Host]
@@ -48,9 +77,11 @@ func (x *indexer) keepUndoing(ctx context.Context) error {
 	}
 
 	before, err := x.tx.HostResults(ctx, x.run.JobID)
-	cause := Cause{Text: CauseUndoing, Status: model.HostUnknown}
 	for _, host := range cleared {
-		if was := before[host]; was.Cause == CauseUndoing {
+		was := before[host]
+		unverified, _ := SplitUnverified(was.Cause)
+		if was.Cause == CauseUndoing || was.Cause == CauseConfigured || unverified != "" {
+			cause := Cause{Text: was.Cause, Status: model.HostUnknown}
 			x.results[host].Status = cause.Status
 			x.causes[cause] = append(x.causes[cause], was.Host)
 		}

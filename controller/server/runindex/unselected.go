@@ -39,9 +39,26 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 	return c.readWithout(ctx, db, project, job, former)
 }
 
-// withUnselected makes each host that a rollback has left behind pending in the rows of
-// convergence, whether or not its job converges. Empty arguments do not filter.
+// showDeparted gives the state departed to the hosts that a job has configured and no longer
+// selects. An enrolled host keeps its stored state, since it is still admitted to the job.
+func showDeparted(rows []model.Convergence) {
+	for i := range rows {
+		c := &rows[i]
+		lacksRelease := c.Cause == ""
+		hasLeft := c.Unselected && !c.New && (lacksRelease || c.Cause == CauseUnselected+".")
+		if hasLeft && c.State != model.ConvergenceRunning {
+			c.State = model.ConvergenceDeparted
+			c.Why = ""
+			c.Cause = ""
+			c.Doubtful = false
+		}
+	}
+}
+
+// withUnselected calls showDeparted, and makes each host that a rollback has left behind pending in
+// the rows of convergence, whether or not its job converges. Empty arguments do not filter.
 func (h *History) withUnselected(ctx context.Context, rows []model.Convergence, project, job, host string) ([]model.Convergence, error) {
+	showDeparted(rows)
 	left, err := h.db.UnselectedHosts(ctx, "", "")
 	if err != nil || len(left) == 0 {
 		return rows, err

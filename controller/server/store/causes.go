@@ -75,3 +75,16 @@ func (tx *Tx) SetCause(ctx context.Context, job int64, hosts []int64, cause stri
 	return tx.execute(ctx, `UPDATE host_jobs SET since = CASE WHEN state = $1 THEN since ELSE $2 END, state = $1,
 		cause = $3, cause_run = run, cause_state = $4 WHERE job = $5 AND host IN `+idList(hosts), string(status), at.UnixMilli(), cause, causeState, job)
 }
+
+// ServerJobsWithInventory returns the server's jobs that have results with an inventory whose name
+// contains a text.
+func (r Reader) ServerJobsWithInventory(ctx context.Context, text string) (map[int64]bool, error) {
+	return selectMap[int64, bool](ctx, r, `SELECT j.id, TRUE FROM jobs j WHERE j.owner = j.name
+		AND EXISTS (SELECT 1 FROM host_jobs h WHERE h.job = j.id AND `+r.matches("h.inventory", "$1")+")", containing(text))
+}
+
+// CountUnknownByCause returns, by job, how many hosts have the status Unknown only for a cause.
+func (r Reader) CountUnknownByCause(ctx context.Context) (map[int64]int, error) {
+	return selectMap[int64, int](ctx, r, "SELECT h.job, count(*) FROM host_jobs h WHERE h.state <> 'ok' AND h.state = $1 AND "+
+		statusIsCaused+" GROUP BY h.job", string(model.HostUnknown))
+}
