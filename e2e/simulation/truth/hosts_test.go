@@ -3,12 +3,12 @@ package truth
 import (
 	"context"
 	"crypto/ed25519"
-	"errors"
 	"fmt"
 	"maps"
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/relay"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
@@ -246,14 +246,13 @@ func (w *world) setEntry(host string, e entry) {
 		return
 	}
 
-	h := *e.enrollment
-	h.Groups = []string{e.group}
-	h.Variables = model.HostVariables{}
-	for name, value := range e.variables {
-		h.Variables[name] = value
-	}
-	w.update(func(ctx context.Context, tx *store.Tx) error {
-		return errors.Join(tx.SetEnrolledHostGroups(ctx, h), tx.SetEnrolledHostVariables(ctx, h))
-	})
-	w.writeEnrolled()
+	hosts := &relay.Hosts{DB: w.db, Now: w.now, Changed: w.writeEnrolled}
+	w.must(hosts.Configure(w.ana(), []string{host}, func(h *model.EnrolledHost) error {
+		h.Groups = []string{e.group}
+		h.Variables = model.HostVariables{}
+		for name, value := range e.variables {
+			h.Variables[name] = value
+		}
+		return nil
+	}))
 }

@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
+	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/e2e/simulation"
@@ -186,6 +187,9 @@ func (w *world) describe(p *process) sample.Run {
 		Hosts: p.hosts, AllHosts: n.hosts, Groups: p.inventory.groups(), ExtraVars: digest(p.password),
 		Files:     map[string]string{p.job + ".yml": digest(p.version), "ansible.cfg": digest()},
 		Variables: map[string]string{}, Inputs: map[string]string{},
+	}
+	if w.rules.enrolled {
+		run.Inventory = datadir.Enrolled
 	}
 	if text := p.env[record.VariantVariable]; text != "" {
 		w.must(json.Unmarshal([]byte(text), &run.Variant))

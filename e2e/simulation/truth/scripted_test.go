@@ -134,6 +134,12 @@ var scripts = []struct {
 		w.wait(7 * time.Second)
 		w.requireTruth(tools)
 	}},
+	{"host that leaves a group", rules{enrolled: true, follow: followAll}, leaveGroup},
+	{"host that rejoins a group", rules{enrolled: true, follow: followAll}, rejoinGroup},
+	{"host that an ad hoc command changes", rules{enrolled: true}, changeByAdhocCommand},
+	{"host that is configured", rules{enrolled: true}, configureHost},
+	{"host that a plain job has not verified after a restore", rules{dynamic: true}, restorePlainJob},
+	{"host that left after the backup", rules{enrolled: true, follow: followAll}, restoreDepartedHost},
 	{"changed inventory", rules{dynamic: true}, changeInventory},
 	{"changed inventory that is followed", rules{dynamic: true, follow: followAll}, changeInventory},
 	{"changed enrollments that are followed", rules{enrolled: true, follow: followAll}, func(w *world) {
