@@ -78,12 +78,21 @@ func (c *Client) AgentBecoming(ctx context.Context, home string, become *wire.Be
 // AgentLine is the shell code with which Agent runs the program. Its output follows the line VOLANT-AGENT.
 func AgentLine(args ...string) string { return agentLine("run", "report", args) }
 
+// orphanActions maps commands to what agent.sh does with a running agent whose home was deleted.
+// For other commands, such a host has no agent.
+var orphanActions = map[string]string{"status": "report", "uninstall": "stop"}
+
 func agentLine(onUsable, onBlocked string, args []string) string {
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = shlex.Quote(a)
 	}
-	return strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_USABLE", onUsable, "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
+	var onOrphan string
+	if len(args) > 0 {
+		onOrphan = orphanActions[args[0]]
+	}
+	placeholders := strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_USABLE", onUsable, "ON_BLOCKED", onBlocked, "ON_ORPHAN", onOrphan)
+	return placeholders.Replace(shellscript.Line(agentScript))
 }
 
 // enrolInstalled is EnsureAgent with the program that is installed; ErrNoAgent when there is none.

@@ -4,7 +4,7 @@
 # it keeps serving its controllers.
 #
 # Replaced before it is sent: ARGUMENTS by quoted words; ON_BLOCKED by report or remove;
-# ON_USABLE by run or list.
+# ON_USABLE by run or list; ON_ORPHAN by report, stop or nothing.
 #
 # shellcheck disable=SC2154,SC2317,SC2329,SC3067 # copy and agent_pid are set by shared functions
 u=$(id -u)
@@ -29,10 +29,24 @@ report() {
   exit 0
 }
 
-# remove uninstalls the agent in d without its program. Lingering stays, as services may need it.
-remove() {
-  [ "$state" = running ] || ! in_use "$d" || report
-  : > "$d/uninstalling"
+# orphan tells whether a process of this login serves d, which may have been deleted, and sets
+# agent_pid. Mount IDs distinguish it from an agent with the same path in a container.
+orphan() {
+  [ -n "$d" ] && read -r our_mount 2> /dev/null < /proc/self/mountinfo || return 1
+  # shellcheck disable=SC2013 # the paths have no spaces
+  for process in $(grep -lsF "$d" /proc/[0-9]*/cmdline); do
+    process=${process%/*}
+    agent_pid=${process##*/}
+    tr '\0' ' ' < "$process/cmdline" | grep -qF " serve --home $d " || continue
+    grep -q "^Uid:.${u}[^0-9]" "$process/status" || continue
+    read -r its_mount < "$process/mountinfo" || continue
+    [ "$its_mount" != "$our_mount" ] || return 0
+  done 2> /dev/null
+  return 1
+}
+
+# stop ends the agent in d and removes its service.
+stop() {
   unit=
   case $d in
     "$r") scope=--system unit=/etc/systemd/system/volant-agent.service;;
@@ -46,11 +60,18 @@ remove() {
   fi
   [ "$d" != "$r" ] || rm -f /etc/needrestart/conf.d/volant-agent.conf /etc/runlevels/default/volant-agent /run/openrc/started/volant-agent /etc/init.d/volant-agent
   for signal in TERM 0 0 0 0 0 0 0 0 0 0 0 0 0 0 KILL; do
-    runs_here "$d" || break
+    runs_here "$d" || orphan || break
     kill -"$signal" "${agent_pid%,}"
     sleep 1
   done
   ! runs_here "$d" || report
+}
+
+# remove uninstalls the agent in d without its program. Lingering stays, as services may need it.
+remove() {
+  [ "$state" = running ] || ! in_use "$d" || report
+  : > "$d/uninstalling"
+  stop
   [ ! -f "$d/worker-copy" ] || case $(cat "$d/worker-copy") in
     */volant-worker-"$u"-*/volant-agent) rm -rf "$(dirname "$(cat "$d/worker-copy")")";;
   esac
@@ -90,6 +111,11 @@ for d in "$@"; do
 done
 for d in "$@"; do
   look && [ -n "$why" ] && ON_BLOCKED
+done
+on_orphan=ON_ORPHAN
+state=running why="its files were deleted"
+for d in "$@"; do
+  [ -n "$on_orphan" ] && orphan && "$on_orphan"
 done
 echo
 echo VOLANT-NO-AGENT

@@ -27,6 +27,9 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 			return err
 		}
 		s.Was = was
+		if !ranProgram {
+			s.Cause = "(files of become users may remain)"
+		}
 	}
 	var err error
 	if b := t.Enrol.AsRoot; !ranProgram && b != nil && (b.Password != "" || w.opt.Become) {
