@@ -29,6 +29,9 @@ func (c *statusCmd) Run() error {
 		return err
 	}
 	s := h.Serving()
+	if s == nil {
+		s = home.Displaced(h)
+	}
 	list, kerr := h.Controllers()
 	if c.JSON {
 		enc := json.NewEncoder(os.Stdout)

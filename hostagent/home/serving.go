@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/limits"
+	"volant/internal/fileid"
 	"volant/stage"
 )
 
@@ -31,6 +32,8 @@ type Serving struct {
 	Unit     string    `json:"unit,omitempty"` // kind of systemd unit that restarts it, "system" or "user"
 	Boot     string    `json:"boot,omitempty"` // the host's boot ID; empty from earlier releases
 	Scope    *Scope    `json:"scope,omitempty"`
+
+	Lock fileid.ID `json:"lock,omitzero"` // the file that it locked; zero from earlier releases
 
 	LingeringOff bool `json:"lingering_off,omitempty"` // when it started
 
@@ -70,6 +73,7 @@ func (h Home) SaveServing(s Serving) error {
 	if s.Unit != "" {
 		s.TaskLimits = inheritedLimits()
 	}
+	s.Lock = fileid.Stat(h.Path("lock"))
 	b, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
 		return fmt.Errorf("recording the agent: %w", err)
@@ -102,6 +106,22 @@ func (h Home) Serving() *Serving {
 	defer f.Close() //nolint:errcheck // nothing was written
 	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
 		return nil // it released the lock and is exiting
+	}
+	return s
+}
+
+// Displaced returns the agent that still runs after its home was replaced by a copy, as in a move
+// to another disk, or nil. It keeps serving over the network until an enrollment ends it.
+func Displaced(h Home) *Serving {
+	s := h.lastServing()
+	if s == nil || s.Lock == (fileid.ID{}) {
+		return nil
+	}
+	lock := fileid.Stat(h.Path("lock"))
+	sameLock := lock.Dev == s.Lock.Dev && lock.Ino == s.Lock.Ino
+	running := s.Boot == stage.BootID() && stage.Alive(s.PID, s.Start)
+	if sameLock || !running {
+		return nil
 	}
 	return s
 }
