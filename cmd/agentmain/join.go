@@ -112,7 +112,7 @@ func (c *joinCmd) Run() error {
 		return err
 	}
 	_ = os.Remove(h.Path(home.JoinedFile)) // of an earlier call
-	e := home.Enrolment{Local: true, Listen: "none", Restart: true}
+	e := home.Enrolment{Local: true, Joining: true, Listen: "none", Restart: true}
 	if s := h.Serving(); s != nil && s.Port != 0 { // controllers still connect to it directly
 		e.Listen = s.Listen
 	}

@@ -32,6 +32,7 @@ type Enrolment struct {
 	LoginKey string
 	Local    bool // the request comes from the host itself, not over SSH
 	Passive  bool // leave an agent stopped that has a systemd unit
+	Joining  bool // the request comes from an enrollment command, which a user may run anywhere
 	// Limits are those of the agent's own work; nil keeps them.
 	Limits *limits.Limits
 }
@@ -72,6 +73,9 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, err
 	}
 	before, login := h.loadLogin(), SSHLogin()
+	if e.Joining {
+		login = login.detached()
+	}
 	if !e.Local {
 		login.RecordStartup(ctx)
 	}

@@ -60,6 +60,22 @@ func WorkingDir(dir, home string) string {
 	return "/"
 }
 
+// inDir returns the login with another working directory.
+func (l Login) inDir(dir string) Login {
+	if dir != l.Cwd {
+		l.Cwd = dir
+		l.Environ = append(without(slices.Clone(l.Environ), "PWD"), "PWD="+dir)
+	}
+	return l
+}
+
+// detached returns the login without the working and temporary directories of the shell that
+// recorded it, which may not outlast that shell.
+func (l Login) detached() Login {
+	l.Environ = without(slices.Clone(l.Environ), "TMPDIR", "TMP", "TEMPDIR", "TEMP")
+	return l.inDir(WorkingDir(l.Home, "/"))
+}
+
 func currentLogin(omit ...string) Login {
 	l := Login{Umask: proc.Umask(), Environ: without(os.Environ(), omit...)}
 	l.Home, _ = os.UserHomeDir()

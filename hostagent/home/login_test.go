@@ -1,6 +1,8 @@
 package home
 
 import (
+	"os"
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -27,5 +29,39 @@ func TestReadingTheLoginNeverChangesTheUmask(t *testing.T) {
 			return
 		default:
 		}
+	}
+}
+
+func TestTasksLeaveAWorkingDirectoryThatIsGone(t *testing.T) {
+	h, userHome, dir := Home(t.TempDir()), t.TempDir(), t.TempDir()
+	if err := h.saveLogin(Login{Home: userHome, Cwd: dir, Environ: []string{"PWD=" + dir}}); err != nil {
+		t.Fatal(err)
+	}
+	login := h.LoginSource()
+	expect := func(want string) {
+		t.Helper()
+		if got := login(); got.Cwd != want || !slices.Equal(got.Environ, []string{"PWD=" + want}) {
+			t.Errorf("got %s with %q, want %s", got.Cwd, got.Environ, want)
+		}
+	}
+	expect(dir)
+
+	if err := os.Remove(dir); err != nil {
+		t.Fatal(err)
+	}
+	expect(userHome)
+
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	expect(dir)
+}
+
+func TestDetachedLoginHasNoDirectoriesOfTheShell(t *testing.T) {
+	userHome := t.TempDir()
+	shell := Login{Home: userHome, Cwd: "/mnt", Environ: []string{"PWD=/mnt", "TMPDIR=/tmp/user/0", "LANG=C"}}
+	want := []string{"LANG=C", "PWD=" + userHome}
+	if got := shell.detached(); got.Cwd != userHome || !slices.Equal(got.Environ, want) {
+		t.Errorf("got %s with %q, want %s with %q", got.Cwd, got.Environ, userHome, want)
 	}
 }

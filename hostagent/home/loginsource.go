@@ -13,7 +13,7 @@ import (
 
 // LoginSource returns a function that gives the recorded login and reads it again when it
 // has changed. An agent of root also gives its process the supplementary groups of a new
-// login.
+// login. While the recorded working directory is unusable, WorkingDir chooses another.
 func (h Home) LoginSource() func() Login {
 	var mu sync.Mutex // guards what follows
 	var record, groups fileid.ID
@@ -32,7 +32,7 @@ func (h Home) LoginSource() func() Login {
 				setGroups(l.Groups)
 			}
 		}
-		return l
+		return l.inDir(WorkingDir(l.Cwd, l.Home))
 	}
 }
 
