@@ -42,7 +42,7 @@ var (
 	writer    = lazyregexp.New(`>|^((sudo|xargs)\s+)*(\S*/)?(touch|rm|rmdir|mv|cp|ln|mkdir|mktemp|chmod|chown|tee|dd|truncate|kill|pkill|reboot|sed\s+-i\S*)(\s|$)`)
 	reader    = lazyregexp.New(`^(((/usr)?/s?bin/)?(` +
 		`(cat|echo|printf|true|false|exit|cd|pwd|test|\[|e?grep|head|tail|cut|tr|wc|ls|stat|readlink|realpath|basename|dirname|which|command -v|type|id|whoami|getent|` +
-		`uname|nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache (policy|show|madison)|` +
+		`uname|uptime|who|nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache (policy|show|madison)|` +
 		`lsb_release|getenforce|systemctl (is-\w+|status|show)|git (rev-parse|describe)|passwd -S|dpkg-divert --list)(\s.*)?` +
 		`|(sort|uniq)( -[cnruV]+)*|(awk( -F ?[^\s\x00]+)? |sed \x01)[^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
 		`|\S+ (--version|-V))$`)

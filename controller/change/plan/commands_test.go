@@ -29,6 +29,7 @@ func TestCommandLinesAreClassifiedConservatively(t *testing.T) {
 		"systemctl daemon-reload":                      unknown,
 		"find -L /bin -perm /go+w -type f -name '*.x'": reads,
 		"set -o nounset -o pipefail && awk -F':' '{print $1}' f": reads,
+		"uptime; who":                       reads,
 		"find /tmp -delete":                 unknown,
 		"find /tmp -name x '-delete'":       unknown,
 		"find /tmp -exec rm {} +":           unknown,
