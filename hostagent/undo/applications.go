@@ -8,6 +8,7 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/usage"
+	"volant/internal/lazyregexp"
 	"volant/wire"
 )
 
@@ -23,7 +24,13 @@ type Applications struct {
 	Workers []string `cbor:"5,keyasint,omitempty"`
 }
 
-const mayBeMigrated = "the run may have migrated data that the old release cannot read"
+const (
+	mayBeMigrated = "the run may have migrated data that the old release cannot read"
+	mayBeRotated  = "the run replaced a password in it, and may have changed that password elsewhere too"
+)
+
+// databaseSetting matches a line in the settings of a database's client.
+var databaseSetting = lazyregexp.New(`(?im)^[^#;\n]*(\[client\]|\bdb[_.-]?pass|database|mysql|mariadb|postgres|pgsql|mongodb|redis[_:])`)
 
 func overlapsAny(paths []string, name string) bool {
 	return slices.ContainsFunc(paths, func(path string) bool { return within(path, name) || within(name, path) })
@@ -61,6 +68,25 @@ func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
 	a.keepUnlessCause(ctx, p, reasons, trees)
 	a.keepServedReleases(ctx, p)
 	a.keepSharedSettings(ctx, p)
+	a.keepClientPasswords(ctx, p)
+}
+
+// keepClientPasswords keeps the replaced database passwords that no server's unit names, such as
+// those of a PHP site or a script, unless something privileged uses them.
+func (a *Applications) keepClientPasswords(ctx context.Context, p *plan) {
+	var clients []string
+	for _, f := range p.rewrittenFiles() {
+		_, replaced := decide.NewPasswords(f.old, f.now)
+		if replaced && databaseSetting.MatchString(string(f.now)) && !rootRunsFrom(p, []string{f.Name}) {
+			clients = append(clients, f.Name)
+		}
+	}
+
+	for it := range p.undecided(wire.ChangeFile) {
+		if slices.Contains(clients, it.Name) && a.owns(it, clients) {
+			a.keepUnlessCause(ctx, p, map[*decide.Item]string{it: mayBeRotated}, clients)
+		}
+	}
 }
 
 // keepServedReleases keeps the releases that no server's unit names, such as those that PHP-FPM
@@ -147,11 +173,10 @@ func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map
 
 // dependOnDatabases returns why items should stay, and the directories of the releases among them.
 func (a *Applications) dependOnDatabases(p *plan) (reasons map[*decide.Item]string, trees []string) {
-	const rotated = "the run replaced a password in it, and may have changed that password elsewhere too"
 	reasons = map[*decide.Item]string{}
 	for _, f := range p.rewrittenFiles() {
 		if _, replaced := decide.NewPasswords(f.old, f.now); replaced && f.Obstacle == nil && a.owns(f.Item, nil) {
-			reasons[f.Item] = rotated
+			reasons[f.Item] = mayBeRotated
 		}
 	}
 

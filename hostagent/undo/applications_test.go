@@ -41,3 +41,30 @@ func TestRevertKeepsOnlyWhatBelongsToApplications(t *testing.T) {
 		}
 	}
 }
+
+func TestRevertKeepsDatabasePasswordsThatNoUnitNames(t *testing.T) {
+	h := newHost(t)
+	h.put("my.cnf", "[client]\npassword=oldsecret1")
+	h.put("env", "DB_PASSWORD=oldsecret1")
+	h.put("wifi", "password=oldsecret3")
+	h.write("my.cnf", "[client]\npassword=newsecret2")
+	h.write("env", "DB_PASSWORD=newsecret2")
+	h.write("wifi", "password=newsecret4")
+
+	for name, c := range map[string]struct {
+		found Applications
+		want  string
+	}{
+		"firewall changed": {Applications{NetworkChanged: true}, "env my.cnf"},
+		"no other cause":   {Applications{}, ""},
+		"used by a login":  {Applications{NetworkChanged: true, Shared: []string{h.path("env")}}, ""},
+	} {
+		req := h.request("run")
+		req.Lockout = true
+		p := planOf(h, req)
+		c.found.keepForDatabases(t.Context(), p)
+		if got := keptBy(h, p); got != c.want {
+			t.Errorf("%s: expected %q to stay, got %q", name, c.want, got)
+		}
+	}
+}
