@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"volant/hostagent/undo/decide"
@@ -17,25 +18,42 @@ import (
 // compareEvery is the time between two comparisons of the addresses of a reloaded service.
 const compareEvery = 500 * time.Millisecond
 
-// reloaded returns the services that the undo only reloads, if their restored files name a port.
+// rejectedReload is the difference of a service that has kept its workers.
+const rejectedReload = "it has not accepted the reload, and still runs with the settings that it had"
+
+// reloaded returns the services that the undo only reloads, if ports or workers show the effect.
 // It has to precede the restoration, since it reads the run's content.
 func (t *transaction) reloaded() (list []health.Reloaded) {
 	s := t.services
-	if t.req.Lockout || s.beforeRun == nil || len(s.beforeRun.Listeners) == 0 {
-		return nil
-	}
-
+	comparesPorts := !t.req.Lockout && s.beforeRun != nil && len(s.beforeRun.Listeners) > 0
 	for i := range s.list {
 		v := &s.list[i]
 		onlyReloaded := t.does(v.Name, verbReload) && !t.does(v.Name, verbStart, verbRestart, verbStop, verbRemove)
-		if !onlyReloaded || !s.ranBefore(v) {
+		if !onlyReloaded {
 			continue
 		}
-		if r := s.namedPorts(v); len(r.Ports) > 0 {
+
+		r := health.Reloaded{Name: v.Name}
+		if comparesPorts && s.ranBefore(v) {
+			r = s.namedPorts(v)
+		}
+		r.Workers = nginxWorkers(t.plan.processes(), v.Name)
+		if len(r.Ports) > 0 || len(r.Workers) > 0 {
 			list = append(list, r)
 		}
 	}
 	return list
+}
+
+// nginxWorkers returns the IDs of the workers of a service. A running nginx rejects some changes
+// that pass its test, such as another key of a shared zone, and its reload succeeds anyway.
+func nginxWorkers(processes []usage.Process, service string) (workers []int) {
+	for _, p := range processes {
+		if p.Unit == service+".service" && strings.HasPrefix(strings.Join(p.Args, " "), "nginx: worker process") {
+			workers = append(workers, p.PID)
+		}
+	}
+	return workers
 }
 
 // namedPorts finds the ports, of those that are or were open, in the restored files of a service.
@@ -134,34 +152,51 @@ func (t *transaction) lastingDifference(ctx context.Context, r *health.Reloaded)
 	began := time.Now()
 	for {
 		list := t.services.differences(r)
-		if len(list) == 0 {
+		var difference string
+		switch {
+		case len(list) > 0:
+			difference = list[0].String()
+		case len(r.Workers) > 0 && r.Rejected(nginxWorkers(usage.Processes(), r.Name)):
+			difference = rejectedReload
+		default:
 			return ""
 		}
 
 		limit := t.store.settle
-		allClosed := !slices.ContainsFunc(list, func(d health.Difference) bool { return !d.Closed })
+		allClosed := len(list) > 0 && !slices.ContainsFunc(list, func(d health.Difference) bool { return !d.Closed })
 		if allClosed && startsOther && !t.does(r.Name, verbRestart) { // the other one may be slow to open them
 			limit = health.Patience
 		}
 		if time.Since(began) >= limit || !pause(ctx, compareEvery) {
-			return list[0].String()
+			return difference
 		}
 	}
 }
 
-// restartAfterReloads restarts the services whose reload has not brought their addresses back.
+// restartAfterReloads restarts the services whose reload has not taken effect.
 func (t *transaction) restartAfterReloads(ctx context.Context) error {
+	if t.req.Lockout { // it could put nothing back if the restart failed
+		return nil
+	}
+
 	failed := func(it wire.UndoItem) bool { return it.Status == wire.UndoFailed && ofService(it.Change.Kind) }
 	for i := range t.Reloaded {
 		r := &t.Reloaded[i]
 		if t.opt.Check || t.does(r.Name, verbRestart) || slices.ContainsFunc(t.items, failed) {
 			continue
 		}
+		leftOut := func(it wire.UndoItem) bool {
+			return it.Action == wire.UndoNotReloaded && health.Find(t.services.list, r.Name).Is(it.Change.Name)
+		}
+		if slices.ContainsFunc(t.items, leftOut) {
+			r.Workers = nil
+		}
+
 		difference := t.lastingDifference(ctx, r)
 		if difference == "" || ctx.Err() != nil || t.services.riskOfRestart(ctx, r.Name) != "" {
 			continue
 		}
-		if err := t.addRestart(ctx, r.Name, "its reload did not bring back the earlier addresses"); err != nil {
+		if err := t.addRestart(ctx, r.Name, "its reload did not take effect"); err != nil {
 			return err
 		}
 	}
@@ -215,6 +250,10 @@ func (t *transaction) reportDifferences(ctx context.Context) {
 		}
 
 		t.Unresolved.Differing = append(t.Unresolved.Differing, *r)
+		what := "addresses"
+		if reason == rejectedReload {
+			what = "settings"
+		}
 		if risk := t.services.riskOfRestart(ctx, r.Name); risk != "" && !t.does(r.Name, verbRestart) {
 			reason += "; " + risk
 		}
@@ -222,7 +261,7 @@ func (t *transaction) reportDifferences(ctx context.Context) {
 		if private {
 			reason = "they are not as before the run"
 		}
-		e := &entry{Kind: wire.ChangeExternal, Name: "addresses of the service " + r.Name, Reversal: wire.ReversalNone, Private: private}
+		e := &entry{Kind: wire.ChangeExternal, Name: what + " of the service " + r.Name, Reversal: wire.ReversalNone, Private: private}
 		t.report(e, outcome{err: notReversed(reason)})
 	}
 }

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -59,5 +61,27 @@ func TestLinkThatLeadsToItsOldTargetAgainIsNoConflict(t *testing.T) {
 		h.task(resource.File(h.path("current")), func() { point(h.path("r2")) })
 		point(target)
 		h.undo("run", "current "+want)
+	}
+}
+
+func TestReloadOfNginxNeedsANewWorker(t *testing.T) {
+	worker := func(pid int, unit string) usage.Process {
+		return usage.Process{PID: pid, Unit: unit, Args: []string{"nginx: worker process"}}
+	}
+	old := worker(10, "nginx.service")
+	r := health.Reloaded{Workers: []int{9, 10}}
+	for name, c := range map[string]struct {
+		now      []usage.Process
+		rejected bool
+	}{
+		"same worker":      {[]usage.Process{old}, true},
+		"reload command":   {[]usage.Process{old, {PID: 11, Unit: old.Unit, Args: []string{"nginx", "-s", "reload"}}}, true},
+		"another instance": {[]usage.Process{old, worker(11, "proxy.service")}, true},
+		"new worker":       {[]usage.Process{old, worker(11, old.Unit)}, false},
+		"stopped":          {nil, false},
+	} {
+		if got := r.Rejected(nginxWorkers(c.now, "nginx")); got != c.rejected {
+			t.Errorf("%s: expected rejected = %t, got %t", name, c.rejected, got)
+		}
 	}
 }

@@ -12,6 +12,14 @@ type Reloaded struct {
 	Name string
 	// Ports are named by the old or the run's content, and Regained only by the old content.
 	Ports, Regained []uint16
+	// Workers are the IDs of the processes that a reload replaces, if the service is nginx.
+	Workers []int `cbor:",omitempty"`
+}
+
+// Rejected reports whether the service has workers, and all are older than the reload.
+func (r *Reloaded) Rejected(workers []int) bool {
+	isNew := func(pid int) bool { return !slices.Contains(r.Workers, pid) }
+	return len(workers) > 0 && !slices.ContainsFunc(workers, isNew)
 }
 
 // Difference is a listener that has appeared or is missing since before the run.
