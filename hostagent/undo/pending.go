@@ -132,7 +132,7 @@ func (s *services) withholdRestart(ctx context.Context, v *system.ServiceStatus,
 			r.Idle = reason
 		}
 	}
-	s.withheld = append(s.withheld, serviceAction{Name: v.Name, Verb: verbReport, Added: true, Reason: stillRuns + reason})
+	s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReport, Added: true, Reason: stillRuns + reason})
 	s.plan.decide(ctx)
 }
 

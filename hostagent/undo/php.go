@@ -143,7 +143,7 @@ func stringsOfExtension(file string) nameTest {
 // cachesRestoredScripts reports whether a service is PHP-FPM, and does not notice that the plan
 // restores scripts.
 func cachesRestoredScripts(p *plan, service string) bool {
-	if !strings.HasPrefix(service, "php") || !strings.Contains(service, "fpm") {
+	if !isPHPFPM(service) {
 		return false
 	}
 	for i, it := range p.host.Items {

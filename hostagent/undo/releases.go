@@ -72,18 +72,21 @@ func (s *services) keepRunningReleases(ctx context.Context, mayRestart func(serv
 			startedWithIt := v.Unit.Started.UnixNano() > link.Time && !restartedSince
 			return v.Up() && v.Unit.Resident && !mayRestart(v.Name) && startedWithIt && s.inputsOf(&v).Has(link.Name)
 		})
-		if at < 0 {
-			continue
+		if at >= 0 {
+			s.keepRelease(ctx, release, s.list[at].Name)
 		}
-
-		reason := "the service " + s.list[at].Name + " still runs from this release; restart it and undo again"
-		for it := range p.undecided(wire.ChangeFile) {
-			if it.New && within(it.Name, release) {
-				it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
-			}
-		}
-		p.decide(ctx)
 	}
+}
+
+// keepRelease keeps the new files of a release from which a service runs.
+func (s *services) keepRelease(ctx context.Context, release, service string) {
+	reason := "the service " + service + " still runs from this release; restart it and undo again"
+	for it := range s.plan.undecided(wire.ChangeFile) {
+		if it.New && within(it.Name, release) {
+			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
+		}
+	}
+	s.plan.decide(ctx)
 }
 
 // releasesLeftBy returns the run's releases whose links were restored before a service started.

@@ -23,7 +23,7 @@ type services struct {
 	began, ended time.Time // the run's first and last change
 	later        func() map[subject]laterChange
 	inputs       map[string]*health.Inputs
-	withheld     []serviceAction // see withholdRestart
+	added        []serviceAction // see withholdRestart and reloadOrKeep
 }
 
 // readServices reads the services that this store checks. The result is usable after an error.
@@ -111,7 +111,7 @@ func (s *services) repaired(v *system.ServiceStatus) bool {
 
 // actions returns what the undo does to services, and those that are down but ran before the run.
 func (s *services) actions(ctx context.Context) (list []serviceAction, down []system.ServiceStatus) {
-	list = append(s.planned(), s.withheld...)
+	list = append(s.planned(), s.added...)
 	for i := range s.list {
 		v := &s.list[i]
 		if v.Temporary || hasAction(list, v.Name, verbStop, verbRemove, verbStart, verbRestart, verbReport) {

@@ -118,6 +118,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	t.services.keepListeners(ctx)
 	t.services.keepReplaced(ctx)
 	t.services.keepRunningReleases(ctx, mayControl)
+	t.services.refreshPHPLinks(ctx)
 	t.services.keepBusyUsers(ctx, t.Actions)
 	t.services.keepBusyGroups(ctx, t.Actions)
 	return context.Cause(ctx)
@@ -136,6 +137,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 			t.Actions = append(t.Actions, a)
 		}
 	}
+	t.Unresolved.dropReloaded(ctx, t.Actions)
 	t.Actions = append(t.Actions, t.Unresolved.outstanding(t.services.list, t.Actions)...)
 	for s := range removalsOf(t.plan).deferred() {
 		t.Deferred = append(t.Deferred, named{s.kind, s.name})
