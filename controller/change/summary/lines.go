@@ -135,7 +135,8 @@ func summarize(lines []Line) (out []Line) {
 		observed    bool
 	}
 	keyOf := func(l Line) (key, bool) {
-		noProblem := l.Section <= Notes || l.Action == wire.UndoReapplied
+		keptForAnother := strings.HasSuffix(l.Reason, " stays and needs it")
+		noProblem := l.Section <= Notes || l.Action == wire.UndoReapplied || keptForAnother
 		movedLink := l.Change.Before != "" && l.Target() != ""
 		return key{l.Did, l.Reason, l.Change.Observed}, l.Change.Kind == wire.ChangeFile && l.Change.Name != "" && noProblem && !movedLink && l.Diffs == nil && l.Files == 0
 	}

@@ -95,3 +95,17 @@ func TestOnlyFilesWithoutProblemsAreSummarized(t *testing.T) {
 		t.Errorf("expected every file with All:\n%s", all)
 	}
 }
+
+func TestFilesThatStayForAnotherAreSummarized(t *testing.T) {
+	var items []wire.UndoItem
+	for i := range 30 {
+		change := wire.Change{Kind: wire.ChangeFile, Name: fmt.Sprintf("/srv/img/%d.jpg", i), Before: "0644", After: "0700"}
+		items = append(items, wire.UndoItem{Change: change, Status: wire.UndoConflict, Reason: "/srv/img stays and needs it"})
+	}
+	items[0].Reason = "it changed after the task"
+
+	lines := Lines(items, false)
+	if len(lines) != 2 || lines[0].Change.Name != "/srv/img/0.jpg" || lines[1].Files != 29 {
+		t.Errorf("expected the edited file and a summary of the others, got %+v", lines)
+	}
+}
