@@ -74,7 +74,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	}
 	before, login := h.loadLogin(), SSHLogin()
 	if e.Joining {
-		login = login.detached()
+		login = login.detached(initEnviron())
 	}
 	if !e.Local {
 		login.RecordStartup(ctx)

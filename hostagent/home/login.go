@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/proc"
+	"volant/internal/lazyregexp"
 )
 
 // Login is the environment of a login to the host, in which sub-tasks run. Each enrollment
@@ -69,10 +70,23 @@ func (l Login) inDir(dir string) Login {
 	return l
 }
 
-// detached returns the login without the working and temporary directories of the shell that
-// recorded it, which may not outlast that shell.
-func (l Login) detached() Login {
+// secretVariable matches NAME=VALUE if the name is that of a secret. SUDO_COMMAND can contain an
+// enrollment token.
+var secretVariable = lazyregexp.New(`(?i)^(SUDO_COMMAND|\w*(PASSWORD|PASSWD|PASSPHRASE|SECRET|TOKEN|_PASS|_PWD|_KEY))=`)
+
+// initEnviron returns the environment of process 1, which in a container is its configuration.
+func initEnviron() []string {
+	text, _ := os.ReadFile("/proc/1/environ") // it may belong to another user
+	return strings.Split(string(text), "\x00")
+}
+
+// detached returns the login without what must not outlast the shell that recorded it: its working
+// and temporary directories, and its secrets other than those in configured.
+func (l Login) detached(configured []string) Login {
 	l.Environ = without(slices.Clone(l.Environ), "TMPDIR", "TMP", "TEMPDIR", "TEMP")
+	l.Environ = slices.DeleteFunc(l.Environ, func(variable string) bool {
+		return secretVariable.MatchString(variable) && !slices.Contains(configured, variable)
+	})
 	return l.inDir(WorkingDir(l.Home, "/"))
 }
 

@@ -61,7 +61,16 @@ func TestDetachedLoginHasNoDirectoriesOfTheShell(t *testing.T) {
 	userHome := t.TempDir()
 	shell := Login{Home: userHome, Cwd: "/mnt", Environ: []string{"PWD=/mnt", "TMPDIR=/tmp/user/0", "LANG=C"}}
 	want := []string{"LANG=C", "PWD=" + userHome}
-	if got := shell.detached(); got.Cwd != userHome || !slices.Equal(got.Environ, want) {
+	if got := shell.detached(nil); got.Cwd != userHome || !slices.Equal(got.Environ, want) {
 		t.Errorf("got %s with %q, want %s with %q", got.Cwd, got.Environ, userHome, want)
+	}
+}
+
+func TestDetachedLoginHasNoSecretsOfTheShell(t *testing.T) {
+	want := []string{"APP_TOKEN=a", "PGPASSFILE=/etc/pgpass", "OPTIONS=TOKEN=b"}
+	secrets := []string{"PGPASSWORD=c", "MYSQL_PWD=d", "AWS_SECRET_ACCESS_KEY=e", "SUDO_COMMAND=sh -s f"}
+	shell := Login{Home: "/", Cwd: "/", Environ: slices.Concat(secrets, want)}
+	if got := shell.detached([]string{"APP_TOKEN=a"}); !slices.Equal(got.Environ, want) {
+		t.Errorf("got %q, want %q", got.Environ, want)
 	}
 }
