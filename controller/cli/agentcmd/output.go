@@ -43,9 +43,6 @@ func (s *agentState) print(out io.Writer, keys bool) {
 	line := fmt.Sprintf("%-20s %-11s", s.Host, s.State)
 	if s.Undo != nil {
 		line = fmt.Sprintf("%-20s %s", s.Host, s.Undo.Summary())
-		if s.Error != "" {
-			line += ";"
-		}
 	} else if s.State == "running" {
 		way := fmt.Sprintf("UDP %s:%d", s.Listen, s.Port)
 		switch {
@@ -67,6 +64,9 @@ func (s *agentState) print(out io.Writer, keys bool) {
 	}
 	if s.Was != "" && s.Was != s.Version {
 		line += " (was " + s.Was + ")"
+	}
+	if hasDetails := s.Undo != nil || s.State == "running"; hasDetails && s.Error != "" {
+		line += ";"
 	}
 	if why := cmp.Or(s.Error, s.Cause); why != "" {
 		line += " " + strings.ReplaceAll(why, "\n", " ")
