@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -177,8 +178,18 @@ func TestUnsavedChangeIsNeverUndone(t *testing.T) {
 }
 
 func TestFailedWriteIsReported(t *testing.T) {
+	// The limit below applies to the whole process, including the log of a cached go test.
+	if os.Getenv("VOLANT_TEST_ALONE") == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), "VOLANT_TEST_ALONE=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("expected the test to pass in its own process: %v\n%s", err, out)
+		}
+		return
+	}
+
 	h := newHost(t)
-	h.put("saved", strings.Repeat("x", 16<<20)) // the limit below also applies to the files of go test
+	h.put("saved", strings.Repeat("x", 16<<20))
 	h.write("saved", "x")
 	var limit syscall.Rlimit
 	h.check(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit))
