@@ -98,10 +98,12 @@
           usual=$(printf '%s\n' $(setting Names) | sed -E 's,(@.*)?[.]service$,,; s,.*,/etc/& /etc/&.d /etc/&.conf,')
           nearby=$(printf '%s\n' $named | sed -nE '\,^/etc/(default|sysconfig|systemd)/,d; s,^(/etc/.+)/[^/]+[.](conf|cnf|cfg)$,\1,p')
           data=$(readlink "/proc/$(setting MainPID)/cwd")
-          if [ -e "$data/PG_VERSION" ]; then nearby="$nearby $data/postgresql.conf $data/pg_hba.conf"; fi
+          if [ -e "$data/PG_VERSION" ]; then nearby="$nearby $data/postgresql.conf $data/postgresql.auto.conf $data/pg_hba.conf"; fi
           {
             [ -z "$named" ] || find -H $named -maxdepth 0 -type f -newermt "$loaded"
             find -H $usual $nearby -maxdepth 2 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](conf|cnf|cfg|cf|ini|toml)$'
+            # In subdirectories these are often generated data, such as the targets of Prometheus.
+            find -H $usual -maxdepth 1 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](json|ya?ml|xml|hcl|properties|env)$'
           } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
@@ -574,6 +576,18 @@
             sub(/^(WorkingDirectory|Program)=\//, "/") { paths = paths $0 "\n" }
             END { if (!has_own_mounts) printf "%s", paths }'
         }
+        removed_accounts() {
+          [ "$(systemctl show -p DynamicUser --value -- "$unit")" != yes ] || return
+          systemctl show -p User,Group,SupplementaryGroups -- "$unit" | while IFS='=' read -r setting accounts; do
+            printf '%s\n' "$accounts" | if [ "$setting" = SupplementaryGroups ]; then xargs -rn 1; else cat; fi |
+              grep . | while read -r account; do
+                case $setting in
+                  User) getent passwd "$account" >/dev/null || echo "the user $account" ;;
+                  *) getent group "$account" >/dev/null || echo "the group $account" ;;
+                esac
+              done
+          done
+        }
         removed_libraries() (  # that unchanged code still names; ldd could run untrusted code as root
           group=$(systemctl show -p ControlGroup --value -- "$unit")
           [ -n "$group" ] || exit
@@ -621,8 +635,8 @@
           required_paths | while read -r path; do
             if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi
           done || exit
-          library=$(removed_libraries | head -n 1)
-          if [ -n "$library" ]; then refuse "would not start without $library"; fi
+          removed=$({ removed_accounts; removed_libraries; } | head -n 1)
+          if [ -n "$removed" ]; then refuse "would not start without $removed"; fi
         done
         for unit in $(systemctl show -p Id --value $SERVERS); do
           [ "$REBOOTS" = yes ] || printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue

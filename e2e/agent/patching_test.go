@@ -69,7 +69,7 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
-		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor; touch /etc/stream.xml
+		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor /etc/legacy; touch /etc/stream.xml
 		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy -- -f $FILE\nEnvironment=FILE=/etc/stream.xml\n' >legacy.service
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/tail /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
@@ -78,7 +78,7 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		cp masked.service taping.service; printf '[Timer]\nOnActiveSec=1d\n' >taping.timer; systemctl start taping.timer taping
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
 		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
-	for _, file := range []string{"/etc/vendor/access.conf", "/etc/legacy.conf", "/etc/stream.xml"} {
+	for _, file := range []string{"/etc/legacy/config.json", "/etc/vendor/access.conf", "/etc/legacy.conf", "/etc/stream.xml"} {
 		h.MustExec("h1", "sleep 1.1; touch "+file)
 		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
 			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
@@ -122,6 +122,7 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.patch(2, "not enabled: daemon.service, php-fpm.service, runtime.service, sysv.service.")
 	h.MustExec("h1", "rm /run/reboot-required && systemctl stop sysv runtime rc-local")
 	h.wantRemovedLibraryToPreventRestart()
+	h.wantChangedDatabaseToKeepRunning()
 	h.patch(0, "item=ssh.service")
 	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm")
 }
@@ -138,6 +139,20 @@ func (h patchedHost) wantRemovedLibraryToPreventRestart() {
 		cp libsolve.so.6.1 libsolve.so.6.2; rm libsolve.so.6.1 libsolve.so.6`)
 	h.patch(2, "solver.service would not start without /opt/fem/libsolve.so.6.")
 	h.MustExec("h1", "systemctl is-active solver && ln -s libsolve.so.6.2 /opt/fem/libsolve.so.6")
+}
+
+// wantChangedDatabaseToKeepRunning imitates an outdated PostgreSQL whose user has been deleted, and
+// in which ALTER SYSTEM has stored an untested setting.
+func (h patchedHost) wantChangedDatabaseToKeepRunning() {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; useradd dba; mkdir /opt/db; cd /opt/db; touch PG_VERSION; cp /usr/bin/sleep server
+		printf '[Service]\nType=exec\nUser=dba\nSupplementaryGroups=adm 100\nWorkingDirectory=/opt/db\nExecStart=/opt/db/server infinity\n' >/etc/systemd/system/db.service
+		systemctl start db; cp --remove-destination /usr/bin/sleep server
+		userdel -f dba; touch -d '1 minute' postgresql.auto.conf`)
+	h.patch(2, "db.service would not start without the user dba.")
+	h.MustExec("h1", "useradd dba")
+	h.patch(2, "/opt/db/postgresql.auto.conf changed after")
+	h.MustExec("h1", "systemctl is-active db && systemctl stop db")
 }
 
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
