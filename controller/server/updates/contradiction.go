@@ -10,10 +10,13 @@ import (
 	"volant/controller/server/store"
 )
 
-const reasonContradicted = "the host's answer has changed since this job asked it"
+const (
+	reasonContradicted = "the host's answer has changed since this job asked it"
+	reasonUnconfirmed  = "the host could not confirm the answer that it gave this job"
+)
 
 // markContradicted makes answers unknown if their machine's latest one, to a job that the caller
-// may not view, contradicts them. The caller learns neither that job nor its answer.
+// may not view, contradicts them or is unknown. The caller learns neither that job nor its answer.
 func (s *Service) markContradicted(ctx context.Context, host string, rows []store.HostUpdates) error {
 	may, unrestricted := model.PermissionsFrom(ctx), model.Unrestricted(ctx)
 	allJobs, _ := s.jobs(unrestricted)
@@ -30,6 +33,7 @@ func (s *Service) markContradicted(ctx context.Context, host string, rows []stor
 	for id, row := range latestByMachine(rows) {
 		if later := latest[id]; later != nil && !may.May(model.RightView, later.Project, later.Job) {
 			dropContradicted(row, later)
+			dropUnconfirmed(row, later)
 		}
 	}
 	return nil
@@ -65,4 +69,17 @@ func dropContradicted(row, later *store.HostUpdates) {
 	if later.Answers.Services.Known && !slices.Equal(row.Answers.Services.Details, later.Answers.Services.Details) {
 		row.Answers.Services = unknown
 	}
+}
+
+// dropUnconfirmed handles a later answer that is unknown. It may have replaced a contradicting one.
+func dropUnconfirmed(row, later *store.HostUpdates) {
+	drop := func(answer *record.UpdateAnswer, latest record.UpdateAnswer) {
+		if answer.Known && !latest.Known {
+			*answer = record.UpdateAnswer{Reason: reasonUnconfirmed}
+		}
+	}
+	drop(&row.Answers.Updates, later.Answers.Updates)
+	drop(&row.Answers.Security, later.Answers.Security)
+	drop(&row.Answers.Reboot, later.Answers.Reboot)
+	drop(&row.Answers.Services, later.Answers.Services)
 }
