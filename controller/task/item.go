@@ -217,6 +217,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	}
 	comparedItem{it}.noteCall(ctx)
 	if it.out.NotEvaluated {
+		noteNotEvaluated(it)
 		return it.notEvaluated(), nil
 	}
 	if err := it.beforePlanned(); err != nil {

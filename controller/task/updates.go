@@ -3,6 +3,7 @@ package task
 import (
 	"slices"
 
+	"volant/controller/change/plan"
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/updatecheck"
@@ -32,5 +33,12 @@ func noteReached(it *item, collector *updatecheck.Collector, status events.Statu
 	link, isLink := h.transport.(fleet.Link)
 	if isLink && !h.agentless && h.target != nil && !h.target.Local {
 		collector.Reached(it.Host, link, h.target.Become)
+	}
+}
+
+// noteNotEvaluated tells the collector if a skipped item would have refreshed the package lists.
+func noteNotEvaluated(it *item) {
+	if collector := it.runner.opt.Updates; collector != nil && plan.MayRefreshLists(it.Edits.ArgsOf(it.Task)) {
+		collector.RefreshSkipped(it.targetName())
 	}
 }

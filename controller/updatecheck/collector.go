@@ -40,6 +40,7 @@ type Collector struct {
 	mu         sync.Mutex // guards the fields below
 	logins     map[string]login
 	upgradable map[string][]transaction.Change // the upgrades that a plan has found, by host
+	skippedAt  map[string]time.Time            // when strict_check first skipped a refresh, by host
 }
 
 // login is a way to run a module on a host. It implements ask.Host.
@@ -53,7 +54,10 @@ type login struct {
 // record.Updates.AllHosts.
 func New(write func(record.Line), masker *masking.Masker, allHosts bool) *Collector {
 	write(&record.Updates{AllHosts: allHosts})
-	return &Collector{write: write, masker: masker, logins: map[string]login{}, upgradable: map[string][]transaction.Change{}}
+	return &Collector{
+		write: write, masker: masker,
+		logins: map[string]login{}, upgradable: map[string][]transaction.Change{}, skippedAt: map[string]time.Time{},
+	}
 }
 
 // Reached notes that a task has run on a host. become may be nil. A login as root replaces others.
@@ -82,6 +86,30 @@ func (c *Collector) Upgradable(host string, upgrades []transaction.Change) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.upgradable[host] = append(c.upgradable[host], upgrades...)
+}
+
+// RefreshSkipped notes that strict_check has skipped a task that refreshes a host's package lists.
+func (c *Collector) RefreshSkipped(host string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.skippedAt[host].IsZero() {
+		c.skippedAt[host] = time.Now().Truncate(time.Second) // hosts may report whole seconds
+	}
+}
+
+// checkRefreshed handles an answer from lists that the playbook was kept from refreshing. The
+// updates that it has stay listed, but it cannot show that there are no others.
+func (c *Collector) checkRefreshed(host string, answer updates.Packages) updates.Packages {
+	listsAreStale := answer.ListsTime.Before(c.skippedAt[host])
+	if !listsAreStale || !answer.Known {
+		return answer
+	}
+	unknown := updates.Unknown("strict_check skipped the refresh of the package lists").Packages
+	if !slices.ContainsFunc(answer.Updates, updates.Update.Due) {
+		return unknown
+	}
+	answer.Security = unknown.Security
+	return answer
 }
 
 // checkAgainstPlan handles an answer that lacks an upgrade of the plan. A plan uses a fresh copy of
@@ -159,6 +187,7 @@ func (c *Collector) Collect(ctx context.Context) {
 		group.Go(func() error {
 			answer, report := l.ask(bounded, host)
 			report.Packages = c.checkAgainstPlan(host, report.Packages)
+			report.Packages = c.checkRefreshed(host, report.Packages)
 			c.addPlanned(host, &report)
 			if ctx.Err() == nil {
 				lines.add(answer, &report)

@@ -2,6 +2,7 @@ package updatecheck
 
 import (
 	"testing"
+	"time"
 
 	"volant/controller/record"
 	"volant/internal/transaction"
@@ -58,6 +59,28 @@ func TestAnswerIncludesUpgradesThatOnlyThePlanHasFound(t *testing.T) {
 		got := report.Packages.Updates
 		if len(got) != 2 || got[0].Name != "php8.4" || got[0].Available != "3" || got[1] != tool {
 			t.Errorf("%v: expected php8.4 3 and the update of tool, got %+v", test, got)
+		}
+	}
+}
+
+func TestHostIsNotUpToDateAfterASkippedRefresh(t *testing.T) {
+	c := New(func(record.Line) {}, nil, true)
+	c.RefreshSkipped("skipped")
+	known := updates.Status{Known: true}
+	for _, test := range []struct {
+		host                 string
+		age                  time.Duration
+		pending              []updates.Update
+		known, securityKnown bool
+	}{
+		{"skipped", time.Hour, nil, false, false},
+		{"skipped", time.Hour, []updates.Update{{Name: "tool"}}, true, false},
+		{"skipped", 0, nil, true, true},
+		{"other", time.Hour, nil, true, true},
+	} {
+		answer := updates.Packages{Status: known, Security: known, ListsTime: time.Now().Add(-test.age), Updates: test.pending}
+		if got := c.checkRefreshed(test.host, answer); got.Known != test.known || got.Security.Known != test.securityKnown {
+			t.Errorf("expected %+v, got %+v", test, got)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	writeTree(t, f.project, map[string]string{
 		"hosts":      string(inventory),
 		"local":      "here ansible_connection=local\n",
-		"volant.yml": "jobs: {patch: {playbook: patch.yml, inventory: [hosts, local], updates: true, plan: true}, other: {playbook: other.yml, inventory: [hosts, local]}}\n",
+		"volant.yml": "jobs: {patch: {playbook: patch.yml, inventory: [hosts, local], updates: true, plan: true, strict_check: true}, other: {playbook: other.yml, inventory: [hosts, local]}}\n",
 		"other.yml":  "- {hosts: here, gather_facts: false}\n",
 		"patch.yml":  "- {hosts: here, gather_facts: false, tasks: [debug: {}]}\n- {hosts: h1, gather_facts: false, become: true, tasks: [apt: {name: demo, state: latest}]}\n",
 	})
@@ -74,4 +74,12 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	if got := lab.InstalledVersion("h1", "demo"); got != "2" {
 		t.Errorf("got version %q after the run, want 2", got)
 	}
+
+	repository.Publish(harness.Package{Name: "demo", Version: "3"})
+	writeTree(t, f.project, map[string]string{
+		"patch.yml": "- {hosts: h1, gather_facts: false, tasks: [ping: {}, {apt: {update_cache: true}, check_mode: false}]}\n",
+	})
+	at, _ = f.post("ana", "/jobs/infra/patch", url.Values{"what": {"check"}})
+	f.until(at, "")
+	f.says("/updates/hosts", "strict_check skipped the refresh")
 }
