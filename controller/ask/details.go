@@ -62,6 +62,9 @@ func (d *Details) Lines() []string {
 	}
 	for _, s := range d.Services {
 		line := s.Name + " runs a replaced " + s.File
+		if s.File == "/" { // the kernel's name for a replaced bind mount, as with ExecPaths
+			line = s.Name + " runs a replaced program or library"
+		}
 		if s.NeedsReboot {
 			line += ", and requires a reboot"
 		}

@@ -13,3 +13,10 @@ func TestDetailsNameTheReplacedPackage(t *testing.T) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 }
+
+func TestDetailsDoNotCallAReplacedBindMountTheRoot(t *testing.T) {
+	d := Details{Services: []updates.Service{{Name: "redis.service", File: "/"}}}
+	if got, want := d.Lines(), []string{"redis.service runs a replaced program or library"}; !slices.Equal(got, want) {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+}
