@@ -11,9 +11,10 @@ import (
 var open = []string{"then", "do", "else", "in", "{", "(", "&&", "||", "|", ";;"}
 
 // Reader is a command that runs the first line of its standard input and leaves the rest to that
-// line. It has no dollar sign, which `sudo -i` would expand.
+// line. It has no dollar sign, which `sudo -i` would expand, so printf produces "$l". It needs no
+// program but the shell.
 func Reader() []string {
-	return []string{"/bin/sh", "-c", "eval \"`IFS= read -r l && export l && printenv l`\""}
+	return []string{"/bin/sh", "-c", "eval \"`printf 'IFS= read -r l && eval \\042\\044l\\042'`\""}
 }
 
 // Line joins the lines of a POSIX shell program into one. Lines that are comments are left
