@@ -168,7 +168,13 @@ func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 	// The agent of another login shares the cache if it has become another user.
 	const exitIfShared = "for f in " + dir + "/undo/*" + agenthome.LoginSuffix +
 		` /home/*/.local/share/volant-agent*/became.json /var/tmp/volant-agent-*/became.json; do [ ! -e "$f" ] || exit 0; done; `
-	_, err = c.asRoot(ctx, e, leave+exitIfShared+"cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since undo && rmdir `+dir+"\n", nil)
+	const exitIfInUse = "cd " + dir + ` || exit; [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] || exit 0; `
+	const remove = "rm -rf cache staging since undo || exit; rmdir " + dir + " || :"
+	const done = "VOLANT-DONE"
+	said, err := c.asRoot(ctx, e, "("+leave+exitIfShared+exitIfInUse+remove+") && echo "+done+"\n", nil)
+	if err == nil && !strings.Contains(said, done) {
+		err = errors.New(printed(Output{Stdout: []byte(said), Code: 1}))
+	}
 	if err != nil {
 		return fmt.Errorf("cannot remove root's cache in %s: %w", dir, err)
 	}
@@ -197,8 +203,23 @@ func (c *Client) runAgentScript(ctx context.Context, script string, input []byte
 	if _, why, ok := strings.Cut(string(out.Stdout), "\nVOLANT-BLOCKED "); ok {
 		return out, hostError(KindExec, ErrBlocked, "%s Run `volant agent uninstall` to remove it, or `volant agent upgrade --become` to replace it.", clip(strings.TrimSpace(why), 600))
 	}
+	if home := markedPath(out, "VOLANT-RUNNING-INACCESSIBLE"); home != "" {
+		return out, hostError(KindExec, ErrBlocked, "The agent in %s is running, but the login cannot access that directory. "+
+			"Restore the owner and mode of it and its parents.", home)
+	}
 	if bytes.Contains(out.Stdout, []byte("VOLANT-NO-AGENT")) {
 		return out, ErrNoAgent
 	}
 	return out, hostError(KindNoise, nil, "The login shell of %s on this host does not run commands correctly: %s", c.s.user, printed(out))
+}
+
+// InaccessibleHome returns a directory in which Agent could not look for a stopped agent, or "".
+// out is what Agent returned with ErrNoAgent.
+func InaccessibleHome(out Output) string { return markedPath(out, "VOLANT-INACCESSIBLE") }
+
+// markedPath returns the path that agent.sh printed after mark, or "".
+func markedPath(out Output, mark string) string {
+	_, rest, _ := strings.Cut(string(out.Stdout), "\n"+mark+" ")
+	path, _, _ := strings.Cut(rest, "\n")
+	return clip(path, 300)
 }

@@ -45,6 +45,16 @@ orphan() {
   return 1
 }
 
+# inaccessible tells whether d belongs to another user, or the login cannot enter it or a parent.
+inaccessible() {
+  [ -e "$d" ] && [ ! -O "$d" ] && return 0
+  nearest=$d
+  while [ ! -e "$nearest" ] && [ "$nearest" != "${nearest%/*}" ]; do
+    nearest=${nearest%/*}
+  done
+  [ -d "$nearest" ] && [ ! -x "$nearest" ]
+}
+
 # stop ends the agent in d and removes its service.
 stop() {
   unit=
@@ -115,7 +125,14 @@ done
 on_orphan=ON_ORPHAN
 state=running why="its files were deleted"
 for d in "$@"; do
-  [ -n "$on_orphan" ] && orphan && "$on_orphan"
+  [ -n "$on_orphan" ] || break
+  if ! inaccessible; then
+    orphan && "$on_orphan"
+  elif orphan; then
+    printf '\nVOLANT-RUNNING-INACCESSIBLE %s\n' "$d"
+  else
+    printf '\nVOLANT-INACCESSIBLE %s\n' "$d"
+  fi
 done
 echo
 echo VOLANT-NO-AGENT

@@ -79,6 +79,9 @@ func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState
 	out, err := c.Agent(ctx, "status", "--json")
 	if errors.Is(err, bootstrap.ErrNoAgent) {
 		s.State = "absent"
+		if home := bootstrap.InaccessibleHome(out); home != "" {
+			s.Cause = fmt.Sprintf("(files may remain in %q, which the login cannot access)", home)
+		}
 		return nil
 	}
 	if err != nil {
