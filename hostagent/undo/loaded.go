@@ -105,7 +105,7 @@ func (s *services) startedWith(v *system.ServiceStatus, item int) bool {
 
 // refresh returns what a running service needs in order to drop the files that the plan restores,
 // if a command, a person or another run may have had it load them.
-func (s *services) refresh(v *system.ServiceStatus, reloaded bool) []serviceAction {
+func (s *services) refresh(ctx context.Context, v *system.ServiceStatus, reloaded bool) []serviceAction {
 	if isSocket(v) && s.regainsUnit(v) {
 		return s.reopen(v)
 	}
@@ -124,7 +124,8 @@ func (s *services) refresh(v *system.ServiceStatus, reloaded bool) []serviceActi
 			continue
 		}
 		ofUnit := decide.IsServiceFile(name)
-		started = started || (s.startedWith(v, i) && (ofUnit || !reloaded))
+		loaded := s.startedWith(v, i) || s.enteredRelease(ctx, v, &s.plan.host.Items[i], system.LastReload)
+		started = started || (loaded && (ofUnit || !reloaded))
 		configured = configured || (strings.Contains(name, "/etc/") && !ofUnit)
 	}
 

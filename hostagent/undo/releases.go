@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
@@ -70,7 +71,8 @@ func (s *services) keepRunningReleases(ctx context.Context, mayRestart func(serv
 		at := slices.IndexFunc(s.list, func(v system.ServiceStatus) bool {
 			restartedSince := link.Done && v.Unit.Started.After(changeTime(link.Name))
 			startedWithIt := v.Unit.Started.UnixNano() > link.Time && !restartedSince
-			return v.Up() && v.Unit.Resident && !mayRestart(v.Name) && startedWithIt && s.inputsOf(&v).Has(link.Name)
+			staysRunning := v.Up() && v.Unit.Resident && !mayRestart(v.Name) && s.inputsOf(&v).Has(link.Name)
+			return staysRunning && (startedWithIt || s.enteredRelease(ctx, &v, &link, system.LastReload))
 		})
 		if at >= 0 {
 			s.keepRelease(ctx, release, s.list[at].Name)
@@ -100,4 +102,18 @@ func (s *services) releasesLeftBy(v *system.ServiceStatus) (releases []string) {
 		}
 	}
 	return releases
+}
+
+// enteredRelease reports whether a service whose unit names the link of a release has been reloaded
+// or has started a worker since the run switched that link. lastReload is system.LastReload.
+func (s *services) enteredRelease(ctx context.Context, v *system.ServiceStatus, link *decide.Item,
+	lastReload func(context.Context, string) time.Time,
+) bool {
+	if link.Done || !s.inputsOf(v).Has(link.Name) {
+		return false
+	}
+
+	target, links := usage.Follow(link.Name)
+	ofRelease := slices.Contains(links, link.Name) && usage.IsDir(target) && usage.IsRelease(target)
+	return ofRelease && lastReload(ctx, v.Name).After(changeTime(link.Name))
 }

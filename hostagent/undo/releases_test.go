@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -86,4 +87,26 @@ func TestReleaseStaysUntilItsServiceHasLeftIt(t *testing.T) {
 	restored := changeTime(h.path("current"))
 	expect("link restored", restored, false, "v2 v2/app.py")
 	expect("restarted since", restored.Add(time.Second), false, "", h.path("v2"))
+}
+
+func TestReloadedServiceHasEnteredTheRelease(t *testing.T) {
+	h := hostWithRelease(t)
+	p := planOf(h, h.request("run"))
+	link := &p.host.Items[p.index[subject{wire.ChangeFile, h.path("current")}]]
+	for _, c := range []struct {
+		program string
+		reload  time.Duration
+		want    bool
+	}{
+		{"current/app.py", time.Hour, true},
+		{"current/app.py", -time.Hour, false},
+		{"v1/app.py", time.Hour, false},
+	} {
+		app := &system.ServiceStatus{Name: "volant-test-app", Unit: system.Unit{Settings: h.path(c.program)}}
+		s := &services{plan: p, inputs: map[string]*health.Inputs{}}
+		lastReload := func(context.Context, string) time.Time { return time.Now().Add(c.reload) }
+		if got := s.enteredRelease(t.Context(), app, link, lastReload); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
 }

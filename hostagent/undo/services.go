@@ -119,7 +119,7 @@ func (s *services) actions(ctx context.Context) (list []serviceAction, down []sy
 		}
 
 		if v.Up() {
-			list = append(list, s.refresh(v, hasAction(list, v.Name, verbReload))...)
+			list = append(list, s.refresh(ctx, v, hasAction(list, v.Name, verbReload))...)
 			continue
 		}
 
