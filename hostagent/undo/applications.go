@@ -26,7 +26,7 @@ type Applications struct {
 
 const (
 	mayBeMigrated = "the run may have migrated data that the old release cannot read"
-	mayBeRotated  = "the run replaced a password in it, and may have changed that password elsewhere too"
+	mayBeRotated  = "the run replaced a password or database login in it, and may have changed that elsewhere too"
 )
 
 // databaseSetting matches a line in the settings of a database's client.
@@ -45,6 +45,16 @@ func (a *Applications) shares(service, file string) bool {
 func (a *Applications) owns(it *decide.Item, trees []string) bool {
 	used := overlapsAny(a.Paths, it.Name) || overlapsAny(trees, it.Name)
 	return it.IsPath() && used && !it.Access && !it.AffectsAccess(nil) && !overlapsAny(a.Shared, it.Name)
+}
+
+// databaseConfigs are the settings of database servers.
+var databaseConfigs = []string{"/etc/my.cnf", "/etc/my.cnf.d", "/etc/mysql", "/etc/postgresql", "/etc/redis", "/etc/redis.conf"}
+
+// configuresDatabase reports whether an item has settings of a database server. A host has
+// Applications only if its logins ask no such server.
+func configuresDatabase(it *decide.Item) bool {
+	contains := func(config string) bool { return within(it.Name, config) }
+	return it.IsPath() && !it.Access && slices.ContainsFunc(databaseConfigs, contains)
 }
 
 // haveOtherCause reports whether logins need no application, and a change of access or of the
@@ -71,12 +81,12 @@ func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
 	a.keepClientPasswords(ctx, p)
 }
 
-// keepClientPasswords keeps the replaced database passwords that no server's unit names, such as
+// keepClientPasswords keeps the replaced database logins that no server's unit names, such as
 // those of a PHP site or a script, unless something privileged uses them.
 func (a *Applications) keepClientPasswords(ctx context.Context, p *plan) {
 	var clients []string
 	for _, f := range p.rewrittenFiles() {
-		_, replaced := decide.NewPasswords(f.old, f.now)
+		replaced := decide.SwitchesLogin(f.old, f.now)
 		if replaced && databaseSetting.MatchString(string(f.now)) && !rootRunsFrom(p, []string{f.Name}) {
 			clients = append(clients, f.Name)
 		}
@@ -147,7 +157,8 @@ func (a *Applications) restoresWorkerSettings(p *plan, trees []string) bool {
 	})
 }
 
-// keepUnlessCause keeps all items of reasons, or none if they need more than applications own.
+// keepUnlessCause keeps all items of reasons, or none if they need more than the files of
+// applications and the settings of their databases.
 func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map[*decide.Item]string, trees []string) {
 	if len(reasons) == 0 {
 		return
@@ -161,7 +172,8 @@ func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map
 	// What stays keeps what it needs, and that may be the cause.
 	for i, action := range p.decided.Items {
 		newlyKept := action.Verb == decide.Keep && before.Items[i].Verb != decide.Keep
-		if newlyKept && !a.owns(&p.host.Items[i], trees) {
+		needed := &p.host.Items[i]
+		if newlyKept && !a.owns(needed, trees) && !configuresDatabase(needed) {
 			for it := range reasons {
 				it.Obstacle = nil
 			}
@@ -175,7 +187,7 @@ func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map
 func (a *Applications) dependOnDatabases(p *plan) (reasons map[*decide.Item]string, trees []string) {
 	reasons = map[*decide.Item]string{}
 	for _, f := range p.rewrittenFiles() {
-		if _, replaced := decide.NewPasswords(f.old, f.now); replaced && f.Obstacle == nil && a.owns(f.Item, nil) {
+		if decide.SwitchesLogin(f.old, f.now) && f.Obstacle == nil && a.owns(f.Item, nil) {
 			reasons[f.Item] = mayBeRotated
 		}
 	}

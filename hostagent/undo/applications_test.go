@@ -68,3 +68,29 @@ func TestRevertKeepsDatabasePasswordsThatNoUnitNames(t *testing.T) {
 		}
 	}
 }
+
+func TestRevertKeepsDatabaseLoginWithItsServer(t *testing.T) {
+	for _, c := range []struct{ setting, server, want string }{
+		{"DB_USER=", "/etc/mysql/my.cnf", "/etc/mysql/my.cnf env"},
+		{"DB_NAME=", "/etc/mysql/my.cnf", "/etc/mysql/my.cnf env"},
+		{"DB_PASSWORD=", "/etc/redis/redis.conf", "/etc/redis/redis.conf env"},
+		{"DB_PASSWORD=", "/etc/openvpn/server.conf", "env"}, // a file of the network never stays
+		{"DB_PASSWORD=", "/etc/other.conf", ""},
+		{"TITLE=", "/etc/mysql/my.cnf", ""},
+	} {
+		h := newHost(t)
+		h.put("env", c.setting+"old\nDB_PORT=3306")
+		h.write("env", c.setting+"new\nDB_PORT=3307")
+		req := h.request("run")
+		req.Lockout = true
+		req.Previewed = []wire.Change{{Kind: wire.ChangeFile, Name: c.server, Before: "file"}}
+		p := planOf(h, req)
+		p.host.Items[p.index[subject{wire.ChangeFile, c.server}]].NewValues = []string{"3307"}
+
+		found := Applications{Paths: []string{h.path("env")}, NetworkChanged: true}
+		found.keepForDatabases(t.Context(), p)
+		if got := keptBy(h, p); got != c.want {
+			t.Errorf("%+v: %q stays", c, got)
+		}
+	}
+}
