@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"sync"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
@@ -48,6 +49,9 @@ func (p *plan) addChangedValues(ctx context.Context) {
 	}
 
 	addAdoptedValues(p, rewritten)
+	if !p.host.Credentials && !p.host.Lockout {
+		keepAcceptedPasswords(rewritten, sync.OnceValue(func() system.MySQLPasswords { return system.ReadMySQLPasswords(ctx) }))
+	}
 
 	// A client may have the password under any name, or in a URL.
 	for _, password := range gained[:min(len(gained), maxPasswords)] {
@@ -55,6 +59,23 @@ func (p *plan) addChangedValues(ctx context.Context) {
 			if bytes.Count(f.now, []byte(password)) > bytes.Count(f.old, []byte(password)) {
 				f.NewValues = append(f.NewValues, password)
 			}
+		}
+	}
+}
+
+// keepAcceptedPasswords keeps the files whose new password the host's database has in place of the
+// old one, whoever changed it there. A mistyped password is restored.
+func keepAcceptedPasswords(rewritten []rewrittenFile, accepted func() system.MySQLPasswords) {
+	const reason = "the database has its new password and not the old one; it is restored only with --restore-credentials"
+	for _, f := range rewritten {
+		gained, replaced := decide.NewPasswords(f.old, f.now)
+		if !replaced || f.Obstacle != nil {
+			continue
+		}
+
+		lost, _ := decide.NewPasswords(f.now, f.old)
+		if slices.ContainsFunc(gained, accepted().Has) && !slices.ContainsFunc(lost, accepted().Has) {
+			f.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: reason}
 		}
 	}
 }
