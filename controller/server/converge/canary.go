@@ -15,7 +15,15 @@ func (d *decider) needsCanary() bool {
 	}
 
 	released := d.History.Released
-	return !model.HasManagedHost(model.Without(released.Hosts, released.Incomplete))
+	if model.HasManagedHost(model.Without(released.Hosts, released.Incomplete)) {
+		return false
+	}
+
+	// The history has only the last run of a host, which may have failed on a changed input.
+	return !slices.ContainsFunc(released.Incomplete, func(host string) bool {
+		c := d.State[host]
+		return c.HasRelease() && c.Revision == released.ID && model.HasManagedHost([]string{host})
+	})
 }
 
 // stopAfterCanary stops the job if a host has just used up its attempts at an untested release.

@@ -337,3 +337,25 @@ func TestHostThatAReleaseExcludesStaysVisible(t *testing.T) {
 		}
 	}
 }
+
+func TestBadInputDoesNotMakeAConvergedHostTheCanaryAgain(t *testing.T) {
+	j := newJob(t)
+	j.run(revision.Event{Revision: "b", Verdict: revision.Released, Empty: true, Hostless: true})
+	j.Follow = []string{model.FollowSecrets}
+	j.enroll("lb")
+	j.expect(0, "lb")
+	j.end()
+	j.expect(time.Hour)
+
+	j.Doubts = map[string]Doubt{"lb": rotated}
+	for range MaxAttempts {
+		j.expect(time.Hour, "lb")
+		j.end("lb")
+	}
+	j.expect(time.Hour)
+
+	corrected := rotated
+	corrected.Untried = true
+	j.Doubts["lb"] = corrected
+	j.expect(time.Hour, "lb")
+}
