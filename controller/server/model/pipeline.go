@@ -32,6 +32,8 @@ type Pipeline struct {
 	Converges             bool `json:",omitempty"` // its job has converge
 	Check                 bool `json:",omitempty"` // it was requested in check mode
 	Complete              bool // its slices have all hosts of the job
+	// New are the sorted hosts of the waves that a converging job had not configured before.
+	New []string `json:",omitempty"`
 	// Previous is the request of the release that the hosts had before the rollout, or 0.
 	Previous          int64 `json:",omitempty"`
 	RollbackOnFailure bool  `json:",omitempty"` // to Previous

@@ -180,3 +180,9 @@ func TestStoredRollbackOpensWhole(t *testing.T) {
 	}
 	(&rollout{&p, t}).run("a b c d", Ended{Departed: Departures{2: {"a", "b"}}}).is(model.PipelineRolledBack, "request 7 was applied to c, d.")
 }
+
+func TestNewHostOfAWaveIsRolledBackInsteadOfUndone(t *testing.T) {
+	r := newRollout(t, "a b").run("a b", Ended{}).pass("a b", nil).act(model.PipelineUndo)
+	r.on(Surveyed{New: []string{"b"}, Release: 7}).run("a", Ended{}).run("b", Ended{})
+	r.on(Surveyed{}).is(model.PipelineUndone, "request 7 was applied to b.")
+}

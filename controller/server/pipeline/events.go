@@ -18,6 +18,7 @@ type Prepared struct {
 	Held, Pending          []string // sorted
 	ChangesPackages        bool     // an implicit gate follows each bake time
 	// These are as in model.Pipeline.
+	New               []string
 	Previous          int64
 	RollbackOnFailure bool
 }
@@ -28,6 +29,7 @@ func (e Prepared) apply(m *machine) bool {
 	}
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
 	m.Held, m.Pending = e.Held, e.Pending
+	m.New = e.New
 	m.Gated = m.Gated || (e.ChangesPackages && m.Bake > 0)
 	m.Previous, m.RollbackOnFailure = e.Previous, e.RollbackOnFailure
 	for i := range m.Stages {

@@ -157,6 +157,9 @@ func (e Surveyed) apply(m *machine) bool {
 	case e.Release == 0:
 		u.Message += " No earlier release can be reproduced for the hosts that were new, so the undo removes their configuration: " + model.HostList(e.New) + "."
 	default:
+		for i := first; i < len(m.Stages); i++ { // a wave may have been their first configuration
+			m.Stages[i].Hosts = model.Without(m.Stages[i].Hosts, e.New)
+		}
 		m.Stages = append(m.Stages, rollbackStage("Rollback of new hosts", e.Release, e.New))
 	}
 	m.Message = u.Message

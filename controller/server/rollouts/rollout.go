@@ -106,6 +106,10 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domai
 		}
 	}
 
+	if prepared.New, err = ro.newHosts(ctx, q, changed); err != nil {
+		return prepared, err
+	}
+
 	domains, err := domainsOf(hosts)
 	if err == nil {
 		prepared.Stages, err = waves.Split(r, changed, report.Packages(), domains)

@@ -106,6 +106,21 @@ func (ro *Service) releaseForNewHosts(ctx context.Context, q *model.Request, p *
 	return release.Request, err
 }
 
+// newHosts returns model.Pipeline.New for a rollout that changes some hosts.
+func (ro *Service) newHosts(ctx context.Context, q *model.Request, changed map[string][]string) (hosts []string, _ error) {
+	if !q.Converges() {
+		return nil, nil
+	}
+
+	rows, err := ro.DB.Convergences(model.Unrestricted(ctx), q.Project, q.Job, "")
+	for _, c := range rows {
+		if _, changes := changed[c.Host]; changes && c.New && !c.HasRelease() {
+			hosts = append(hosts, c.Host)
+		}
+	}
+	return sortedSet(hosts), err
+}
+
 // surveyor sorts the hosts of the runs that have spread a revision.
 type surveyor struct {
 	pipeline.Surveyed
@@ -126,6 +141,9 @@ func newSurveyor(q *model.Request, p *model.Pipeline, pr *presence, history revi
 		if stage.Kind == model.StageUndo && stage.State == model.StageSucceeded {
 			s.undone[stage.Undoes] = sortedSet(slices.Concat(s.undone[stage.Undoes], stage.Hosts))
 		}
+	}
+	for _, host := range s.hostsOf(q, p.New) {
+		s.isNew[host] = true
 	}
 	return s
 }
