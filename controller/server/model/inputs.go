@@ -31,6 +31,9 @@ type VisibleHosts struct {
 	Waiting []string `json:"waiting,omitempty"`
 	// Unready are the sorted groups that the job has read, and whose hosts are all in Waiting.
 	Unready []string `json:"unready,omitempty"`
+	// Lost are the sorted groups that the job read before a restore, and that have no ready host
+	// that is known to exist since.
+	Lost []string `json:"lost,omitempty"`
 	// Sources is a digest of the inventory's files, or "" if the hosts can no longer be listed.
 	Sources string `json:"sources,omitempty"`
 }

@@ -1,11 +1,14 @@
 package reconcile
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"volant/controller/server/converge"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runspec"
 )
 
 // reconnectWithin is how long agents take to find a server that has started.
@@ -42,4 +45,44 @@ func missingAndSettled(absent []string, f converge.Facts) (missing map[string]bo
 		}
 	}
 	return missing, settled
+}
+
+// usesEnrolled reports whether the runs of a host have the inventory volant.enrolled.
+func (e *evidence) usesEnrolled(host string) bool {
+	return e.rows[host].Enrolled || slices.Contains(runspec.Values(e.job.Inventory), jobs.Enrolled)
+}
+
+// lostGroups returns model.VisibleHosts.Lost. The hosts of such a group may all have been replaced
+// since the backup, so a load balancer would drop those that serve.
+func (e *evidence) lostGroups(f converge.Facts, inventory converge.Inventory, ready []string) []string {
+	missing, _ := missingAndSettled(e.absent, f)
+	lost := map[string]bool{}
+	for host, applied := range e.history.Hosts {
+		snapshot := e.snapshotOf(applied.Run)
+		readBeforeRestore := snapshot != nil && applied.Started.Before(e.restore.At)
+		isPresent := inventory.Has(host) && !missing[host]
+		if !readBeforeRestore || !isPresent || !e.usesEnrolled(host) {
+			continue
+		}
+		for _, group := range snapshot.GroupsOf(host) {
+			lost[group] = true
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+
+	for _, host := range ready {
+		if missing[host] {
+			continue
+		}
+		delete(lost, "all")
+		for _, group := range inventory.Groups(host) {
+			delete(lost, group)
+		}
+	}
+	for _, group := range e.job.Converge.AllowEmpty {
+		delete(lost, group)
+	}
+	return slices.Sorted(maps.Keys(lost))
 }

@@ -43,3 +43,32 @@ func TestHostThatIsAbsentSinceARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupWithoutAKnownHostIsLostAfterARestore(t *testing.T) {
+	all := []string{"a", "b", "lb"}
+	ephemeral := model.EnrolledHost{Ephemeral: time.Hour}
+	f := converge.Facts{Enrolled: map[string]model.EnrolledHost{"a": ephemeral, "b": ephemeral}}
+
+	for name, c := range map[string]struct {
+		edit  func(*evidence)
+		ready []string
+		lost  string
+	}{
+		"all are absent":    {func(*evidence) {}, all, "web"},
+		"all were removed":  {func(e *evidence) { e.absent = nil }, []string{"lb"}, "web"},
+		"one has connected": {func(e *evidence) { e.absent = []string{"a"} }, all, ""},
+		"it may be empty":   {func(e *evidence) { e.job.Converge.AllowEmpty = []string{"drain", "web"} }, all, ""},
+		"no restore":        {func(e *evidence) { e.restore = model.Restore{} }, []string{"lb"}, ""},
+	} {
+		e := balancerEvidence(t, map[string]string{"web": "0-1"}, nil, nil)
+		e.restore.At = e.history.Hosts["lb"].Started.Add(time.Hour)
+		e.rows = converge.State{"lb": {Enrolled: true}}
+		e.absent = []string{"a", "b"}
+		e.job.Converge.AllowEmpty = []string{"drain"}
+		c.edit(e)
+
+		if lost := e.lostGroups(f, e.now.Inventory, c.ready); strings.Join(lost, " ") != c.lost {
+			t.Errorf("%s: expected %q to be lost, got %v", name, c.lost, lost)
+		}
+	}
+}

@@ -271,8 +271,7 @@ const waitRestoredGroups = "It reads groups, and enrolled hosts have the groups 
 func (e *evidence) waitAfterRestore(host string) string {
 	applied := e.snapshotOf(e.history.Hosts[host].Run)
 	readsGroups := applied != nil && len(applied.GroupsOf(host)) > 0
-	usesEnrolled := e.rows[host].Enrolled || slices.Contains(runspec.Values(e.job.Inventory), jobs.Enrolled)
-	if !e.restore.Confirmed || !readsGroups || !usesEnrolled {
+	if !e.restore.Confirmed || !readsGroups || !e.usesEnrolled(host) {
 		return ""
 	}
 	if len(e.absent) > 0 {

@@ -121,6 +121,7 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 		visible.Unready = slices.DeleteFunc(s.parsed.GroupsWithin(visible.Waiting), func(group string) bool {
 			return !e.readsGroup(group) || s.allowsEmpty(e.job, group)
 		})
+		visible.Lost = e.lostGroups(f, s.parsed, visible.Ready)
 		hidden = visible.Waiting
 	}
 
@@ -147,6 +148,7 @@ func (rc *Service) outdateVisible(ctx context.Context, m *jobMemory, f converge.
 	}
 	visible.Sources = ""
 	visible.Unready = nil
+	visible.Lost = nil
 	m.visible = nil
 	return rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetVisibleHosts(ctx, f.Project, f.Job, visible) })
 }
@@ -156,7 +158,7 @@ func sameHosts(a, b *model.VisibleHosts) bool {
 		return a == b
 	}
 	sameLists := slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting) && slices.Equal(a.Unready, b.Unready)
-	return sameLists && a.Sources == b.Sources
+	return sameLists && slices.Equal(a.Lost, b.Lost) && a.Sources == b.Sources
 }
 
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.
