@@ -143,6 +143,8 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		return a
 	case e.hasPartOfAnotherRevision(host):
 		a := assessment{doubt: converge.Doubt{Cause: causeIncomplete + ".", Wait: "Run the job, or roll it back."}}
+		changed := e.assessInputs(host, follow).doubt.Needs
+		a.doubt.Blocked = slices.ContainsFunc(changed, func(input string) bool { return slices.Contains(follow, input) })
 		if r.Found() == model.HostInSync { // no check shows that the rest of the run is not needed
 			a.cause = runindex.Cause{Text: causeIncomplete, Status: model.HostFailed}
 		}

@@ -112,3 +112,16 @@ func TestHostWithTheReleaseIsCheckedAfterAnUndoOnceItIsNotHeld(t *testing.T) {
 		t.Error("expected no check of a held host")
 	}
 }
+
+func TestFailedRevisionBlocksAFollowedChange(t *testing.T) {
+	for members, blocked := range map[string]bool{"0-1": false, "1": true} {
+		e := balancerEvidence(t, map[string]string{"web": members, "drain": "1"}, nil, nil)
+		e.history = revision.Derive(append(e.history.Events, revision.Event{Request: 2, Revision: "bad", Run: "1", Incomplete: []string{"lb"}}))
+		e.results["lb"] = store.HostResult{Run: "1", Status: model.HostFailed}
+
+		doubt := e.assessHost("lb", []string{model.FollowInventory}, nil).doubt
+		if doubt.Cause != causeIncomplete+"." || doubt.Blocked != blocked {
+			t.Errorf("members %s: expected blocked to be %t, got %+v", members, blocked, doubt)
+		}
+	}
+}
