@@ -25,6 +25,7 @@ const (
 	causeTagged     = "A run with tags has applied only a part of another revision"
 	causeUnreleased = "The host has another revision than the released one"
 
+	causeUndoneToBackup   = "An undo has returned the host to its state at the restore, which may be newer than the backup"
 	causeUncheckedChange  = "A watched resource has changed, but the check has not evaluated its task. Run the job"
 	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
 	causeUnreadableSecret = "A secret cannot be read, so it may have changed"
@@ -35,6 +36,7 @@ var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing, runindex.CauseConfigured, runindex.CauseUnselected,
+	causeUndoneToBackup,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -165,7 +167,23 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	if a.doubt.Cause == "" && e.isUnknownOnOtherRevision(host) {
 		a.doubt = converge.Doubt{Cause: causeUnreleased + ".", Wait: "Run the job, or roll it back."}
 	}
+	if a.doubt.Cause == "" && e.isUndoneToBackup(host) {
+		a.doubt = converge.Doubt{Cause: causeUndoneToBackup + ".", Wait: "Run the job, or roll it back."}
+	}
 	return e.addUnverified(host, a)
+}
+
+// isUndoneToBackup reports whether an undo has removed all that a host has got since a restore, and
+// no check has found it in sync since. It may have had a newer state than the backup says.
+func (e *evidence) isUndoneToBackup(host string) bool {
+	applied, r := e.history.Hosts[host], e.results[host]
+	knownFromBackup := applied.Run != "" && applied.Started.Before(e.restore.At)
+	if !knownFromBackup || r.Found() == model.HostInSync {
+		return false
+	}
+
+	justUndone := r.Found() == model.HostPending && e.snapshotOf(r.Run) == nil // an undo has no inputs
+	return justUndone || e.rows[host].Cause == causeUndoneToBackup+"."
 }
 
 // isUnknownOnOtherRevision reports whether a host has a newer revision than the released one from a

@@ -186,6 +186,23 @@ var scripts = []struct {
 		}
 		w.push(lb, good)
 	}},
+	{"undo of the first release after a restore", rules{dynamic: true, onFailure: "halt"}, func(w *world) {
+		w.backUp()
+		w.push(web, good)
+		w.finishRequests()
+		w.restore()
+		w.settle()
+		w.push(web, good)
+		w.finishRequests()
+		w.settle()
+		w.expect(w.undoLast(web), "the undo to be accepted")
+		w.finishRequests()
+		w.settle()
+		w.requireTruth(jobs...)
+		w.confirm(base)
+		w.confirm(lb)
+		w.push(web, good)
+	}},
 	{"departure before an undo", rules{dynamic: true, onFailure: "halt"}, func(w *world) {
 		w.push(web, good)
 		w.finishRequests()
