@@ -297,6 +297,7 @@ func (w *world) checkStart(p *process) {
 	q := w.request(p.request)
 	byUser := q.Requester.Kind == model.ByUser
 	p.prompted = byUser || w.hints[q.ID]
+	p.compares = q.Options.IsComparison()
 	kind := p.name()
 	if kind == "playbook" && p.checks() {
 		kind = "check"

@@ -23,6 +23,7 @@ import (
 	"volant/e2e/simulation"
 	"volant/internal/jobenv"
 	"volant/internal/testkit/sample"
+	"volant/wire"
 )
 
 // process is a simulated run. It connects to its hosts when it begins, and writes when it ends.
@@ -33,6 +34,7 @@ type process struct {
 
 	begun    time.Time
 	prompted bool // by the user or by a hint, and not by the server's own doubts
+	compares bool // it only looks for drift behind pending changes, which stay
 	record   *sample.ActiveRun
 	reached  map[string]*machine        // when it began
 	wanted   map[string]files           // by host
@@ -218,7 +220,7 @@ func (w *world) describe(p *process) sample.Run {
 		for part, hosts := range readers {
 			run.Inputs[part] = n.ranges(hosts)
 		}
-		run.Tasks = append(run.Tasks, sample.Task{Name: task, On: func(host string) sample.Outcome {
+		run.Tasks = append(run.Tasks, sample.Task{Name: task, Action: "template", On: func(host string) sample.Outcome {
 			return sample.Outcome{Is: p.outcomes[host][task], Input: name + "/" + input(host), Offline: p.reached[host] == nil && p.leavesPending()}
 		}})
 	}
@@ -307,9 +309,10 @@ func (w *world) apply(p *process) []record.Line {
 	for _, host := range p.hosts {
 		p.outcomes[host] = map[string]byte{}
 		m := w.connected(p, host)
-		if present := w.machines[host]; present != nil {
+		if present := w.machines[host]; present != nil && !p.compares {
 			otherVersion := present.files[p.job].version() != p.version
-			present.lastWord[p.job] = p.checks() && p.prompted && (m == nil || otherVersion)
+			repeats := present.lastWord[p.job] && otherVersion && p.version == w.head[p.job] // as after each commit
+			present.lastWord[p.job] = p.checks() && (p.prompted || repeats) && (m == nil || otherVersion)
 		}
 		if m == nil {
 			p.outcomes[host][release] = record.Unreachable
@@ -335,6 +338,7 @@ func (w *world) apply(p *process) []record.Line {
 		}
 		if len(differences) > 0 && !p.checks() {
 			w.checkWrite(p, host, m)
+			lines = append(lines, p.fileChanges(host, m, differences)...)
 			m.before[p] = m.files[p.job]
 			w.write(m, p.job, p.wanted[host])
 		}
@@ -349,6 +353,24 @@ func (w *world) apply(p *process) []record.Line {
 		return []record.Line{reads, &record.Plan{Data: p.makePlan().Encode()}}
 	}
 	return append(lines, reads)
+}
+
+// fileChanges returns the lines that record what some tasks are about to write to a machine.
+func (p *process) fileChanges(host string, m *machine, changing []string) (lines []record.Line) {
+	var id uint64
+	for _, task := range tasks[p.job] {
+		id++
+		if !slices.Contains(changing, task) {
+			continue
+		}
+
+		c := wire.Change{Kind: wire.ChangeFile, Name: "/" + p.job + "/" + task, After: digest(p.wanted[host][task])}
+		if text, exists := m.files[p.job][task]; exists {
+			c.Before = digest(text)
+		}
+		lines = append(lines, &record.Changes{Task: id, Host: host, Changes: []wire.Change{c}})
+	}
+	return lines
 }
 
 // reload runs the handler that every task notifies, and returns the lines about it.
