@@ -338,7 +338,9 @@ func (w *world) apply(p *process) []record.Line {
 		}
 		if len(differences) > 0 && !p.checks() {
 			w.checkWrite(p, host, m)
-			lines = append(lines, p.fileChanges(host, m, differences)...)
+			if !w.omitsChanges {
+				lines = append(lines, p.fileChanges(host, m, differences)...)
+			}
 			m.before[p] = m.files[p.job]
 			w.write(m, p.job, p.wanted[host])
 		}

@@ -47,6 +47,13 @@ var scripts = []struct {
 	{"automatic rollback", rules{dynamic: true, follow: followAll, onFailure: "rollback"}, func(w *world) {
 		w.push(web, bad)
 		w.finishRequests()
+		w.settle()
+		w.expect(len(w.claims("web1", nil)[web]) == 2, "the canary to be In sync and converged")
+	}},
+	{"automatic rollback of unrecorded changes", rules{dynamic: true, follow: followAll, onFailure: "rollback"}, func(w *world) {
+		w.omitsChanges = true
+		w.push(web, bad)
+		w.finishRequests()
 		w.expectRollout(model.PipelineRolledBack)
 		w.expectHeld(web, "web1", "web2")
 		w.settle()

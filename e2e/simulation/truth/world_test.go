@@ -34,6 +34,7 @@ const bake = 20 * time.Second
 // world is one history. Only the goroutine of the test changes it: others send it events.
 type world struct {
 	listingFails atomic.Bool
+	omitsChanges bool // from the records of runs
 
 	facts
 	t         *testing.T
