@@ -85,6 +85,8 @@ type Finding struct {
 	Inputs map[string][]string `json:"-"`
 	// Triggered marks a handler, or a task that runs only if another one changed something.
 	Triggered bool `json:"-"`
+	// OnlyRefreshes marks a change that only refreshes the package lists, on all of its hosts.
+	OnlyRefreshes bool `json:"-"`
 	// Rescued has the hosts on which a rescue section has handled the failure.
 	Rescued map[string]bool `json:"-"`
 
@@ -373,7 +375,9 @@ func (b *Builder) noteChanges(l *Result, items []*Result) {
 			l.ChangedBy = it.ChangedBy
 		}
 	}
-	b.change(b.add(l, StateChanged, ""), append(items, l))
+	f := b.add(l, StateChanged, "")
+	f.OnlyRefreshes = f.OnlyRefreshes && l.onlyRefreshes()
+	b.change(f, append(items, l))
 }
 
 // noteRescue updates Finding.Rescued from the result of a whole task.
@@ -409,6 +413,7 @@ func (b *Builder) add(l *Result, state State, message string) *Finding {
 		b.weigh(300, key, message)
 		switch state {
 		case StateChanged:
+			f.OnlyRefreshes = true // until noteChanges sees another result
 			b.out.Changed = append(b.out.Changed, f)
 		case StateNotEvaluated:
 			b.out.NotEvaluated = append(b.out.NotEvaluated, f)

@@ -116,3 +116,25 @@ func TestCheckThatFailsOnTheSameTaskKeepsFailed(t *testing.T) {
 	failing(true, nil)
 	f.states("after a check that succeeded", model.States{Hosts: 4, InSync: 4})
 }
+
+// TestRefreshIsNotDrift: in check mode, apt reports a refresh of its lists as a change.
+func TestRefreshIsNotDrift(t *testing.T) {
+	refresh := map[string]any{"cache_updated": true}
+	install := map[string]any{"cache_updated": true, "stdout": "Inst nginx"}
+	run := func(result map[string]any, others map[string]sample.Outcome) sample.Run {
+		r := site(four, others)
+		apt := func(string) sample.Outcome { return sample.Outcome{Is: record.Changed, Fields: result} }
+		r.Tasks = append(r.Tasks, sample.Task{Name: "Packages", Action: "apt", On: apt})
+		r.Check, r.Key, r.Files = result != nil, key, map[string]string{"site.yml": "1"}
+		return r
+	}
+
+	f := newFixture(t)
+	f.run(run(nil, nil))
+	f.run(run(refresh, map[string]sample.Outcome{"web1": changed}))
+	f.states("a refresh and an edit", model.States{Hosts: 4, InSync: 3, Drifted: 1})
+	f.run(run(install, nil))
+	f.states("a refresh with an installation", model.States{Hosts: 4, Drifted: 4})
+	f.run(run(refresh, nil))
+	f.states("only a refresh", model.States{Hosts: 4, InSync: 4})
+}

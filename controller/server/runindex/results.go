@@ -28,23 +28,25 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 	}
 	x.results = make(map[string]*store.HostJob, len(x.recaps))
 	var differing []string
+	refreshes := x.report.RefreshesByHost() // check mode reports them as changes on any host
 	for _, host := range x.recaps {
+		differs := host.Changed > refreshes[host.Host] || host.PartlyChanged
 		status := model.HostInSync
 		switch outcome := host.State(); {
 		case outcome == record.StateUnreachable:
 			status = model.HostUnreachable
 		case outcome == record.StateFailed && run.Check: // often because check mode skipped what the task needs
 			status = model.HostUnknown
-			if host.HasChanges() {
+			if differs {
 				differing = append(differing, host.Host)
 			}
 		case outcome == record.StateFailed:
 			status = model.HostFailed
-		case outcome == record.StateChanged && run.Check:
+		case differs && run.Check:
 			differing = append(differing, host.Host)
 		}
 		id := x.hosts[host.Host]
-		if status == model.HostInSync && x.before[id].Status == status && (!run.Check || !host.HasChanges()) {
+		if status == model.HostInSync && x.before[id].Status == status && (!run.Check || !differs) {
 			continue // saveResults advances these all at once
 		}
 		x.results[host.Host] = &store.HostJob{Job: run.JobID, Host: id, Status: status, Started: run.Started, Run: run.ID}
@@ -146,7 +148,7 @@ func (x *indexer) keepFailed(ctx context.Context) error {
 }
 
 // incidental reports whether a change says nothing about the host by itself.
-func incidental(f *record.Finding) bool { return f.Unjudged != "" || f.Triggered }
+func incidental(f *record.Finding) bool { return f.Unjudged != "" || f.Triggered || f.OnlyRefreshes }
 
 // saveFindings records what failed, was unreachable or changed.
 func (x *indexer) saveFindings(ctx context.Context) error {

@@ -82,6 +82,8 @@ type Outcome struct {
 	By      *events.Cause
 	Offline bool // see events.Counts
 	Rescued bool // of a failure
+	// Fields are further fields of the result.
+	Fields map[string]any
 }
 
 // ActiveRun is a run in progress.
@@ -255,6 +257,9 @@ func (g *ActiveRun) Step() bool {
 
 func (g *ActiveRun) outcome(host string, o Outcome, took time.Duration) *events.Outcome {
 	v := value.DictOf("changed", o.Is == record.Changed)
+	for key, field := range o.Fields {
+		v.Set(key, field)
+	}
 	if o.Message != "" {
 		v.Set("msg", o.Message)
 	}
