@@ -27,6 +27,7 @@ const (
 
 	causeUndoneToBackup   = "An undo has returned the host to its state at the restore, which may be newer than the backup"
 	causeUncheckedChange  = "A watched resource has changed, but the check has not evaluated its task. Run the job"
+	causeUnwatched        = "The agent is unreachable, so changes of the host are not seen"
 	causeUncheckedOrder   = "A group has another order, and no check has shown yet whether that matters"
 	causeUnreadableSecret = "A secret cannot be read, so it may have changed"
 	causeUnlisted         = "The inventory cannot be listed, so it may have changed"
@@ -36,7 +37,7 @@ var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing, runindex.CauseConfigured, runindex.CauseUnselected,
-	causeUndoneToBackup,
+	causeUndoneToBackup, causeUnwatched,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -160,6 +161,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	}
 	if r.Found() == model.HostInSync {
 		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host], e.undoing[host], e.configuredOf(host))
+		a.cause = cmp.Or(a.cause, e.unwatched[host])
 	}
 	if a.doubt.Cause == "" && e.awaitsRunWithoutTags(host) {
 		a.doubt = converge.Doubt{Cause: causeTagged + ".", Wait: waitTagged}

@@ -29,7 +29,8 @@ type evidence struct {
 	restore   model.Restore
 	absent    []string // see absentSince; nil unless it converges
 	agentLost map[string]time.Time
-	unchecked map[string]runindex.Cause    // by host; see watchProblems
+	unchecked map[string]runindex.Cause    // by host; see readWatchProblems
+	unwatched map[string]runindex.Cause    // likewise
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
 	leftovers map[string]runindex.Cause    // of the latest rollback that has left any, by host
@@ -95,7 +96,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if e.results, err = rc.DB.HostResults(ctx, e.jobID); err != nil {
 		return nil, err
 	}
-	if e.agentLost, e.unchecked, err = rc.watchProblems(ctx, project, j); err != nil {
+	if err := e.readWatchProblems(ctx, rc.DB.Reader, rc.Now()); err != nil {
 		return nil, err
 	}
 	maps.DeleteFunc(e.results, func(host string, _ store.HostResult) bool { return rows[host].State == model.ConvergenceDeparted })
@@ -171,27 +172,6 @@ func (e *evidence) readUndoing(ctx context.Context, db store.Reader) error {
 		}
 	}
 	return err
-}
-
-// watchProblems returns when hosts lost their agents, and the causes of the hosts with a change
-// that no check has evaluated.
-func (rc *Service) watchProblems(ctx context.Context, project string, j *jobs.Job) (map[string]time.Time, map[string]runindex.Cause, error) {
-	if !j.Watch.On {
-		return nil, nil, nil
-	}
-
-	statuses, err := rc.DB.WatchProblems(ctx, project, j.Name)
-	lost := map[string]time.Time{}
-	unchecked := map[string]runindex.Cause{}
-	for _, s := range statuses {
-		if !s.AgentLost.IsZero() {
-			lost[s.Host] = s.AgentLost
-		}
-		if s.Problem == model.ProblemUnchecked {
-			unchecked[s.Host] = runindex.Cause{Text: causeUncheckedChange, Status: model.HostUnknown}
-		}
-	}
-	return lost, unchecked, err
 }
 
 // earlierRun returns a run whose inputs a host may still have in part, because the run that gave it

@@ -30,6 +30,7 @@ type assessedState struct {
 	restored       time.Time
 	agentsLost     int
 	uncheckedHosts int
+	unwatchedHosts int
 	unknownHosts   int   // by a cause, which the index may have set
 	lastMark       int64 // an acknowledgment may end a cause
 	inventory      *record.Listing
@@ -110,13 +111,14 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		s = rc.surveyOf(ctx, order)
 	}
 	secrets := rc.secretsOf(ctx, project, j, m.secrets)
-	lost, unchecked, err := rc.watchProblems(ctx, project, j)
-	if err != nil {
+	watched := evidence{project: project, job: j}
+	if err := watched.readWatchProblems(ctx, rc.DB.Reader, rc.Now()); err != nil {
 		return err
 	}
 
-	state.agentsLost = len(lost)
-	state.uncheckedHosts = len(unchecked)
+	state.agentsLost = len(watched.agentLost)
+	state.uncheckedHosts = len(watched.unchecked)
+	state.unwatchedHosts = len(watched.unwatched)
 	state.inventory = s.inventory
 	state.unlisted = s.unlisted
 	state.inventoryIsNewer = s.valid.After(indexed.Started)

@@ -15,6 +15,9 @@ import (
 	"volant/wire"
 )
 
+// Unreachable starts the problem of a host that cannot be connected to.
+const Unreachable = "The agent is unreachable"
+
 // NoAgent is the problem of a host without a resident agent.
 const NoAgent = "The host has no resident agent."
 
@@ -119,7 +122,7 @@ func classify(err error) (problem string, kind failure) {
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok && !slices.Contains([]bootstrap.Kind{bootstrap.KindResolve, bootstrap.KindConnect, bootstrap.KindTimeout, bootstrap.KindStart}, e.Kind) {
 		kind = lasting
 	}
-	return Problem("The agent is unreachable", err), kind
+	return Problem(Unreachable, err), kind
 }
 
 // Problem returns a Line.Problem that consists of a summary and an error, whose text may come from a host.
