@@ -286,6 +286,9 @@ type Outcome struct {
 	// arguments and the content that it sends. "@" follows if these contain the project's
 	// directory. It is InputTriggered, or "" if the run or the action has none.
 	Input string
+	// Target is a keyed digest of the action and its arguments without the content, if the action
+	// determines all content of one file. Otherwise it is "".
+	Target string
 	// NotEvaluated means that strict_check skipped the task or item.
 	NotEvaluated bool
 	// Offline is as in Counts.
@@ -296,6 +299,9 @@ type Outcome struct {
 	// result itself: without status keys, and all censored if one has no_log.
 	UniformItems bool
 }
+
+// TargetPrefix starts each Outcome.Target, which tells it from the parts of an Outcome.Input.
+const TargetPrefix = "target:"
 
 // InputTriggered is the Input of a task that runs only if another one changed something.
 const InputTriggered = "triggered"

@@ -123,8 +123,8 @@ type (
 	// project. They are made with a key of this controller.
 	Files struct {
 		Files map[string]string `json:"files"`
-		// Inputs has the hosts that had each part of an events.Outcome.Input, as Ranges of
-		// Hosts.Hosts. Only runs that a server starts or receives have it.
+		// Inputs has the hosts that had each part of an events.Outcome.Input or a Target, as
+		// Ranges of Hosts.Hosts. Only runs that a server starts or receives have it.
 		Inputs map[string]string `json:"inputs,omitempty"`
 	}
 	// Playbook begins a playbook.
@@ -225,7 +225,7 @@ type (
 		Deprecations []*Deprecation  `json:"deprecations,omitempty"`
 		// ChangedBy is who made the change that check mode would change back.
 		ChangedBy *events.Cause `json:"changed_by,omitempty"`
-		// AppliedInput is Input outside check mode.
+		// AppliedInput is Input outside check mode, with any Outcome.Target as its digest.
 		AppliedInput string `json:"applied_input,omitempty"`
 		// Input is the events.Outcome.Input of a change in check mode.
 		Input   string `json:"input,omitempty"`

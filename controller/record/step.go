@@ -327,6 +327,9 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 		l.Input = o.Input
 	} else if c == Changed {
 		l.AppliedInput = o.Input
+		if name, _, ok := strings.Cut(o.Input, "/"); ok && o.Target != "" {
+			l.AppliedInput = name + "/" + o.Target
+		}
 	}
 	if by := o.ChangedBy; by != nil {
 		l.ChangedBy = &events.Cause{Who: hider.kept(by.Who), At: by.At, Command: hider.kept(commandLine(by.Command)), Guess: by.Guess}

@@ -88,6 +88,29 @@ func (it *item) input(in *Inputs) string {
 	return input
 }
 
+// target returns the Outcome.Target of an action. A copy with src has none, because that may be a
+// directory.
+func (in *Inputs) target(action, delegate string, args *value.Dict) string {
+	if args == nil {
+		return ""
+	}
+	writesOneFile := action == "template" || (action == "copy" && args.Has("content"))
+	force, hasForce := args.Get("force")
+	mayKeepContent := hasForce && plain(force) != true
+	if !writesOneFile || mayKeepContent {
+		return ""
+	}
+
+	args = args.Clone()
+	args.Set("content", "")
+	if src, ok := args.Str("src"); ok { // it names the file if dest is a directory
+		args.Set("src", path.Base(src))
+	}
+	text := "target\x00" + action + "\x00" + delegate + "\x00" + events.Dump(args, -1, true)
+	sum := sha256.Sum256(append(slices.Clip(in.Key), text...))
+	return events.TargetPrefix + hex.EncodeToString(sum[:8])
+}
+
 // testsChanged reports whether a condition asks if another task changed something.
 func testsChanged(condition any) bool {
 	text, _ := value.Text(plain(condition))

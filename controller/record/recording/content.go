@@ -50,12 +50,12 @@ func (c *Recording) Inputs(j *run.Project) *run.Inputs {
 
 // Event implements events.Callback.
 func (c *content) Event(e events.Event) {
-	var host, input string
+	var host, input, target string
 	switch e := e.(type) {
 	case events.Item:
-		host, input = e.Host, e.Input
+		host, input, target = e.Host, e.Input, e.Target
 	case events.Result:
-		host, input = e.Host, e.Input
+		host, input, target = e.Host, e.Input, e.Target
 	}
 	name, digest, ok := strings.Cut(input, "/")
 	place, known := c.hosts[host]
@@ -65,7 +65,10 @@ func (c *content) Event(e events.Event) {
 	if c.inputs == nil {
 		c.inputs = map[string][]int{}
 	}
-	for _, part := range []string{name, digest} {
+	for _, part := range []string{name, digest, target} {
+		if part == "" {
+			continue
+		}
 		if had := c.inputs[part]; had == nil && len(c.inputs) < maxInputs || had != nil && had[len(had)-1] != place {
 			c.inputs[part] = append(had, place)
 		}

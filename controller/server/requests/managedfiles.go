@@ -19,7 +19,8 @@ var declarativeModules = []string{"blockinfile", "copy", "file", "ini_file", "li
 
 // ManagedFiles finds the changes of replaced runs that the release would have made too, as for a
 // changed secret. A record does not name the files that were already right, but it has a digest of
-// each task's arguments and content. The zero value finds none.
+// each task's arguments and content. Where a task writes a whole file, the content does not count,
+// since the rollback has replaced or verified it. The zero value finds none.
 type ManagedFiles struct {
 	written  map[taskOnHost][]fileInput
 	repeated map[hostInput]bool // has each written input; true if the rollback had it too

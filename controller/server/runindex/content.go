@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/server/inputs"
 	"volant/controller/server/store"
@@ -34,6 +35,8 @@ func contentOf(r *record.Report) *content {
 	}
 	hosts := r.Hosts.Hosts
 	c.variables, c.inputs = map[string]string{}, maps.Clone(r.Inputs)
+	// Remediation compares the sets of inputs, where a target would count as another task.
+	maps.DeleteFunc(c.inputs, func(part, _ string) bool { return strings.HasPrefix(part, events.TargetPrefix) })
 	for digest, members := range r.HostVariables {
 		for _, i := range record.Numbers(members, len(hosts)) {
 			c.variables[hosts[i]] = digest

@@ -1,0 +1,33 @@
+package task
+
+import (
+	"testing"
+
+	"volant/internal/py/value"
+)
+
+func TestTargetIgnoresOnlyTheContentOfAWholeFile(t *testing.T) {
+	target := func(action, name string, v any) string {
+		args := &value.Dict{}
+		args.Set("dest", "/conf")
+		args.Set(name, v)
+		return (&Inputs{Key: []byte("key")}).target(action, "", args)
+	}
+	for name, c := range map[string]struct {
+		a, b string
+		same bool
+	}{
+		"content":            {target("copy", "content", "1"), target("copy", "content", "2"), true},
+		"checkout":           {target("template", "src", "/1/t"), target("template", "src", "/2/t"), true},
+		"destination":        {target("template", "dest", "/1"), target("template", "dest", "/2"), false},
+		"mode":               {target("template", "mode", "0600"), target("template", "mode", "0644"), false},
+		"copy has one":       {target("copy", "content", "1"), "", false},
+		"without force":      {target("template", "force", false), "", true},
+		"possible directory": {target("copy", "src", "conf"), "", true},
+		"part of a file":     {target("blockinfile", "content", "1"), "", true},
+	} {
+		if (c.a == c.b) != c.same {
+			t.Errorf("%s: expected equality to be %t, got %q and %q", name, c.same, c.a, c.b)
+		}
+	}
+}
