@@ -259,9 +259,24 @@ func (h *Hosts) markSeen(key ed25519.PublicKey) {
 // keepSeen is how often the times at which hosts were last seen are stored.
 const keepSeen = 5 * time.Minute
 
+// flushInterval is short while agents find a restored server. Load balancers drop a host that is
+// disconnected and, according to the database, has not connected since the restore.
+func flushInterval(restored bool, uptime time.Duration) time.Duration {
+	if restored && uptime < keepSeen {
+		return 20 * time.Second
+	}
+	return keepSeen
+}
+
 // Keep stores when hosts were last seen, until ctx ends. present returns the connected ones.
 func (h *Hosts) Keep(ctx context.Context, present func() []string) {
-	for wait.Sleep(ctx, keepSeen) {
+	restore, err := h.DB.RestoreOf(ctx, "", "")
+	if err != nil && ctx.Err() == nil {
+		h.Log.Warn("Reading the time of the last restore failed", "error", err)
+	}
+	mayBeRestored := err != nil || !restore.At.IsZero()
+	started := time.Now()
+	for wait.Sleep(ctx, flushInterval(mayBeRestored, time.Since(started))) {
 		h.flush(ctx, present())
 		h.Changed() // the inventory says when hosts were last seen
 	}

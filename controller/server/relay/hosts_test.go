@@ -121,3 +121,12 @@ func TestSlowDatabaseEnrollsSomeHostsAndPostponesTheRest(t *testing.T) {
 		expect(agents, 0)
 	})
 }
+
+func TestRestoredServerStoresConnectionsWithinAMinute(t *testing.T) {
+	if got := flushInterval(true, 0); got >= time.Minute {
+		t.Errorf("expected less than a minute after a restore, got %s", got)
+	}
+	if flushInterval(false, 0) != keepSeen || flushInterval(true, time.Hour) != keepSeen {
+		t.Error("expected the usual interval at other times")
+	}
+}
