@@ -54,6 +54,7 @@ type cli struct {
 	Lockout   lockoutCmd   `cmd:"" hidden:"" help:"Arm, confirm or revert a run that uses --revert-on-lockout."`
 	RootWatch rootWatchCmd `cmd:"" hidden:"" help:"Watch what only root can read."`
 	Release   releaseCmd   `cmd:"" hidden:"" help:"Stop idle agent processes that would block a command."`
+	Redial    redialCmd    `cmd:"" hidden:"" help:"Test that a new process can connect to a server."`
 	Sweep     sweepCmd     `cmd:"" hidden:"" help:"Remove the directories of transient agents that have exited."`
 	Trial     trialCmd     `cmd:"" hidden:"" help:"Find out what an agent could do on this host, for volant agent doctor."`
 	Confirm   confirmCmd   `cmd:"" hidden:"" name:"confirm-upgrade" help:"Make this program the installed one, after its trial."`

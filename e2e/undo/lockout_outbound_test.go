@@ -16,8 +16,8 @@ func TestLockoutOfOutboundAgent(t *testing.T) {
 	g := &guarded{Lab: harness.ParallelHost(t), host: "h1", within: time.Hour}
 	g.install("nftables curl")
 	g.sh("nft 'add table inet t; add chain inet t out { type filter hook output priority 0; }; add rule inet t out ct state established accept'")
-	relay := fmt.Sprintf("%s:%d", strings.Fields(g.sh("getent hosts controller"))[0], freeport.Address(t).Port)
-	data := filepath.Dir(g.File("data/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nrelay: {listen: '%s', address: '%[1]s'}\n", relay)))
+	address, port := strings.Fields(g.sh("getent hosts controller"))[0], freeport.Address(t).Port
+	data := filepath.Dir(g.File("data/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nrelay: {listen: '%s:%d', address: 'controller:%[2]d'}\n", address, port)))
 	if err := os.Chmod(data, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -41,4 +41,6 @@ func TestLockoutOfOutboundAgent(t *testing.T) {
 	g.sh("rm /etc/marker")
 	g.lockOut("- command: nft add rule inet t out ct state new drop\n")
 	g.wantOutput("nft list ruleset | grep -c drop; true", "0")
+	g.lockOut("- lineinfile: {path: /etc/hosts, regexp: controller, line: 127.0.0.1 controller}\n")
+	g.wantOutput("getent hosts controller | cut -d ' ' -f 1", address)
 }

@@ -5,7 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"strings"
 
+	"volant/hostagent/home"
 	"volant/hostagent/lockout"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
@@ -15,6 +19,18 @@ import (
 
 // resident reports whether the agent outlives runs, as revert on lockout requires.
 func (a *Agent) resident() bool { return a.redial != nil && !a.cfg.Transient }
+
+// redial connects to a server from a new process, as after a restart. This one caches /etc/hosts
+// and the resolver's settings for some seconds, so it would miss a task that has just broken them.
+func redial(ctx context.Context, h home.Home) error {
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", "redial", "--home", string(h))
+	cmd.Args[0] = os.Args[0] // volant is an agent only under an agent's name
+	out, err := cmd.CombinedOutput()
+	if err != nil && len(out) > 0 {
+		return errors.New(strings.TrimSpace(string(out)))
+	}
+	return err
+}
 
 // lockout runs wire.LockoutModule.
 func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire.Task, h subtask.Hooks) *wire.Outcome {

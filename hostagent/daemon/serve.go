@@ -109,7 +109,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
 	a.allowOverSSH = g.AllowOverSSH
 	id.AcceptVouchers(g.Redeem)
-	a.redial = (&callhome.Caller{Home: h, Identity: id}).Redial
+	a.redial = func(ctx context.Context) error { return redial(ctx, h) }
 	in, err := openSockets(h, a, id, g, opt)
 	if err != nil {
 		return err
