@@ -30,6 +30,8 @@ const (
 	installWithin = 10 * time.Minute
 )
 
+var errUpgradeInterrupted = errors.New("interrupted; a new agent that was not confirmed is replaced by the old one within a minute")
+
 // newFleet returns a fleet for one host. The caller closes it.
 func (w *agentWork) newFleet() (*fleet.Fleet, error) {
 	return fleet.New(fleet.Config{
@@ -70,6 +72,7 @@ func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Ta
 	}
 
 	if err := errors.Join(fleet.ForgetChoice(ctx, w.j.StateDir(), t), w.look(ctx, c, s)); err != nil {
+		*s = agentState{Host: s.Host} // the agent that it describes may have been replaced
 		return errors.Join(failure, err)
 	}
 	s.Was = was
@@ -137,7 +140,8 @@ func (w *agentWork) upgradeOutbound(ctx context.Context, l fleet.Link, t fleet.T
 
 	failure := w.installOutbound(ctx, l, t, program, u)
 	if ctx.Err() != nil {
-		return failure
+		*s = agentState{Host: s.Host}
+		return ctx.Err()
 	}
 	u.End(failure)
 	s.Was = old.Agent

@@ -37,6 +37,9 @@ func (w *agentWork) all(ctx context.Context, targets []fleet.Target) []agentStat
 			defer func() { <-tokens }()
 			states[i] = agentState{Host: t.Name}
 			if err := w.one(ctx, t, &states[i]); err != nil {
+				if w.opt.Action == "upgrade" && ctx.Err() != nil {
+					err = errUpgradeInterrupted
+				}
 				states[i].Error = err.Error()
 				if states[i].State == "" {
 					states[i].State = "failed"
