@@ -246,6 +246,7 @@ func (c *releaseCmd) Run() error {
 type uninstallCmd struct {
 	homeFlag
 	KeepUndo bool `hidden:"" help:"Keep the undo stores of become users."`
+	KeepHome bool `hidden:"" help:"Keep the agent's home if it has undo data."`
 }
 
 // Run implements the command.
@@ -273,7 +274,8 @@ func (c *uninstallCmd) Run() error {
 	if err := h.CheckPackageTasks(rpmDatabase); err != nil {
 		return err
 	}
-	return errors.Join(purgeGuards(c.KeepUndo), h.Uninstall(ctx, credential, c.KeepUndo), purgeDownloads(ctx, c.KeepUndo))
+	keep := home.Keep{SharedUndo: c.KeepUndo, Home: c.KeepHome}
+	return errors.Join(purgeGuards(c.KeepUndo), h.Uninstall(ctx, credential, keep), purgeDownloads(ctx, c.KeepUndo))
 }
 
 // warnOfJobs warns of async tasks. On a terminal it leaves time to cancel. It asks nothing, because

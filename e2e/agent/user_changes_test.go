@@ -2,6 +2,7 @@ package agent
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,24 @@ m.exit_json(changed=True)
 		l.Want(out, code, 0, "failed=0", "unreachable=0")
 		if out, code := l.Exec("h1", "for u in w1 w2 renamed w6; do userdel $u; done; groupdel w4; rm -rf /home/w* /home/moved; getent passwd | grep ^w[0-9]"); code != 1 {
 			t.Fatalf("still there: %s", out)
+		}
+	}
+}
+
+// These commands stop the login's agent, which they would otherwise find or fail for.
+func TestUndoDataOutlastsCommandsAboutItsLogin(t *testing.T) {
+	l := harness.ParallelHost(t)
+	hostOutput(t, l, "echo old >/srv/note && chown deploy: /srv /srv/note")
+	for _, command := range []string{"loginctl user-status deploy; true", "usermod -u 4200 deploy && usermod -u 1000 deploy", "usermod -md /home/moved deploy"} {
+		out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [copy: {dest: /srv/note, content: new}]}")
+		l.Want(out, code, 0, "changed=1")
+		out, code = newOperator(l, "root").Run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.Dir, "inventory-root.ini"), "all", "-m", "shell", "-a", command)
+		l.Want(out, code, 0)
+
+		out, code = l.Run(time.Minute, "volant", "undo", "last")
+		l.Want(out, code, 0)
+		if got := strings.TrimSpace(hostOutput(t, l, "cat /srv/note")); got != "old" {
+			t.Fatalf("after %s: expected the old content, got %q", command, got)
 		}
 	}
 }

@@ -33,12 +33,17 @@ const UninstallSignal = syscall.SIGUSR1
 // ErrUninstalled is why such a job ends.
 var ErrUninstalled = errors.New("the agent is being uninstalled")
 
+// Keep says what an uninstall leaves.
+type Keep struct {
+	SharedUndo bool // the undo stores of become users, which other logins share
+	Home       bool // the home, if it has undo data
+}
+
 // Uninstall ends the agent and everything that it runs, and removes its home. No other
 // agent can start there meanwhile.
 //
 // Where the agent itself runs the uninstall, in a sub-task, that sub-task may finish.
-// keepUndo leaves the undo stores of become users, which other logins share.
-func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, keepUndo bool) error {
+func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, keep Keep) error {
 	if err := h.CheckHost(); err != nil {
 		return err
 	}
@@ -77,9 +82,17 @@ func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, ke
 	} else {
 		end(ctx, agents, started)
 	}
-	errs = append(errs, h.BecomeUsers().purgeAll(ctx, credential, keepUndo))
+	undoData, _ := os.ReadDir(h.Undo()) // it may not exist
+	keepsHome := keep.Home && len(undoData) > 0 && !inside
+	if !keepsHome {
+		errs = append(errs, h.BecomeUsers().purgeAll(ctx, credential, keep.SharedUndo))
+	}
 	if u != nil && !unitfile.LingeringOff() { // the agent's tasks may have prevented it until now
 		u.releaseLingering(ctx)
+	}
+	if keepsHome {
+		_ = os.Remove(h.Path("link")) // usermod cannot move a socket to another file system
+		return errors.Join(append(errs, os.Remove(h.Path(uninstalling)))...)
 	}
 	if lock != nil && h.isSystem() && len(otherLogins()) > 0 {
 		errs = append(errs, removeAgentFiles(h))

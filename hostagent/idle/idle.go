@@ -4,7 +4,7 @@
 //
 // Three kinds of processes wait for work: workers of other users, their Python servers, and the resident
 // agents of users who once logged in. Signal ends an idle worker. An idle agent is uninstalled; the next
-// login of its user installs it again.
+// login of its user installs it again. Its home stays if it has undo data and the user stays.
 package idle
 
 import (

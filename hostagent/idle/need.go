@@ -11,6 +11,7 @@ import (
 type need struct {
 	users     bool            // users who have no process
 	removes   bool            // and it may remove or change them
+	deletes   bool            // it may remove them
 	unnamed   bool            // the command does not name the users
 	keepsUndo bool            // see BeforeUndo
 	mounts    bool            // file systems on which no file is open
@@ -34,7 +35,7 @@ var asksFor = map[string]func(n *need){
 	"dnf": removesPackages, "yum": removesPackages, "rpm": removesPackages, "zypper": removesPackages,
 }
 
-func removesUsers(n *need) { n.users, n.removes = true, true }
+func removesUsers(n *need) { n.users, n.removes, n.deletes = true, true, true }
 func looksAtUsers(n *need) { n.users = true }
 func freesMounts(n *need)  { n.mounts = true }
 func looksAtAll(n *need)   { n.users, n.mounts = true, true }
@@ -69,7 +70,8 @@ func stopsMounts(n *need) {
 func removesPackages(n *need) {
 	for _, w := range []string{"remove", "purge", "autoremove", "erase", "--remove", "--purge", "--erase", "-e", "-r", "-P", "rm"} {
 		if n.words[w] {
-			n.users, n.removes, n.unnamed = true, true, true
+			removesUsers(n)
+			n.unnamed = true
 		}
 	}
 }

@@ -40,7 +40,8 @@ func freeUsers(ctx context.Context, n need, list []process) {
 			ending = append(ending, p)
 			freed[p.uid] = name
 		case named && os.Getuid() == 0 && !busy(p):
-			uninstall(ctx, p)
+			followsUser := strings.Contains(p.home(), agentHome) // usermod updates only the user's home
+			uninstall(ctx, p, !n.removes || (followsUser && !n.deletes))
 			freed[p.uid] = name
 		}
 	}
@@ -53,7 +54,8 @@ func freeUsers(ctx context.Context, n need, list []process) {
 		if n.removes {
 			_ = os.RemoveAll(CacheOf(uid))
 		}
-		if n.removes && !all && !n.keepsUndo { // a user whom the command does not name may well stay
+		freesUID := n.deletes || (n.removes && n.hasOption("u", "--uid"))
+		if freesUID && !all && !n.keepsUndo { // a user whom the command does not name may well stay
 			_ = os.RemoveAll(UndoOf(uid))
 		}
 	}
@@ -102,14 +104,18 @@ func RunsSubtask(home string) bool {
 	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil
 }
 
-// uninstall has an agent's own program end and remove it, as the agent's user.
-func uninstall(ctx context.Context, p process) {
+// uninstall has an agent's own program end and remove it, as the agent's user. keepHome leaves
+// a home that has undo data.
+func uninstall(ctx context.Context, p process, keepHome bool) {
 	home := p.home()
 	if home == "" {
 		return
 	}
 	_ = os.Remove(ReleasedFile)
 	_ = os.WriteFile(ReleasedFile, nil, 0o644) //nolint:gosec // for every login to see
+	if keepHome && p.as(ctx, p.argv[0], "uninstall", "--home", home, KeepUndoFlag, "--keep-home") == nil {
+		return
+	}
 	if p.as(ctx, p.argv[0], "uninstall", "--home", home, KeepUndoFlag) != nil {
 		if _, err := os.Lstat(home); err == nil { // earlier releases reject the flag
 			_ = p.as(ctx, p.argv[0], "uninstall", "--home", home)
