@@ -10,6 +10,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/freeport"
+	"volant/internal/testkit/testwait"
 )
 
 func TestLockoutOfOutboundAgent(t *testing.T) {
@@ -32,6 +33,10 @@ func TestLockoutOfOutboundAgent(t *testing.T) {
 		}
 	}
 	g.inventory, g.Env = filepath.Join(data, "enrolled.yml"), append(g.Env, "VOLANT_STATE_DIR="+data)
+	testwait.Until(t, "the host in enrolled.yml", func() bool {
+		text, _ := os.ReadFile(g.inventory) // the server writes it after the enrollment
+		return strings.Contains(string(text), g.host)
+	})
 
 	out, code = g.play(markTask)
 	g.wantKept(out, code, 0)
