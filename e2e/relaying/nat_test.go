@@ -160,6 +160,10 @@ func TestBehindNAT(t *testing.T) {
 				t.Fatal(out)
 			}
 			t.Cleanup(func() { endAgent(t, out) })
+			testwait.Until(t, "the host in enrolled.yml", func() bool {
+				text, _ := os.ReadFile(filepath.Join(data, "enrolled.yml")) // the server writes it after the enrollment
+				return strings.Contains(string(text), "laptop")
+			})
 			n.move(data)
 			if !udp {
 				return
