@@ -115,11 +115,8 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 	if err == nil {
 		rows, err = h.withUnselected(ctx, rows, project, job, "")
 	}
-	omitted, restoreErr := unverifiedSinceRestore(ctx, h.db.Reader, project, job, history)
-	if err := errors.Join(err, restoreErr); err != nil {
-		return history, err
-	}
-	for _, c := range rows { // convergence also remembers earlier checks
+	omitted := map[string]bool{}
+	for _, c := range rows {
 		omitted[c.Host] = c.State == model.ConvergenceDeparted || c.Cause == CauseRestored+"."
 	}
 	for host := range history.Earlier {
@@ -136,7 +133,7 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 		slices.Sort(r.Hosts)
 		slices.Sort(r.Incomplete)
 	}
-	return history, nil
+	return history, err
 }
 
 // FailedHosts returns the hosts on which a task of a run has failed.
@@ -154,49 +151,4 @@ func (h *History) FailedHosts(ctx context.Context, id string) (map[string]bool, 
 		}
 	}
 	return failed, err
-}
-
-// unverifiedSinceRestore returns the hosts of a job whose revision is that of a backup, unless
-// their last check has found them in sync with it since.
-func unverifiedSinceRestore(ctx context.Context, db store.Reader, project, job string, history revision.History) (map[string]bool, error) {
-	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
-	restore, err := db.RestoreOf(ctx, project, job)
-	hosts := map[string]bool{}
-	for host, applied := range history.Hosts {
-		if applied.Started.Before(restore.At) {
-			hosts[host] = true
-		}
-	}
-	if len(hosts) == 0 {
-		return hosts, err
-	}
-
-	id, idErr := db.JobID(ctx, project+"/"+job)
-	results, err := db.HostResults(ctx, id)
-	if err := errors.Join(idErr, err); err != nil {
-		return nil, err
-	}
-	byCheck := map[string][]string{}
-	for host := range hosts {
-		if r := results[host]; r.Started.After(restore.At) && r.Found() == model.HostInSync {
-			byCheck[r.Run] = append(byCheck[r.Run], host)
-		}
-	}
-
-	for run, inSync := range byCheck {
-		q, err := db.RequestOfRun(ctx, run)
-		if err != nil {
-			return nil, err
-		}
-		if q == nil {
-			continue
-		}
-		checked := revision.ID(q.RunSpec)
-		for _, host := range inSync {
-			if history.Hosts[host].Revision == checked {
-				delete(hosts, host)
-			}
-		}
-	}
-	return hosts, nil
 }
