@@ -118,6 +118,30 @@ func TestRollbackThatMissesAHostHasFailed(t *testing.T) {
 	})
 }
 
+func TestUndoAfterAFailedGateRollsBackANewHost(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		const keys = "converge: true, rollout: {waves: [1, 100%], " + gated + "}"
+		s := newSecondRelease(t, keys, keys, nil)
+		s.wave("web1")
+		s.verdict = model.GateFailed
+		s.wait(10 * time.Minute)
+		s.expectHeld(t, "after the gate", "web1")
+
+		halted, err := s.DB.Pipeline(t.Context(), s.second)
+		must(t, err)
+		withNewHost := *halted
+		withNewHost.New = []string{"web1"}
+		must(t, s.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.UpdatePipeline(t.Context(), halted, &withNewHost) }))
+
+		must(t, s.Rollouts.Act(s.ana, s.second, model.PipelineUndo, "It is broken."))
+		s.rollback("web1")
+		s.is(s.second, model.PipelineUndone, "was applied to web1.")
+		s.expectHeld(t, "after the undo")
+		s.expectNoSchedule()
+	})
+}
+
 func TestRollbackNeedsAReleaseThatCanBeReproduced(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {

@@ -186,3 +186,22 @@ func TestNewHostOfAWaveIsRolledBackInsteadOfUndone(t *testing.T) {
 	r.on(Surveyed{New: []string{"b"}, Release: 7}).run("a", Ended{}).run("b", Ended{})
 	r.on(Surveyed{}).is(model.PipelineUndone, "request 7 was applied to b.")
 }
+
+func TestNewHostOfAnUnfinishedRolloutIsRolledBack(t *testing.T) {
+	for _, automatic := range []bool{false, true} {
+		r := newRollout(t, "a b", "c")
+		r.New = []string{"b", "c"}
+		r.Previous = 7
+		r.UndoOnFailure = automatic
+		r.run("a b", Ended{Outcome: HostsFailed, Failed: []string{"a"}})
+		if !automatic {
+			r.act(model.PipelineUndo)
+		}
+		r.on(Surveyed{New: FirstConfigured(r.Pipeline), Release: 7}).run("a", Ended{})
+		r.run("b", Ended{Outcome: HostsFailed, Failed: []string{"b"}}).is(model.PipelinePartlyUndone, "Rollback of new hosts is incomplete.")
+
+		r.act(model.PipelineUndo)
+		r.on(Surveyed{New: FirstConfigured(r.Pipeline), Release: 7}).run("b", Ended{})
+		r.is(model.PipelineUndone, "request 7 was applied to b.")
+	}
+}

@@ -17,12 +17,36 @@ func HasReleased(p *model.Pipeline) bool {
 	return p.Converges && p.Kind == model.PipelineRollout && !slices.ContainsFunc(p.Stages, unfinished)
 }
 
+// FirstConfigured returns the sorted hosts whose first configuration was a wave, and that have yet
+// to get the earlier release. Undoing the wave would stop their services.
+func FirstConfigured(p *model.Pipeline) []string {
+	if p.Previous == 0 {
+		return nil
+	}
+	var reached, undone []string
+	for _, s := range p.Stages {
+		switch {
+		case s.Kind == model.StageWave && ran(s):
+			reached = union(reached, Reached(p, s))
+		case s.Kind == model.StageUndo && s.State == model.StageSucceeded:
+			undone = union(undone, s.Hosts)
+		}
+	}
+	unreached := model.Without(p.New, reached)
+	return model.Without(p.New, union(unreached, undone, rolledBack(p)))
+}
+
+// NeedsSurvey reports whether an undo involves more than undoing the waves.
+func NeedsSurvey(p *model.Pipeline) bool {
+	return HasReleased(p) || len(FirstConfigured(p)) > 0
+}
+
 // hasChangesToUndo reports whether an undo may find something to do.
 func hasChangesToUndo(p *model.Pipeline) bool {
 	if p.State == model.PipelineUndone || p.State == model.PipelineRolledBack {
 		return false
 	}
-	return len(undoStages(p)) > 0 || (p.State == model.PipelinePartlyUndone && HasReleased(p))
+	return len(undoStages(p)) > 0 || (p.State == model.PipelinePartlyUndone && NeedsSurvey(p))
 }
 
 // rolledBack returns the sorted hosts that a rollback stage has given the earlier release.
@@ -59,8 +83,8 @@ func undoStages(p *model.Pipeline) (stages []model.Stage) {
 // startUndo adds the stages of an undo, after an approval by team unless that is "".
 func (m *machine) startUndo(u model.PipelineUndoRequest, team string) {
 	u.First, u.Before, u.BeforeCause, u.BeforeMessage = len(m.Stages), m.State, m.Cause, m.Message
-	u.FindRuns = HasReleased(&m.Pipeline)
-	u.Verify = u.FindRuns
+	u.FindRuns = NeedsSurvey(&m.Pipeline)
+	u.Verify = HasReleased(&m.Pipeline)
 	stages := undoStages(&m.Pipeline)
 	if team != "" {
 		stages = slices.Insert(stages, 0, model.Stage{Kind: model.StageApproval, Name: "Approval of the undo", State: model.StageNotStarted, Team: team, OfUndo: true})
@@ -87,7 +111,7 @@ func (m *machine) closeUndo() {
 	m.Undo = nil
 }
 
-// SurveyDue reports whether the undo of a release waits for Surveyed.
+// SurveyDue reports whether an undo waits for Surveyed.
 func SurveyDue(p *model.Pipeline) bool {
 	if p.State != model.PipelineUndoing || p.Canceling != "" {
 		return false

@@ -93,9 +93,9 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 type marks struct{ exactUndo, tracksHosts bool }
 
 func marksOf(p *model.Pipeline) marks {
-	undoesRelease := p.Undo != nil && pipeline.HasReleased(p)
+	hasSurvey := p.Undo != nil && pipeline.NeedsSurvey(p)
 	hasDepartures := len(pipeline.Departed(p))+len(p.Recheck) > 0
-	return marks{exactUndo: p.Undo != nil && p.Undo.Exact, tracksHosts: p.State.Open() && (undoesRelease || hasDepartures)}
+	return marks{exactUndo: p.Undo != nil && p.Undo.Exact, tracksHosts: p.State.Open() && (hasSurvey || hasDepartures)}
 }
 
 // markRequest keeps the marks of a pipeline's request in step with the pipeline.

@@ -90,6 +90,25 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 	return auth.Audit(ctx, tx, "hold released", h.FullName(), "the rollout has continued: on "+model.HostList(h.Hosts))
 }
 
+// releaseForRollback ends the hold of a rollout's failed gate on the hosts of its rollback stage,
+// whose run would leave them out.
+func releaseForRollback(ctx context.Context, tx *store.Tx, p *model.Pipeline, s model.Stage) error {
+	if s.Kind != model.StageRollback {
+		return nil
+	}
+
+	holds, err := tx.Holds(ctx, p.Project, p.Job)
+	i := slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() && h.Request == p.ID })
+	if i < 0 {
+		return err
+	}
+	released, err := tx.ReleaseHosts(ctx, holds[i], pipeline.Hosts(s))
+	if len(released) == 0 || err != nil {
+		return err
+	}
+	return auth.Audit(ctx, tx, "hold released", holds[i].FullName(), "the earlier release is applied: on "+model.HostList(released))
+}
+
 // evaluateGates stores the verdicts on a wave. It looks for departures first, because Prometheus
 // keeps the series of a host that is gone for a while.
 func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model.Pipeline, wave int) (*model.Pipeline, error) {

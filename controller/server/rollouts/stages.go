@@ -41,6 +41,9 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Message: "The run changed no host that is present."})
 	}
 	return ro.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
+		if err := releaseForRollback(ctx, tx, current, current.Stages[i]); err != nil {
+			return nil, err
+		}
 		err := tx.AddRequest(ctx, child)
 		return pipeline.Started{Stage: i, Request: child.ID, Departed: departed}, err
 	})

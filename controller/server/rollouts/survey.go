@@ -20,6 +20,9 @@ const maxLaterRequests = 20_000
 
 // survey finds the hosts that got the revision of a rollout after its release, for its undo.
 func (ro *Service) survey(ctx context.Context, q *model.Request, p *model.Pipeline) (*model.Pipeline, error) {
+	if !pipeline.HasReleased(p) {
+		return ro.surveyUnreleased(ctx, q, p)
+	}
 	if err := ro.stopConvergence(ctx, q); err != nil {
 		return nil, err
 	}
@@ -47,6 +50,25 @@ func (ro *Service) survey(ctx context.Context, q *model.Request, p *model.Pipeli
 		}
 	}
 	return ro.StoreEvent(ctx, q, p, s.result())
+}
+
+// surveyUnreleased is survey for a rollout whose revision only its waves have spread.
+func (ro *Service) surveyUnreleased(ctx context.Context, q *model.Request, p *model.Pipeline) (*model.Pipeline, error) {
+	history, err := ro.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
+	if err != nil {
+		return nil, err
+	}
+	release, err := ro.releaseForNewHosts(ctx, q, p, history)
+	if err != nil {
+		return nil, err
+	}
+
+	own := revision.ID(q.RunSpec)
+	hosts := slices.DeleteFunc(pipeline.FirstConfigured(p), func(host string) bool {
+		applied := history.Hosts[host]
+		return applied.Revision != own && applied.Started.After(p.Started) // it must keep a later revision
+	})
+	return ro.StoreEvent(ctx, q, p, pipeline.Surveyed{New: hosts, Release: release})
 }
 
 // laterRuns returns the requests that have spread the revision of a rollout, the latest first.
