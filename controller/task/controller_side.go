@@ -157,6 +157,9 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 	if !st.Mode().IsRegular() {
 		return actions.Source{}, fmt.Errorf("%s is not a file", path)
 	}
+	if c.runner.opt.Inputs != nil {
+		c.used.addOpened(path)
+	}
 	hashes := &c.runner.hashes
 	if c.runner.noFastPaths {
 		hashes = new(fileHashes)

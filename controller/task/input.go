@@ -26,13 +26,22 @@ type Inputs struct {
 // inputFiles sums up the controller's content that an item has used. Actions read files
 // concurrently, so the order does not count.
 type inputFiles struct {
-	mu       sync.Mutex // guards the checksums of noteChecksum
+	mu       sync.Mutex // guards opened, and the checksums of noteChecksum
+	opened   []string   // the first two different paths
 	sum      atomic.Uint64
 	source   atomic.Bool // one of them is sent to the host
 	namesDir atomic.Bool // rendered content contains the project's directory
 }
 
 func (f *inputFiles) add(hash [32]byte) { f.sum.Add(binary.LittleEndian.Uint64(hash[:])) }
+
+func (f *inputFiles) addOpened(name string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.opened) < 2 && !slices.Contains(f.opened, name) {
+		f.opened = append(f.opened, name)
+	}
+}
 
 // addSource notes a file that an action sends. content is nil for one that is not in memory.
 func (it *item) addSource(hash [32]byte, content []byte) {
@@ -88,13 +97,16 @@ func (it *item) input(in *Inputs) string {
 	return input
 }
 
-// target returns the Outcome.Target of an action. A copy with src has none, because that may be a
-// directory.
-func (in *Inputs) target(action, delegate string, args *value.Dict) string {
+// target returns the Outcome.Target of an action. opened is that of inputFiles, which tells the
+// copy of a file from that of a directory.
+func (in *Inputs) target(action, delegate string, args *value.Dict, opened []string) string {
 	if args == nil {
 		return ""
 	}
-	writesOneFile := action == "template" || (action == "copy" && args.Has("content"))
+	src, hasSource := args.Str("src")
+	sourceIsFile := len(opened) == 1 && path.Base(opened[0]) == path.Base(src)
+	copiesOneFile := action == "copy" && (args.Has("content") || sourceIsFile)
+	writesOneFile := action == "template" || copiesOneFile
 	force, hasForce := args.Get("force")
 	mayKeepContent := hasForce && plain(force) != true
 	if !writesOneFile || mayKeepContent {
@@ -103,7 +115,7 @@ func (in *Inputs) target(action, delegate string, args *value.Dict) string {
 
 	args = args.Clone()
 	args.Set("content", "")
-	if src, ok := args.Str("src"); ok { // it names the file if dest is a directory
+	if hasSource { // it names the file if dest is a directory
 		args.Set("src", path.Base(src))
 	}
 	text := "target\x00" + action + "\x00" + delegate + "\x00" + events.Dump(args, -1, true)

@@ -7,11 +7,11 @@ import (
 )
 
 func TestTargetIgnoresOnlyTheContentOfAWholeFile(t *testing.T) {
-	target := func(action, name string, v any) string {
+	target := func(action, name string, v any, opened ...string) string {
 		args := &value.Dict{}
 		args.Set("dest", "/conf")
 		args.Set(name, v)
-		return (&Inputs{Key: []byte("key")}).target(action, "", args)
+		return (&Inputs{Key: []byte("key")}).target(action, "", args, opened)
 	}
 	for name, c := range map[string]struct {
 		a, b string
@@ -24,6 +24,8 @@ func TestTargetIgnoresOnlyTheContentOfAWholeFile(t *testing.T) {
 		"copy has one":       {target("copy", "content", "1"), "", false},
 		"without force":      {target("template", "force", false), "", true},
 		"possible directory": {target("copy", "src", "conf"), "", true},
+		"directory":          {target("copy", "src", "conf", "/conf/a"), "", true},
+		"copied file":        {target("copy", "src", "conf", "/files/conf"), "", false},
 		"part of a file":     {target("blockinfile", "content", "1"), "", true},
 	} {
 		if (c.a == c.b) != c.same {

@@ -108,7 +108,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer
 	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {
 		o.Input = it.input(in)
-		o.Target = in.target(actions.Short(it.resolved), it.delegate, it.args.Dict)
+		o.Target = in.target(actions.Short(it.resolved), it.delegate, it.args.Dict, it.used.opened)
 	}
 	if x.runner.opt.Explain && o.Status == events.OK {
 		o.ChangedBy = it.changedBy(ctx, res)

@@ -126,6 +126,7 @@ func TestFileThatTheReleaseWouldWriteTooIsNoLeftover(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
 		r := newReleases(t)
+		input := "write/rotated"
 		finish := func(outcome byte, inputs map[string]string, lines ...record.Line) {
 			q := r.running()
 			*r.now = r.now.Add(time.Second)
@@ -133,7 +134,7 @@ func TestFileThatTheReleaseWouldWriteTooIsNoLeftover(t *testing.T) {
 				Begun: *r.now, Job: q.FullName(), Request: q.ID, Hosts: strings.Fields("web1 web2 web3 web4"),
 				Files: map[string]string{"play.yml": "1"}, Inputs: inputs, Lines: lines,
 				Tasks: []sample.Task{{Name: "Write", Action: "template", On: func(string) sample.Outcome {
-					return sample.Outcome{Is: outcome, Input: "write/rotated"}
+					return sample.Outcome{Is: outcome, Input: input}
 				}}},
 			})
 			must(t, err, r.History.Add(t.Context(), id))
@@ -152,6 +153,20 @@ func TestFileThatTheReleaseWouldWriteTooIsNoLeftover(t *testing.T) {
 
 		r.expectHostStatus("web1", model.HostInSync)
 		r.expectHostStatus("web2", model.HostPending)
+
+		releaseWith := func(digest string) {
+			input = "write/" + digest
+			r.push("", "play.yml", "- hosts: all # "+digest)
+			ask(r.ana, t, r.Services, model.Options{})
+			finish(record.Changed, nil, rewrites("web2"))
+			_, err := r.Reconciler.Pass(t.Context())
+			must(t, err)
+			r.Work.Wait()
+		}
+		releaseWith("edit")
+		r.expectHostStatus("web2", model.HostPending)
+		releaseWith("target:whole")
+		r.expectHostStatus("web2", model.HostInSync)
 	})
 }
 

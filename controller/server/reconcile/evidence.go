@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
@@ -55,6 +56,7 @@ type jobMemory struct {
 	compared    inputs.State // what comparisons are with
 	comparisons map[comparisonKey]*inputs.Comparison
 	checks      map[string]*hostChecks
+	rewrites    map[string]requests.Rewrites // by run
 
 	// Of a job that converges: what was decided and stored last.
 	decided   *converge.Other
@@ -62,6 +64,7 @@ type jobMemory struct {
 	kept      map[string]string // as from secretKeeper; nil until it is read
 	visible   *model.VisibleHosts
 	stored    time.Time
+	reopened  map[int64]time.Time // since when each restored enrollment link admits hosts
 
 	// Of another job: what was assessed last, and when to do that again even if nothing changes.
 	assessed  assessedState
@@ -104,7 +107,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if err := rc.readFailures(ctx, e); err != nil {
 		return nil, err
 	}
-	if err := e.readLeftovers(ctx, rc.DB, rc.Now()); err != nil {
+	if err := e.readLeftovers(ctx, rc.DB, rc.History, rc.Now()); err != nil {
 		return nil, err
 	}
 	if err := e.readUndoing(ctx, rc.DB.Reader); err != nil {

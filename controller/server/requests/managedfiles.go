@@ -17,6 +17,19 @@ import (
 // declarativeModules leave a file in a state that their input determines.
 var declarativeModules = []string{"blockinfile", "copy", "file", "ini_file", "lineinfile", "replace", "template"}
 
+// serviceModules do the same for a unit.
+var serviceModules = []string{"service", "systemd", "systemd_service"}
+
+// isDetermined reports whether each run of an action with the same input has the result of a
+// change of some kind.
+func isDetermined(action string, kind wire.ChangeKind) bool {
+	module := moduleOf(action)
+	if slices.Contains(serviceModules, module) { // its files are the links that enable the unit
+		return kind == wire.ChangeUnit || kind == wire.ChangeFile
+	}
+	return kind == wire.ChangeFile && slices.Contains(declarativeModules, module)
+}
+
 // ManagedFiles finds the changes of replaced runs that the release would have made too, as for a
 // changed secret. A record does not name the files that were already right, but it has a digest of
 // each task's arguments and content. Where a task writes a whole file, the content does not count,
@@ -61,7 +74,7 @@ func ReadManagedFiles(ctx context.Context, h *runindex.History, replaced, rollba
 
 func (m ManagedFiles) addResult(run string, t *record.TaskReport, r *record.Result) {
 	_, digest, hasDigest := strings.Cut(r.AppliedInput, "/")
-	if !hasDigest || !slices.Contains(declarativeModules, moduleOf(t.Action)) {
+	if !hasDigest || !isDetermined(t.Action, wire.ChangeFile) {
 		return
 	}
 
@@ -103,7 +116,7 @@ func (m ManagedFiles) Append(earlier []change.Step, run, host string, steps []ch
 		for _, c := range changes {
 			replacesFile := c.After == "" || slices.Contains(wholeFileModules, moduleOf(step.Action))
 			switch {
-			case c.Kind != wire.ChangeFile || !m.isRepeated(taskOnHost{run, host, step.Path}, c.Name):
+			case !isDetermined(step.Action, c.Kind) || !m.isRepeated(taskOnHost{run, host, step.Path}, c.Name):
 				step.Changes = append(step.Changes, c)
 			case replacesFile && c.Name != "":
 				dropChangesOf(earlier, c.Name)
