@@ -436,7 +436,7 @@ func TestDigestsIgnoreWhatChangesByItself(t *testing.T) {
 	}
 }
 
-const hiddenWarning = "These hosts have not converged yet, so groups and hostvars leave them out: "
+const hiddenWarning = "These hosts are absent or have not converged yet, so groups and hostvars leave them out: "
 
 func hidingProject(t *testing.T) *serverProject {
 	return newServerProject(t, map[string]string{

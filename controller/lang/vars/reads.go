@@ -126,5 +126,5 @@ func (s *Store) warnHidden(hidden []string) {
 	if more := len(hidden) - maxHiddenNames; more > 0 {
 		names += " and " + plural.Count(more, "other host")
 	}
-	usererr.Warn(s.opt.Sink, "These hosts have not converged yet, so groups and hostvars leave them out: %s", names)
+	usererr.Warn(s.opt.Sink, "These hosts are absent or have not converged yet, so groups and hostvars leave them out: %s", names)
 }

@@ -60,13 +60,18 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 		return env, err
 	}
 
-	if o.RunsJob() && o.Converge == nil && len(visible.Lost) > 0 {
+	isRequestedRun := o.RunsJob() && o.Converge == nil
+	if isRequestedRun && visible.Incomplete != "" {
+		return nil, model.Errorf("This run could drop hosts that have enrolled since the backup. %s "+
+			"To run it anyway, add the group to allow_empty of converge.", visible.Incomplete)
+	}
+	if isRequestedRun && len(visible.Lost) > 0 {
 		return nil, model.Errorf("No host of the group %s has connected and converged since the restore, so this run could drop the hosts that serve now. "+
 			"First confirm the other jobs, so that hosts can enroll again. If the group is no longer needed, add it to allow_empty of converge.", visible.Lost[0])
 	}
 
 	// A schedule or a push must not write the empty list that follow has refused.
-	if s.Requester.Kind.IsTrigger() && o.RunsJob() && o.Converge == nil && len(visible.Unready) > 0 {
+	if s.Requester.Kind.IsTrigger() && isRequestedRun && len(visible.Unready) > 0 {
 		env = append(env, jobenv.RequiredGroups+"="+strings.Join(visible.Unready, "\n"))
 	}
 

@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // The kinds of inputs that a job can follow. The values are those of volant.yml.
 const (
@@ -34,6 +37,10 @@ type VisibleHosts struct {
 	// Lost are the sorted groups that the job read before a restore, and that have no ready host
 	// that is known to exist since.
 	Lost []string `json:"lost,omitempty"`
+	// Incomplete says why a group may lack hosts that have enrolled since the backup, or is "".
+	Incomplete string `json:"incomplete,omitempty"`
+	// Restored is the time of the restore that these lists take into account, or zero.
+	Restored time.Time `json:"restored,omitzero"`
 	// Sources is a digest of the inventory's files, or "" if the hosts can no longer be listed.
 	Sources string `json:"sources,omitempty"`
 }

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Restore is the latest restore of the database, as it affects one job. The hosts may have
 // received releases and secrets that the restored database does not know.
@@ -25,4 +28,16 @@ const RestoreAdvice = "The database was restored, so hosts may have a later rele
 type DatabaseMark struct {
 	ID int64 // 0 if there is no entry
 	At time.Time
+}
+
+// WaitsFor reports whether a link must wait for the job of a restore failure. A link that names
+// no jobs waits for all that can reach its hosts.
+func (e *Enrollment) WaitsFor(f Failure) bool {
+	switch {
+	case e.Created.After(f.Since):
+		return false
+	case len(e.Jobs) > 0:
+		return slices.Contains(e.Jobs, f.Project+"/"+f.Job)
+	}
+	return e.Project == "" || e.Project == f.Project
 }

@@ -72,3 +72,35 @@ func TestGroupWithoutAKnownHostIsLostAfterARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupMayLackHostsThatEnrolledAfterTheBackup(t *testing.T) {
+	for name, c := range map[string]struct {
+		absent, waiting, linkGroups []string
+		verified                    bool
+		want                        string
+	}{
+		"complete":          {},
+		"partial turnover":  {absent: []string{"a"}, want: "have not connected since the restore: a."},
+		"verified balancer": {absent: []string{"a"}, verified: true},
+		"link waits":        {linkGroups: []string{"web"}, want: "web enroll again"},
+		"enrolled again":    {waiting: []string{"b"}, want: "have yet to converge: b."},
+		"never converged":   {waiting: []string{"a"}},
+	} {
+		e := balancerEvidence(t, map[string]string{"web": "0-1"}, nil, nil)
+		e.restore.At = time.Unix(1e9, 0)
+		later := e.restore.At.Add(time.Hour)
+		e.rows = converge.State{"lb": {Enrolled: true}}
+		e.absent = c.absent
+		if c.verified {
+			result := e.results["lb"]
+			result.Started = later
+			e.results["lb"] = result
+		}
+
+		f := converge.Facts{Enrolled: map[string]model.EnrolledHost{"b": {Enrolled: later}}}
+		got := e.incompleteGroup(f, e.now.Inventory, c.waiting, []model.Enrollment{{ID: 1, Groups: c.linkGroups}})
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: expected %q, got %q", name, c.want, got)
+		}
+	}
+}

@@ -122,6 +122,12 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 			return !e.readsGroup(group) || s.allowsEmpty(e.job, group)
 		})
 		visible.Lost = e.lostGroups(f, s.parsed, visible.Ready)
+		links, err := e.reopeningLinks(ctx, rc.Projects, f.Now)
+		if err != nil {
+			return nil, err
+		}
+		visible.Incomplete = e.incompleteGroup(f, s.parsed, visible.Waiting, links)
+		visible.Restored = e.restore.At
 		hidden = visible.Waiting
 	}
 
@@ -149,6 +155,7 @@ func (rc *Service) outdateVisible(ctx context.Context, m *jobMemory, f converge.
 	visible.Sources = ""
 	visible.Unready = nil
 	visible.Lost = nil
+	visible.Incomplete = ""
 	m.visible = nil
 	return rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetVisibleHosts(ctx, f.Project, f.Job, visible) })
 }
@@ -158,7 +165,8 @@ func sameHosts(a, b *model.VisibleHosts) bool {
 		return a == b
 	}
 	sameLists := slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting) && slices.Equal(a.Unready, b.Unready)
-	return sameLists && slices.Equal(a.Lost, b.Lost) && a.Sources == b.Sources
+	sameRestore := slices.Equal(a.Lost, b.Lost) && a.Incomplete == b.Incomplete && a.Restored.Equal(b.Restored)
+	return sameLists && sameRestore && a.Sources == b.Sources
 }
 
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.

@@ -97,6 +97,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 	case err != nil:
 	case known != nil:
 		h.markSeen(key)
+		h.storeReturn(ctx, known)
 		h.update(ctx, *known, host)
 		w.Name, err = known.Name, h.resume(ctx, known)
 		w.LinkUnused = h.isOtherLink(ctx, hello.Token, known)

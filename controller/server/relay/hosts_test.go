@@ -130,3 +130,34 @@ func TestRestoredServerStoresConnectionsWithinAMinute(t *testing.T) {
 		t.Error("expected the usual interval at other times")
 	}
 }
+
+func TestFirstConnectionSinceARestoreIsStoredAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = db.Close() })
+		h := NewHosts(db, slog.New(slog.DiscardHandler))
+		restored := time.Now().Add(time.Hour)
+		token, err := h.Enroll(t.Context(), &model.Enrollment{Hosts: 1, Expires: restored})
+		if err != nil {
+			t.Fatal(err)
+		}
+		connect := func() {
+			if w, err := h.admit(t.Context(), agentKey(1), "192.0.2.1:1", outbound.Hello{Token: token, Name: "web"}); w.Name != "web" {
+				t.Fatalf("expected web to be admitted, got %+v, %v", w, err)
+			}
+		}
+
+		connect()
+		if err := db.Update(t.Context(), func(tx *store.Tx) error { return tx.NoteRestore(t.Context(), restored) }); err != nil {
+			t.Fatal(err)
+		}
+		h.Now = func() time.Time { return restored.Add(time.Hour) }
+		connect()
+		if host, err := db.EnrolledHost(t.Context(), agentKey(1)); host == nil || host.Seen.Before(restored) {
+			t.Errorf("expected the host to be seen since the restore, got %+v, %v", host, err)
+		}
+	})
+}

@@ -3,8 +3,10 @@ package relay
 import (
 	"context"
 	"slices"
+	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 // awaitRestore postpones an enrollment with a link from before a restore, until the releases of
@@ -15,20 +17,23 @@ func (h *Hosts) awaitRestore(ctx context.Context, link *model.Enrollment) error 
 	}
 
 	unconfirmed, err := h.Projects.Unconfirmed(model.Unrestricted(ctx))
-	if slices.ContainsFunc(unconfirmed, func(f model.Failure) bool { return delaysLink(f, link) }) {
+	if slices.ContainsFunc(unconfirmed, link.WaitsFor) {
 		return postpone("the server was restored from a backup, and its earlier enrollment links wait until the releases of their jobs are confirmed")
 	}
 	return err
 }
 
-// delaysLink reports whether a link must wait for the job of a restore failure. A link that names
-// no jobs waits for all that can reach its hosts.
-func delaysLink(f model.Failure, link *model.Enrollment) bool {
-	switch {
-	case link.Created.After(f.Since):
-		return false
-	case len(link.Jobs) > 0:
-		return slices.Contains(link.Jobs, f.Project+"/"+f.Job)
+// storeReturn stores the first connection of a host since a restore at once. Until then, it would
+// count as terminated whenever it is disconnected. After a failure, the next flush stores it.
+func (h *Hosts) storeReturn(ctx context.Context, known *model.EnrolledHost) {
+	ctx, cancel := context.WithTimeout(ctx, updateWithin)
+	defer cancel()
+	restored, err := h.DB.LatestRestore(ctx)
+	if err == nil && known.Seen.Before(restored) {
+		seen := map[string]time.Time{string(known.Agent): h.Now()}
+		err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetEnrolledHostsSeen(ctx, seen) })
 	}
-	return link.Project == "" || link.Project == f.Project
+	if err != nil {
+		h.Log.Warn("Recording when a host was last seen failed and will be retried", "host", known.Name, "error", err)
+	}
 }

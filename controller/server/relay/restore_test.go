@@ -21,7 +21,7 @@ func TestLinksFromBeforeARestoreWaitForTheirJobs(t *testing.T) {
 		"for another project": {model.Enrollment{Project: "infra"}, false},
 		"created afterward":   {model.Enrollment{Created: restored.Add(time.Second)}, false},
 	} {
-		if got := delaysLink(unconfirmed, &c.link); got != c.waits {
+		if got := c.link.WaitsFor(unconfirmed); got != c.waits {
 			t.Errorf("a link %s: waits = %t, want %t", name, got, c.waits)
 		}
 	}

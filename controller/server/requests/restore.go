@@ -3,6 +3,7 @@ package requests
 import (
 	"context"
 	"slices"
+	"time"
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -24,6 +25,26 @@ func restoreWait(ctx context.Context, r store.Reader, q *model.Request) (string,
 		return "", err
 	}
 	return "The database was restored, and the job's release has not been confirmed since. Confirm it on the job's page.", nil
+}
+
+// maxRestoredGroupsWait bounds restoredGroupsWait, because an older server may decide for the job.
+const maxRestoredGroupsWait = 2 * time.Minute
+
+// restoredGroupsWait keeps a run from starting with the visible hosts of the backup.
+func restoredGroupsWait(ctx context.Context, r store.Reader, q *model.Request, now time.Time) (string, error) {
+	if !q.FollowsInventory() || !q.Options.RunsJob() || now.Sub(q.Requested) >= maxRestoredGroupsWait {
+		return "", nil
+	}
+	restored, err := r.LatestRestore(ctx)
+	if restored.IsZero() {
+		return "", err
+	}
+	visible, err := r.VisibleHosts(ctx, q.Project, q.Job)
+	isListed := visible != nil && visible.Sources != ""
+	if !isListed || visible.Restored.Equal(restored) {
+		return "", err
+	}
+	return "The database was restored, and the job's hosts are being listed again.", nil
 }
 
 // refuseDefaultRollback returns a refusal until the job's release is confirmed after a restore. If

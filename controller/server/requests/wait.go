@@ -59,6 +59,9 @@ func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, er
 	if wait, err := restoreWait(ctx, rs.DB.Reader, q); wait != "" || err != nil {
 		return wait, err
 	}
+	if wait, err := restoredGroupsWait(ctx, rs.DB.Reader, q, rs.Now()); wait != "" || err != nil {
+		return wait, err
+	}
 	if wait, err := rs.remediationWait(ctx, q); wait != "" || err != nil {
 		return wait, err
 	}

@@ -146,8 +146,12 @@ func restoreDepartedHost(w *world) {
 	w.expect(len(warnings) == 1 && strings.Contains(warnings[0], "since the restore: web2."), "a warning that names the host")
 	w.settle()
 	w.expectStatus(web, "web2", model.HostUnknown)
+	refusal := w.request(w.last(lb).request).Error
+	w.expect(strings.Contains(refusal, "since the restore: web2."), "a refusal, because the host may have a replacement")
 
 	w.depart("web2")
+	w.settle()
+	w.run(lb)
 	w.settle()
 	w.expect(!w.machines["lb1"].files[lb].backendHosts()["web2"], "the load balancer to follow the removal")
 }
