@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -54,8 +55,8 @@ func TestVerdictListsRemainingChangesFirst(t *testing.T) {
 
 func TestSuccessesDoNotDisplaceProblems(t *testing.T) {
 	var items []wire.UndoItem
-	for range 5000 {
-		items = append(items, result(wire.ChangeFile, strings.Repeat("<", 1000), errors.New("it has changed")))
+	for i := range 5000 {
+		items = append(items, result(wire.ChangeFile, strings.Repeat("<", 1000)+strconv.Itoa(i), errors.New("it has changed")))
 	}
 	for range 500 {
 		items = append(items, result(wire.ChangePackage, "lib", nil))

@@ -64,6 +64,30 @@ func (o *outcome) removed() (names []string) {
 	return append(names, o.rules...)
 }
 
+// reportedItems returns the items of a verdict. A file that stays is there once for each reason,
+// however often the run changed it. The agent's working files come and go, which is no conflict.
+func (g *guard) reportedItems(o *outcome) (items []wire.UndoItem) {
+	type key struct{ name, reason string }
+	seen := map[key]bool{}
+	for _, it := range o.items {
+		if it.Change.Kind == wire.ChangeFile && it.Change.Name != "" && remains(it) {
+			k := key{it.Change.Name, it.Reason}
+			if seen[k] || (it.Status == wire.UndoConflict && g.isWorkingFile(k.name)) {
+				continue
+			}
+			seen[k] = true
+		}
+		items = append(items, it)
+	}
+	return items
+}
+
+// isWorkingFile reports whether the login's agent keeps a file only for a session or a task.
+func (g *guard) isWorkingFile(name string) bool {
+	inJournal := strings.HasPrefix(name, g.Home+"/journal/") && filepath.Ext(name) == ".journal"
+	return g.Home != "" && (inJournal || strings.HasPrefix(name, g.Home+"/staging/"))
+}
+
 // fitting returns the first names, as many as a verdict has room for.
 func fitting(names []string) (list []string) {
 	size := 0
@@ -106,7 +130,7 @@ func (g *guard) logOutcome(log *slog.Logger, o *outcome, v *wire.LockoutVerdict)
 		log.Error("Services are down", "services", strings.Join(o.down, " "))
 	}
 
-	for _, it := range o.items {
+	for _, it := range g.reportedItems(o) {
 		if it := public(it); remains(it) {
 			log.Warn("Not reverted", "kind", it.Change.Kind, "name", it.Change.Name, "status", it.Status, "reason", it.Reason)
 		} else if unsaved(it) {

@@ -72,7 +72,7 @@ func (g *guard) newVerdict(o *outcome) *wire.LockoutVerdict {
 	v.MoreRemoved = len(removed) - len(v.Removed)
 	v.Down = fitting(o.down)
 
-	items := slices.Clone(o.items)
+	items := g.reportedItems(o)
 	var size, files int
 	var others []wire.UndoItem
 	slices.SortStableFunc(items, func(a, b wire.UndoItem) int { return cmp.Compare(rank(a), rank(b)) })

@@ -192,7 +192,8 @@ func isOverwritten(it wire.UndoItem) bool { return it.Action == wire.UndoOverwri
 // restoredFiles names the restored files that pass a test.
 func restoredFiles(v *wire.LockoutVerdict, test func(wire.UndoItem) bool) (files []string) {
 	for _, it := range v.Items {
-		if it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored && test(it) {
+		restored := it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored
+		if restored && test(it) && !slices.Contains(files, it.Change.Name) {
 			files = append(files, cmp.Or(it.Change.Name, "a file of a task with no_log"))
 		}
 	}
