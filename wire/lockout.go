@@ -9,7 +9,8 @@ const (
 )
 
 // LockoutModule serves the LockoutRequest in its argument "request", and answers with a LockoutReply in
-// "reply". Both are JSON. Except for LockoutCollect, the agent first opens a new connection to its server.
+// "reply". Both are JSON. Except for LockoutCollect and LockoutSplit, the agent first opens a new
+// connection to its server.
 // Over SSH, `volant-agent lockout call` serves the same requests on its standard input and output.
 const LockoutModule = "volant.lockout"
 
@@ -33,6 +34,7 @@ const (
 	LockoutDisarm  LockoutOp = "disarm"
 	LockoutCollect LockoutOp = "collect" // returns and removes the verdicts of runs other than Run
 	LockoutKeep    LockoutOp = "keep"    // disarms the guards of Run, whose controller has died
+	LockoutSplit   LockoutOp = "split"   // tells Guard that other hosts keep the run
 )
 
 // LockoutRequest is sent to the login user, who becomes root anew to serve it.

@@ -39,7 +39,9 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 	if task.Args.Dict != nil {
 		text, _ = task.Args.Str("request")
 	}
-	if task.Mode != wire.ModeRun || json.Unmarshal([]byte(text), &r) != nil || r.Op != wire.LockoutCollect && !a.resident() {
+	valid := task.Mode == wire.ModeRun && json.Unmarshal([]byte(text), &r) == nil
+	redials := r.Op != wire.LockoutCollect && r.Op != wire.LockoutSplit
+	if !valid || (redials && !a.resident()) {
 		return subtask.Fault(wire.FaultModule, false, errors.New("invalid lockout request"))
 	}
 	if err := h.Started(); err != nil {
@@ -49,6 +51,8 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 	reply := new(wire.LockoutReply)
 	if r.Op == wire.LockoutCollect {
 		reply = collect(ctx, r)
+	} else if r.Op == wire.LockoutSplit {
+		reply = lockout.NoteSplit(r.Guard)
 	} else if err := a.redial(ctx); err != nil { // the open connection outlives a broken firewall or resolver
 		reply.Error = fmt.Sprintf("opening a new connection to the server: %v", err)
 	} else {

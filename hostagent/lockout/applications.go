@@ -42,6 +42,9 @@ func (g *guard) readApplications(ctx context.Context) *undo.Applications {
 func (g *guard) findApplications(ctx context.Context, services []system.ServiceStatus) *undo.Applications {
 	marked := g.marked()
 	found := &undo.Applications{NetworkChanged: marked[gate.Firewall] || marked[gate.Network]}
+	if g.isSplit() {
+		found.Split = &undo.Split{LoginInputs: g.LoginInputs, SSHPort: g.Connection.Port}
+	}
 	own := pathSet{}
 	workers := pathSet{}
 	shared := pathSet{}

@@ -256,6 +256,8 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 		g.disk.write(g.file(gate.Open), nil, 0o644),
 		g.disk.write(g.file(tasksFile), nil, 0o600),
 		os.Lchown(g.file(tasksFile), g.UID, -1),
+		g.disk.write(g.file(splitFile), nil, 0o600),
+		os.Lchown(g.file(splitFile), g.UID, -1),
 	)
 	if err == nil {
 		err = g.prove(ctx)

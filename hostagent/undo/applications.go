@@ -22,6 +22,8 @@ type Applications struct {
 	NetworkChanged bool `cbor:"4,keyasint,omitempty"`
 	// Workers are the paths that unprivileged units without a TCP port name.
 	Workers []string `cbor:"5,keyasint,omitempty"`
+	// Split is nil unless other hosts keep the run.
+	Split *Split `cbor:"6,keyasint,omitempty"`
 }
 
 const (

@@ -109,6 +109,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	}
 	t.services.keepDataInMemory(ctx)
 	t.opt.Applications.keepForDatabases(ctx, t.plan)
+	t.opt.Applications.keepForOtherHosts(ctx, t.services)
 	t.services.keepUntested(ctx, t.Actions)
 	t.services.keepLivePasswords(ctx)
 	t.services.keepUnsavedKeys(ctx)

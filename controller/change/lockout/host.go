@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/bootstrap"
@@ -27,6 +28,10 @@ type host struct {
 	renewer sync.WaitGroup
 	failure error // set by Confirm
 
+	notifier     sync.WaitGroup
+	stopNotifier context.CancelFunc // set with stop
+	notified     atomic.Bool        // the host knows that others keep the run
+
 	busy     chan struct{} // its token is held during a request, and guards what follows
 	home     string        // of the agent
 	unsure   bool          // a request to disarm may have arrived
@@ -34,6 +39,7 @@ type host struct {
 
 	mu    sync.Mutex // guards what follows
 	id    string
+	link  fleet.Link         // of the last sub-task
 	reply wire.LockoutReply  // to arming
 	stop  context.CancelFunc // ends the renewals; nil until the host is armed
 	// current is the login that the host's variables describe, used that of its last sub-task, and
@@ -222,6 +228,8 @@ func (h *host) renew(ctx context.Context) {
 
 // disarm confirms the run, and records how that ended. It calls waiting before it retries.
 func (h *host) disarm(ctx context.Context, waiting func(cause error)) error {
+	defer h.notifier.Wait()
+	defer h.stopNotifier()
 	h.stop()
 	h.renewer.Wait()
 	state, err := wire.LockoutReverted, error(nil)
@@ -260,6 +268,7 @@ func (h *host) disarm(ctx context.Context, waiting func(cause error)) error {
 		line.State, line.Reason = record.LockoutReverted, fmt.Sprintf("The host has reverted this run, because no new login succeeded for %s.", opt.Within)
 	default:
 		opt.Journal.Put(&journal.Armed{Host: h.name, Confirmed: true})
+		h.k.noteKeeping(h.name)
 		line.Warnings = h.untested
 		opt.Record(line)
 		return nil

@@ -72,12 +72,13 @@ type Keeper struct {
 	hosts     map[string]*host
 	recent    map[string]*recentLogins // outlives Confirm
 	confirmed map[string]bool          // whether the last Confirm of each host succeeded
+	keeping   map[string]bool          // see noteKeeping
 }
 
 // New returns a Keeper without armed hosts.
 func New(opt Options) *Keeper {
 	return &Keeper{
-		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{}, confirmed: map[string]bool{},
+		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{}, confirmed: map[string]bool{}, keeping: map[string]bool{},
 		arming: make(chan struct{}, maxArming), renewing: make(chan struct{}, maxRenewing), retrying: make(chan struct{}, maxRetrying),
 	}
 }
@@ -114,6 +115,7 @@ func (k *Keeper) Admit(ctx context.Context, link fleet.Link, login *Login, scope
 	h := k.host(scope.Host)
 	h.mu.Lock()
 	h.current, h.used = login, login
+	h.link = link
 	armed := h.stop != nil
 	h.mu.Unlock()
 	if !armed {
@@ -204,6 +206,10 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 	defer h.mu.Unlock()
 	h.reply, h.proven, h.refusal, h.deadline, h.stop = *reply, login, nil, start.Add(within), stop
 	h.renewer.Go(func() { h.renew(renewing) }) // ends with stop
+
+	notifying, stopNotifier := context.WithCancel(context.WithoutCancel(ctx))
+	h.stopNotifier = stopNotifier
+	h.notifier.Go(func() { h.notifyBeforeDeadline(notifying) }) // ends with disarm
 	return nil
 }
 
@@ -264,6 +270,7 @@ func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 		}
 	}
 	all.Wait()
+	notifyUnconfirmed(ctx, hosts)
 	k.warnOfSplit(hosts)
 	for name, h := range hosts {
 		if h.failure != nil {
