@@ -33,3 +33,12 @@ func TestTargetIgnoresOnlyTheContentOfAWholeFile(t *testing.T) {
 		}
 	}
 }
+
+// Records store targets, so a later build must compute the same one.
+func TestTargetKeepsItsStoredValue(t *testing.T) {
+	const stored = "target:e2547f258dd1bfe4"
+	args := value.DictOf("dest", "/conf", "content", "1")
+	if got := (&Inputs{Key: []byte("key")}).target("copy", "", args, nil); got != stored {
+		t.Errorf("expected %s, got %s", stored, got)
+	}
+}
