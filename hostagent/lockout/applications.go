@@ -75,6 +75,7 @@ func (g *guard) findApplications(ctx context.Context, services []system.ServiceS
 
 	found.Paths = slices.Sorted(maps.Keys(own))
 	found.Workers = slices.Sorted(maps.Keys(workers))
+	found.Jobs = slices.DeleteFunc(slices.Clone(g.JobInputs), shared.has)
 	found.Shared = slices.Concat(g.LoginInputs, slices.Sorted(maps.Keys(shared)))
 	return found
 }

@@ -35,7 +35,7 @@ func TestLoginThatMayNeedAServiceHasNoInputs(t *testing.T) {
 		{"/etc/ssh/sshd_config.d/keys.conf", "AuthorizedKeysCommand /bin/keys", false},
 	} {
 		g := guardWithFiles(t, map[string]string{c.file: c.content})
-		if got := g.readLoginInputs(t.Context(), "/home/ops"); (len(got) > 0) != c.local {
+		if got := g.readLoginInputs(t.Context(), "/home/ops").all; (len(got) > 0) != c.local {
 			t.Errorf("%+v: got the inputs %q", c, got)
 		}
 	}
@@ -49,7 +49,7 @@ func TestLoginThatMayNeedAServiceHasNoInputs(t *testing.T) {
 func TestLoginInputsIncludeWhatScriptsName(t *testing.T) {
 	for _, file := range []string{"/home/ops/.bashrc", "/etc/profile.d/app.sh", "/etc/network/if-up.d/firewall"} {
 		g := guardWithFiles(t, map[string]string{file: ". $ROOT/opt/hook.sh", "/opt/hook.sh": ". $ROOT/srv/app/env", "/srv/app/env": ""})
-		if got := g.readLoginInputs(t.Context(), "/home/ops"); !slices.Contains(got, g.path("/srv/app/env")) {
+		if got := g.readLoginInputs(t.Context(), "/home/ops").all; !slices.Contains(got, g.path("/srv/app/env")) {
 			t.Errorf("%s: got the inputs %q", file, got)
 		}
 	}
@@ -127,7 +127,7 @@ func TestOnlyPrivilegedCronJobsAreLoginInputs(t *testing.T) {
 			user := cmd.args[3]
 			return []byte(map[string]string{"-u": uids[user], "-Gn": user}[cmd.args[1]]), nil
 		}
-		if got := g.readLoginInputs(t.Context(), "/home/ops"); slices.Contains(got, g.path(script)) != c.want {
+		if got := g.readLoginInputs(t.Context(), "/home/ops").all; slices.Contains(got, g.path(script)) != c.want {
 			t.Errorf("%+v: got the inputs %q", c, got)
 		}
 	}

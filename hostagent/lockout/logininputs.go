@@ -44,11 +44,14 @@ var (
 	sshdCommand = lazyregexp.New(`(?mi)^\s*(?:(?:AuthorizedKeys|AuthorizedPrincipals|Force)Command[\s=]|KerberosAuthentication[\s=]+yes)`)
 )
 
-// readLoginInputs returns the paths that a login may use. It returns nil if a login may also need
+// loginInputs are the paths that a login may use, and those of them that only cron jobs name.
+type loginInputs struct{ all, ofJobs []string }
+
+// readLoginInputs returns the paths that a login may use. It returns none if a login may also need
 // a service, such as a directory.
-func (g *guard) readLoginInputs(ctx context.Context, home string) []string {
+func (g *guard) readLoginInputs(ctx context.Context, home string) loginInputs {
 	if home == "" || slices.Contains(g.Services, "sssd.service") {
-		return nil
+		return loginInputs{}
 	}
 
 	patterns := []string{"/etc/nsswitch.conf", "/var/spool/cron"}
@@ -60,6 +63,7 @@ func (g *guard) readLoginInputs(ctx context.Context, home string) []string {
 	}
 
 	inputs := pathSet{}
+	ofJobs := pathSet{}
 	inputs.add(g.path(home), 0)
 	jobs := cronJobs{guard: g, ordinary: map[string]bool{"root": false}}
 	local := true
@@ -68,7 +72,11 @@ func (g *guard) readLoginInputs(ctx context.Context, home string) []string {
 		content := usage.Head(target, maxInputBytes)
 		local = local && !asksService(path, string(content))
 		inputs.add(path, 0)
-		inputs.addNamed(jobs.privileged(ctx, path, content), maxNaming)
+		if strings.HasPrefix(path, g.path("/etc/cron")) || strings.HasPrefix(path, g.path("/var/spool/cron")) {
+			ofJobs.addNamed(jobs.privileged(ctx, path, content), maxNaming)
+		} else {
+			inputs.addNamed(content, maxNaming)
+		}
 		return local
 	}
 	for _, pattern := range patterns {
@@ -77,11 +85,13 @@ func (g *guard) readLoginInputs(ctx context.Context, home string) []string {
 			visit(path, nil)
 			complete := !usage.IsDir(path) || usage.Walk(ctx, path, maxInputDepth, maxInputEntries, visit)
 			if !complete || !local {
-				return nil
+				return loginInputs{}
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(inputs))
+
+	onlyJobs := slices.DeleteFunc(slices.Sorted(maps.Keys(ofJobs)), inputs.has)
+	return loginInputs{all: append(slices.Sorted(maps.Keys(inputs)), onlyJobs...), ofJobs: onlyJobs}
 }
 
 // asksService reports whether a file of PAM, NSS or sshd may make a login depend on a service.
@@ -121,6 +131,11 @@ func (c connection) isDirect() bool {
 
 // pathSet has existing paths, each with the depth to which the names in it have been followed.
 type pathSet map[string]int
+
+func (s pathSet) has(path string) bool {
+	_, ok := s[path]
+	return ok
+}
 
 func (s pathSet) addNamed(text []byte, depth int) {
 	for _, word := range decide.Words(text) {

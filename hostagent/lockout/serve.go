@@ -244,7 +244,9 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 	paths := g.loginPaths(ctx, r.LoginHome)
 	g.Permissions, _ = inTime(func() []permission { return g.readPermissions(paths) })
 	if g.Connection.isDirect() {
-		g.LoginInputs, _ = inTime(func() []string { return g.readLoginInputs(ctx, r.LoginHome) })
+		inputs, _ := inTime(func() loginInputs { return g.readLoginInputs(ctx, r.LoginHome) })
+		g.LoginInputs = inputs.all
+		g.JobInputs = inputs.ofJobs
 	}
 
 	private := g.file(gate.Private(g.Recipient))

@@ -64,6 +64,8 @@ type guard struct {
 	SSHD sshdState `json:"sshd,omitzero"`
 	// LoginInputs is from before the run. It is empty if a login may depend on an application.
 	LoginInputs []string `json:"login_inputs,omitempty"`
+	// JobInputs are those of them that only cron jobs name.
+	JobInputs []string `json:"job_inputs,omitempty"`
 	// Server is wire.LockoutRequest.Server.
 	Server string `json:"server,omitempty"`
 	// AuditUID is the login's. See command.

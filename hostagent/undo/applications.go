@@ -24,6 +24,8 @@ type Applications struct {
 	Workers []string `cbor:"5,keyasint,omitempty"`
 	// Split is nil unless other hosts keep the run.
 	Split *Split `cbor:"6,keyasint,omitempty"`
+	// Jobs are those of Shared that only cron jobs name.
+	Jobs []string `cbor:"7,keyasint,omitempty"`
 }
 
 const (
@@ -84,7 +86,8 @@ func (a *Applications) keepForDatabases(ctx context.Context, p *plan) {
 }
 
 // keepClientPasswords keeps the replaced database logins that no server's unit names, such as
-// those of a PHP site or a script, unless something privileged uses them.
+// those of a PHP site or a script, unless something privileged uses them. A cron job that only
+// reads them, as for a backup, does not count.
 func (a *Applications) keepClientPasswords(ctx context.Context, p *plan) {
 	var clients []string
 	for _, f := range p.rewrittenFiles() {
@@ -94,11 +97,19 @@ func (a *Applications) keepClientPasswords(ctx context.Context, p *plan) {
 		}
 	}
 
+	withoutJobs := *a
+	withoutJobs.Shared = slices.DeleteFunc(slices.Clone(a.Shared), func(path string) bool {
+		return slices.Contains(a.Jobs, path) && !isShellOrScript(path)
+	})
 	for it := range p.undecided(wire.ChangeFile) {
-		if slices.Contains(clients, it.Name) && a.owns(it, clients) {
-			a.keepUnlessCause(ctx, p, map[*decide.Item]string{it: mayBeRotated}, clients)
+		if slices.Contains(clients, it.Name) && withoutJobs.owns(it, clients) {
+			withoutJobs.keepUnlessCause(ctx, p, map[*decide.Item]string{it: mayBeRotated}, clients)
 		}
 	}
+}
+
+func isShellOrScript(path string) bool {
+	return filepath.Ext(path) == ".sh" || string(usage.Head(path, 2)) == "#!"
 }
 
 // keepServedReleases keeps the releases that no server's unit names, such as those that PHP-FPM

@@ -55,9 +55,10 @@ func TestRevertKeepsDatabasePasswordsThatNoUnitNames(t *testing.T) {
 		found Applications
 		want  string
 	}{
-		"firewall changed": {Applications{NetworkChanged: true}, "env my.cnf"},
-		"no other cause":   {Applications{}, ""},
-		"used by a login":  {Applications{NetworkChanged: true, Shared: []string{h.path("env")}}, ""},
+		"firewall changed":   {Applications{NetworkChanged: true}, "env my.cnf"},
+		"no other cause":     {Applications{}, ""},
+		"read by a cron job": {Applications{NetworkChanged: true, Shared: []string{h.path("env")}, Jobs: []string{h.path("env")}}, "env my.cnf"},
+		"used by a login":    {Applications{NetworkChanged: true, Shared: []string{h.path("env")}}, ""},
 	} {
 		req := h.request("run")
 		req.Lockout = true
