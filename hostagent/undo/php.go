@@ -24,6 +24,7 @@ var (
 
 	phpSettings = []string{
 		"/etc/php/*/fpm/php.ini", "/etc/php/*/fpm/*.d/*", "/etc/php.ini", "/etc/php.d/*", "/etc/php-fpm.d/*",
+		"/etc/php/*/apache2/php.ini", "/etc/php/*/apache2/conf.d/*",
 	}
 
 	// phpName matches a name, with what marks it as a variable or member, and as being called.
@@ -140,10 +141,10 @@ func stringsOfExtension(file string) nameTest {
 	}
 }
 
-// cachesRestoredScripts reports whether a service is PHP-FPM, and does not notice that the plan
+// cachesRestoredScripts reports whether a service runs PHP, and does not notice that the plan
 // restores scripts.
 func cachesRestoredScripts(p *plan, service string) bool {
-	if !isPHPFPM(service) {
+	if !runsPHP(service) {
 		return false
 	}
 	for i, it := range p.host.Items {

@@ -98,3 +98,15 @@ func TestReloadSettlesOnlyCachedLinks(t *testing.T) {
 		t.Errorf("expected only the need for a restart, got %+v", u.Actions)
 	}
 }
+
+func TestReleaseStaysForPHPThatAnotherStoreDoesNotReload(t *testing.T) {
+	h := hostWithRelease(t)
+	h.write("v2/index.php", "<?php")
+	req := h.request("run")
+	req.Keep = withCachingServices(nil, []serviceAction{{Name: "apache2", Verb: verbReport, Reason: cachesLinks + "a risk"}})
+	s := &services{plan: planOf(h, req)}
+	s.refreshPHPLinks(t.Context())
+	if got, want := keptBy(h, s.plan), "apache2 v2 v2/app.py v2/index.php"; got != want {
+		t.Errorf("expected %q to stay, got %q", want, got)
+	}
+}

@@ -25,12 +25,62 @@ func isPHPFPM(service string) bool {
 	return strings.HasPrefix(service, "php") && strings.Contains(service, "fpm")
 }
 
-// refreshPHPLinks reloads PHP-FPM if the plan restores a link to scripts. It caches the targets of
+// phpModules match a file if Apache runs PHP in its own processes, by the name of its service.
+var phpModules = map[string]string{
+	"apache2": "/etc/apache2/mods-enabled/php*.load",
+	"httpd":   "/etc/httpd/modules/libphp*.so",
+}
+
+func runsPHP(service string) bool {
+	modules, _ := filepath.Glob(phpModules[service]) // the patterns are valid
+	return isPHPFPM(service) || len(modules) > 0
+}
+
+// withCachingServices adds the services that keep their cached links to the needs of a store.
+func withCachingServices(needs []wire.UndoItem, actions []serviceAction) []wire.UndoItem {
+	for _, a := range actions {
+		if strings.HasPrefix(a.Reason, cachesLinks) {
+			change := wire.Change{Kind: wire.ChangeProgram, Name: a.Name}
+			needs = slices.Insert(needs, 0, wire.UndoItem{Change: change, Status: wire.UndoNotReversed, Reason: cachesLinks})
+		}
+	}
+	return needs[:min(len(needs), wire.MaxChanges)]
+}
+
+// keepCachedReleases keeps the new releases for a service that another store does not reload.
+func keepCachedReleases(ctx context.Context, s *services) {
+	p := s.plan
+	at := slices.IndexFunc(p.sim.req.Keep, func(it wire.UndoItem) bool { return it.Reason == cachesLinks })
+	if at < 0 {
+		return
+	}
+	for _, it := range p.host.Items {
+		if it.Kind == wire.ChangeFile && !it.New && linksToPHP(ctx, it.Name) {
+			keepReleaseBehind(ctx, s, it.Name, p.sim.req.Keep[at].Change.Name)
+		}
+	}
+}
+
+// keepReleaseBehind keeps this store's part of the release at which the run pointed a link.
+func keepReleaseBehind(ctx context.Context, s *services, link, service string) {
+	_, release, ok := switchedRelease(s.plan.sim.chains[subject{wire.ChangeFile, link}])
+	if !ok { // another store has the link, and may have restored it by now
+		target, _ := usage.Follow(link)
+		release = filepath.Dir(target)
+		ok = !usage.IsShared(release)
+	}
+	if ok && !s.plan.host.Lockout { // there, the release may be the cause
+		s.keepRelease(ctx, release, service)
+	}
+}
+
+// refreshPHPLinks reloads PHP if the plan restores a link to scripts. It caches the targets of
 // links, so it would go on serving the run's release, or fail once that is removed.
 func (s *services) refreshPHPLinks(ctx context.Context) {
+	keepCachedReleases(ctx, s)
 	for i := range s.list {
 		v := &s.list[i]
-		if !v.Up() || !isPHPFPM(v.Name) {
+		if !v.Up() || !runsPHP(v.Name) {
 			continue
 		}
 		if actions, _ := s.actions(ctx); hasAction(actions, v.Name, verbStart, verbRestart, verbReload, verbStop, verbRemove) {
@@ -51,10 +101,7 @@ func (s *services) reloadOrKeep(ctx context.Context, service string, links []str
 
 	s.added = append(s.added, serviceAction{Name: service, Verb: verbReport, Added: true, Reason: cachesLinks + risk})
 	for _, link := range links {
-		_, release, ok := switchedRelease(s.plan.sim.chains[subject{wire.ChangeFile, link}])
-		if ok && !s.plan.host.Lockout { // there, the release may be the cause
-			s.keepRelease(ctx, release, service)
-		}
+		keepReleaseBehind(ctx, s, link, service)
 	}
 }
 
@@ -68,7 +115,7 @@ func (u *unresolved) dropReloaded(ctx context.Context, planned []serviceAction) 
 	})
 }
 
-// cachedLinks returns the restored links for which PHP-FPM may still have the run's target.
+// cachedLinks returns the restored links for which PHP may still have the run's target.
 func (s *services) cachedLinks(ctx context.Context, v *system.ServiceStatus) (links []string) {
 	p := s.plan
 	for i, it := range p.host.Items {
@@ -81,7 +128,10 @@ func (s *services) cachedLinks(ctx context.Context, v *system.ServiceStatus) (li
 			_, _, releaseRemains := switchedRelease(p.sim.chains[subject{it.Kind, it.Name}])
 			stale = releaseRemains && !s.lastLoad(ctx, v).After(changeTime(it.Name))
 		}
-		if stale && linksToPHP(ctx, it.Name) && !resolvedByNginx(p.services(), it.Name) {
+		if !stale || !linksToPHP(ctx, it.Name) {
+			continue
+		}
+		if !isPHPFPM(v.Name) || !resolvedByNginx(p.services(), it.Name) {
 			links = append(links, it.Name)
 		}
 	}

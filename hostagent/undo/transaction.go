@@ -171,7 +171,7 @@ func (t *transaction) apply(ctx context.Context) error {
 	}
 	if t.req.Op == wire.UndoPlan {
 		t.opt.Check = true
-		t.reply.Needs = p.needs()
+		t.reply.Needs = withCachingServices(p.needs(), t.Actions)
 		t.restore(ctx, p, func(*entry) bool { return true })
 		t.finish(ctx, p)
 		return nil
