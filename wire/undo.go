@@ -157,6 +157,8 @@ type UndoRequest struct {
 	Provisional bool `cbor:"26,keyasint,omitempty"`
 	// LoginChanged says that Logins lacks the account through which the run first reached the host.
 	LoginChanged bool `cbor:"27,keyasint,omitempty"`
+	// Values are those that all stores have reported to UndoCompare.
+	Values *UndoValues `cbor:"28,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.
@@ -184,6 +186,8 @@ type UndoReply struct {
 	Ports []UndoPort `cbor:"12,keyasint,omitempty"`
 	// Addresses are the host's name and IP addresses, in the reply to UndoList.
 	Addresses []string `cbor:"13,keyasint,omitempty"`
+	// Values answer UndoCompare.
+	Values *UndoValues `cbor:"14,keyasint,omitempty"`
 }
 
 // UndoPort is a port that the host did not have before the run.

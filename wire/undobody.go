@@ -160,6 +160,7 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Bool(25, r.OthersPending)
 	f.Bool(26, r.Provisional)
 	f.Bool(27, r.LoginChanged)
+	f.undoValues(28, r.Values)
 	return f.B, nil
 }
 
@@ -237,6 +238,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Provisional)
 		case 27:
 			return p.Bool(&r.LoginChanged)
+		case 28:
+			return parseUndoValues(p, &r.Values)
 		}
 		return p.Skip()
 	})
@@ -276,6 +279,7 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 		}
 	}
 	f.Texts(13, r.Addresses)
+	f.undoValues(14, r.Values)
 	return f.B, nil
 }
 
@@ -312,6 +316,8 @@ func (r *UndoReply) parse(p *Parser) error {
 			return listOf(p, &r.Ports, MaxUndoPorts, (*UndoPort).parse)
 		case 13:
 			return parseAddresses(p, &r.Addresses)
+		case 14:
+			return parseUndoValues(p, &r.Values)
 		}
 		return p.Skip()
 	})

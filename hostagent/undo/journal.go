@@ -49,6 +49,8 @@ type journal struct {
 	EndedBy string `cbor:"14,keyasint,omitempty"`
 	// NewPorts are those that the undo may close, as the first attempt found them.
 	NewPorts []newPort `cbor:"15,keyasint,omitempty"`
+	// FailingFiles have a replaced password, and users that failed at the first attempt.
+	FailingFiles []string `cbor:"16,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.

@@ -32,7 +32,7 @@ type Options struct {
 // means that the store cannot be used, or that ctx ended. changes are those recorded for Options.Scope.
 func (s *Store) Serve(ctx context.Context, req *wire.UndoRequest, opt Options) (reply *wire.UndoReply, changes *wire.Changes, err error) {
 	switch {
-	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoReopen:
+	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoCompare:
 		return nil, nil, errors.New("unknown undo operation")
 	case req.Op != wire.UndoBlame && (req.Run == "" || req.Host == ""):
 		return nil, nil, errors.New("the undo request names no run or host")

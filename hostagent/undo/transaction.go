@@ -41,6 +41,8 @@ func (t *transaction) serve(ctx context.Context) error {
 	case wire.UndoSites:
 		t.surveySites(ctx)
 		return nil
+	case wire.UndoCompare:
+		return compareValues(ctx, t, open)
 	case wire.UndoCheck:
 		t.check(ctx)
 		_ = t.write() // without it, only the reasons are lost
@@ -54,7 +56,7 @@ func (t *transaction) serve(ctx context.Context) error {
 	default:
 	}
 
-	if err := t.makePlan(ctx); err != nil {
+	if err := t.makePlan(ctx, open); err != nil {
 		return err
 	}
 	if req.Op == wire.UndoPlan && !req.Planned { // the stores have yet to agree
@@ -98,7 +100,7 @@ func (t *transaction) isWhole() bool {
 	return len(t.req.Previewed) == 0 && !slices.ContainsFunc(t.h.steps, func(s *step) bool { return !t.selected(s) })
 }
 
-func (t *transaction) makePlan(ctx context.Context) error {
+func (t *transaction) makePlan(ctx context.Context, open bool) error {
 	t.plan = newPlan(ctx, t.undoer, t.dir, t.log)
 	t.keepUnsaved(ctx)
 
@@ -110,6 +112,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	t.services.keepDataInMemory(ctx)
 	t.opt.Applications.keepForDatabases(ctx, t.plan)
 	t.opt.Applications.keepForOtherHosts(ctx, t.services)
+	surveyPasswords(ctx, t, open).keepReplacedPasswords(ctx)
 	t.services.keepUntested(ctx, t.Actions)
 	t.services.keepLivePasswords(ctx)
 	t.services.keepUnsavedKeys(ctx)

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"sync"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
@@ -19,8 +18,6 @@ const maxPasswords = 100
 
 const hostsFile = "/etc/hosts"
 
-const passwordElsewhere = "the run replaced a password in it, and a command may have changed that password elsewhere too"
-
 // rewrittenFile is a file of the run with the beginning of its old and its present content.
 type rewrittenFile struct {
 	*decide.Item
@@ -28,12 +25,8 @@ type rewrittenFile struct {
 }
 
 // addChangedValues notes the distinctive words that the run wrote into files, since a server
-// and its client get the same ones. A file whose password was replaced stays if the run also had a
-// program with unknown effects, which may have given that password to a database.
+// and its client get the same ones.
 func (p *plan) addChangedValues(ctx context.Context) {
-	const reason = passwordElsewhere + "; it is restored only with --restore-credentials"
-	mayBeElsewhere := p.sim.req.UnknownEffects && !p.host.Credentials
-
 	rewritten := p.rewrittenFiles()
 	p.addRemovedNames(ctx, rewritten)
 
@@ -41,17 +34,11 @@ func (p *plan) addChangedValues(ctx context.Context) {
 	for _, f := range rewritten {
 		p.addNewWords(f)
 		dataSurvey{p}.addSwitchedDatabase(f)
-		passwords, replaced := decide.NewPasswords(f.old, f.now)
+		passwords, _ := decide.NewPasswords(f.old, f.now)
 		gained = append(gained, passwords...)
-		if replaced && mayBeElsewhere && f.Obstacle == nil {
-			f.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
-		}
 	}
 
 	addAdoptedValues(p, rewritten)
-	if !p.host.Credentials && !p.host.Lockout {
-		keepAcceptedPasswords(rewritten, sync.OnceValue(func() system.MySQLPasswords { return system.ReadMySQLPasswords(ctx) }))
-	}
 
 	// A client may have the password under any name, or in a URL.
 	for _, password := range gained[:min(len(gained), maxPasswords)] {
@@ -59,23 +46,6 @@ func (p *plan) addChangedValues(ctx context.Context) {
 			if bytes.Count(f.now, []byte(password)) > bytes.Count(f.old, []byte(password)) {
 				f.NewValues = append(f.NewValues, password)
 			}
-		}
-	}
-}
-
-// keepAcceptedPasswords keeps the files whose new password the host's database has in place of the
-// old one, whoever changed it there. A mistyped password is restored.
-func keepAcceptedPasswords(rewritten []rewrittenFile, accepted func() system.MySQLPasswords) {
-	const reason = "the database has its new password and not the old one; it is restored only with --restore-credentials"
-	for _, f := range rewritten {
-		gained, replaced := decide.NewPasswords(f.old, f.now)
-		if !replaced || f.Obstacle != nil {
-			continue
-		}
-
-		lost, _ := decide.NewPasswords(f.now, f.old)
-		if slices.ContainsFunc(gained, accepted().Has) && !slices.ContainsFunc(lost, accepted().Has) {
-			f.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: reason}
 		}
 	}
 }
@@ -88,12 +58,20 @@ func (p dataSurvey) addSwitchedDatabase(f rewrittenFile) {
 	}
 
 	for _, name := range decide.SwitchedDatabases(f.old, f.now) {
-		for _, dir := range append(dataDirs(p.services()), "/var/lib/mysql") {
-			if data := dir + "/" + name; f.Obstacle == nil && usage.IsDir(dir+"/mysql") && usage.IsDir(data) {
-				keepForData(f.Item, data, "it selects a database that may have rows which the earlier one lacks")
-			}
+		if data := localDatabase(p.plan, name); data != "" && f.Obstacle == nil {
+			keepForData(f.Item, data, otherDatabase)
 		}
 	}
+}
+
+// localDatabase returns the directory of a database of this host's MariaDB or MySQL, or "".
+func localDatabase(p *plan, name string) string {
+	for _, dir := range append(dataDirs(p.services()), "/var/lib/mysql") {
+		if usage.IsDir(dir+"/mysql") && usage.IsDir(dir+"/"+name) {
+			return dir + "/" + name
+		}
+	}
+	return ""
 }
 
 // addNewWords sorts the words that a file has gained by what they can tie it to.

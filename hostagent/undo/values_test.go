@@ -8,18 +8,17 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
-func TestReplacedPasswordStaysAfterACommand(t *testing.T) {
+func TestReplacedPasswordIsRestoredOnRequest(t *testing.T) {
 	h := newHost(t)
 	h.put("db.cnf", "password=old\n")
 	h.write("db.cnf", "password=new\n")
-	h.undo("run", "db.cnf restored")
+	h.undo("run", "db.cnf conflict")
 
 	h.next("with a command")
-	h.write("db.cnf", "password=new\n")
+	h.write("db.cnf", "password=newer\n")
 	req := h.request("with a command")
 	req.UnknownEffects = true
 	h.wantItems(h.serve(req, Options{}), "db.cnf not_reversed")
@@ -109,28 +108,6 @@ func TestDirectoryWithNewerLogsIsOnlyANote(t *testing.T) {
 		p.addObstacle(&it, []*entry{e})
 		if it.Obstacle == nil || it.Obstacle.Harmless != harmless {
 			t.Errorf("%s: expected it to stay with harmless = %t, got %+v", dir, harmless, it.Obstacle)
-		}
-	}
-}
-
-func TestPasswordStaysIfTheDatabaseHasOnlyTheNewOne(t *testing.T) {
-	const (
-		ofOld = "*81F5E21E35407D884A6CD4A731AEBFB6AF209E1B" // PASSWORD('root')
-		ofNew = "*94BDCEBE19083CE2A1F959FD02F964C7AF4CFC29" // PASSWORD('test')
-	)
-	for name, c := range map[string]struct {
-		hashes system.MySQLPasswords
-		stays  bool
-	}{
-		"rotated":     {[]string{ofNew}, true},
-		"mistyped":    {[]string{ofOld}, false},
-		"both valid":  {[]string{ofOld, ofNew}, false},
-		"no database": {nil, false},
-	} {
-		f := rewrittenFile{Item: &decide.Item{}, old: []byte("DB_PASSWORD=root"), now: []byte("DB_PASSWORD=test")}
-		keepAcceptedPasswords([]rewrittenFile{f}, func() system.MySQLPasswords { return c.hashes })
-		if stays := f.Obstacle != nil; stays != c.stays {
-			t.Errorf("%s: expected it to stay = %t", name, c.stays)
 		}
 	}
 }

@@ -37,6 +37,7 @@ type hostUndo struct {
 	othersPending bool      // see wire.UndoRequest
 	provisional   bool      // see wire.UndoRequest
 	addresses     *sync.Map // see undoing.addresses; nil for a dependent
+	values        *wire.UndoValues
 
 	ports    []wire.UndoPort
 	stores   []*store
@@ -62,7 +63,7 @@ func (u *hostUndo) undo(ctx context.Context) error {
 	first := u.items
 	*u = hostUndo{
 		hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered,
-		othersPending: u.othersPending, provisional: u.provisional, addresses: u.addresses, ports: u.ports,
+		othersPending: u.othersPending, provisional: u.provisional, addresses: u.addresses, ports: u.ports, values: u.values,
 	}
 	err = u.undoStores(ctx)
 	for i, it := range u.items {
@@ -203,6 +204,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.OthersPending = u.othersPending
 	req.Provisional = u.provisional
 	req.LoginChanged = loginChanged(u.logins, u.accounts)
+	req.Values = u.values
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)

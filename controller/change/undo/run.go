@@ -80,6 +80,7 @@ type undoing struct {
 	dependents map[string]dependent
 	unchecked  []string // the dependents beyond maxDependents
 	addresses  sync.Map // of the hosts to undo, as keys
+	values     sharedValues
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -101,7 +102,9 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	r, batches := opt.Request, plan.listing.UndoBatches(names)
 	u.useBatches(batches)
 	u.awaiting = u.awaitingOthers(batches)
-	u.noteSites(ctx, names)
+	present := slices.DeleteFunc(slices.Clone(names), u.isGone)
+	u.noteSites(ctx, present)
+	u.agreeOnPasswords(ctx, present)
 	r.RevertOnLockout = plan.lockoutWithin()
 	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
@@ -125,6 +128,11 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	report.countLateFailures()
 	u.recordDeferred(report.Hosts)
 	return report, err
+}
+
+// isGone reports whether a host has departed, or the inventory has lost it.
+func (u *undoing) isGone(name string) bool {
+	return u.departed[name] || (u.added[name] && u.plan.hosts[name].listed)
 }
 
 // selectHosts confines the inventory to the changed hosts within the limit. It adds those that it
@@ -219,6 +227,7 @@ func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo 
 	h.othersPending = u.awaiting[plan.name]
 	if of == u.plan {
 		h.addresses = &u.addresses
+		h.values = u.values.forHost(plan.name)
 	}
 	h.provisional = u.hasNotedSites()
 	h.logins = route{given: opt.Given, locate: of.Locate, added: u.added[plan.name]}.logins(plan)

@@ -19,14 +19,11 @@ const skipHint = "to undo it despite HTTP errors, add --skip-http-check"
 
 // noteSites notes the working web sites if there are several hosts. The undo of one can
 // break a site of another before or after that host's own check. It also notes their addresses.
-func (u *undoing) noteSites(ctx context.Context, names []string) {
+func (u *undoing) noteSites(ctx context.Context, present []string) {
 	if u.plan.IsRevert() {
 		return
 	}
 
-	present := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return u.departed[name] || (u.added[name] && u.plan.hosts[name].listed)
-	})
 	if u.opt.Request.Check || u.opt.SkipHTTPCheck {
 		u.noteAddresses(ctx, present)
 		return
