@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/internal/lazyregexp"
 	"volant/wire"
 )
 
@@ -24,6 +26,10 @@ const (
 
 // anyHash is the value that ties a password which stays to the files with a replaced hash.
 const anyHash = "\x00hash"
+
+// loginSetting matches what suggests that a password is for another program: a user, a server, or
+// a qualified name such as MQ_PASSWORD.
+var loginSetting = lazyregexp.New(`(?i)user|login|client|host|server|redis|auth|://|\w[_.-]?(pass|secret)`)
 
 // passwordSurvey keeps the files in which the run replaced a password, unless there is evidence
 // that the old one works. Anybody may have changed it on a server that the undo cannot see.
@@ -56,6 +62,11 @@ func (f rewrittenFile) replacedPasswords() []string {
 		return nil
 	}
 	return decide.ReplacedPasswords(f.Name, f.old, f.now)
+}
+
+func (f rewrittenFile) mayBeClient() bool {
+	text := filepath.Base(f.Name) + "\n" + string(f.now)
+	return loginSetting.MatchString(text) || databaseSetting.MatchString(text)
 }
 
 // values returns what the run wrote into a file that others may have to match.
@@ -131,7 +142,7 @@ func (s passwordSurvey) obstacle(f rewrittenFile, served func() []string) *decid
 		return conflict(rejectedPassword)
 	case s.plan.sim.h.isUndo(), s.failing(f.Name):
 		return nil
-	case slices.ContainsFunc(doubtful, isUnproven):
+	case f.mayBeClient() && slices.ContainsFunc(doubtful, isUnproven):
 		return conflict(unprovenPassword)
 	case mustMatch:
 		return conflict(keptElsewhere)

@@ -96,3 +96,10 @@ func TestSwitchOfARemoteDatabaseStays(t *testing.T) {
 	h.write("env", "DB_NAME=shop27")
 	h.undo("run", "env conflict")
 }
+
+func TestPasswordWithoutAServerIsRestored(t *testing.T) {
+	h := newHost(t)
+	h.put("app.conf", "password=old")
+	h.write("app.conf", "password=new")
+	h.undo("run", "app.conf restored")
+}
