@@ -136,13 +136,13 @@ func TestOutdatedServicesAreThoseOfTheHostWithReplacedCode(t *testing.T) {
 		{Name: "user@1.service/sync.service", File: library},
 		{Name: "web@a.service", File: library},
 	}
-	got, err := outdatedServices(t.Context(), root)
+	got, err := new(Host).outdatedServices(t.Context(), root)
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("services (-want +got):\n%s\nerror: %v", diff, err)
 	}
 
 	write(t, root, "proc/20/cgroup", "0::/system.slice/unreadable.service\n", "proc/20/maps/directory", "")
-	if _, err := outdatedServices(t.Context(), root); err == nil {
+	if _, err := new(Host).outdatedServices(t.Context(), root); err == nil {
 		t.Error("got an answer although a process cannot be read, want an error")
 	}
 }

@@ -34,9 +34,7 @@ type importer struct {
 }
 
 // newImporter returns nil if the process in dir has another interpreter.
-func newImporter(dir, script string) *importer {
-	command, _ := readHead(dir + "/cmdline") // an ended process has no modules
-	program, _, _ := strings.Cut(command, "\x00")
+func newImporter(dir, program, script string) *importer {
 	im := &importer{root: dir + "/root", locations: []string{filepath.Dir(script)}}
 	var patterns []string
 	switch name := filepath.Base(program); {
@@ -60,8 +58,8 @@ func newImporter(dir, script string) *importer {
 
 // replacedImport returns an installed module that is newer than the process in dir, and that its
 // script imports directly or through other modules.
-func replacedImport(dir, script string) string {
-	im := newImporter(dir, script)
+func replacedImport(dir, program, script string) string {
+	im := newImporter(dir, program, script)
 	if im == nil || !im.isFile(script) {
 		return ""
 	}

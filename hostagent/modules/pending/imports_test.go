@@ -26,8 +26,8 @@ func TestOnlyImportedModulesOutdateAProcess(t *testing.T) {
 		{"ruby", "require_relative 'own'", ruby},
 		{"node", "import lib", ""},
 	} {
-		write(t, root, "2/cmdline", c.program, "2/root/srv/app", c.script)
-		if got := replacedImport(root+"/2", "/srv/app"); got != c.want {
+		write(t, root, "2/root/srv/app", c.script)
+		if got := replacedImport(root+"/2", c.program, "/srv/app"); got != c.want {
 			t.Errorf("%s with %q: got %q, want %q", c.program, c.script, got, c.want)
 		}
 	}

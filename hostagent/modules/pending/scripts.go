@@ -33,30 +33,19 @@ var installedScript = lazyregexp.New(`^/(usr|opt|srv)/[^ :]+[.](py|pl|rb|js|php|
 
 // replacedScript returns a script, module or JAR file of the process in dir that was created or
 // removed after the process started. Interpreters do not map these files as code.
-func replacedScript(dir string) string {
-	args := interpreterArgs(dir)
+func replacedScript(dir string, args []string) string {
 	if script := removedScript(dir, args); script != "" {
 		return script
 	}
-	for _, script := range append(scriptsOf(dir), applicationFiles(dir, args)...) {
+	for _, script := range append(scriptsOf(dir, args), applicationFiles(dir, args)...) {
 		if !isBelow(script, temporaryDirs) && isNewerThanProcess(dir, script) {
 			return script
 		}
-		if module := replacedImport(dir, script); module != "" {
+		if module := replacedImport(dir, args[0], script); module != "" {
 			return module
 		}
 	}
 	return ""
-}
-
-// interpreterArgs returns the command line of the process in dir, if it is an interpreter.
-func interpreterArgs(dir string) []string {
-	command, err := readHead(dir + "/cmdline")
-	args := strings.Split(command, "\x00")
-	if err != nil || !interpreter.MatchString(filepath.Base(args[0])) {
-		return nil
-	}
-	return args
 }
 
 // removedScript returns the main script of the process in dir if it no longer exists, as after an
@@ -77,11 +66,14 @@ func isClassPathOption(option string) bool {
 	return option == "-cp" || option == "-classpath" || option == "--class-path"
 }
 
-// applicationFiles returns the modules that the Python server in dir was told to load.
+// applicationFiles returns the code that the Python, PSGI or Rack server in dir was told to load.
 func applicationFiles(dir string, args []string) (files []string) {
 	for _, arg := range args {
 		if match := application.FindStringSubmatch(arg); match != nil && strings.Contains(args[0], "python") {
 			files = append(files, moduleFiles(dir, args[0], match[1], "__init__.py")...)
+		}
+		if suffix := filepath.Ext(arg); suffix == ".psgi" || suffix == ".ru" {
+			files = append(files, absolutePath(dir, arg))
 		}
 	}
 	return files
@@ -102,8 +94,7 @@ func isNewerThanProcess(dir, path string) bool {
 }
 
 // scriptsOf returns the absolute paths of the code named by the command line of the process in dir.
-func scriptsOf(dir string) []string {
-	args := interpreterArgs(dir)
+func scriptsOf(dir string, args []string) []string {
 	switch option, operand := firstOperand(args); {
 	case operand == "":
 		return nil

@@ -18,7 +18,7 @@ func TestAScriptThatIsNewerThanItsProcessIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, root, "2/environ", "A=b\x00PYTHONPATH=/none:/opt\x00", "2/root/opt/extra.py", "",
-		"2/root/srv/shop/web.py", "", "2/root/srv/lib/a.jar", "",
+		"2/root/srv/shop/web.py", "", "2/root/srv/lib/a.jar", "", "2/root/srv/a.psgi", "", "2/root/srv/spamd", "#!/usr/bin/perl -T",
 		"2/root/usr/lib/python3/dist-packages/api/__main__.py", "", "2/root/venv/lib/python3.13/site-packages/api.py", "")
 	for _, c := range []struct {
 		command string
@@ -48,11 +48,15 @@ func TestAScriptThatIsNewerThanItsProcessIsReplaced(t *testing.T) {
 		{"python3 -W", 1, ""},
 		{"node /srv", 1, ""},
 		{"php-fpm -y /srv/app", 1, ""},
+		{"perl plackup a.psgi", 1, "/srv/a.psgi"},
+		{"starman master --pid /srv/app /srv/a.psgi", 1, "/srv/a.psgi"},
+		{"starman master /srv/a.psgi", uptime + 60, ""},
+		{"/srv/spamd -d", 1, "/srv/spamd"},
 		{"", 1, ""},
 	} {
 		write(t, root, "2/cmdline", strings.ReplaceAll(c.command, " ", "\x00"),
 			"2/stat", fmt.Sprintf("2 (a) b) S%s %d 0\n", strings.Repeat(" 0", 18), c.started*100))
-		if got, err := replacedFile(root + "/2"); got != c.want || err != nil {
+		if got, err := new(Host).replacedFile(t.Context(), root+"/2"); got != c.want || err != nil {
 			t.Errorf("%q started at %d: got %q and %v, want %q", c.command, c.started, got, err, c.want)
 		}
 	}

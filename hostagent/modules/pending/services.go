@@ -52,7 +52,7 @@ func (h *Host) findServices(ctx context.Context) ([]updates.Service, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("examining the processes of other users requires become")
 	}
-	outdated, err := outdatedServices(ctx, "")
+	outdated, err := h.outdatedServices(ctx, "")
 	for i, service := range outdated {
 		if filepath.Ext(service.Name) != ".service" || strings.Contains(service.Name, "/") {
 			continue
@@ -65,7 +65,7 @@ func (h *Host) findServices(ctx context.Context) ([]updates.Service, error) {
 }
 
 // outdatedServices examines the processes of the system below root.
-func outdatedServices(ctx context.Context, root string) ([]updates.Service, error) {
+func (h *Host) outdatedServices(ctx context.Context, root string) ([]updates.Service, error) {
 	entries, err := os.ReadDir(root + "/proc")
 	if err != nil {
 		return nil, fmt.Errorf("listing the processes: %w", err)
@@ -86,7 +86,7 @@ func outdatedServices(ctx context.Context, root string) ([]updates.Service, erro
 		name, err := serviceName(dir, hasSystemd)
 		file := ""
 		if _, seen := found[name]; err == nil && name != "" && !seen {
-			file, err = replacedFile(dir)
+			file, err = h.replacedFile(ctx, dir)
 		}
 		ended := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)
 		if err != nil && !ended {
@@ -150,7 +150,7 @@ func unitOf(groups string) string {
 
 // replacedFile returns a deleted program, library or script that the process in dir still runs.
 // contrib/patch.yml has the same rules.
-func replacedFile(dir string) (string, error) {
+func (h *Host) replacedFile(ctx context.Context, dir string) (string, error) {
 	f, err := os.Open(dir + "/maps")
 	if err != nil {
 		return "", err
@@ -176,7 +176,11 @@ func replacedFile(dir string) (string, error) {
 			return path, nil
 		}
 	}
-	return replacedScript(dir), lines.Err()
+	args, err := h.interpreterArgs(ctx, dir)
+	if err != nil {
+		return "", err
+	}
+	return replacedScript(dir, args), lines.Err()
 }
 
 func isBelow(path string, dirs []string) bool {
