@@ -104,6 +104,13 @@
             find -H $usual $nearby -maxdepth 2 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](conf|cnf|cfg|cf|ini|toml)$'
             # In subdirectories these are often generated data, such as the targets of Prometheus.
             find -H $usual -maxdepth 1 -type f -newermt "$loaded" | grep -E '^[^ ]+[.](json|ya?ml|xml|hcl|properties|env)$'
+            # A fragment may have any name but that of a backup. cron reads its own without a restart.
+            find -H $usual $named -maxdepth 1 -type f -newermt "$loaded" | grep -E '[.]d/[[:alnum:]][[:alnum:]_.-]*$' |
+              grep -vE '^/etc/cron|[.](dpkg-.*|ucf-.*|rpm(new|save|orig)|bak|old|orig)$'
+            # An argument that is missing may be optional, unless its directory has changed.
+            for file in $(cat $(printf '/proc/%s/cmdline ' $pids) | tr '\0= ' '\n' | grep -axE '/etc/[[:alnum:]_./@-]+'); do
+              if [ ! -e "$file" ] && find -H "${file%/*}" -maxdepth 0 -newermt "$loaded" | grep -q .; then echo "$file"; fi
+            done
           } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
@@ -371,7 +378,7 @@
           echo .
           tr '\n\0' ' \n' <"/proc/$pid/environ" | sed -n 's/^PYTHONPATH=//p' | tr : '\n'
           versioned=$(readlink "/proc/$pid/exe" | sed -E 's,.*/(platform-)?,,')
-          own=$(dirname "$(dirname "$(tr '\0' '\n' <"/proc/$pid/cmdline" | head -n 1)")")
+          own=$(dirname "$(dirname "$(command_line | head -n 1)")")
           if [ "$own" = /usr ]; then own=/usr/local; fi
           for prefix in "$own" /usr/local /usr; do
             for lib in "lib64/$versioned" "lib/$versioned" lib/python3; do printf '%s\n' "$prefix/$lib/site-packages" "$prefix/$lib/dist-packages"; done
@@ -408,7 +415,7 @@
         }
         imports() (  # prints the installed modules that a script imports, also through others
           root=/proc/$pid/root new=/proc/$pid/root$1 seen=
-          case $(head -zn 1 "/proc/$pid/cmdline" | tr -d '\0' | sed 's,.*/,,') in
+          case $(command_line | head -n 1 | sed 's,.*/,,') in
             *python*) suffix=.py patterns=$(python_path) ;;
             perl*) suffix=.pm patterns='/usr/local/share/perl/* /usr/local/share/perl5/5* /usr/lib/*/perl5/5* /usr/*/perl5/vendor_perl /usr/*/perl5' ;;
             ruby*) suffix=.rb patterns='/usr/*/ruby/vendor_ruby /var/lib/gems/*/gems/*/lib /usr/share/rubygems-integration/*/gems/*/lib /usr/share/gems/gems/*/lib' ;;
@@ -431,11 +438,36 @@
           echo "$seen" | grep -E "^$root/(usr|lib|lib32|lib64|bin|sbin|opt)/"
         )
         interpreter='^(.*/)?((platform-)?python|perl|ruby|node|php|java)[0-9.]*$'
+        service_of() { sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$1/cgroup" | head -n 1; }
+        is_script() {
+          [ -f "$1" ] || return
+          case $1 in *.py | *.pl | *.rb | *.js | *.php | *.psgi | *.ru) return ;; esac
+          head -c 256 "$1" | head -n 1 | grep -aqE '^#!.*(python|perl|ruby|node|php)'
+        }
+        command_line() (  # of an interpreter; if it has set a title, from that and the command of its unit
+          if head -zn 1 "/proc/$pid/cmdline" | grep -qzE "$interpreter"; then tr '\n\0' ' \n' <"/proc/$pid/cmdline"; exit; fi
+          program=$(readlink "/proc/$pid/exe" | grep -E "$interpreter") || exit
+          {
+            service_of "$pid" | xargs -rd '\n' systemctl show -p ExecStart -- | sed -nE 's/.* argv\[\]=([^;]*);.*/\1/p'
+            cat "/proc/$pid/cmdline"; echo
+          } | tr -s '\0 ' '\n' | while read -r word; do
+            if printf '%s\n' "$word" | grep -qE "$interpreter"; then
+              printf '%s\n' "$word"; cat
+            elif is_script "/proc/$pid/root$(absolute "${word:-.}")"; then
+              printf '%s\n' "$program" "$word"; cat
+            fi
+          done
+        )
+        interpreter_pids() {
+          grep -lszE "$interpreter" /proc/[0-9]*/cmdline | cut -d / -f 3
+          find /proc/[0-9]*/exe -printf '%h %l\n' 2>/dev/null | grep -E "$interpreter" | sed -nE 's,^/proc/([0-9]+) .*,\1,p'
+        }
         named_code() {  # prints lines of "KIND NAME"
           with_value='(python[0-9.]* -[WX]|perl[0-9.]* -I|ruby[0-9.]* -[Ir]|node (-r|--require|--import)|php[0-9.]* -[cd]|java --add-[a-z]+)$'
-          tr '\n\0' ' \n' <"/proc/$pid/cmdline" | awk -v name="$interpreter" -v with_value="$with_value" '
+          command_line | awk -v name="$interpreter" -v with_value="$with_value" '
             NR == 1 { if ($0 !~ name) exit; program = $0; next }
             has_main && program ~ /python/ && /^[A-Za-z_][A-Za-z0-9_.]*:[A-Za-z_]/ { sub(/:.*/, ""); gsub(/[.]/, "/"); print "application", $0 }
+            has_main && /[.](psgi|ru)$/ { print "script", $0 }
             has_main { next }
             $0 == "-" { exit }
             $0 == "-m" { getline; gsub(/[.]/, "/"); print "module", $0; has_main = 1; next }
@@ -448,7 +480,7 @@
           [ -n "$script" ] && ! differs "$pid" root && [ ! -e "/proc/$pid/root$script" ] && echo "$script"
         }
         with_old_script() {
-          grep -lszE "$interpreter" /proc/[0-9]*/cmdline | cut -d / -f 3 | while read -r pid; do
+          interpreter_pids | sort -u | while read -r pid; do
             if removed_script >/dev/null; then echo "$pid"; fi
             named_code | code_files | while read -r file; do
               ticks=$(started "$pid")
@@ -508,7 +540,7 @@
         { with_old_program; with_old_script; } | sort -u | while read -r pid; do
           if [ "$pid" = 1 ]; then echo reexec; fi
           if differs "$pid" ns/pid && differs "$pid" root; then continue; fi  # a container
-          unit=$(sed -nE 's,^[0-9]+:(name=systemd)?:/([^/]+\.slice/)*([^/]+\.service)(/.*)?$,\3,p' "/proc/$pid/cgroup" | head -n 1)
+          unit=$(service_of "$pid")
           case $unit in user@*)
             if [ "$(systemctl show -p MainPID --value -- "$unit")" = "$pid" ]; then echo "manager $unit"; fi
             unit=$(sed -nE "s,.*/$unit/(.*/)?([^/]+\.service)(/.*)?$,$unit/\2,p" "/proc/$pid/cgroup" | head -n 1) ;;

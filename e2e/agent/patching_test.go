@@ -69,7 +69,7 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
-		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor /etc/legacy; touch /etc/stream.xml
+		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor /etc/legacy /etc/legacy.d; touch /etc/stream.xml
 		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy -- -f $FILE\nEnvironment=FILE=/etc/stream.xml\n' >legacy.service
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/tail /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
@@ -78,8 +78,11 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		cp masked.service taping.service; printf '[Timer]\nOnActiveSec=1d\n' >taping.timer; systemctl start taping.timer taping
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
 		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
-	for _, file := range []string{"/etc/legacy/config.json", "/etc/vendor/access.conf", "/etc/legacy.conf", "/etc/stream.xml"} {
-		h.MustExec("h1", "sleep 1.1; touch "+file)
+	h.MustExec("h1", "sleep 1.1; mv /etc/stream.xml /root")
+	h.patch(2, "/etc/stream.xml changed after", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
+	h.MustExec("h1", "mv /root/stream.xml /etc")
+	for _, file := range []string{"/etc/legacy.d/branches", "/etc/legacy/config.json", "/etc/vendor/access.conf", "/etc/legacy.conf", "/etc/stream.xml"} {
+		h.MustExec("h1", "touch "+file)
 		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
 			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
 	}
@@ -123,8 +126,19 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.MustExec("h1", "rm /run/reboot-required && systemctl stop sysv runtime rc-local")
 	h.wantRemovedLibraryToPreventRestart()
 	h.wantChangedDatabaseToKeepRunning()
-	h.patch(0, "item=ssh.service")
-	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm")
+	h.wantServerWithTitleToBeOutdated()
+	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service")
+	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled")
+}
+
+// wantServerWithTitleToBeOutdated replaces the script of a server that overwrites its command line.
+func (h patchedHost) wantServerWithTitleToBeOutdated() {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; printf '#!/usr/bin/perl\n$0 = "web master"; sleep' >/opt/titled; chmod +x /opt/titled
+		printf '[Service]\nExecStart=/opt/titled\n' >/etc/systemd/system/titled.service
+		systemctl start titled; sleep 2.1 # start times are rounded
+		sed -i s/web/www/ /opt/titled`)
+	h.ask("outdated services contains titled", 0, "yes")
 }
 
 // wantRemovedLibraryToPreventRestart removes the library of a running service. It then installs a
