@@ -216,7 +216,7 @@ func isIncluded(file string) bool {
 }
 
 // sideEffects returns what the undo's restarts and reloads do or leave besides loading the restored
-// files. Each makes the host mixed.
+// files, and the tables that those may not fit. Each makes the host mixed.
 func (t *transaction) sideEffects(ctx context.Context) (list []*entry) {
 	if t.req.Lockout {
 		return nil
@@ -246,5 +246,5 @@ func (t *transaction) sideEffects(ctx context.Context) (list []*entry) {
 			add("earlier data of the service "+a.Name, "the run made it a replica, so it has the data of that primary")
 		}
 	}
-	return list
+	return append(list, changedSchemas(t.plan)...)
 }

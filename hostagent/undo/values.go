@@ -66,8 +66,8 @@ func (p dataSurvey) addSwitchedDatabase(f rewrittenFile) {
 
 // localDatabase returns the directory of a database of this host's MariaDB or MySQL, or "".
 func localDatabase(p *plan, name string) string {
-	for _, dir := range append(dataDirs(p.services()), "/var/lib/mysql") {
-		if usage.IsDir(dir+"/mysql") && usage.IsDir(dir+"/"+name) {
+	for _, dir := range mysqlDirs(p) {
+		if usage.IsDir(dir + "/" + name) {
 			return dir + "/" + name
 		}
 	}
