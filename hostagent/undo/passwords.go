@@ -20,7 +20,7 @@ const (
 	unprovenPassword  = "the run replaced a password in it, and nothing shows that the old one still works" + onRequest
 	passwordElsewhere = "the run replaced a password in it, and a command may have changed that password elsewhere too" + onRequest
 	rejectedPassword  = "the database has its new password and not the old one" + onRequest
-	otherDatabase     = "it selects a database that may have rows which the earlier one lacks"
+	otherDatabase     = "it selects a database that may have data which the earlier one lacks"
 	keptElsewhere     = "a file of the run stays with a replaced password or database, and this one has to match it" + onRequest
 )
 

@@ -103,3 +103,18 @@ func TestPasswordWithoutAServerIsRestored(t *testing.T) {
 	h.write("app.conf", "password=new")
 	h.undo("run", "app.conf restored")
 }
+
+func TestSwitchOfARedisDatabaseStays(t *testing.T) {
+	for _, c := range []struct{ old, now, want string }{
+		{"URL=redis://cache/0", "URL=redis://cache/2", "env conflict"},
+		{"URL=redis://cache", "URL=redis://cache/2", "env conflict"},
+		{"REDIS_DB=1", "REDIS_DB=2", "env conflict"},
+		{"URL=redis://cache", "URL=redis://cache/0", "env restored"},
+		{"FEE=1", "REDIS_DB=2", "env restored"},
+	} {
+		h := newHost(t)
+		h.put("env", c.old)
+		h.write("env", c.now)
+		h.undo("run", c.want)
+	}
+}

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -12,6 +13,19 @@ var databaseSetting = lazyregexp.New(`(?i)(?:(?:db_?name|database(?:_name)?)["']
 
 // databaseUser matches an option or URL that selects the account of a database.
 var databaseUser = lazyregexp.New(`(?i)(?:(?:db|database|mysql|mariadb|pg|postgres)[_.]?user(?:name)?["']?[ \t]*[=:,][ \t>"']*|(?:mysql|mariadb|postgres)[\w+]*://)([\w.-]+)`)
+
+// redisDatabase matches an option or URL that selects a database of Redis. A URL may omit the
+// number.
+var redisDatabase = lazyregexp.New(`(?i)redis\w*[_.]db["']?[ \t]*[=:,][ \t>"']*(\d+)|\brediss?://[^/\s]*(?:/(\d+))?`)
+
+// findRedisDatabases returns each setting of a line that selects a database of Redis, followed by a
+// name for that database.
+func findRedisDatabases(line string, limit int) (found [][]string) {
+	for _, match := range redisDatabase.FindAllStringSubmatch(line, limit) {
+		found = append(found, []string{match[0], "redis:" + cmp.Or(match[1], match[2], "0")})
+	}
+	return found
+}
 
 // SwitchesLogin reports whether a file has another password, database or database user than before.
 func SwitchesLogin(old, now []byte) bool {

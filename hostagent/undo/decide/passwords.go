@@ -34,7 +34,8 @@ func ReplacedPasswords(file string, old, now []byte) []string {
 // ReplacedDatabases returns the databases that a file selected before it selected others.
 func ReplacedDatabases(file string, old, now []byte) []string {
 	isSwitch := func(name string) bool { return slices.Contains(switches, strings.ToLower(name)) }
-	return literals(file, old, slices.DeleteFunc(SwitchedDatabases(now, old), isSwitch))
+	named := literals(file, old, slices.DeleteFunc(SwitchedDatabases(now, old), isSwitch))
+	return append(named, switched(now, old, findRedisDatabases)...)
 }
 
 // literals removes the values that are references, code or prose.
