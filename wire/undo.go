@@ -195,6 +195,8 @@ type UndoPort struct {
 	Address string `cbor:"1,keyasint" json:"address"` // such as 0.0.0.0:8080
 	// Clients are the addresses of other machines that are connected, or were a moment ago.
 	Clients []string `cbor:"2,keyasint,omitempty" json:"clients,omitempty"`
+	// WasLocal says that only the host itself could reach the port before the run.
+	WasLocal bool `cbor:"3,keyasint,omitempty" json:"was_local,omitempty"`
 }
 
 // UndoStatus is what became of one change when it was undone, or what would in check mode.

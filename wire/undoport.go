@@ -4,6 +4,7 @@ func (u *UndoPort) append(b []byte) []byte {
 	f := NewFields(b)
 	f.TextAlways(1, u.Address)
 	f.Texts(2, u.Clients)
+	f.Bool(3, u.WasLocal)
 	return f.B
 }
 
@@ -14,6 +15,8 @@ func (u *UndoPort) parse(p *Parser) error {
 			return shortText(p, &u.Address)
 		case 2:
 			return parseAddresses(p, &u.Clients)
+		case 3:
+			return p.Bool(&u.WasLocal)
 		}
 		return p.Skip()
 	})

@@ -48,9 +48,10 @@ func (l *Undone) Incomplete() bool { return l.State != HostUndone && !l.Departed
 // cutting off a client.
 func (l *Undone) Exact() bool { return l.State == HostUndone && !l.CutsOffClients() }
 
-// CutsOffClients reports whether the undo closes a port that a machine outside the undo uses.
+// CutsOffClients reports whether the undo closes a port that a machine outside the undo uses, or
+// a local one that was opened to other machines.
 func (l *Undone) CutsOffClients() bool {
-	return slices.ContainsFunc(l.Ports, func(p wire.UndoPort) bool { return len(p.Clients) > 0 })
+	return slices.ContainsFunc(l.Ports, func(p wire.UndoPort) bool { return len(p.Clients) > 0 || p.WasLocal })
 }
 
 // Mixed reports whether the host was examined and is not exact.
@@ -106,7 +107,7 @@ func (r *Recorder) Undone(l *Undone) {
 	}
 	line.Ports = nil
 	for _, port := range l.Ports {
-		kept := wire.UndoPort{Address: secrets.keptTo(port.Address, maxChangeText)}
+		kept := wire.UndoPort{Address: secrets.keptTo(port.Address, maxChangeText), WasLocal: port.WasLocal}
 		for _, client := range port.Clients {
 			kept.Clients = append(kept.Clients, secrets.keptTo(client, maxChangeText))
 		}

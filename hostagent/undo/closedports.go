@@ -20,6 +20,7 @@ var containerTool = lazyregexp.New(`\b(conmon|containerd|dockerd?|nerdctl|podman
 type newPort struct {
 	Listener system.Listener `cbor:"1,keyasint"`
 	Clients  []string        `cbor:"2,keyasint,omitempty"` // see wire.UndoPort
+	WasLocal bool            `cbor:"3,keyasint,omitempty"` // likewise
 }
 
 // covers reports whether some listeners receive everything that l receives.
@@ -35,6 +36,17 @@ func addedListeners(before *system.Running, now []system.Listener) []system.List
 		mayBeOld := len(before.Listeners) == 0 && slices.Contains(before.Ports, l.Port)
 		return mayBeOld || covers(before.Listeners, l)
 	})
+}
+
+// wasLocal reports whether a listener opens a port to other machines that had only loopback
+// addresses. That implies clients, and those that close their connections first leave no trace.
+func wasLocal(before []system.Listener, l system.Listener) bool {
+	isExternal := func(other system.Listener) bool {
+		address, _ := netip.ParseAddr(other.Address) // the kernel has reported it
+		return !address.IsLoopback()
+	}
+	old := slices.DeleteFunc(slices.Clone(before), func(other system.Listener) bool { return other.Port != l.Port })
+	return isExternal(l) && len(old) > 0 && !slices.ContainsFunc(old, isExternal)
 }
 
 // readNewPorts returns the new ports of the host's services. A preview gets only those that
@@ -68,7 +80,7 @@ func readNewPorts(t *transaction) (ports []newPort) {
 		case isAccessService(owners[0].Name): // the controller itself is a client
 			ports = append(ports, newPort{Listener: l})
 		default:
-			ports = append(ports, newPort{l, used})
+			ports = append(ports, newPort{l, used, wasLocal(before.Listeners, l)})
 		}
 	}
 	return ports
@@ -135,7 +147,7 @@ func closedPorts(t *transaction) (closed []wire.UndoPort) {
 
 	slices.SortStableFunc(ports, func(a, b newPort) int { return cmp.Compare(len(b.Clients), len(a.Clients)) })
 	for _, p := range ports[:min(len(ports), wire.MaxUndoPorts)] {
-		closed = append(closed, wire.UndoPort{Address: p.Listener.String(), Clients: p.Clients})
+		closed = append(closed, wire.UndoPort{Address: p.Listener.String(), Clients: p.Clients, WasLocal: p.WasLocal})
 	}
 	return closed
 }

@@ -37,7 +37,7 @@ func TestPortIsReportedWithItsRecentClientsOnceItIsClosed(t *testing.T) {
 		clients = system.ReadClients([]system.Listener{l}, func(netip.AddrPort, netip.Addr) bool { return true })[l]
 		return len(clients) > 0
 	})
-	undo := &transaction{undoer: &undoer{}, journal: journal{NewPorts: []newPort{{l, clients}}}}
+	undo := &transaction{undoer: &undoer{}, journal: journal{NewPorts: []newPort{{Listener: l, Clients: clients}}}}
 	if got := closedPorts(undo); len(got) > 0 {
 		t.Errorf("expected no closed port, got %v", got)
 	}
@@ -59,6 +59,18 @@ func TestSocketUnitsAndServicesWithContainersOwnPorts(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("port %d: expected %q, got %q", number, want, got)
+		}
+	}
+}
+
+func TestWasLocal(t *testing.T) {
+	before := []system.Listener{listenerAt("127.0.0.1", 6379), listenerAt("::1", 80), listenerAt("192.0.2.1", 80)}
+	for l, want := range map[system.Listener]bool{
+		listenerAt("0.0.0.0", 6379): true, listenerAt("::1", 6379): false,
+		listenerAt("0.0.0.0", 80): false, listenerAt("0.0.0.0", 81): false,
+	} {
+		if got := wasLocal(before, l); got != want {
+			t.Errorf("%v: expected %t, got %t", l, want, got)
 		}
 	}
 }

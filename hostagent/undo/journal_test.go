@@ -80,7 +80,7 @@ func wantFixture[T any](t *testing.T, name string, want T) {
 }
 
 func TestProvisionalJournalOfFirstFormatOpens(t *testing.T) {
-	port := newPort{listenerAt("0.0.0.0", 80), []string{"192.0.2.7"}}
+	port := newPort{Listener: listenerAt("0.0.0.0", 80), Clients: []string{"192.0.2.7"}}
 	wantFixture(t, "ended-2.cbor", journal{Ended: true, EndedBy: "undo", NewPorts: []newPort{port}})
 }
 

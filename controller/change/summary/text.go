@@ -90,6 +90,9 @@ func Text(u *record.Undone, s Style) string {
 
 // Port describes a port that an undo closes.
 func Port(p wire.UndoPort) string {
+	if len(p.Clients) == 0 && p.WasLocal {
+		return "port " + p.Address + ", which was opened to other machines"
+	}
 	if len(p.Clients) == 0 {
 		return "port " + p.Address
 	}

@@ -25,3 +25,11 @@ func TestOnlyClientsOutsideTheUndoMakeAHostMixed(t *testing.T) {
 		}
 	}
 }
+
+func TestPortThatWasLocalMakesAHostMixed(t *testing.T) {
+	u := &hostUndo{hostPlan: &hostPlan{}, addresses: new(sync.Map)}
+	u.collect(&wire.UndoReply{Ports: []wire.UndoPort{{Address: "0.0.0.0:6379", WasLocal: true}}})
+	if done := u.result(nil); done.Incomplete() || !done.Mixed() {
+		t.Errorf("expected an undone and mixed host, got %+v", done)
+	}
+}

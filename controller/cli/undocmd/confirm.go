@@ -128,7 +128,7 @@ func consequences(preview []*record.Undone) string {
 		list = append(list, "leaving a state that never existed")
 	}
 	if slices.ContainsFunc(preview, (*record.Undone).CutsOffClients) {
-		list = append(list, "closing ports that other machines use")
+		list = append(list, "closing ports that other machines may use")
 	}
 	return strings.Join(list, " and ")
 }

@@ -118,7 +118,7 @@ var previewGroups = []struct {
 	heading, color string
 }{
 	{(*record.Undone).Exact, "EXACT (%s): the whole run can be reversed", "ok"},
-	{onlyCutsOff, "MIXED (%s): an undo may close a port that other machines use", "error"},
+	{onlyCutsOff, "MIXED (%s): an undo may close a port that other machines may use", "error"},
 	{func(u *record.Undone) bool { return u.Mixed() && !onlyCutsOff(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
 	{func(u *record.Undone) bool { return !u.Exact() && !u.Mixed() }, "NOT EXAMINED (%s)", "error"},
 }
@@ -193,7 +193,7 @@ func leftovers(results []*record.Undone, check bool) (text string) {
 		text += " Commands whose effects are unknown ran on " + countHosts(len(unknown)) + "."
 	}
 	if hosts := summary.CutOff(results); len(hosts) > 0 && !check {
-		text += " Ports that other machines were using were closed on " + countHosts(len(hosts)) + "."
+		text += " Ports that other machines may use were closed on " + countHosts(len(hosts)) + "."
 	}
 	return text
 }
