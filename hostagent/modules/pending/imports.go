@@ -25,12 +25,13 @@ var (
 	}
 )
 
-// importer finds the modules of a Python, Perl or Ruby process without running its interpreter.
+// importer finds the modules of a Python, Perl, Ruby or Node.js process without running its code.
 type importer struct {
 	root      string   // of the process
 	locations []string // in search order
 	suffixes  []string
 	isPython  bool
+	isNode    bool
 }
 
 // newImporter returns nil if the process in dir has another interpreter.
@@ -44,6 +45,9 @@ func newImporter(dir, program, script string) *importer {
 		patterns, im.suffixes = perlPath, []string{".pm"}
 	case strings.HasPrefix(name, "ruby"):
 		patterns, im.suffixes = rubyPath, []string{".rb"}
+	case strings.HasPrefix(name, "node"):
+		patterns, im.suffixes, im.isNode = nodePath, nodeSuffixes, true
+		im.locations = nil
 	default:
 		return nil
 	}
@@ -86,6 +90,9 @@ func replacedImport(dir, program, script string) string {
 // relative imports are absolute.
 func (im *importer) namesIn(file string) (names []string) {
 	text, _ := readHead(im.root + file) // it may have been removed
+	if im.isNode {
+		return im.nodeNames(file, text)
+	}
 	for line := range strings.Lines(text) {
 		statement := importStatement.FindStringSubmatch(strings.TrimSpace(line))
 		if statement == nil {

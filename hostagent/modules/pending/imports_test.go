@@ -13,6 +13,10 @@ func TestOnlyImportedModulesOutdateAProcess(t *testing.T) {
 	root := tree(t, "stat", fmt.Sprintf("cpu 1\nbtime %d\n", time.Now().Unix()-1000), "2/stat", "2 (a) S"+strings.Repeat(" 0", 20))
 	write(t, root+"/2/root", python, "", perl, "", ruby, "", "srv/cycle.py", "import cycle",
 		"srv/shop/web.py", "from . import db", "srv/shop/db.py", "  import lib", "srv/own.rb", `require "a/b"`)
+	const node = "/usr/share/nodejs/lib/package.json"
+	write(t, root+"/2/root", node, "", "srv/lib.mjs", `import { a } from "@shop/web/part"`,
+		"srv/node_modules/@shop/web/package.json", `{"dependencies": {"lib": "1"}}`,
+		"srv/node_modules/own/package.json", `{"devDependencies": {"lib": "1"}}`, "usr/share/nodejs/own/index.js", "")
 	if err := os.Symlink("/usr/bin/python3.13", root+"/2/exe"); err != nil {
 		t.Fatal(err)
 	}
@@ -25,6 +29,9 @@ func TestOnlyImportedModulesOutdateAProcess(t *testing.T) {
 		{"perl", "use A::C;", ""},
 		{"ruby", "require_relative 'own'", ruby},
 		{"node", "import lib", ""},
+		{"node", "const lib = require('lib')", node},
+		{"node", "import './lib.mjs'", node},
+		{"node", "require('own')", ""},
 	} {
 		write(t, root, "2/root/srv/app", c.script)
 		if got := replacedImport(root+"/2", c.program, "/srv/app"); got != c.want {
