@@ -83,10 +83,35 @@
         # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if a boot would not start it.
         # Prints "worker UNIT" if systemd restarts it, and its exits of the last day were successful.
         # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
+        # Prints "unusable UNIT=FILE" if it could no longer load a key or certificate.
+        can_load() {
+          groups=$({ id -G "$uid"; sed -n 's/^Groups://p' "/proc/$pid/status"; } | xargs | tr ' ' ,)
+          setpriv --reuid "$uid" --regid "$gid" --groups "${groups:-$gid}" test -r "$file" -a -s "$file" || return
+          [ -e "$data/PG_VERSION" ] && [ "$option" = ssl_key_file ] || return 0
+          find -H "$file" -maxdepth 0 \( -uid 0 ! -perm /037 -o -uid "$uid" ! -perm /077 \) -print | grep -q .  # as PostgreSQL requires
+        }
+        unusable_tls_files() (  # that changed since the start; a reload that cannot load them succeeds
+          [ -n "$(setting User)" ] || [ -e "$data/PG_VERSION" ] || exit  # others may load them as root
+          [ -z "$(setting RootDirectory)$(setting RootImage)" ] && command -v setpriv >/dev/null || exit
+          pid=$(setting MainPID) started="$(setting ExecMainStartTimestamp) 1 second"
+          uid=$(awk '/^Uid:/ { print $2 }' "/proc/$pid/status") || exit
+          gid=$(awk '/^Gid:/ { print $2 }' "/proc/$pid/status")
+          find -H $usual $nearby -maxdepth 2 -type f | grep -E '[.](conf|cnf|cfg|ini|toml|ya?ml)$' | xargs -rd '\n' \
+            sed -nE "s,^\s*([a-z_.-]*(key|cert|ca)([_-]?file)?)[[:space:]=:]+[\"']?([[:alnum:]_./@-]+).*,\1 \4,Ip" |
+            sort -u | while read -r option file; do
+              case $file in
+                /run/*) continue ;;  # a start may create it
+                /*) ;;
+                *) [ -e "$data/PG_VERSION" ] && [ -e "$data/$file" ] || continue; file=$data/$file ;;
+              esac
+              if [ -e "$file" ]; then evidence=$file; else evidence=${file%/*}; fi
+              if find -H "$evidence" -maxdepth 0 -newerct "$started" | grep -q . && ! can_load; then echo "$file"; fi
+            done
+        )
         [ -d /run/systemd/system ] || exit 0
         set -f
         for unit in $(systemctl list-units --type=service --state=running --plain --no-legend --full | cut -d ' ' -f 1); do
-          settings=$(TZ=UTC systemctl show -p Names,MainPID,ControlGroup,StateChangeTimestamp,ExecStart,EnvironmentFiles,FragmentPath,DropInPaths -- "$unit")
+          settings=$(TZ=UTC systemctl show -p Names,MainPID,User,RootDirectory,RootImage,ControlGroup,ExecMainStartTimestamp,StateChangeTimestamp,ExecStart,EnvironmentFiles,FragmentPath,DropInPaths -- "$unit")
           setting() { printf '%s\n' "$settings" | sed -n "s/^$1=//p"; }
           loaded="$(setting StateChangeTimestamp) 1 second"  # it is rounded down
           pids=$(setting MainPID)
@@ -112,6 +137,7 @@
               if [ ! -e "$file" ] && find -H "${file%/*}" -maxdepth 0 -newermt "$loaded" | grep -q .; then echo "$file"; fi
             done
           } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
+          for file in $(unusable_tls_files); do printf 'unusable %s=%s\n' "$unit" "$file"; done
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
         services=$(systemctl show -p Id,ActiveState,SubState,NRestarts,Type,Transient,TriggeredBy,BusName,StopWhenUnneeded,UnitFileState,FragmentPath,WantedBy,RequiredBy,BoundBy,UpheldBy '*.service' '*.socket' '*.timer') || exit
@@ -413,25 +439,48 @@
               }
             }' | sed -E ':up; s,/[^/]+/[.][.]/,/,; t up' | sort -u
         }
+        node_names() {  # the same for Node.js, where a package.json stands for its package
+          while read -r file; do
+            head -c 1M "$file" | case $file in
+              */package.json) tr -d ' \t\r\n' | grep -aoE '"dependencies":[{][^}]*' | cut -d '{' -f 2 | grep -aoE '"[[:alnum:]_@./-]+":' | tr -d '":' ;;
+              *) tr "'" '"' | grep -aoE '\b(require|import|from)[ (]*"[[:alnum:]_@./-]+' | cut -d '"' -f 2 ;;
+            esac | sed -E '\,^[./],s,[.][cm]?js$,,; s,^(@[^/]+/[^/]+|[^@./][^/]*)/.*,\1,' | while read -r name; do
+              directory=${file%/*}
+              case $name in .*) realpath -ms -- "$directory/$name"; continue ;; esac
+              while [ -n "${directory#"$root"}" ]; do
+                if [ -e "$directory/node_modules/$name" ]; then name=$directory/node_modules/$name; break; fi
+                directory=${directory%/*}
+              done
+              echo "$name"
+            done
+          done | sort -u
+        }
         imports() (  # prints the installed modules that a script imports, also through others
           root=/proc/$pid/root new=/proc/$pid/root$1 seen=
           case $(command_line | head -n 1 | sed 's,.*/,,') in
             *python*) suffix=.py patterns=$(python_path) ;;
             perl*) suffix=.pm patterns='/usr/local/share/perl/* /usr/local/share/perl5/5* /usr/lib/*/perl5/5* /usr/*/perl5/vendor_perl /usr/*/perl5' ;;
             ruby*) suffix=.rb patterns='/usr/*/ruby/vendor_ruby /var/lib/gems/*/gems/*/lib /usr/share/rubygems-integration/*/gems/*/lib /usr/share/gems/gems/*/lib' ;;
+            node*) suffix=.js patterns='/usr/lib/*/nodejs /usr/*/nodejs /usr/local/lib/node_modules /usr/lib/node_modules' ;;
             *) exit ;;
           esac
-          set -- "${new%/*}"
+          if [ "$suffix" = .js ]; then
+            list_names=node_names endings='.js .mjs .cjs /package.json /index.js'
+            set -- "$root/node_modules"
+          else
+            list_names=imported_names endings="/__init__$suffix $suffix"
+            set -- "${new%/*}"
+          fi
           for location in $patterns; do
             location=$root$(absolute "$location")
             if [ -d "$location" ]; then set -- "$@" "${location%/}"; fi
           done
           while [ -n "$new" ] && [ "$(echo "$seen" | wc -l)" -le 5000 ]; do
             seen=$(printf '%s\n' "$seen" "$new")
-            new=$(echo "$new" | imported_names | while read -r name; do
+            new=$(echo "$new" | "$list_names" | while read -r name; do
               for location; do
                 case $name in "$root"/*) base=$name ;; /*) base=$root$name ;; *) base=$location/$name ;; esac
-                for file in "$base/__init__$suffix" "$base$suffix"; do if [ -f "$file" ]; then echo "$file"; continue 3; fi; done
+                for ending in $endings; do if [ -f "$base$ending" ]; then echo "$base$ending"; continue 3; fi; done
               done
             done | { printf '%s\n' "$seen" "$seen"; sort -u; } | sort | uniq -u)
           done
@@ -694,15 +743,19 @@
           esac || refuse 'fails its configuration test'
           tested="$tested $unit"
         done
-        for edit in $EDITS; do
+        for edit in $UNUSABLE $EDITS; do
           unit=${edit%%=*}
           printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
           if printf '%s\n' $tested $MAY_BE_EDITED | grep -qxF -e "$unit" -e "${unit%.service}"; then continue; fi
+          if printf '%s\n' $UNUSABLE | grep -qxF -- "$edit"; then
+            refuse "could not load ${edit#*=}, which is missing, empty, or has the wrong owner or mode"
+          fi
           echo "${edit#*=} changed after systemd last started or reloaded $unit. Restart it yourself, or add it to patch_ignore_edited." >&2
           exit 1
         done
       environment:
         EDITS: "{{ before | regex_findall('edited (.+)') | join(' ') }}"
+        UNUSABLE: "{{ before | regex_findall('unusable (.+)') | join(' ') }}"
         MAY_BE_EDITED: "{{ may_be_edited | join(' ') }}"
         SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd varnish
         RESTARTS: "{{ (expected | difference(excused) if reboots | bool else restarts) | join(' ') }}"

@@ -127,18 +127,22 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.wantRemovedLibraryToPreventRestart()
 	h.wantChangedDatabaseToKeepRunning()
 	h.wantServerWithTitleToBeOutdated()
-	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service")
-	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled")
+	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service", "item=quote.service")
+	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled quote")
 }
 
 // wantServerWithTitleToBeOutdated replaces the script of a server that overwrites its command line.
+// It also replaces an indirect dependency of an imitated Node.js service.
 func (h patchedHost) wantServerWithTitleToBeOutdated() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; printf '#!/usr/bin/perl\n$0 = "web master"; sleep' >/opt/titled; chmod +x /opt/titled
 		printf '[Service]\nExecStart=/opt/titled\n' >/etc/systemd/system/titled.service
-		systemctl start titled; sleep 2.1 # start times are rounded
-		sed -i s/web/www/ /opt/titled`)
-	h.ask("outdated services contains titled", 0, "yes")
+		cd /opt; mkdir -p node_modules/web /usr/share/nodejs/rates; cp /usr/bin/tail node
+		echo "require('web/part')" >quote.js; echo '{"dependencies": {"rates": "1"}}' >node_modules/web/package.json
+		printf '[Service]\nExecStart=/opt/node -f /opt/quote.js\n' >/etc/systemd/system/quote.service
+		systemctl start titled quote; sleep 2.1 # start times are rounded
+		sed -i s/web/www/ /opt/titled; touch /usr/share/nodejs/rates/package.json`)
+	h.ask("outdated services contains titled and outdated services contains quote", 0, "yes")
 }
 
 // wantRemovedLibraryToPreventRestart removes the library of a running service. It then installs a
@@ -155,8 +159,8 @@ func (h patchedHost) wantRemovedLibraryToPreventRestart() {
 	h.MustExec("h1", "systemctl is-active solver && ln -s libsolve.so.6.2 /opt/fem/libsolve.so.6")
 }
 
-// wantChangedDatabaseToKeepRunning imitates an outdated PostgreSQL whose user has been deleted, and
-// in which ALTER SYSTEM has stored an untested setting.
+// wantChangedDatabaseToKeepRunning imitates an outdated PostgreSQL whose user has been deleted,
+// whose new key only root can read, and in which ALTER SYSTEM has stored an untested setting.
 func (h patchedHost) wantChangedDatabaseToKeepRunning() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; useradd dba; mkdir /opt/db; cd /opt/db; touch PG_VERSION; cp /usr/bin/sleep server
@@ -165,6 +169,11 @@ func (h patchedHost) wantChangedDatabaseToKeepRunning() {
 		userdel -f dba; touch -d '1 minute' postgresql.auto.conf`)
 	h.patch(2, "db.service would not start without the user dba.")
 	h.MustExec("h1", "useradd dba")
+	h.MustExec("h1", `cd /opt/db; echo "ssl_key_file = '/opt/db/key'" >postgresql.conf
+		sleep 1.1 # start times are rounded
+		install -m 600 /etc/passwd key`)
+	h.patch(2, "db.service could not load /opt/db/key,")
+	h.MustExec("h1", "chown dba /opt/db/key; touch -d yesterday /opt/db/postgresql.conf")
 	h.patch(2, "/opt/db/postgresql.auto.conf changed after")
 	h.MustExec("h1", "systemctl is-active db && systemctl stop db")
 }
