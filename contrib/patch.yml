@@ -455,18 +455,26 @@
             done
           done | sort -u
         }
+        php_names() {  # each may be relative to __DIR__
+          xargs -rd '\n' grep -sHoE "[\"'][[:alnum:]_./-]+[.]php[\"']" | sed -E "s,^(.*)/[^/]*:[\"'](.*)[.]php.$,\2\n\1/\2," |
+            sed -E ':a; s,/[.]?/,/,; ta; s,/[^/.][^/]*/[.][.]/,/,; ta' | sort -u
+        }
         imports() (  # prints the installed modules that a script imports, also through others
           root=/proc/$pid/root new=/proc/$pid/root$1 seen=
           case $(command_line | head -n 1 | sed 's,.*/,,') in
             *python*) suffix=.py patterns=$(python_path) ;;
             perl*) suffix=.pm patterns='/usr/local/share/perl/* /usr/local/share/perl5/5* /usr/lib/*/perl5/5* /usr/*/perl5/vendor_perl /usr/*/perl5' ;;
             ruby*) suffix=.rb patterns='/usr/*/ruby/vendor_ruby /var/lib/gems/*/gems/*/lib /usr/share/rubygems-integration/*/gems/*/lib /usr/share/gems/gems/*/lib' ;;
+            php*) suffix=.php patterns='/usr/share/php /usr/share/pear' ;;
             node*) suffix=.js patterns='/usr/lib/*/nodejs /usr/*/nodejs /usr/local/lib/node_modules /usr/lib/node_modules' ;;
             *) exit ;;
           esac
           if [ "$suffix" = .js ]; then
             list_names=node_names endings='.js .mjs .cjs /package.json /index.js'
             set -- "$root/node_modules"
+          elif [ "$suffix" = .php ]; then
+            list_names=php_names endings=.php
+            set -- "${new%/*}"
           else
             list_names=imported_names endings="/__init__$suffix $suffix"
             set -- "${new%/*}"

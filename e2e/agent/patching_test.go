@@ -127,12 +127,12 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.wantRemovedLibraryToPreventRestart()
 	h.wantChangedDatabaseToKeepRunning()
 	h.wantServerWithTitleToBeOutdated()
-	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service", "item=quote.service")
-	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled quote")
+	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service", "item=quote.service", "item=queue.service")
+	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled quote queue")
 }
 
 // wantServerWithTitleToBeOutdated replaces the script of a server that overwrites its command line.
-// It also replaces an indirect dependency of an imitated Node.js service.
+// It also replaces indirect dependencies of imitated Node.js and PHP services.
 func (h patchedHost) wantServerWithTitleToBeOutdated() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; printf '#!/usr/bin/perl\n$0 = "web master"; sleep' >/opt/titled; chmod +x /opt/titled
@@ -140,9 +140,12 @@ func (h patchedHost) wantServerWithTitleToBeOutdated() {
 		cd /opt; mkdir -p node_modules/web /usr/share/nodejs/rates; cp /usr/bin/tail node
 		echo "require('web/part')" >quote.js; echo '{"dependencies": {"rates": "1"}}' >node_modules/web/package.json
 		printf '[Service]\nExecStart=/opt/node -f /opt/quote.js\n' >/etc/systemd/system/quote.service
-		systemctl start titled quote; sleep 2.1 # start times are rounded
-		sed -i s/web/www/ /opt/titled; touch /usr/share/nodejs/rates/package.json`)
-	h.ask("outdated services contains titled and outdated services contains quote", 0, "yes")
+		mkdir -p /usr/share/php; cp /usr/bin/tail php
+		echo "require __DIR__.'/../opt/boot.php';" >queue.php; echo "require 'Log.php';" >boot.php
+		printf '[Service]\nExecStart=/opt/php -f /opt/queue.php\n' >/etc/systemd/system/queue.service
+		systemctl start titled quote queue; sleep 2.1 # start times are rounded
+		sed -i s/web/www/ /opt/titled; touch /usr/share/nodejs/rates/package.json /usr/share/php/Log.php`)
+	h.ask("outdated services contains titled and outdated services contains quote and outdated services contains queue", 0, "yes")
 }
 
 // wantRemovedLibraryToPreventRestart removes the library of a running service. It then installs a

@@ -15,6 +15,7 @@ const maxImports = 5000
 var (
 	importStatement = lazyregexp.New(`^(import|from|use|require|require_relative)[ (]([^#;]*)`)
 	importedName    = lazyregexp.New(`[\w./:-]+`)
+	phpFile         = lazyregexp.New(`["']([\w./-]+)[.]php["']`)
 
 	// These lack the standard libraries, which are replaced together with their interpreters.
 	perlPath = []string{
@@ -25,13 +26,14 @@ var (
 	}
 )
 
-// importer finds the modules of a Python, Perl, Ruby or Node.js process without running its code.
+// importer finds the modules of an interpreter's process without running its code.
 type importer struct {
 	root      string   // of the process
 	locations []string // in search order
 	suffixes  []string
 	isPython  bool
 	isNode    bool
+	isPHP     bool
 }
 
 // newImporter returns nil if the process in dir has another interpreter.
@@ -48,6 +50,8 @@ func newImporter(dir, program, script string) *importer {
 	case strings.HasPrefix(name, "node"):
 		patterns, im.suffixes, im.isNode = nodePath, nodeSuffixes, true
 		im.locations = nil
+	case strings.HasPrefix(name, "php"):
+		patterns, im.suffixes, im.isPHP = []string{"/usr/share/php", "/usr/share/pear"}, []string{".php"}, true
 	default:
 		return nil
 	}
@@ -93,6 +97,9 @@ func (im *importer) namesIn(file string) (names []string) {
 	if im.isNode {
 		return im.nodeNames(file, text)
 	}
+	if im.isPHP {
+		return phpNames(file, text)
+	}
 	for line := range strings.Lines(text) {
 		statement := importStatement.FindStringSubmatch(strings.TrimSpace(line))
 		if statement == nil {
@@ -111,6 +118,15 @@ func (im *importer) namesIn(file string) (names []string) {
 				names = append(names, strings.ReplaceAll(word, "::", "/"))
 			}
 		}
+	}
+	return names
+}
+
+// phpNames returns the scripts that a file names, as in require or an autoloader's list. Each may
+// be relative to __DIR__.
+func phpNames(file, text string) (names []string) {
+	for _, match := range phpFile.Regexp().FindAllStringSubmatch(text, -1) {
+		names = append(names, match[1], filepath.Join(filepath.Dir(file), match[1]))
 	}
 	return names
 }

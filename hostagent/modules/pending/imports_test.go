@@ -17,6 +17,8 @@ func TestOnlyImportedModulesOutdateAProcess(t *testing.T) {
 	write(t, root+"/2/root", node, "", "srv/lib.mjs", `import { a } from "@shop/web/part"`,
 		"srv/node_modules/@shop/web/package.json", `{"dependencies": {"lib": "1"}}`,
 		"srv/node_modules/own/package.json", `{"devDependencies": {"lib": "1"}}`, "usr/share/nodejs/own/index.js", "")
+	const php = "/usr/share/php/Log/autoload.php"
+	write(t, root+"/2/root", php, "", "srv/boot.php", `require_once "Log/autoload.php";`)
 	if err := os.Symlink("/usr/bin/python3.13", root+"/2/exe"); err != nil {
 		t.Fatal(err)
 	}
@@ -28,6 +30,8 @@ func TestOnlyImportedModulesOutdateAProcess(t *testing.T) {
 		{"perl", "use parent qw(A::B);", perl},
 		{"perl", "use A::C;", ""},
 		{"ruby", "require_relative 'own'", ruby},
+		{"php8.2", "require __DIR__ . '/boot.php';", php},
+		{"php8.2", "require 'Mail.php';", ""},
 		{"node", "import lib", ""},
 		{"node", "const lib = require('lib')", node},
 		{"node", "import './lib.mjs'", node},
