@@ -80,6 +80,11 @@ type Facts struct {
 	// them.
 	Removed []string
 
+	// Failed has the hosts with a failed task that no later run or check has passed. A plan without
+	// changes gives them its revision, although it may have skipped that task. It is needed only
+	// if State.AwaitsFirstRun.
+	Failed map[string]bool
+
 	Doubts map[string]Doubt
 	// Follow has the inputs that both the job and its release follow.
 	Follow []string
@@ -172,7 +177,13 @@ func (d *decider) advance(c *model.Convergence) (due bool) {
 	var doubt Doubt
 	if !d.lacks(*c) {
 		var doubted bool
-		if doubt, doubted = d.doubtAbout(*c, applied); !doubted {
+		doubt, doubted = d.doubtAbout(*c, applied)
+		isIncomplete := applied.Incomplete || d.Failed[c.Host]
+		if !doubted && awaitsFirstRun(*c) && isIncomplete {
+			d.awaitCompletion(c, applied)
+			return false
+		}
+		if !doubted {
 			d.markConverged(c, applied)
 			return false
 		}
@@ -260,6 +271,14 @@ func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, kno
 	}
 }
 
+// awaitCompletion keeps a new host pending while a run of a newer revision has yet to complete it.
+// Load balancers and later jobs would otherwise take a host that has never worked.
+func (d *decider) awaitCompletion(c *model.Convergence, applied revision.Applied) {
+	d.markPending(c)
+	c.Since = time.Time{}
+	c.Why = fmt.Sprintf("Request %d has not completed the host. If it has ended, run the job.", applied.Request)
+}
+
 // markConverged records that a host needs no run, whichever request has given it its revision.
 func (d *decider) markConverged(c *model.Convergence, applied revision.Applied) {
 	if c.State != model.ConvergenceDone {
@@ -319,7 +338,8 @@ func (d *decider) lacks(c model.Convergence) bool {
 
 	hasRelease := applied.Revision == released.ID
 	mayBeOtherMachine := c.Unverified && applied.Started.Before(c.Arrived)
-	if hasRelease && (mayBeOtherMachine || d.History.MissedRelease(c.Host)) {
+	neverSucceeded := awaitsFirstRun(c) && d.Failed[c.Host] && !applied.Incomplete
+	if hasRelease && (mayBeOtherMachine || neverSucceeded || d.History.MissedRelease(c.Host)) {
 		return true
 	}
 

@@ -312,3 +312,37 @@ func TestConvergenceDoesNotOvertakeARollback(t *testing.T) {
 	j.Rollout = 0
 	j.expect(0, "w1")
 }
+
+func TestNewHostConvergesOnlyWhenNewerRevisionCompletes(t *testing.T) {
+	j := converged(t, "w1")
+	j.enroll("w2")
+	j.expect(0, "w2")
+	j.end("w2")
+	j.expect(0)
+
+	j.run(revision.Event{Revision: "b", Incomplete: []string{"w1", "w2"}})
+	j.expect(time.Hour)
+	j.expectState("w1", model.ConvergenceDone, "")
+	if c := j.state["w2"]; !awaitsFirstRun(c) {
+		t.Fatalf("expected the host to stay new, got %+v", c)
+	}
+
+	j.run(revision.Event{Revision: "b", Applied: []string{"w2"}})
+	j.expect(0)
+	j.expectState("w2", model.ConvergenceDone, "")
+}
+
+func TestPlanWithoutChangesDoesNotConvergeFailedNewHost(t *testing.T) {
+	j := converged(t, "w1")
+	j.enroll("w2")
+	j.expect(0, "w2")
+	j.end("w2")
+	j.expect(0)
+
+	j.Failed = map[string]bool{"w1": true, "w2": true}
+	j.run(revision.Event{Revision: "a", Verdict: revision.Released, Empty: true, Applied: []string{"w1", "w2"}})
+	j.expect(0, "w2")
+	j.end()
+	j.expect(0)
+	j.expectState("w2", model.ConvergenceDone, "")
+}

@@ -159,6 +159,16 @@ func (d *decider) awaitListing(c model.Convergence, name string) string {
 	return fmt.Sprintf("The job %s comes first, and has yet to list its hosts.", name)
 }
 
+// AwaitsFirstRun reports whether the job has yet to configure some host's present machine.
+func (s State) AwaitsFirstRun() bool {
+	for _, c := range s {
+		if awaitsFirstRun(c) {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitsFirstRun reports whether the job of a row has yet to configure the host's present machine.
 func awaitsFirstRun(c model.Convergence) bool {
 	lacks := c.Waits() || c.State == model.ConvergenceFailed

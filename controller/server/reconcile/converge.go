@@ -378,7 +378,8 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	var historyErr, enrolledErr error
 	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
 	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, enrolled)
-	var leftErr error
+	var failedErr, leftErr error
+	f.Failed, failedErr = rc.failedHosts(ctx, project+"/"+j.Name, state)
 	f.Left, leftErr = rc.DB.LeftHosts(ctx)
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	pause, pauseErr := rc.DB.Pause(ctx)
@@ -391,7 +392,7 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	f.Now = rc.Now()
 	f.Held = model.HoldsByHost(holds)
 	f.InWindow = runspec.RulesOf(j).InWindow(f.Now)
-	return state, f, errors.Join(historyErr, enrolledErr, leftErr, holdsErr, pauseErr)
+	return state, f, errors.Join(historyErr, enrolledErr, failedErr, leftErr, holdsErr, pauseErr)
 }
 
 // enrolledReader returns all enrolled hosts.

@@ -201,3 +201,19 @@ func (rc *Service) visibleHosts(e *evidence, f converge.Facts, parsed *inputs.In
 	}
 	return hosts
 }
+
+// failedHosts returns converge.Facts.Failed for PROJECT/JOB.
+func (rc *Service) failedHosts(ctx context.Context, job string, state converge.State) (map[string]bool, error) {
+	failed := map[string]bool{}
+	if !state.AwaitsFirstRun() {
+		return failed, nil
+	}
+
+	statuses, err := rc.DB.DriftedAndFailed(ctx, "")
+	for key, status := range statuses {
+		if key.Job == job && status == model.HostFailed {
+			failed[key.Host] = true
+		}
+	}
+	return failed, err
+}
