@@ -138,7 +138,7 @@ func (f *fleetPage) hostItems() (items []attentionItem) {
 	}
 	for _, group := range f.Convergence.Lacking.Shown {
 		if group.Label.Class != "going" {
-			title := fmt.Sprintf("%s without the release of %s/%s", plural.Count(len(group.members), "host"), group.Project, group.Job)
+			title := fmt.Sprintf("%s not converged in %s/%s", plural.Count(len(group.members), "host"), group.Project, group.Job)
 			items = append(items, attentionItem{group.Label, title, oneLine(group.Why), "#lacking"})
 		}
 	}

@@ -71,7 +71,7 @@ func TestPagesShowConvergence(t *testing.T) {
 		model.Convergence{Host: hostile, State: model.ConvergenceFailed, Why: reason, Finished: now, Run: run},
 	)
 	for _, path := range []string{"/", "/jobs/infra/site"} {
-		page := s.expect(path, "Convergence has stopped</h2>", "Too &lt;many&gt;.", "The host is offline.", `href="/requests/7"`, `href="/runs/`+run+`">View run`,
+		page := s.expect(path, "Convergence has stopped</h2>", "Not converged</h2>", "Too &lt;many&gt;.", "The host is offline.", `href="/requests/7"`, `href="/runs/`+run+`">View run`,
 			"It is &lt;b&gt;broken", "no further attempt", `<bdi>fresh</bdi></a>, <a href="/hosts/web1"><bdi>web1</bdi></a><br>`, "<bdi>gone</bdi></a><br>")
 		if strings.Index(page, "broken") > strings.Index(page, "offline") {
 			t.Errorf("%s: expected failed hosts before pending ones", path)
