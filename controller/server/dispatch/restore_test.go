@@ -169,3 +169,21 @@ func TestNoRevisionListsAHostThatIsUnverifiedAfterARestore(t *testing.T) {
 		r.expectShown("released [web2] []")
 	})
 }
+
+func TestRunWithKeptSecretIsRefusedAfterRestore(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ctx, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		digest, err := e.Projects.SecretDigest(ctx, "infra", "db")
+		must(t, err, e.Projects.KeepSecrets(ctx, "infra", "site", map[string]string{"db": digest}))
+		e.edit(t, "secret", "rotated\n")
+		spec := model.RunSpec{Project: "infra", Job: "site"}
+		must(t, e.Requests.Rollbacks().RefuseSecretsOfBackup(ctx, spec))
+
+		row := model.Convergence{Project: "infra", Job: "site", Host: "h", State: model.ConvergencePending, Cause: runindex.CauseRestored + "."}
+		must(t, e.DB.Update(ctx, func(tx *store.Tx) error { return tx.SaveConvergence(ctx, row) }))
+		err = e.Requests.Rollbacks().RefuseSecretsOfBackup(ctx, spec)
+		if err == nil || !strings.Contains(err.Error(), "either value of the secret db") {
+			t.Errorf("expected a refusal that names the secret, got %v", err)
+		}
+	})
+}

@@ -102,6 +102,9 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 	}
 
 	if spec.UsesKeptSecrets() {
+		if err := dq.Requests.Rollbacks().RefuseSecretsOfBackup(ctx, spec); err != nil {
+			return nil, err
+		}
 		ctx = secrets.WithKept(ctx, spec.Job)
 	}
 	cmd, files, err := dq.Executor.Command(ctx, dq.confine(q, spec), p, dq.Requests.Unseal(q))

@@ -9,12 +9,15 @@ import (
 
 	"volant/controller/server/converge"
 	"volant/controller/server/inputs"
+	"volant/controller/server/model"
 )
 
 // Hosts come and go while jobs wait with a shared secret. So each of these jobs keeps a copy of the
 // shared value, which its automatic runs get, and replaces it only when all can follow.
 
 const waitUnkept = "The other hosts still share an earlier value of the secret %s, which the server no longer has. Set it again, or run the jobs that share it."
+
+const waitRestoredSecret = "After the restore, hosts may have either value of the secret %s."
 
 // secretKeeper stores the copies.
 type secretKeeper interface {
@@ -152,4 +155,40 @@ func (s secretSharing) awaitUnkept(e *evidence, f *converge.Facts) {
 			f.Doubts[host] = doubt
 		}
 	}
+}
+
+// awaitRestoredSecrets makes all hosts wait, also new ones, if a run would give them a kept value
+// that they may have replaced after the backup.
+func (s secretSharing) awaitRestoredSecrets(e *evidence, f *converge.Facts) {
+	for _, name := range slices.Sorted(maps.Keys(e.now.Secrets)) {
+		if !e.keepsEarlier(name) || !e.mayHaveRotatedSinceBackup(name, f.Doubts) {
+			continue
+		}
+
+		wait := fmt.Sprintf(waitRestoredSecret, name)
+		if why, _ := s.secretWait(*f, secretValue{name, e.now.Secrets[name]}); why != "" {
+			wait += " " + why
+		}
+		f.Wait = cmp.Or(f.Wait, wait)
+	}
+}
+
+// mayHaveRotatedSinceBackup reports whether a host may have got a secret from a run that a restore
+// has lost.
+func (e *evidence) mayHaveRotatedSinceBackup(name string, doubts map[string]converge.Doubt) bool {
+	for host, applied := range e.history.Hosts {
+		row, r := e.rows[host], e.results[host]
+		isGone := row.State == model.ConvergenceDeparted || row.Unselected
+		if isGone || !applied.Started.Before(e.restore.At) {
+			continue
+		}
+
+		isUnverified := doubts[host].Cause == causeRestored+"."
+		checkedPresent := e.hasSecret(host, name) && e.snapshotOf(r.Run).SecretDigest(name) == e.now.Secrets[name]
+		hasPresent := checkedPresent && r.Found() == model.HostInSync && !slices.Contains(doubts[host].Secrets, name)
+		if isUnverified || hasPresent {
+			return true
+		}
+	}
+	return false
 }

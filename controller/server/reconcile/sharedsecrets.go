@@ -141,6 +141,7 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 	maps.Copy(own, e.memory.secretUse.unreachable)
 	e.followWithKept(*f, s.awaitSharedSecrets(*f, e.now.Secrets, own))
 	s.awaitUnkept(e, f)
+	s.awaitRestoredSecrets(e, f)
 	s.reportSplitSecrets(*f, e.now.Secrets, obstacles)
 	return nil
 }

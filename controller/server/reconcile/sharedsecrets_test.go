@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"testing"
+	"time"
 
 	"volant/controller/server/converge"
 	"volant/controller/server/jobs"
@@ -75,5 +76,27 @@ func TestUnreleasedJobHasSecretUse(t *testing.T) {
 	e.history.Hosts = map[string]revision.Applied{"h": {Incomplete: true}}
 	if got := e.secretUse(converge.Facts{}, nil).values; len(got) != 1 {
 		t.Errorf("expected the host of the first rollout to count, got %v", got)
+	}
+}
+
+func TestKeptSecretOfBackupIsNotApplied(t *testing.T) {
+	for _, c := range []struct {
+		name, present, cause string
+		waits                bool
+	}{
+		{"rotated since the backup", "new", causeRestored + ".", true},
+		{"not rotated", "old", causeRestored + ".", false},
+		{"rotated after a matching check", "new", "The secret pw changed.", false},
+	} {
+		e := &evidence{job: &jobs.Job{}, memory: &jobMemory{kept: map[string]string{"pw": "old"}}}
+		e.restore.At = time.Unix(2, 0)
+		e.history.Hosts = map[string]revision.Applied{"h": {Started: time.Unix(1, 0)}}
+		e.now.Secrets = map[string]string{"pw": c.present}
+		f := converge.Facts{Doubts: map[string]converge.Doubt{"h": {Cause: c.cause}}}
+
+		secretSharing{memoryOf: func(string) *jobMemory { return e.memory }}.awaitRestoredSecrets(e, &f)
+		if (f.Wait != "") != c.waits {
+			t.Errorf("%s: expected waiting %v, got %q", c.name, c.waits, f.Wait)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -56,6 +57,26 @@ func refuseDefaultRollback(ctx context.Context, r store.Reader, project, job str
 	}
 	return model.Conflict("The database was restored, so the hosts may have a later release than the server knows. " +
 		"Name the revision to roll back to (volant rollback --to), or confirm the job's release first.")
+}
+
+// RefuseSecretsOfBackup returns a refusal if a run with kept secrets could take back a rotation
+// that a restore has lost. Convergence waits instead, and so uses up no attempt.
+func (rb Rollbacks) RefuseSecretsOfBackup(ctx context.Context, s model.RunSpec) error {
+	if s.Options.Converge != nil {
+		return nil
+	}
+
+	rows, err := rb.DB.Convergences(ctx, s.Project, s.Job, "")
+	isUnverified := func(c model.Convergence) bool { return c.Cause == runindex.CauseRestored+"." }
+	if !slices.ContainsFunc(rows, isUnverified) {
+		return err
+	}
+	names := rb.unfollowedSecrets(ctx, s)
+	if len(names) == 0 {
+		return nil
+	}
+	return model.Errorf("After the restore, hosts may have either value of the secret %s, and this run would apply the earlier one. "+
+		"First run one of the jobs that share it, which applies the present value.", names[0])
 }
 
 // replaceLostRelease makes a rollback after an unconfirmed restore also reject the project's

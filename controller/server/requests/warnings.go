@@ -58,14 +58,22 @@ func (rb Rollbacks) sharedSecretWarnings(ctx context.Context, s model.RunSpec) (
 		return nil
 	}
 
+	for _, name := range rb.unfollowedSecrets(ctx, s) {
+		warnings = append(warnings, "This run applies the new value of the secret "+name+", which the jobs that share it have not followed yet. "+
+			"They may not work together until you run those too. See volant jobs convergence.")
+	}
+	return warnings
+}
+
+// unfollowedSecrets returns the sorted secrets of which the job of a run keeps an earlier value.
+func (rb Rollbacks) unfollowedSecrets(ctx context.Context, s model.RunSpec) (names []string) {
 	kept, _ := rb.Projects.KeptSecrets(s.Project, s.Job) // the run reports unreadable secrets
 	for _, name := range slices.Sorted(maps.Keys(kept)) {
 		if present, err := rb.Projects.SecretDigest(ctx, s.Project, name); err == nil && present != kept[name] {
-			warnings = append(warnings, "This run applies the new value of the secret "+name+", which the jobs that share it have not followed yet. "+
-				"They may not work together until you run those too. See volant jobs convergence.")
+			names = append(names, name)
 		}
 	}
-	return warnings
+	return names
 }
 
 // RollbackWarnings returns the warnings for the spec of a rollback.
