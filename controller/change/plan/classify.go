@@ -227,6 +227,8 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 		return finding{class: ClassChange, caveat: p.cause(), result: Uncertainty{Level: Unknown}}
 	case refreshed && it.upgrades():
 		return finding{class: ClassChange, caveat: caveatRefresh, result: Uncertainty{Level: Predicted}}
+	case p.mayPreempt(it):
+		return finding{class: ClassChange, result: Uncertainty{Level: Unknown}}
 	}
 	return finding{class: ClassChange, result: Uncertainty{Level: Predicted}}
 }

@@ -198,7 +198,45 @@ func (p *pending) affectsReader(it *Item) bool {
 	case len(paths)+len(names) == 0:
 		return len(p.names) > 0
 	}
-	return p.touches(paths, it.base() != "stat") > 0 || p.hasName(names, "")
+	// A change inside a directory matters to stat only if it may create the directory.
+	stat, _ := it.Outcome.Value.Lookup("stat").(*value.Dict)
+	exists := it.base() == "stat" && stat.Bool("exists")
+	return p.touches(paths, !exists) > 0 || p.hasName(names, "")
+}
+
+// managed is subjects for what the item changes, including each file of a copied directory.
+func (it *Item) managed() (paths, names []string) {
+	paths, names = it.subjects("dest", "path", "name", "creates", "removes")
+	for _, name := range it.Destinations {
+		paths = append(paths, path.Clean(name))
+	}
+	return paths, names
+}
+
+// managesInside reports whether the item may change any file below its paths.
+func (it *Item) managesInside() bool {
+	switch it.base() {
+	case "file":
+		return it.reach() == tree
+	case "copy":
+		return it.enabled("remote_src")
+	case "git":
+		return it.enabled("force")
+	case "unarchive":
+		return !it.Args.Has("creates")
+	}
+	return false
+}
+
+// mayPreempt reports whether earlier tasks may already make the change that check mode found for
+// an item, so that it reports none at apply.
+func (p *pending) mayPreempt(it *Item) bool {
+	if it.reach() == lines { // affects compares the lines
+		return false
+	}
+	paths, names := it.managed()
+	inside := it.managesInside() || it.state() == "directory" // it may be created as a parent
+	return p.touches(paths, inside) > 0 || p.hasName(names, it.base())
 }
 
 // cause says what may affect a later task.
@@ -216,7 +254,7 @@ func (p *pending) affects(it *Item, changed bool) bool {
 		return false
 	}
 	module, own := it.base(), it.reach()
-	paths, names := it.subjects("dest", "path", "name", "creates", "removes")
+	paths, names := it.managed()
 	var sources []string
 	if value.Truth(it.Args.Lookup("remote_src")) || module == "assemble" || module == "fetch" {
 		sources, _ = it.subjects("src")
@@ -225,7 +263,7 @@ func (p *pending) affects(it *Item, changed bool) bool {
 	if changed {
 		files = p
 	}
-	inside := own == tree && module == "file"
+	inside := it.managesInside()
 	earlier := files.touches(paths, inside)
 	switch {
 	case p.touches(sources, true) > 0, own == lines && (files.broad || changed && p.command || earlier >= content):
