@@ -96,6 +96,8 @@ type running struct {
 	done  *task.Outcome
 	ended bool // done was applied
 
+	standbyFor string // see plan.Binding.StandbyFor
+
 	edits *task.Edits // what the operator changed in the debugger
 }
 

@@ -225,7 +225,7 @@ func (b *batch) register(j *running, o *task.Outcome) {
 	if name := t.Keywords.Text(playbook.Register); name != "" {
 		registered = []task.Variable{{Name: name, Value: o.WithEarlierChanges(b.runner.tasks.Registered(o)), Untrusted: o.Untrusted}}
 	}
-	if len(registered) == 0 {
+	if len(registered) == 0 || j.standbyFor != "" {
 		return
 	}
 	b.noteFetched(j, o)

@@ -153,7 +153,7 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	once = once && !x.Rescue // at apply, any of the hosts may be the first that fails
 	if once {
 		b.forgetNotified(step.Task)
-		group = group[:1]
+		group = withStandbys(b, x, group)
 	}
 	for _, h := range group {
 		b.runner.resume.ShowFrom(h.name)
@@ -172,7 +172,7 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	if limitErr != nil { // it is reported below the task's banner
 		return nil, false, limitErr
 	}
-	l := &lockstep{b: b, step: step, ev: ev, limit: limit, begin: begin}
+	l := &lockstep{b: b, step: step, ev: ev, limit: limit, begin: begin, once: once}
 	done, err = l.run(ctx, group)
 	if once {
 		b.shareReads(group[0])
@@ -265,6 +265,7 @@ type lockstep struct {
 	ev    *events.Task
 	limit int
 	begin time.Time
+	once  bool // the hosts after the first are its standbys
 
 	all       []*running
 	turn      int       // index in all of the host whose events are shown at once
@@ -288,6 +289,9 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 	for l.finished < len(group) {
 		for next < len(group) && (l.limit == 0 || l.working < l.limit) {
 			j := &running{h: group[next], step: l.step, task: l.ev, place: next}
+			if l.once && next > 0 {
+				j.standbyFor = group[0].name
+			}
 			l.all = append(l.all, j)
 			next++
 			o, err := l.b.resumed(j)
@@ -469,7 +473,9 @@ func (l *lockstep) end(ctx context.Context, j *running) error {
 	}
 	l.finished++
 	j.ended = true
-	l.done = append(l.done, finished{j.h, o})
+	if j.standbyFor == "" { // an unreachable standby fails no other host
+		l.done = append(l.done, finished{j.h, o})
+	}
 	return nil
 }
 
@@ -507,6 +513,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		defer h.jobs.Done()
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
 		x.Rescue, x.Rescuable, x.Reading = exploring, rescuable, &b.reading
+		x.StandbyFor = j.standbyFor
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
 			say(message{taken: taken})

@@ -63,7 +63,7 @@ func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
 	if readOnly, _ := compile.ReadOnly(it.Task); readOnly || !it.keywords.runOnce {
 		return nil
 	}
-	host := hold.RunOnce(it.planned)
+	host := hold.RunOnce(it.planned, it.runner.opt.Check)
 	if host == "" {
 		return nil
 	}

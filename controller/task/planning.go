@@ -75,6 +75,16 @@ func (x *HostTask) around(it *plan.Item) plan.Uncertainty {
 	return x.runner.Collector().Around(it)
 }
 
+// Standbys is plan.Collector.Standbys for a task with run_once, in a run that makes a plan.
+// An include has none, because each wave could then repeat its tasks.
+func Standbys(x *HostTask, later []string) map[string]bool {
+	it := x.planItem()
+	if x.Task.Include != playbook.NotInclude || !it.MayChange() {
+		return nil
+	}
+	return x.runner.Collector().Standbys(it, later)
+}
+
 // newTrial returns nil unless the run makes a plan.
 func (it *item) newTrial() *plan.Trial {
 	if it.runner.Collector() == nil {
@@ -82,6 +92,10 @@ func (it *item) newTrial() *plan.Trial {
 	}
 	it.takeUncertainty()
 	t := &plan.Trial{Loop: it.loopUncertainty, When: it.around(it.planned), LoopVariables: it.localUncertainties, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
+	t.StandbyFor = cmp.Or(it.runner.opt.Hold.StandbyFor(it.planned), it.StandbyFor)
+	if t.StandbyFor != "" {
+		t.When.Level, t.When.Reason, t.When.False = plan.Unknown, plan.CaveatStandby, true
+	}
 	t.Assumed = t.When.Level > plan.Certain
 	return t
 }

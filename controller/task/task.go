@@ -71,6 +71,8 @@ type HostTask struct {
 	Finishes bool
 	// Rescue is plan.Trial.Rescue.
 	Rescue bool
+	// StandbyFor is plan.Binding.StandbyFor.
+	StandbyFor string
 	// Rescuable says that a block would rescue a failure. Only volant compare needs it.
 	Rescuable bool
 	// Reading, unless nil, is told Done once the task has read the host's variables.

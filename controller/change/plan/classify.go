@@ -105,7 +105,9 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 			p.supplies.add(it)
 		}
 		c.noteLocal(it)
-		h.runsOnce = h.runsOnce || t.RunOnce
+		if t.RunOnce {
+			c.host(cmp.Or(t.StandbyFor, it.Host)).runsOnce = true
+		}
 	case acts && it.short() == "fetch":
 		c.noteLocal(it)
 	}
@@ -138,6 +140,9 @@ func (c *Collector) noteInclude(h *host, it *Item, t *Trial) {
 	if d := t.When.Or(t.Loop); d.Level >= Predicted {
 		h.assumed[it.ID] = Uncertainty{Level: Unknown, Reason: d.Reason, False: d.False, Precaution: d.Precaution}
 		c.hasUncertainty.Store(true)
+	}
+	if t.Loop.Level >= Predicted {
+		h.unknownLoops[it.ID] = true
 	}
 	if t.LoopVariables != nil {
 		h.loops[it.ID] = t.LoopVariables

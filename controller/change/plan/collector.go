@@ -53,6 +53,7 @@ type host struct {
 	uncertainties map[string]Uncertainty            // about its variables
 	assumed       map[string]Uncertainty            // by the ID of an include, or by play
 	loops         map[string]map[string]Uncertainty // by the ID of an include: Trial.LoopVariables
+	unknownLoops  map[string]bool                   // the IDs of includes whose items may differ
 	blocks        map[*playbook.Block]*blockState
 	notified      []string // the handlers that changes have notified
 	// mayNotify are the handlers that other entries may notify, and whether only precautions do.
@@ -105,6 +106,7 @@ func (c *Collector) host(name string) *host {
 	h := c.hosts[name]
 	if h == nil {
 		h = &host{name: name, uncertainties: map[string]Uncertainty{}, assumed: map[string]Uncertainty{}, loops: map[string]map[string]Uncertainty{}, blocks: map[*playbook.Block]*blockState{}}
+		h.unknownLoops = map[string]bool{}
 		c.hosts[name] = h
 	}
 	return h

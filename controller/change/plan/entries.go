@@ -88,9 +88,13 @@ func forgetResult(it *Item, t *Trial) {
 
 // list adds the entries and the binding of an item. It leaves the item with the terms that the plan knows.
 func (c *Collector) list(it *Item, t *Trial, f finding) {
+	if t.StandbyFor != "" {
+		f.caveat = CaveatStandby
+	}
 	expected := c.expected(it, t, f)
 	b := Binding{Task: it.ID, Class: f.class, Module: cmp.Or(it.Module, it.Task.Resolved), ReadsOnly: f.declaredReader}
 	b.Unverified, b.Precaution, b.Converged = f.declaredReader && !f.readsOnly, f.precaution, f.converged
+	b.StandbyFor = t.StandbyFor
 	t.Findings.bind(&b, c.key)
 	if known := t.Known; known != nil {
 		b.Unknown = known.Places

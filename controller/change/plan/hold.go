@@ -62,8 +62,8 @@ func (h *Hold) Select(hosts []string) {
 		h.selected[host] = true
 	}
 	for _, host := range slices.Backward(h.Plan.Report.Hosts) {
-		for task := range h.bindings[host] {
-			if !h.selected[host] {
+		for task, bindings := range h.bindings[host] {
+			if !h.selected[host] && standbyFor(bindings) == "" {
 				h.outside[task] = host
 			}
 		}
@@ -105,7 +105,11 @@ func (h *Hold) Unfit(host, why string) {
 // RunOnce is called for an item with run_once. A limit can give it to another host than the plan
 // did. It then returns the plan's host if the item is to be skipped, so that it acts only once over
 // all runs. An item that only reads is allowed again, and a delegated change must be made already.
-func (h *Hold) RunOnce(it *Item) (plannedOn string) {
+// The check before an apply evaluates a standby as the plan did.
+func (h *Hold) RunOnce(it *Item, check bool) (plannedOn string) {
+	if !check && h.leavesToOtherWave(it) {
+		return h.StandbyFor(it)
+	}
 	other := h.outside[it.ID]
 	if other == "" || h.failed[it.Host] || len(h.bindings[it.Host][it.ID]) > 0 {
 		return ""

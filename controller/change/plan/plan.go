@@ -82,6 +82,8 @@ type Binding struct {
 	// Precaution is Entry.Precaution. Converged adds that check mode found nothing to change.
 	Precaution bool `json:"precaution,omitempty"`
 	Converged  bool `json:"converged,omitempty"`
+	// StandbyFor is the host that is expected to run a task with run_once instead of these hosts.
+	StandbyFor string `json:"standby_for,omitempty"`
 }
 
 // ByHost returns the bindings by host and task ID. Every host of the plan has a map.

@@ -24,6 +24,8 @@ type Trial struct {
 	LoopVariables map[string]Uncertainty
 	// Rescue says that it is in a rescue section that the plan enters without a failure.
 	Rescue bool
+	// StandbyFor is Binding.StandbyFor.
+	StandbyFor string
 	// Assumed: the condition is false or fails now, and was taken to hold because it is uncertain.
 	Assumed bool
 	// Guarded: the condition holds only outside check mode.
