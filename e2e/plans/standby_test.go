@@ -30,7 +30,7 @@ func TestRunOnceInAnUnknownInclude(t *testing.T) {
   - copy: {dest: "{{ dir }}/conf", content: "{{ once is changed }}"}
 `)
 			s.volant("plan site.yml --out site.plan", 0, "echo h2 >> "+s.root+"/log  (has run_once, and runs here only if")
-			for _, wave := range strings.Fields(c.waves) {
+			for wave := range strings.FieldsSeq(c.waves) {
 				s.volant("apply site.plan --limit "+wave, 0)
 			}
 			log, err := os.ReadFile(filepath.Join(s.root, "log"))

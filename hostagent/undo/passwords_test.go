@@ -66,8 +66,11 @@ func TestCodeAndReferencesAreNotReplacedPasswords(t *testing.T) {
 		file, start string
 		want        int
 	}{
-		{"settings.py", "PASSWORD = '", 1}, {"views.py", "password = form.", 0}, {"index.html", "Your password ", 0},
-		{"env", "PASSWORD=${", 0}, {"app.conf", "secret /etc/", 0},
+		{"settings.py", "PASSWORD = '", 1},
+		{"views.py", "password = form.", 0},
+		{"index.html", "Your password ", 0},
+		{"env", "PASSWORD=${", 0},
+		{"app.conf", "secret /etc/", 0},
 	} {
 		if got := decide.ReplacedPasswords(c.file, []byte(c.start+"old"), []byte(c.start+"new")); len(got) != c.want {
 			t.Errorf("%+v: got %q", c, got)
