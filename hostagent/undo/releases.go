@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/system"
@@ -38,9 +40,8 @@ func switchedRelease(chain []*entry) (old, next string, ok bool) {
 // successor. The code of libraries does not count.
 func releaseLostName(ctx context.Context, old, next, name string) (lost bool) {
 	budget := maxMentionBytes
-	usage.Walk(ctx, old, maxDataDepth, maxDataEntries, func(path string, e fs.DirEntry) bool {
-		skipped := slices.Contains([]string{".git", "node_modules", "site-packages", "vendor"}, e.Name())
-		if lost || budget <= 0 || skipped || usage.IsCache(e.Name()) || isLog(path) {
+	usage.Walk(ctx, old, maxDataDepth, maxDataEntries, func(path string, _ fs.DirEntry) bool {
+		if lost || budget <= 0 || !isOwnCode(path) {
 			return false
 		}
 
@@ -53,6 +54,29 @@ func releaseLostName(ctx context.Context, old, next, name string) (lost bool) {
 		return true
 	})
 	return lost
+}
+
+// isOwnCode reports whether an entry of a release is neither a library, a cache nor a log.
+func isOwnCode(path string) bool {
+	name := filepath.Base(path)
+	isLibrary := slices.Contains([]string{".git", "node_modules", "site-packages", "vendor"}, name)
+	return !isLibrary && !usage.IsCache(name) && !isLog(path)
+}
+
+// markRestoredReleases makes each release that is current again the newest by its change time.
+// deploy_helper removes releases in that order, and restoring or emptying others has renewed theirs.
+func markRestoredReleases(p *plan) {
+	for i, it := range p.host.Items {
+		chain := p.sim.chains[subject{wire.ChangeFile, it.Name}]
+		if !it.Link || len(chain) == 0 || chain[0].oldTarget() == "" || p.decided.Items[i].Verb != decide.Restore {
+			continue
+		}
+		release, _ := usage.Follow(chain[0].oldTarget())
+		if st := usage.Stat(release); st != nil && filepath.Base(filepath.Dir(release)) == "releases" {
+			// Only the owner may do this. The release works without it.
+			_ = unix.UtimesNanoAt(unix.AT_FDCWD, release, []unix.Timespec{st.Atim, st.Mtim}, unix.AT_SYMLINK_NOFOLLOW)
+		}
+	}
 }
 
 // keepRunningReleases keeps a new release while a service runs from it that this user cannot

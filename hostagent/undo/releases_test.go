@@ -110,3 +110,22 @@ func TestReloadedServiceHasEnteredTheRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredReleaseHasTheNewestChangeTime(t *testing.T) {
+	h := newHost(t)
+	h.put("releases/1/app.py", "old")
+	h.check(os.Symlink("releases/1", h.path("current")))
+	h.mkdir("releases/2")
+	h.write("releases/2/app.py", "new")
+	h.link("current", "releases/2")
+	h.put("releases/2/data", "x")
+	modified := modifiedAt(h.path("releases/1"))
+
+	h.serve(h.request("run"), Options{})
+	if current, other := changeTime(h.path("releases/1")), changeTime(h.path("releases/2")); current.Before(other) {
+		t.Errorf("expected the current release to be the newest, got %v and %v", current, other)
+	}
+	if got := modifiedAt(h.path("releases/1")); !got.Equal(modified) {
+		t.Errorf("expected the modification time %v, got %v", modified, got)
+	}
+}

@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"volant/hostagent/undo/decide"
@@ -11,13 +12,18 @@ import (
 )
 
 // addRemovedNames keeps the files, releases and working copies that stopped using a name which a
-// task with unknown effects removed. An undo does not bring a database's user or column back.
+// task or a migration removed. An undo does not bring a database's user or column back.
 func (p *plan) addRemovedNames(ctx context.Context, rewritten []rewrittenFile) {
 	names := p.sim.req.Removed
 	names = names[:min(len(names), wire.MaxRemoved)]
+	migrations := namesRemovedByMigrations(ctx, p)
+	names = slices.Concat(names, slices.Sorted(maps.Keys(migrations)))
 	keep := func(it *decide.Item, usedBefore func(name string) bool) {
 		if at := slices.IndexFunc(names, usedBefore); at >= 0 {
 			reason := fmt.Sprintf("its old content names %q, which a task removed or renamed and the undo does not bring back", names[at])
+			if file := migrations[names[at]]; file != "" {
+				reason = fmt.Sprintf("its old content names %q, which the migration %s removes or renames", names[at], file)
+			}
 			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: reason}
 			it.Binds = true
 		}

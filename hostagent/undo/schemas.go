@@ -36,14 +36,25 @@ func restoresRelease(p *plan) bool {
 }
 
 // changedSchemas returns an entry for each local database that a person or the application may have
-// migrated for a release that the undo replaces. Creating, altering or dropping a table changes the
-// time of the database's directory, and writing rows does not.
+// migrated for a release that the undo replaces.
 func changedSchemas(p *plan) (list []*entry) {
 	alreadyMixed := p.sim.req.UnknownEffects
 	if alreadyMixed || !restoresRelease(p) {
 		return nil
 	}
 
+	for _, name := range migratedDatabases(p) {
+		list = append(list, &entry{
+			Kind: wire.ChangeExternal, Name: "tables of the database " + name, Reversal: wire.ReversalNone,
+			Note: "they may have been migrated since the run started, so the restored release may not fit them",
+		})
+	}
+	return list
+}
+
+// migratedDatabases returns the local databases in which a table was created, altered or dropped
+// since the run started. That changes the time of the database's directory; writing rows does not.
+func migratedDatabases(p *plan) (names []string) {
 	for _, dir := range mysqlDirs(p) {
 		databases, _ := os.ReadDir(dir) // an unreadable directory is no evidence
 		for _, database := range databases {
@@ -53,12 +64,9 @@ func changedSchemas(p *plan) (list []*entry) {
 				continue
 			}
 			if st := usage.Stat(filepath.Join(dir, name)); st != nil && st.Mtim.Nano() > p.sim.h.steps[0].time {
-				list = append(list, &entry{
-					Kind: wire.ChangeExternal, Name: "tables of the database " + name, Reversal: wire.ReversalNone,
-					Note: "they may have been migrated since the run started, so the restored release may not fit them",
-				})
+				names = append(names, name)
 			}
 		}
 	}
-	return list
+	return names
 }

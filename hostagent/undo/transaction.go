@@ -250,6 +250,9 @@ func (t *transaction) commit(ctx context.Context) error {
 	}
 
 	t.restore(ctx, t.plan, t.waits())
+	if !t.opt.Check {
+		markRestoredReleases(t.plan)
+	}
 	if removes {
 		t.checkAfterRemoval(ctx)
 	}

@@ -199,36 +199,3 @@ func (w *workingCopy) canWrite(dir string) bool {
 	}
 	return st.Uid == w.owner.Uid && st.Mode&0o200 != 0
 }
-
-// CheckoutLostName reports whether a file of a working copy had a name on more lines in an old
-// state than it has now. If git cannot tell, restoring that state reports the error.
-func CheckoutLostName(ctx context.Context, dir string, old resource.State, name string) bool {
-	head, err := decode[checkoutState](old.Data)
-	if err != nil {
-		return false
-	}
-	w, err := openWorkingCopy(resource.Restoration{Name: dir})
-	if err != nil {
-		return false
-	}
-
-	now := w.countLines(ctx, "HEAD", name)
-	for file, count := range w.countLines(ctx, head.Commit, name) {
-		if count > now[file] {
-			return true
-		}
-	}
-	return false
-}
-
-// countLines returns the number of lines with a word in each file of a commit.
-func (w *workingCopy) countLines(ctx context.Context, commit, word string) map[string]int {
-	// git fails if it finds nothing.
-	out, _ := w.git(ctx, "grep", "--count", "--null", "--no-color", "-I", "--word-regexp", "--fixed-strings", "-e", word, commit, "--")
-	counts := map[string]int{}
-	for line := range strings.Lines(out) {
-		file, count, _ := strings.Cut(strings.TrimPrefix(line, commit+":"), "\x00")
-		counts[file], _ = strconv.Atoi(strings.TrimSpace(count)) // a truncated line counts as none
-	}
-	return counts
-}
