@@ -65,7 +65,11 @@ func (l *Lock) String() string {
 	if len(l.Groups) > 0 {
 		lost = append(lost, "its membership in "+strings.Join(l.Groups, ", "))
 	}
-	return "the account stays, and loses " + strings.Join(lost, " and ")
+	text := "the account stays, and loses " + strings.Join(lost, " and ")
+	if l.Expire {
+		text += "; it expires, so a playbook that enables it again needs expires: -1"
+	}
+	return text
 }
 
 // Apply locks the user.
