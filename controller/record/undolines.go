@@ -68,6 +68,8 @@ type (
 		// ChangesRemain and UnknownEffects say why the host is not undone. See Classify.
 		ChangesRemain  bool `json:"changes_remain,omitempty"`
 		UnknownEffects bool `json:"unknown_effects,omitempty"`
+		// Unverified says that Reason is about web sites that could not be asked after the undo.
+		Unverified bool `json:"unverified,omitempty"`
 		// Batch is the number of the host's batch, starting at 1. It is 0 if the undo had only one.
 		Batch int `json:"batch,omitempty"`
 		// NotReached says that the undo stopped before the host. State is HostUndoFailed.

@@ -28,7 +28,8 @@ func Unknown(it wire.UndoItem) bool {
 
 // Classify sets ChangesRemain and UnknownEffects from the items. The lines of 0.3.0 lack both.
 func (l *Undone) Classify() {
-	l.ChangesRemain = l.ChangesRemain || (l.Incomplete() && l.Reason != "")
+	hasObstacle := l.Incomplete() && l.Reason != "" && !l.Unverified
+	l.ChangesRemain = l.ChangesRemain || hasObstacle
 	for _, it := range l.Items {
 		if Unknown(it) {
 			l.UnknownEffects = true

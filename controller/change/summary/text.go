@@ -156,6 +156,17 @@ func Batches(results []*record.Undone) (batches [][]string) {
 	return batches
 }
 
+// Unverified returns the hosts whose undo could not be checked.
+func Unverified(results []*record.Undone) (hosts []string) {
+	for _, u := range results {
+		if u.Unverified {
+			hosts = append(hosts, u.Host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
+}
+
 // Leftovers returns the hosts on which changes remain, and those on which commands had unknown effects.
 func Leftovers(results []*record.Undone) (remain, unknown []string) {
 	for _, u := range results {

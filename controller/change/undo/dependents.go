@@ -138,7 +138,7 @@ func (u *undoing) checkDependentSites(ctx context.Context, batches [][]string) {
 				addFailingSites(u.results[undone], failing[name])
 			}
 			if err := unasked[name]; err != nil {
-				addReason(u.results[undone], "the web sites of "+host+", could not be checked after the last batch: "+err.Error())
+				markUnverified(u.results[undone], "the web sites of "+host+", could not be checked after the last batch: "+err.Error())
 			}
 		}
 	}

@@ -88,6 +88,7 @@ func (u *undoing) putBack(ctx context.Context, batches [][]string, siteHost stri
 		done := u.results[name]
 		done.State = record.HostUndoFailed
 		done.Batch = u.batchOf[name]
+		done.Unverified = false
 		if err != nil {
 			addReason(done, cause+", and the run's state could not be put back: "+err.Error())
 		}

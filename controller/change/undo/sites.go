@@ -55,7 +55,7 @@ func (u *undoing) checkSites(ctx context.Context, batches [][]string) {
 			addFailingSites(u.results[name], failing[name])
 		}
 		if err := unasked[name]; err != nil {
-			addReason(u.results[name], "its web sites could not be checked after the last batch: "+err.Error())
+			markUnverified(u.results[name], "its web sites could not be checked after the last batch: "+err.Error())
 		}
 	}
 }
@@ -89,6 +89,13 @@ func addReason(done *record.Undone, reason string) {
 		done.State = record.HostPartlyUndone
 	}
 	done.Classify()
+}
+
+// markUnverified adds why a host does not count as undone, although it may have no changes left.
+func markUnverified(done *record.Undone, reason string) {
+	done.Classify()
+	done.Unverified = true
+	addReason(done, reason)
 }
 
 // addFailingSites replaces what the host's own check has reported of the same sites, unless that

@@ -192,6 +192,9 @@ func leftovers(results []*record.Undone, check bool) (text string) {
 	if len(unknown) > 0 {
 		text += " Commands whose effects are unknown ran on " + countHosts(len(unknown)) + "."
 	}
+	if hosts := summary.Unverified(results); len(hosts) > 0 {
+		text += " The result could not be checked on " + countHosts(len(hosts)) + "."
+	}
 	if hosts := summary.CutOff(results); len(hosts) > 0 && !check {
 		text += " Ports that other machines may use were closed on " + countHosts(len(hosts)) + "."
 	}

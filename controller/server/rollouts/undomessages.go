@@ -20,6 +20,9 @@ func leftovers(results []*record.Undone) (text string) {
 	if len(unknown) > 0 {
 		text += " Commands whose effects are unknown ran on " + model.HostList(unknown) + "."
 	}
+	if hosts := summary.Unverified(results); len(hosts) > 0 {
+		text += " The result could not be checked on " + model.HostList(hosts) + "."
+	}
 	if offline := undoHosts(results, func(u *record.Undone) bool { return u.Offline }); len(offline) > 0 {
 		text += " These hosts were offline: " + model.HostList(offline) + "."
 	}
