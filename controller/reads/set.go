@@ -17,6 +17,7 @@ type Set struct {
 	unevaluated inputSet
 	// onlyFailed has the IDs that only failed tasks of a host have read.
 	onlyFailed bitSet
+	missing    error
 }
 
 // Host is the host whose reads these are, or "".
@@ -92,7 +93,31 @@ func (s *Set) DependOn(other *Set) {
 func (s *Set) AddAll(other *Set) {
 	if s != nil {
 		s.inherit(other)
+		s.NoteMissing(other.Missing())
 	}
+}
+
+// NoteMissing notes why something that was read is not what a run on all hosts would read. Only the
+// first reason is kept.
+func (s *Set) NoteMissing(reason error) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.missing == nil {
+		s.missing = reason
+	}
+}
+
+// Missing returns what NoteMissing was given, or nil.
+func (s *Set) Missing() error {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.missing
 }
 
 // inherit adds the reads of another set.

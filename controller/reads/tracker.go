@@ -106,6 +106,15 @@ func New(opt Options) *Tracker {
 	return t
 }
 
+// HasGroup reports whether the inventory's sources define a group.
+func (t *Tracker) HasGroup(name string) bool {
+	if t == nil {
+		return false
+	}
+	_, ok := t.opt.Groups[name]
+	return ok
+}
+
 // id returns the number of an input.
 func (t *Tracker) id(kind Kind, name string) int {
 	known, ok := t.ids[kind].Load(name)

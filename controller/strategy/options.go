@@ -55,6 +55,9 @@ type Options struct {
 	// A batch runs even if all hosts of the one before have failed.
 	Batches [][]string
 
+	// AutomaticLimit fails the tasks that read what the hosts outside the limit would have produced.
+	AutomaticLimit bool
+
 	Forks   int // 0: as many as the machine drives
 	StartAt string
 	Step    bool

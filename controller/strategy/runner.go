@@ -170,6 +170,11 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		return true, 0, err
 	}
 	r.reveal(hosts)
+	if r.opt.AutomaticLimit {
+		if err := r.noteLeftOut(p, v, hosts); err != nil {
+			return true, 0, err
+		}
+	}
 	if hosts, err = r.resume.BeginPlay(before, hosts, prompted); err != nil {
 		return true, 0, err
 	}

@@ -96,6 +96,9 @@ func skippedOnceEffect(isHandler bool, register string, changed bool) (effect st
 // it may change nothing: its sub-tasks then have NoChange.
 func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
 	hold, h := it.runner.opt.Hold, &it.held
+	if err := it.inputs.Missing(); err != nil {
+		return nil, false, err
+	}
 	if guard := (onceGuard{it}); guard.applies(ctx) {
 		return guard.startGuarded(ctx, run)
 	}

@@ -20,6 +20,9 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	if h.agentless {
 		return nil, actions.ErrAgentless
 	}
+	if err := h.inputs.Missing(); err != nil { // the action has rendered a file
+		return nil, err
+	}
 	h.sent++
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
 	req.Task.NoFastPaths = h.runner.noFastPaths

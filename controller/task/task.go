@@ -165,6 +165,10 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 	x.UpdateLogin(ctx)
 	start := time.Now()
 	o = x.run(ctx)
+	if err := x.inputs.Missing(); err != nil { // whatever ignore_errors and rescue say
+		o = x.broken(ctx, err)
+		o.refused = true
+	}
 	x.project(ctx, o)
 	spent := x.timing
 	o.Timing = spent

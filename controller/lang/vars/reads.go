@@ -3,6 +3,7 @@ package vars
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"volant/controller/inventory"
 	"volant/controller/lang/playbook"
@@ -19,6 +20,7 @@ const maxHiddenNames = 10
 type tracking struct {
 	tracker      *reads.Tracker // nil: they are not
 	warnedHidden sync.Once
+	leftOut      atomic.Pointer[[]*LeftOut] // the slice is never changed
 }
 
 // Track reports to t what is read from now on. Call it before tasks run.
@@ -54,6 +56,9 @@ func (c *Context) noteLookup(name string, defined bool) {
 		return
 	}
 	c.reader.VariableOf(c.host, name, defined)
+	if c.play == nil {
+		c.store.checkPeerVariable(c.reader, c.host, name, defined)
+	}
 	if c.play != nil && playHostNames[name] {
 		for _, group := range c.play.Groups() {
 			c.reader.Add(reads.Group, group)
@@ -97,6 +102,7 @@ func (h hosts) ReadGroup(name string) {
 		}
 	})
 	h.c.reader.Members(name, size)
+	h.s.checkGroup(h.c.reader, name)
 	if len(hidden) > 0 {
 		h.s.warnedHidden.Do(func() { h.s.warnHidden(hidden) })
 	}

@@ -96,6 +96,7 @@ func (h hosts) NoteHost(host string) { h.c.reader.Add(reads.Peer, host) }
 // NoteVariable implements template.Fleet.
 func (h hosts) NoteVariable(host, name string, defined bool) {
 	h.c.reader.VariableOf(host, name, defined)
+	h.s.checkPeerVariable(h.c.reader, host, name, defined)
 }
 
 // Stable implements template.StableVars. A running task edits its result and its loop variables

@@ -51,6 +51,9 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 	if o.Converge != nil && len(o.Converge.Groups) > 0 {
 		env = append(env, jobenv.RequiredGroups+"="+strings.Join(o.Converge.Groups, "\n"))
 	}
+	if hasAutomaticLimit(s) {
+		env = append(env, jobenv.AutomaticLimit+"=true")
+	}
 	if !s.FollowsInventory() || o.OtherHosts() {
 		return env, nil
 	}
@@ -83,6 +86,12 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 		lines = slices.Concat([]string{jobenv.OnlyHosts}, visible.Ready)
 	}
 	return append(env, jobenv.VisibleHosts+"="+files.Add(strings.Join(lines, "\n")+"\n")), nil
+}
+
+// hasAutomaticLimit reports whether a run gets jobenv.AutomaticLimit.
+func hasAutomaticLimit(s model.RunSpec) bool {
+	byServer := slices.Contains([]model.RequesterKind{model.ByConverge, model.ByRemediation, model.ByWatch}, s.Requester.Kind)
+	return s.Options.Limited() && (byServer || s.Options.Remediation != nil)
 }
 
 // skippableTags returns jobenv.SkippableTags, or nil if the run may leave out such tasks itself.
