@@ -45,6 +45,12 @@ func TestPackageTasksAreApplied(t *testing.T) {
 	s.volant("apply site.plan", 0)
 	s.volant("plan site.yml --detailed-exitcode", 0)
 
+	// An autoremove names what an earlier task leaves for it.
+	exec("apt-get install -y jq")
+	tasks(`apt: {name: jq, state: absent}, apt: {autoremove: true}`)
+	s.volant("plan site.yml --out site.plan", 0, "may remove more packages, including libjq1")
+	s.volant("apply site.plan", 0)
+
 	// A removal is work whatever changed_when says, and makes a plan without it stale.
 	tasks(`{apt: {autoremove: true}, changed_when: false}`)
 	exec("apt-mark auto hello")

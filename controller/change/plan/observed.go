@@ -35,6 +35,8 @@ type Observed struct {
 	PackageVersions string   `json:"package_versions,omitempty"`
 	// MoreRemovals says that earlier tasks may leave further packages for this one to remove.
 	MoreRemovals bool `json:"more_removals,omitempty"`
+	// Unneeded are those of them that apt has named, separated by commas.
+	Unneeded string `json:"unneeded,omitempty"`
 }
 
 // observe returns what check mode reported about the resource of an item.

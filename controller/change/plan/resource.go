@@ -159,7 +159,7 @@ func (e *Entry) qualify(r *Resource, f form) {
 	if e.AllowsAny() {
 		r.Notes = append(r.Notes, "any arguments")
 	}
-	r.Notes = slices.Concat(r.Notes, []string{caveat}, e.reasons(), []string{e.versionsNote(), e.undoNote(intended)})
+	r.Notes = slices.Concat(r.Notes, []string{caveat}, e.reasons(), []string{e.versionsNote(), e.removalsNote(), e.undoNote(intended)})
 	r.Notes = slices.DeleteFunc(r.Notes, func(note string) bool { return note == "" })
 	r.Kind, r.Name, r.Attributes = record.Cell(r.Kind), record.Cell(r.Name), record.Cell(r.Attributes)
 	for i, note := range r.Notes {

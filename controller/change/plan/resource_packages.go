@@ -126,10 +126,19 @@ func (e *Entry) versionsNote() string {
 		return "versions known at apply"
 	case o.Versions == VersionsNotFixed:
 		return "versions not fixed: the agent is too old"
+	case o.Versions == VersionsFixed && o.PackageVersions == "" && !o.MoreRemovals:
+		return "installs no package from a repository"
+	}
+	return ""
+}
+
+// removalsNote returns the note about what earlier tasks may leave for this one to remove, or "".
+func (e *Entry) removalsNote() string {
+	switch o := e.Observed; {
+	case o.Unneeded != "":
+		return "may remove more packages, including " + o.Unneeded
 	case o.MoreRemovals:
 		return "may remove more packages"
-	case o.Versions == VersionsFixed && o.PackageVersions == "":
-		return "installs no package from a repository"
 	}
 	return ""
 }

@@ -41,11 +41,13 @@ type PackageTrial struct {
 
 	versions Versions
 	follows  bool
+	unneeded []string // see Observed.Unneeded
 }
 
 // packageLists is what earlier tasks do to the packages that a host can get.
 type packageLists struct {
 	refreshed, sourcesChanged bool
+	unneeded                  []string // what an autoremove would find
 }
 
 var (
@@ -109,6 +111,7 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 		return f
 	}
 
+	p.followUnneeded(it, t)
 	_, names := it.subjects(transaction.NameArguments...)
 	mayBeRemoved := p.removal && p.hasName(names, "")
 	mayMissUpdates := trial.SkippedRepository && args.DependsOnLists()
@@ -154,10 +157,11 @@ func (o *Observed) observeVersions(it *Item, t *Trial) {
 	switch {
 	case t.Packages.versions == VersionsFixed:
 		o.Versions, o.PackageVersions, o.Packages = VersionsFixed, transaction.Format(t.Packages.Changes), ""
-		o.MoreRemovals = t.Packages.follows && (args.Removes() || args.Enabled("autoremove"))
 	case !onlyRemoves:
 		o.Versions = t.Packages.versions
 	}
+	o.MoreRemovals = t.Packages.follows && (args.Removes() || args.Enabled("autoremove"))
+	o.Unneeded = strings.Join(t.Packages.unneeded, ", ")
 }
 
 // PlannedPackages is what a plan allows an item of apt or dnf.
