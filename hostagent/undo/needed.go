@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/require"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -123,10 +125,46 @@ func (p *plan) addLaterNeeds(ctx context.Context, d *directory, log string) {
 			break
 		}
 	}
+	addManualPackages(p, d, system.ReadDependencies)
 	p.addProgramUsers(ctx, d, log)
 	if logs := d.stat([]string{log + logSuffix}, logSuffix); len(logs) > 0 {
 		addUnitAccounts(p, systemUnitDir, logs[0].modified)
 	}
+}
+
+// addManualPackages keeps the dependencies that somebody has since marked as manually installed.
+// A task that names a package marks it too, so those that the run's playbook names do not count.
+func addManualPackages(p *plan, d *directory, readMarks func() system.Dependencies) {
+	marks := sync.OnceValue(readMarks)
+	ownKeys := sync.OnceValue(func() []require.Key { return ownRequirements(p, d) })
+	for it, chain := range p.undecided(wire.ChangePackage) {
+		if !chain[0].installs() || it.Absent || !marks().MarkedManual(it.Name, chain[0].After) {
+			continue
+		}
+
+		namedByRun := slices.ContainsFunc(namesInTasks(it.Key), func(name string) bool {
+			return slices.Contains(ownKeys(), require.KeyOf(require.Present, it.Kind, name))
+		})
+		if !namedByRun {
+			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "it came as a dependency, and has since been marked as manually installed"}
+		}
+	}
+}
+
+// ownRequirements returns the requirements of the run and of its repetitions.
+func ownRequirements(p *plan, d *directory) (keys []require.Key) {
+	own := p.runs[p.sim.req.Run]
+	if own == nil {
+		return nil
+	}
+	for _, f := range d.list(requiredSuffix) {
+		for _, run := range d.readRequirements(f.name + requiredSuffix) {
+			if run.Playbook.same(own.playbook) && run.Time >= own.first {
+				keys = append(keys, run.Keys...)
+			}
+		}
+	}
+	return keys
 }
 
 // brokenByUndo returns the requirements that hold now, and would not after restoring an item.

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -118,6 +121,32 @@ func TestProgramsOfNewerUnitsAreFound(t *testing.T) {
 		s.scan(t.Context(), h.path("app.service"), 0, false)
 		if slices.Contains(words, "jq") != want || slices.Contains(words, "tree") {
 			t.Errorf("run at %v: expected jq to be found: %v, and never tree; got %q", age, want, words)
+		}
+	}
+}
+
+func TestDependencyMarkedManualStaysUnlessTheRunNamedIt(t *testing.T) {
+	h := newHost(t)
+	h.playbookRun("run", 1)
+	h.write("conf", "x")
+	h.converged(wire.Task{Module: "apt"}, "name", "named")
+	p := h.plan()
+	installed := resource.State{
+		Data:  encode(map[string]string{"Status": "installed"}),
+		Extra: encode(map[string]string{"dependency": "yes"}),
+	}
+	for _, name := range []string{"manual", "named", "automatic"} {
+		e := &entry{Kind: wire.ChangePackage, Name: name, After: installed}
+		p.sim.chains[e.subject()] = []*entry{e}
+		p.host.Items = append(p.host.Items, decide.Item{Key: decide.Key{Kind: e.Kind, Name: name}, New: true})
+	}
+
+	d := must(h.store.openDir(false))
+	defer d.close()
+	addManualPackages(p, d, func() system.Dependencies { return system.Dependencies{"automatic": true} })
+	for _, it := range p.host.Items {
+		if want := it.Name == "manual"; (it.Obstacle != nil) != want {
+			t.Errorf("%s: expected stays = %t, got %+v", it.Name, want, it.Obstacle)
 		}
 	}
 }

@@ -46,8 +46,8 @@ type requirements struct {
 	Time     int64         `cbor:"3,keyasint"` // of its last task
 	Keys     []require.Key `cbor:"4,keyasint"`
 
-	session, host string
-	set           map[require.Key]bool // Keys, until they are stored
+	session string
+	set     map[require.Key]bool // Keys, until they are stored
 }
 
 // pendingRequirements are those that are not stored yet.
@@ -73,7 +73,7 @@ func (s *Store) noteRequirements(session string, task *wire.Task) {
 	s.required.mu.Lock()
 	run := s.required.runs[scope.Run]
 	if run == nil {
-		run = &requirements{Run: scope.Run, Playbook: playbookOf(scope), host: scope.Host, set: map[require.Key]bool{}}
+		run = &requirements{Run: scope.Run, Playbook: playbookOf(scope), set: map[require.Key]bool{}}
 		s.required.runs[scope.Run] = run
 	}
 	run.session = session
@@ -122,8 +122,7 @@ func (s *Store) storeRequirements(session string) {
 // The caller holds the lock.
 func (d *directory) addRequirements(run *requirements) {
 	logs := d.list(logSuffix)
-	own := logName(run.Run, run.host)
-	if !slices.ContainsFunc(logs, func(l listed) bool { return l.name != own }) {
+	if len(logs) == 0 {
 		return
 	}
 
