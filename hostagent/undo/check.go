@@ -35,7 +35,7 @@ func (t *transaction) check(ctx context.Context) {
 	if t.enforcesSites() && !health.Broken(t.Failures) {
 		t.Failures = append(t.Failures, t.brokenSites(ctx)...)
 	}
-	t.reply.Broken = reversible && health.Broken(t.Failures)
+	t.reply.Broken = reversible && (health.Broken(t.Failures) || t.lostBothServices())
 }
 
 // expected returns the services that work now, and those of down, which ran before the run.

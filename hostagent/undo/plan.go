@@ -79,9 +79,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addLaterRuns(ctx, d, log)
 	p.addOldMentions(ctx)
 	p.addPackageFacts(ctx)
-	if u.h.isUndo() { // after other runs, a service that stays down has to stop the later batches
-		addUninstalledServices(p)
-	}
+	addUninstalledServices(p)
 	addUsedWebModules(ctx, p)
 	addUsedPHPExtensions(ctx, p)
 	addLastSudoRules(p, "/etc/sudoers")

@@ -4,14 +4,18 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/undo/require"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
-// noteServices opens the log before a command that may stop a service, since that notes which
-// services run.
+// noteServices opens the log before a program that may stop a service, since that notes which
+// services run. The removal of a package stops its service before it changes a file.
 func (r *Recorder) noteServices() {
-	if line := r.watch.commandLine(); strings.Contains(line, "stop") || strings.Contains(line, "kill") {
+	line := r.watch.commandLine()
+	named := func(word string) bool { return strings.Contains(line, word) }
+	mayStop := slices.ContainsFunc([]string{"stop", "kill", "remove", "purge", "erase"}, named)
+	if mayStop || (r.watch.hasArguments() && require.RemovesPackages(r.watch.task)) {
 		_ = r.begin() // the first change reports the error
 	}
 }

@@ -109,6 +109,8 @@ func (t *transaction) makePlan(ctx context.Context, open bool) error {
 	if err != nil && !t.req.Lockout {
 		return fmt.Errorf("reading the state of the services: %w", err)
 	}
+	keepFirewalls(ctx, t.services)
+	keepSuccessors(ctx, t.services)
 	t.services.keepDataInMemory(ctx)
 	t.opt.Applications.keepForDatabases(ctx, t.plan)
 	t.opt.Applications.keepForOtherHosts(ctx, t.services)

@@ -15,8 +15,7 @@ import (
 // addUninstalledServices leaves a service stopped and disabled if the run removed packages, and its
 // unit or program is gone. Its unit file and its settings are still restored.
 func addUninstalledServices(p *plan) {
-	removed := func(it decide.Item) bool { return it.Kind == wire.ChangePackage && it.Absent && !it.New }
-	if !slices.ContainsFunc(p.host.Items, removed) {
+	if !slices.ContainsFunc(p.host.Items, isRemovedPackage) {
 		return
 	}
 
@@ -29,15 +28,26 @@ func addUninstalledServices(p *plan) {
 		}
 	}
 
+	if !p.sim.h.isUndo() { // a service that stays down has to stop the later batches
+		obstacle = &decide.Action{Status: wire.UndoFailed, Reason: reason}
+	}
 	for it := range p.undecided(wire.ChangeUnit) {
-		if it.Absent && !it.New && !system.OfUser(it.Name) && !system.IsScript(it.Name) && cannotStart(p, definitionOf(p, it.Name)) {
+		if it.Absent && !it.New && !system.OfUser(it.Name) && cannotStart(p, definitionOf(p, it.Name)) {
 			it.Obstacle = obstacle
 		}
 	}
 }
 
+func isRemovedPackage(it decide.Item) bool {
+	return it.Kind == wire.ChangePackage && it.Absent && !it.New
+}
+
 // definitionOf returns the unit file that a service has after the undo, or else its init script.
 func definitionOf(p *plan, service string) string {
+	if filepath.IsAbs(service) {
+		return service
+	}
+
 	unit := system.UnitFileName(service)
 	template := decide.UnitName(unit) + "@" + filepath.Ext(unit)
 	for _, name := range []string{unit, template, service} { // the last is for mounts and targets

@@ -58,8 +58,8 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	if !c.Described {
 		task.Progress = r.progress
 		r.noteOperands(ctx)
-		r.noteServices()
 	}
+	r.noteServices()
 	w.began = time.Now()
 	w.window = r.store.observer.Begin(ctx, withPAMState(r.scope.Tracked), task)
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"volant/internal/argspec"
@@ -45,6 +46,23 @@ func KeyOfLine(file, text string) Key {
 	return KeyOf(line, wire.ChangeFile, string(sum[:2])+file)
 }
 
+func shortName(t *wire.Task) string {
+	return strings.TrimPrefix(strings.TrimPrefix(t.Module, "ansible.builtin."), "ansible.legacy.")
+}
+
+func managesPackages(t *wire.Task) bool {
+	return slices.Contains([]string{"apt", "dnf", "dnf5", "yum", "community.general.zypper"}, shortName(t))
+}
+
+// RemovesPackages reports whether a sub-task asks for packages to be absent.
+func RemovesPackages(t *wire.Task) bool {
+	if t.Args.Dict == nil || !managesPackages(t) {
+		return false
+	}
+	state := (&reader{args: t.Args.Dict}).text("state")
+	return state == "absent" || state == "removed"
+}
+
 // Of returns the requirements of a sub-task.
 func Of(t *wire.Task) []Key {
 	if t.Args.Dict == nil || t.Check {
@@ -53,11 +71,10 @@ func Of(t *wire.Task) []Key {
 
 	r := reader{args: t.Args.Dict}
 	state := r.text("state")
-	switch strings.TrimPrefix(strings.TrimPrefix(t.Module, "ansible.builtin."), "ansible.legacy.") {
-	case "apt", "dnf", "dnf5", "yum", "community.general.zypper":
-		if state != "absent" && state != "removed" {
-			r.packages()
-		}
+	if managesPackages(t) && !RemovesPackages(t) {
+		r.packages()
+	}
+	switch shortName(t) {
 	case "user":
 		r.add(presence(state), wire.ChangeUser, r.text("name", "user"))
 		for _, group := range r.list("group", "groups") {

@@ -16,7 +16,7 @@ type Firewall struct {
 
 // Firewalls are the firewalls whose rules follow their restored files.
 var Firewalls = []Firewall{
-	{"ufw", []string{"/etc/ufw/", "/etc/default/ufw"}},
+	{UFWName, []string{"/etc/ufw/", "/etc/default/ufw"}},
 	{FirewalldName, []string{"/etc/firewalld/"}},
 	{"nftables", []string{"/etc/nftables", "/etc/sysconfig/nftables"}},
 	{"netfilter-persistent", []string{"/etc/iptables/"}},
@@ -24,12 +24,28 @@ var Firewalls = []Firewall{
 	{"ip6tables", []string{"/etc/sysconfig/ip6tables"}},
 }
 
+// The name of ufw, and the file that turns it on.
+const (
+	UFWName   = "ufw"
+	UFWConfig = "/etc/ufw/ufw.conf"
+)
+
 const ufwInit = "/lib/ufw/ufw-init"
+
+// UFWEnabled reports whether the content of UFWConfig turns ufw on.
+func UFWEnabled(conf []byte) (enabled bool) {
+	for _, line := range lines(string(conf)) {
+		if value, ok := strings.CutPrefix(strings.TrimSpace(line), "ENABLED="); ok {
+			enabled = strings.EqualFold(strings.Trim(value, `"'`), "yes")
+		}
+	}
+	return enabled
+}
 
 // Reload makes the kernel's rules those of the files. It returns resource.ErrNotRunning for a firewall that is off.
 // firewalld keeps those of runtime that it still has.
 func (f Firewall) Reload(ctx context.Context, check bool, runtime []FirewalldRule) error {
-	if f.Name == "ufw" {
+	if f.Name == UFWName {
 		return reloadUFW(ctx, check)
 	}
 	switch state, _, err := serviceState(ctx, f.Name); {
@@ -56,16 +72,11 @@ func reloadUFW(ctx context.Context, check bool) error {
 	if check {
 		return nil
 	}
-	conf, err := readSmall("/etc/ufw/ufw.conf")
+	conf, err := readSmall(UFWConfig)
 	if err != nil {
 		return err
 	}
-	enabled := false
-	for _, line := range lines(string(conf.Data)) {
-		if value, ok := strings.CutPrefix(strings.TrimSpace(line), "ENABLED="); ok {
-			enabled = strings.EqualFold(strings.Trim(value, `"'`), "yes")
-		}
-	}
+	enabled := UFWEnabled(conf.Data)
 	_, err = query(ctx, ufwInit, "status")
 	switch loaded := err == nil; {
 	case enabled && loaded:
