@@ -125,6 +125,7 @@ func (t *transaction) makePlan(ctx context.Context, open bool) error {
 	t.services.keepReplaced(ctx)
 	t.services.keepRunningReleases(ctx, mayControl)
 	t.services.refreshPHPLinks(ctx)
+	keepNewJobs(ctx, t.plan)
 	t.services.keepBusyUsers(ctx, t.Actions)
 	t.services.keepBusyGroups(ctx, t.Actions)
 	return context.Cause(ctx)
