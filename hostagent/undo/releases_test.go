@@ -129,3 +129,26 @@ func TestRestoredReleaseHasTheNewestChangeTime(t *testing.T) {
 		t.Errorf("expected the modification time %v, got %v", modified, got)
 	}
 }
+
+func TestReleaseStaysForNewerUploads(t *testing.T) {
+	for file, stays := range map[string]bool{"v2/public/uploads/a.pdf": true, "v2/var/views/a.php": false} {
+		h := hostWithRelease(t)
+		h.putLater(file, "x")
+		if got := keptBy(h, h.plan()); strings.HasPrefix(got, "current") != stays {
+			t.Errorf("%s: expected the link to stay: %t, got %q", file, stays, got)
+		}
+	}
+}
+
+func TestOldReleaseWithoutItsDataIsNotRestored(t *testing.T) {
+	for name, want := range map[string]bool{"v1/uploads": true, "v1/__pycache__": false, "other/uploads": false} {
+		h := hostWithRelease(t)
+		p := h.plan()
+		moved := &decide.Action{Status: wire.UndoNotReversed}
+		p.host.Items = append(p.host.Items, decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: h.path(name)}, Absent: true, Obstacle: moved})
+		dataSurvey{p}.addRelocations(t.Context())
+		if got := p.host.Items[p.index[subject{wire.ChangeFile, h.path("current")}]].Obstacle != nil; got != want {
+			t.Errorf("without %s: expected the link to stay: %t, got %t", name, want, got)
+		}
+	}
+}

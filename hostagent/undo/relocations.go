@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -24,7 +25,7 @@ type relocation struct {
 	to    string
 	from  []string // the places that it pointed to before, as far as they are known
 	since int64    // when it took effect
-	// release says that the place has a program, so that only databases count as its data.
+	// release says that the place has a program, so that only databases and uploads are its data.
 	release bool
 }
 
@@ -107,8 +108,27 @@ func (p dataSurvey) addLinkedData(ctx context.Context, it *decide.Item, first *e
 	case first.oldTarget() != "":
 		if found := p.newerLinkedData(ctx, r, first.oldTarget()); found != "" {
 			keepForData(it, target, "its old target does not lead to the newer data in "+found)
+		} else if p.hasLostPart(first.oldTarget()) {
+			keepForData(it, target, "the run took files out of its old target that cannot be restored")
 		}
 	}
+}
+
+// hasLostPart reports whether the run removed an entry of a directory for good, other than a cache
+// or a log.
+func (p dataSurvey) hasLostPart(dir string) bool {
+	dir, _ = usage.Follow(dir)
+	return slices.ContainsFunc(p.host.Items, func(it decide.Item) bool {
+		isDisposable := usage.IsCache(filepath.Base(it.Name)) || isLog(it.Name)
+		return it.Lost() && within(it.Name, dir) && !isDisposable
+	})
+}
+
+// isUpload reports whether a path in a release is where applications store the files of their users.
+func isUpload(path string) bool {
+	return slices.ContainsFunc(strings.Split(filepath.Dir(path), "/"), func(name string) bool {
+		return slices.Contains([]string{"attachments", "media", "upload", "uploads"}, name)
+	})
 }
 
 // replacesMovedData reports whether a new link seems to stand where its target was. The move itself
@@ -285,7 +305,7 @@ func (p dataSurvey) hasNewerData(ctx context.Context, r relocation, processes []
 	}
 
 	newer := func(path string, st *unix.Stat_t) bool {
-		isData := !isLog(path) && (!r.release || usage.IsDatabase(path))
+		isData := !isLog(path) && (!r.release || usage.IsDatabase(path) || isUpload(strings.TrimPrefix(path, r.to)))
 		owned := len(owners) == 0 || slices.Contains(owners, p.accounts.UserNames[st.Uid])
 		return isData && owned && (st.Mtim.Nano() > r.since || p.changedByRun(path))
 	}
