@@ -94,6 +94,12 @@ func homeIsRestored(g *guarded) {
 	})
 }
 
+// agentHomeIsRestored has a run after which SSH works, but the agent would refuse to serve.
+func agentHomeIsRestored(g *guarded) {
+	const home = "~deploy/.local/share/volant-agent"
+	g.wantRestored("stat -c %a "+home, func() string { return g.lockOut("- shell: chmod g+w " + home + "\n") })
+}
+
 // lateWriters are tasks whose processes outlive them, and write when /run/go exists.
 const lateWriters = `- shell: (until [ -e /run/go ]; do sleep 0.2; done; touch /etc/late) >/dev/null 2>&1 &
 - {shell: "until [ -e /run/go ]; do sleep 0.2; done; touch /etc/late", async: 600, poll: 0}

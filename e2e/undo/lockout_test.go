@@ -71,6 +71,7 @@ func TestLockouts(t *testing.T) {
 		{"the cause is edited", editedCauseIsReverted},
 		{"upgraded server", upgradedServerKeepsItsFiles},
 		{"home directory", homeIsRestored},
+		{"directory of the agent", agentHomeIsRestored},
 		{"private program directory", revertNeedsNoUsualPlace},
 		{"removed program", revertOutlivesItsProgram},
 		{"sudo with a password and a timestamp", func(g *guarded) {

@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,6 +30,11 @@ import (
 // Call serves a request as root, through a new become command unless this process is root's.
 // cfg.Binary is this program.
 func Call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) *wire.LockoutReply {
+	// The next login creates a missing home.
+	if err := home.Home(cfg.Dir).Check(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return &wire.LockoutReply{Error: "the agent would refuse the next run: " + err.Error()}
+	}
+
 	reply, err := call(ctx, cfg, r)
 	if err != nil {
 		e, ok := errors.AsType[*become.Error](err)
