@@ -11,7 +11,7 @@
 #   patch_ignore_failed  a list of names of units that may fail or stop, such as backup.service
 #   patch_ignore_edited  a list of names of units that may restart with untested edits of their
 #                        configuration (default: cups and redis-sentinel, which write their own)
-#   patch_ignore_held    a list of names of packages that may be blocked or installed twice
+#   patch_ignore_held    a list of names of packages that may be blocked, or that dnf left partly installed
 #   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
 #   patch_ignore_vars    a list of your own variables that start with patch_; any other is an error
 - name: Patch
@@ -34,8 +34,8 @@
     held_fixes: "{{ lists | regex_findall('security (.+)') | intersect(held) }}"
     selected: "{{ held | select('match', names_regex) | list + lists | regex_findall('(?m)^named (.+)') }}"
     withheld: "{{ (held if names and not security_only | bool else held_fixes) | intersect(selected) }}"
-    duplicates: "{{ lists | regex_findall('duplicate (.+)') | difference(ignored_packages) }}"
-    unfinished: "{{ lists | regex_findall('unfinished (.+)') + duplicates }}"
+    incomplete: "{{ lists | regex_findall('incomplete (.+)') | difference(ignored_packages) }}"
+    unfinished: "{{ lists | regex_findall('unfinished (.+)') + incomplete }}"
     found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
     user_managers: "{{ needs.stdout | default('') | regex_findall('(?m)^manager user@([0-9]+)') }}"
@@ -362,9 +362,11 @@
     # An update that is only newer than the plan is not blocked.
     - name: Find what dnf has left out
       ansible.builtin.shell: |
-        # Prints "held NAME", "security NAME", and "duplicate NAME" for an unfinished upgrade.
+        # Prints "held NAME", "security NAME", and "incomplete NAME" for an unfinished upgrade.
         export LC_ALL=C
-        dnf -qy --disablerepo='*' repoquery --duplicates --qf='duplicate %{name}\n' || exit
+        dnf -qy --disablerepo='*' repoquery --duplicates --qf='incomplete %{name}\n' || exit
+        # dnf succeeds although a script of a package has failed. Reinstalling the package repeats it.
+        dnf -q history info last | sed -nE 's/.*%post(trans)?[(](.+)-[^-]+-[^-]+[)] scriptlet failed.*/incomplete \2/p'
         pending=$(dnf -qy repoquery --upgrades --qf='%{name}\n') || exit
         [ -n "$pending" ] || exit 0
         skipped=$(dnf --assumeno --setopt=best=False upgrade |

@@ -422,6 +422,11 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	h.MustExec("h1", "touch -d '30 days ago' /var/cache/dnf/test-*/repodata/*")
 	h.ask("updates", 4, "days old")
 
+	// dnf reports success although a script has failed.
+	repository.Publish(harness.Package{Name: "fixed", Version: "3.1", Script: "test -e /run/repaired"})
+	h.patch(2, "Partly installed: fixed.", "-e", `{"patch_packages": ["fixed"]}`)
+	h.MustExec("h1", "touch /run/repaired && dnf -qy reinstall fixed")
+
 	// One update lacks a dependency, one is excluded, and an upgrade has left the old version.
 	repository.Publish(harness.Package{Name: "fixed", Version: "4", Security: true, Requires: []string{"absent"}})
 	h.MustExec("h1", "rpm --install --justdb --force $(find /srv/rpm -name 'lab-tool-2.0*')")
