@@ -9,6 +9,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/usage"
+	"volant/wire"
 )
 
 func TestPasswordStaysForANewerClient(t *testing.T) {
@@ -36,6 +37,12 @@ func TestPasswordStaysForANewerClient(t *testing.T) {
 }
 
 func TestOnlyTheServerOfASocketStays(t *testing.T) {
+	for _, client := range []string{"shop.env", "dump.sh"} {
+		t.Run(client, func(t *testing.T) { wantServerOfSocketKept(t, client) })
+	}
+}
+
+func wantServerOfSocketKept(t *testing.T, client string) {
 	h := newHost(t)
 	h.store.searched[h.root] = 1
 	socket := h.path("db.sock")
@@ -44,7 +51,7 @@ func TestOnlyTheServerOfASocketStays(t *testing.T) {
 	h.check(listener.Close())
 	h.write("db.conf", "unixsocket "+socket)
 	h.write("web.conf", "backend "+socket)
-	h.putLater("shop.env", "DB=unix://"+socket)
+	h.putLater(client, "DB=unix://"+socket)
 
 	p := h.plan()
 	db := &usage.Service{Service: decide.Service{Name: "db", Paths: map[string]bool{h.path("db.conf"): true}}}
@@ -54,6 +61,48 @@ func TestOnlyTheServerOfASocketStays(t *testing.T) {
 	addAdoptedValues(p, p.rewrittenFiles())
 	if server, client := p.host.Items[0].Obstacle, p.host.Items[1].Obstacle; server == nil || client != nil {
 		t.Errorf("expected an obstacle only for the server, got %+v and %+v", server, client)
+	}
+}
+
+func TestHostNameStaysIfANewerFileUsesIt(t *testing.T) {
+	for content, stays := range map[string]bool{"proxy_pass http://backend.internal:8031/;": true, "managed on;": false} {
+		t.Run(content[:7], func(t *testing.T) {
+			h := newHost(t)
+			h.store.searched[h.root] = 1
+			h.write("hosts.conf", "127.0.0.1 backend.internal # managed\n")
+			h.putLater("site.conf", content)
+
+			p := h.plan()
+			rewritten := p.rewrittenFiles()
+			rewritten[0].Provides = []string{"backend.internal", "managed"}
+			addAdoptedValues(p, rewritten)
+			if got := rewritten[0].Obstacle != nil; got != stays {
+				t.Errorf("expected the file to stay: %t, got %t", stays, got)
+			}
+		})
+	}
+}
+
+func TestPortStaysIfANewerScriptUsesIt(t *testing.T) {
+	for client, stays := range map[string]bool{"dump.sh": true, "other.conf": false} {
+		t.Run(client, func(t *testing.T) {
+			h := newHost(t)
+			h.store.searched[h.root] = 1
+			h.write("motd", "the ports are noted at the first change")
+			listener := must(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))
+			t.Cleanup(func() { _ = listener.Close() })
+			_, port, _ := net.SplitHostPort(listener.Addr().String())
+			h.write("db.conf", "port "+port)
+			h.putLater(client, "redis-cli -p "+port)
+
+			p := h.plan()
+			db := &usage.Service{Service: decide.Service{Name: "db", Paths: map[string]bool{h.path("db.conf"): true}}}
+			p.services = func() []*usage.Service { return []*usage.Service{db} }
+			addAdoptedValues(p, p.rewrittenFiles())
+			if got := p.host.Items[p.index[subject{wire.ChangeFile, h.path("db.conf")}]].Obstacle != nil; got != stays {
+				t.Errorf("expected the setting to stay: %t, got %t", stays, got)
+			}
+		})
 	}
 }
 

@@ -39,7 +39,6 @@ func (p *plan) addChangedValues(ctx context.Context) {
 	}
 
 	addAdoptedValues(p, rewritten)
-	addUsedEndpoints(p, rewritten)
 
 	// A client may have the password under any name, or in a URL.
 	for _, password := range gained[:min(len(gained), maxPasswords)] {
