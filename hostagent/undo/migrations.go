@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,19 +24,22 @@ func namesRemovedByMigrations(ctx context.Context, p *plan) map[string]string {
 
 	removedBy := map[string]string{}
 	budget := maxMentionBytes
-	for _, file := range newMigrations(ctx, p) {
+	for _, code := range changedCode(ctx, p) {
 		if budget <= 0 {
 			break
 		}
+		file := filepath.Join(code.dir, code.name)
 		content := readStart(file)
 		budget -= max(len(content), minMentionCost)
-		for _, name := range migration.RemovedNames(string(content), wire.MaxRemoved-len(removedBy)) {
+		statements := migration.Statements(code.name, string(content))
+		for _, name := range migration.RemovedNames(statements, wire.MaxRemoved-len(removedBy)) {
 			removedBy[name] = file
 		}
 	}
 
-	if len(removedBy) == 0 || isEvidentlyUnmigrated(p) {
-		return nil
+	// An application that migrates by itself may do so in a SQLite file.
+	if len(removedBy) > 0 && isEvidentlyUnmigrated(p) {
+		maps.DeleteFunc(removedBy, func(_, file string) bool { return migration.IsFile(file) })
 	}
 	return removedBy
 }
@@ -46,44 +50,63 @@ func isEvidentlyUnmigrated(p *plan) bool {
 	return !p.sim.req.UnknownEffects && len(mysqlDirs(p)) > 0 && len(migratedDatabases(p)) == 0
 }
 
-// newMigrations returns the migrations that a run added or changed.
-func newMigrations(ctx context.Context, p *plan) (list []string) {
+// changedCode returns the migrations and scripts that a run added or changed. The migrations come
+// first.
+func changedCode(ctx context.Context, p *plan) []codeFile {
+	var migrations, scripts []codeFile
+	add := func(dir, name string) {
+		if migration.IsFile(name) {
+			migrations = append(migrations, codeFile{dir, name})
+		} else if mayAlterTables(name) {
+			scripts = append(scripts, codeFile{dir, name})
+		}
+	}
+
 	var releases []string
 	for _, chain := range p.undecided(wire.ChangeFile) {
 		if old, next, ok := switchedRelease(chain); ok {
 			releases = append(releases, next)
-			list = append(list, migrationsOfRelease(ctx, old, next)...)
+			for _, name := range changedInRelease(ctx, old, next) {
+				add(next, name)
+			}
 		}
 	}
 	for it, chain := range p.undecided(wire.ChangeCheckout) {
-		for _, file := range system.CheckoutChangedFiles(ctx, it.Name, chain[0].Before) {
-			if migration.IsFile(file) {
-				list = append(list, filepath.Join(it.Name, file))
-			}
+		for _, name := range system.CheckoutChangedFiles(ctx, it.Name, chain[0].Before) {
+			add(it.Name, name)
 		}
 	}
 	for it := range p.undecided(wire.ChangeFile) {
 		inRelease := slices.ContainsFunc(releases, func(dir string) bool { return within(it.Name, dir) })
-		if !inRelease && !it.Packaged && migration.IsFile(it.Name) {
-			list = append(list, it.Name)
+		if !inRelease && !it.Packaged {
+			add("/", it.Name)
 		}
 	}
-	return list
+	return append(migrations, scripts...)
 }
 
-// migrationsOfRelease returns the migrations in which a release differs from its predecessor.
-func migrationsOfRelease(ctx context.Context, old, next string) (list []string) {
-	budget := maxMentionBytes
+// codeFile is a file with its name in a release or working copy.
+type codeFile struct{ dir, name string }
+
+func mayAlterTables(name string) bool {
+	return migration.IsFile(name) || slices.Contains(scriptSuffixes, filepath.Ext(name))
+}
+
+// changedInRelease returns the relative names of the migrations and scripts in which a release
+// differs from its predecessor.
+func changedInRelease(ctx context.Context, old, next string) (names []string) {
+	budgets := map[bool]int{true: maxMentionBytes, false: maxMentionBytes} // of migrations and of scripts
 	usage.Walk(ctx, next, maxDataDepth, maxDataEntries, func(path string, e fs.DirEntry) bool {
-		relative := strings.TrimPrefix(path, next)
-		if budget > 0 && e.Type().IsRegular() && migration.IsFile(relative) {
+		name := strings.TrimPrefix(path, next)
+		isMigration := migration.IsFile(name)
+		if budgets[isMigration] > 0 && e.Type().IsRegular() && mayAlterTables(name) {
 			content := readStart(path)
-			budget -= len(content)
-			if !bytes.Equal(content, readStart(old+relative)) {
-				list = append(list, path)
+			budgets[isMigration] -= max(len(content), minMentionCost)
+			if !bytes.Equal(content, readStart(old+name)) {
+				names = append(names, name)
 			}
 		}
-		return budget > 0 && isOwnCode(path)
+		return isOwnCode(path)
 	})
-	return list
+	return names
 }

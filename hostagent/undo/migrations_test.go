@@ -35,6 +35,20 @@ func TestReleaseStaysIfItsMigrationRemovesAUsedName(t *testing.T) {
 	}
 }
 
+func TestReleaseStaysIfItsOwnCodeRenamesAUsedColumn(t *testing.T) {
+	for statement, want := range map[string]string{
+		"alter table c rename name to fullname": "current conflict",
+		"drop table name":                       "current restored",
+	} {
+		h := newHost(t)
+		h.put("v1/app.py", "select name, name")
+		h.put("v2/app.py", statement+"\nselect fullname")
+		h.check(os.Symlink("v1", h.path("current")))
+		h.link("current", "v2")
+		h.wantItems(h.serve(h.request("run"), Options{Check: true}), want)
+	}
+}
+
 func TestFileStaysIfAnUploadedMigrationRemovesAUsedName(t *testing.T) {
 	h := newHost(t)
 	h.put("query.conf", "select item")

@@ -22,7 +22,7 @@ func (p *plan) addRemovedNames(ctx context.Context, rewritten []rewrittenFile) {
 		if at := slices.IndexFunc(names, usedBefore); at >= 0 {
 			reason := fmt.Sprintf("its old content names %q, which a task removed or renamed and the undo does not bring back", names[at])
 			if file := migrations[names[at]]; file != "" {
-				reason = fmt.Sprintf("its old content names %q, which the migration %s removes or renames", names[at], file)
+				reason = fmt.Sprintf("its old content names %q, which a migration in %s removes or renames", names[at], file)
 			}
 			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: reason}
 			it.Binds = true

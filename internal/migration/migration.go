@@ -46,6 +46,24 @@ func IsFile(name string) bool {
 	return migrationPath.MatchString(name) && !reverseFile.MatchString(path.Base(name))
 }
 
+// AltersTable reports whether a line has an ALTER TABLE statement.
+func AltersTable(line string) bool { return strings.Contains(strings.ToLower(line), "alter table") }
+
+// Statements returns the part of a file that may migrate a database: all of a migration, and of
+// other code the lines that alter a table, as in an application that does so when it starts.
+func Statements(name, content string) string {
+	if IsFile(name) {
+		return content
+	}
+	var lines strings.Builder
+	for line := range strings.Lines(content) {
+		if AltersTable(line) {
+			lines.WriteString(line)
+		}
+	}
+	return lines.String()
+}
+
 // RemovedNames returns up to limit names that a command or a migration removes or renames. A
 // framework's call also yields its other names, such as that of the table.
 func RemovedNames(text string, limit int) (names []string) {

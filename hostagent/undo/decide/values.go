@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"volant/internal/lazyregexp"
+	"volant/internal/migration"
 )
 
 // NewWords returns the words of a file that its old content lacks.
@@ -68,11 +69,13 @@ func IsDistinctive(word string) bool {
 	return mixed || (len(word) >= minToken && !isWords)
 }
 
-// CountName returns how often a name is in a file outside comments, other than in a longer name.
+// CountName returns how often a name is in a file outside comments and ALTER TABLE statements, other
+// than in a longer name.
 func CountName(content []byte, name string) (count int) {
 	inName := func(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 	for line := range strings.Lines(string(content)) {
-		if name == "" || isComment(strings.TrimSpace(line)) {
+		isAbsent := name == "" || !strings.Contains(line, name)
+		if isAbsent || isComment(strings.TrimSpace(line)) || migration.AltersTable(line) {
 			continue
 		}
 		for before, after, found := strings.Cut(line, name); found; before, after, found = strings.Cut(after, name) {

@@ -46,10 +46,12 @@ func CheckoutLostName(ctx context.Context, dir string, old resource.State, name 
 	return false
 }
 
-// countLines returns the number of lines with a word in each file of a commit.
+// countLines returns the number of lines with a word in each file of a commit, except those that
+// alter a table.
 func (w *workingCopy) countLines(ctx context.Context, commit, word string) map[string]int {
 	// git fails if it finds nothing.
-	out, _ := w.git(ctx, "grep", "--count", "--null", "--no-color", "-I", "--word-regexp", "--fixed-strings", "-e", word, commit, "--")
+	out, _ := w.git(ctx, "grep", "--count", "--null", "--no-color", "-I", "--word-regexp", "--fixed-strings", "-e", word,
+		"--and", "--not", "-e", "ALTER TABLE", "--and", "--not", "-e", "alter table", commit, "--")
 	counts := map[string]int{}
 	for line := range strings.Lines(out) {
 		file, count, _ := strings.Cut(strings.TrimPrefix(line, commit+":"), "\x00")
