@@ -45,6 +45,18 @@ func TestReplacedPasswordNeedsEvidence(t *testing.T) {
 	}
 }
 
+func TestRotatedKeyStays(t *testing.T) {
+	for option, want := range map[string]string{
+		"APP_KEY=base64:": "env conflict", "secret_key = ": "env conflict", "API_TOKEN=": "env conflict",
+		"SORT_KEY=": "env restored", "signing_key = /etc/": "env restored",
+	} {
+		h := newHost(t)
+		h.put("env", option+"b2xk")
+		h.write("env", option+"bmV3")
+		h.undo("run", want)
+	}
+}
+
 func TestPasswordKeepsItsHashAndIsReportedToOtherStores(t *testing.T) {
 	h := newHost(t)
 	h.put("users", "app:$6$aaaaaaaaaaaaaaaaaaaa")

@@ -36,8 +36,11 @@ func IsPluginOption(name string) bool {
 // RemovesLine reports whether the old content of a file has a line that the present one lacks.
 func RemovesLine(old, now []byte) bool { return len(ChangedOptions(now, old)) > 0 }
 
-// passwordSetting matches an option that has a password, or a URL that has one.
-var passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret)|_PASS)["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
+// KeyOption matches the name of an option that has the key of an application, or a token.
+const KeyOption = `(?i:(?:api|app|encryption|master|secret|signing)[_-]?key(?:_base)?)|_TOKEN`
+
+// passwordSetting matches an option that has a password or key, or a URL that has a password.
+var passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret)|_PASS|` + KeyOption + `)["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
 
 // switches are the values of options that only allow or require a password.
 var switches = []string{"false", "no", "off", "on", "true", "yes"}
