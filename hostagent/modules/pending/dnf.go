@@ -93,43 +93,49 @@ func (h *Host) askDnf(ctx context.Context, dir, cache string, failures map[strin
 	if err != nil {
 		return found, err
 	}
+	installed := parseInstalled(string(database.Stdout))
 	var advisories []advisory
 	if len(lists.advisories) > 0 {
-		advisories, err = h.securityAdvisories(ctx, slices.Concat(dnf, dialect.unlocked), all)
+		advisories, err = h.securityAdvisories(ctx, slices.Concat(dnf, dialect.unlocked), all, installed)
 		if err != nil {
 			return found, err
 		}
 	}
-	installed := parseInstalled(string(database.Stdout))
 	found.Updates = mergeUpdates(allowed, all, installed, advisories)
 	found.Security = securityStatus(all, installed, lists.advisories)
 	return found, nil
 }
 
 // securityAdvisories returns the advisories for installed packages and for their replacements.
-func (h *Host) securityAdvisories(ctx context.Context, dnf []string, offers []rpmPackage) ([]advisory, error) {
+func (h *Host) securityAdvisories(ctx context.Context, dnf []string, offers []rpmPackage, installed map[string][]rpmPackage) ([]advisory, error) {
 	ran, err := h.run(ctx, slices.Concat(dnf, dnfDialects[h.manager].advisories))
 	if err != nil {
 		return nil, err
 	}
 	advisories := parseAdvisories(string(ran.Stdout))
-	if !slices.ContainsFunc(offers, func(p rpmPackage) bool { return p.replaces != "" }) {
+	if !slices.ContainsFunc(offers, func(p rpmPackage) bool { return isReplacement(p, installed) }) {
 		return advisories, nil
 	}
 
-	// dnf lists advisories only for the names of installed packages.
+	// dnf lists advisories only for the names and architectures of installed packages.
 	fixes, err := h.checkUpdate(ctx, dnf, "--security")
 	if err != nil {
 		return nil, err
 	}
-	return append(advisories, replacementAdvisories(fixes)...), nil
+	return append(advisories, replacementAdvisories(fixes, installed)...), nil
+}
+
+// isReplacement reports whether an update has another name or architecture than what it replaces.
+func isReplacement(offer rpmPackage, installed map[string][]rpmPackage) bool {
+	hasSameArch := slices.ContainsFunc(installed[offer.name], func(p rpmPackage) bool { return p.arch == offer.arch })
+	return offer.replaces != "" || !hasSameArch
 }
 
 // replacementAdvisories returns an undated advisory for each fix that replaces another package.
-func replacementAdvisories(fixes []rpmPackage) []advisory {
+func replacementAdvisories(fixes []rpmPackage, installed map[string][]rpmPackage) []advisory {
 	var advisories []advisory
 	for _, fix := range fixes {
-		if fix.replaces != "" {
+		if isReplacement(fix, installed) {
 			advisories = append(advisories, advisory{name: fix.name, arch: fix.arch, version: fix.version})
 		}
 	}

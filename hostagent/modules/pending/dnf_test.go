@@ -69,9 +69,17 @@ func TestReplacementCanBeASecurityUpdate(t *testing.T) {
 	const fix = "Obsoleting Packages\nnew.noarch 3-1 baseos\n    old.noarch 1-1 @System\n"
 	fixes, _ := parseCheckUpdate(fix)
 	all, _ := parseCheckUpdate(fix + "tool2.noarch 2-1 baseos\n    tool.noarch 1-1 @System\n")
-	got := mergeUpdates(all, all, nil, replacementAdvisories(fixes))
+	got := mergeUpdates(all, all, nil, replacementAdvisories(fixes, nil))
 	if len(got) != 2 || !got[0].Security || got[1].Security {
 		t.Errorf("got %+v, want two updates, and only the first for security", got)
+	}
+}
+
+func TestUpdateToAnotherArchitectureCanBeASecurityUpdate(t *testing.T) {
+	installed := parseInstalled("tool\tx86_64\t1-1\tVendor\n")
+	fixes, _ := parseCheckUpdate("tool.noarch 2-1 baseos\n")
+	if got := mergeUpdates(fixes, fixes, installed, replacementAdvisories(fixes, installed)); len(got) != 1 || !got[0].Security {
+		t.Errorf("got %+v, want one security update", got)
 	}
 }
 
