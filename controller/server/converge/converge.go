@@ -85,6 +85,9 @@ type Facts struct {
 	// if State.AwaitsFirstRun.
 	Failed map[string]bool
 
+	// Unreleased has the hosts that keep a newer revision which differs from the released one.
+	Unreleased map[string]bool
+
 	Doubts map[string]Doubt
 	// Follow has the inputs that both the job and its release follow.
 	Follow []string
@@ -289,6 +292,9 @@ func (d *decider) markConverged(c *model.Convergence, applied revision.Applied) 
 	}
 
 	c.Why = ""
+	if d.Unreleased[c.Host] { // users see it as pending
+		c.Why = whyOtherRevision
+	}
 	c.Since = time.Time{}
 	c.RetryAt = time.Time{}
 	c.Failures = 0
@@ -358,6 +364,7 @@ func (d *decider) lacks(c model.Convergence) bool {
 const (
 	whyOffline        = "The host is offline."
 	whyOutsideWindows = "The job is outside its maintenance windows."
+	whyOtherRevision  = "The host has another revision than the released one. Run the job to release one for all hosts."
 )
 
 // obstacle says what a host waits for that lacks the released revision, or returns "".

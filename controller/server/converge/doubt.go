@@ -79,7 +79,7 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 	case d.Rollout != 0: // a host that changes after the plan would leave its wave
 		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
 	case hasOtherRevision: // without a usable release, obstacle has the reason
-		return "The host has another revision than the released one. Run the job to release one for all hosts."
+		return whyOtherRevision
 	}
 	return ""
 }

@@ -67,8 +67,10 @@ type Convergence struct {
 	Cause    string `json:"cause,omitempty" doc:"Set if the host has had the released revision, and says why it may differ from it now"`
 	Doubtful bool   `json:"doubtful,omitempty" doc:"No run has looked at the host since that cause"`
 
-	// Differs says that a converged host is shown as pending for a finding. It is never stored.
-	Differs bool `json:"-"`
+	// Differs says that a converged host is shown as pending, and WithoutFinding that only Why
+	// explains that. They are never stored.
+	Differs        bool `json:"-"`
+	WithoutFinding bool `json:"-"`
 
 	// Version counts the changes of the stored row. It is 0 if there is none.
 	Version int64 `json:"-"`

@@ -24,6 +24,8 @@ const (
 	causeIncomplete = "The host may have a part of another revision, whose run or undo is incomplete"
 	causeTagged     = "A run with tags has applied only a part of another revision"
 	causeUnreleased = "The host has another revision than the released one"
+	causeWithdrawn  = "The host has an unreleased change that the project no longer has. Run the job"
+	causeOutdated   = "The host has an unreleased revision, and the job has changed since. Check or run the job"
 
 	causeUndoneToBackup   = "An undo has returned the host to its state at the restore, which may be newer than the backup"
 	causeUncheckedChange  = "A watched resource has changed, but the check has not evaluated its task. Run the job"
@@ -37,7 +39,7 @@ var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing, runindex.CauseConfigured, runindex.CauseUnselected,
-	causeUndoneToBackup, causeUnwatched,
+	causeUndoneToBackup, causeUnwatched, causeWithdrawn, causeOutdated,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -160,6 +162,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		a.cause = cmp.Or(a.cause, e.leftovers[host])
 	}
 	if r.Found() == model.HostInSync {
+		a.cause = cmp.Or(a.cause, e.candidates[host].outdated)
 		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host], e.undoing[host], e.configuredOf(host))
 		a.cause = cmp.Or(a.cause, e.unwatched[host])
 	}
@@ -191,8 +194,7 @@ func (e *evidence) isUndoneToBackup(host string) bool {
 // isUnknownOnOtherRevision reports whether a host has a newer revision than the released one from a
 // run that does not represent the job, such as one of another ref.
 func (e *evidence) isUnknownOnOtherRevision(host string) bool {
-	released := e.history.Released
-	hasNewer := released != nil && !e.history.Hosts[host].Of(released.ID) && !e.history.Lacks(host)
+	hasNewer := e.history.Released != nil && e.history.IsAhead(host)
 	return hasNewer && e.results[host].Found() == model.HostUnknown
 }
 

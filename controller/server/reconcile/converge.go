@@ -211,6 +211,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 
 	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
 	f.Removed = e.removedHosts()
+	f.Unreleased = e.unreleasedHosts()
 	if f.Doubts, _, err = rc.actOn(ctx, e, *f); err != nil {
 		return s, err
 	}

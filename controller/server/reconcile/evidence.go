@@ -37,6 +37,8 @@ type evidence struct {
 	leftovers map[string]runindex.Cause    // of the latest rollback that has left any, by host
 	undoing   map[string]runindex.Cause    // by host; see readUndoing
 
+	candidates map[string]candidateState // by host; see readCandidates
+
 	recorded recordedSecrets // see recordSecrets
 
 	// These are set by setPresent.
@@ -57,6 +59,7 @@ type jobMemory struct {
 	comparisons map[comparisonKey]*inputs.Comparison
 	checks      map[string]*hostChecks
 	rewrites    map[string]requests.Rewrites // by run
+	candidates  map[candidateKey]candidateState
 
 	// Of a job that converges: what was decided and stored last.
 	decided   *converge.Other
@@ -111,6 +114,9 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 		return nil, err
 	}
 	if err := e.readUndoing(ctx, rc.DB.Reader); err != nil {
+		return nil, err
+	}
+	if err := e.readCandidates(ctx, rc.Requests.Rollbacks()); err != nil {
 		return nil, err
 	}
 

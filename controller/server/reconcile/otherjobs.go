@@ -26,6 +26,7 @@ const reassessAfter = 10 * time.Minute
 // assessedState is what the assessment of a job depends on.
 type assessedState struct {
 	lastRun        string
+	commit         string // of the project
 	open           string // its open requests
 	restored       time.Time
 	agentsLost     int
@@ -116,6 +117,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		return err
 	}
 
+	state.commit = rc.Projects.Commit(project)
 	state.agentsLost = len(watched.agentLost)
 	state.uncheckedHosts = len(watched.unchecked)
 	state.unwatchedHosts = len(watched.unwatched)

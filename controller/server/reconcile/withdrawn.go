@@ -23,7 +23,8 @@ type examined struct {
 type outdatedChecks struct{ *Service }
 
 // dropWithdrawn ends the pending changes that a check has found for a commit, once the project is
-// back at the commit that the hosts have, as after a force push, or the change was rejected.
+// back at the commit that the hosts have, as after a force push, or the change was reverted or
+// rejected.
 func (rc *Service) dropWithdrawn(ctx context.Context) error {
 	checks, failures := rc.DB.DifferingChecks(ctx)
 	if len(checks) == 0 {
@@ -59,12 +60,16 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 				return err
 			}
 			result := examined{project: check.Project, commit: commit}
+			var reverted []string
 			if open[check.Options.PlanFor] {
 				result.planFor = check.Options.PlanFor
-			} else if err := outdated.revertIfRejected(ctx, check); err != nil {
+			} else if reverted, err = outdated.revertEnded(ctx, check, commit); err != nil {
 				return err
 			}
 			if err := outdated.dropIfWithdrawn(ctx, check, commit); err != nil {
+				return err
+			}
+			if err := outdated.drop(ctx, check, reverted); err != nil {
 				return err
 			}
 			done[id] = result
@@ -73,6 +78,82 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 	}
 	rc.examined = done
 	return failures
+}
+
+// revertEnded ends the pending changes from the plan of a request that has ended, if they were
+// rejected or reverted. It returns the revertedHosts, also for a check that is no plan.
+func (rc outdatedChecks) revertEnded(ctx context.Context, check *model.Request, commit string) ([]string, error) {
+	if err := rc.revertIfRejected(ctx, check); err != nil {
+		return nil, err
+	}
+	hosts, err := rc.revertedHosts(ctx, check, commit)
+	if len(hosts) == 0 || check.Options.PlanFor == 0 || err != nil {
+		return hosts, err
+	}
+
+	defer rc.Changed()
+	return hosts, rc.DB.Update(ctx, func(tx *store.Tx) error { return runindex.RevertPlan(ctx, tx, check.Run, hosts, rc.Now()) })
+}
+
+// revertedHosts returns the hosts with pending changes from a check that the project no longer
+// has, because the job is again as in their revision.
+func (rc outdatedChecks) revertedHosts(ctx context.Context, check *model.Request, commit string) (reverted []string, _ error) {
+	if !hadEarlierCommit(check, commit) {
+		return nil, nil
+	}
+	hosts, hostsErr := rc.History.PendingHosts(ctx, check.Run)
+	history, historyErr := rc.History.Revisions(ctx, check.Project, check.Job)
+	present, _, err := rc.Projects.Content(rc.Projects.Get(check.Project))
+	if err := errors.Join(hostsErr, historyErr, err); err != nil || len(hosts) == 0 {
+		return nil, err
+	}
+	isPresent := func(content model.Content) (bool, error) {
+		return rc.Requests.Rollbacks().Equivalent(ctx, check.Project, check.Job, check.Run, content, present)
+	}
+	if stillApplies, err := isPresent(check.Content); stillApplies || err != nil {
+		return nil, err
+	}
+
+	pending := map[string]bool{}
+	for _, host := range hosts {
+		applied := history.Hosts[host]
+		pending[host] = !applied.Incomplete && applied.PartOf == ""
+	}
+	for _, r := range history.Revisions {
+		hosts := slices.DeleteFunc(slices.Clone(r.Hosts), func(host string) bool { return !pending[host] })
+		if len(hosts) == 0 || r.Status == revision.Rejected {
+			continue
+		}
+		same, err := isPresent(r.Content)
+		if err != nil {
+			return nil, err
+		}
+		if same {
+			reverted = append(reverted, hosts...)
+		}
+	}
+	return reverted, nil
+}
+
+// drop makes the status Unknown on those of some hosts that a check has left pending.
+func (rc outdatedChecks) drop(ctx context.Context, check *model.Request, hosts []string) error {
+	if len(hosts) == 0 {
+		return nil
+	}
+
+	defer rc.Changed()
+	return rc.DB.Update(ctx, func(tx *store.Tx) error {
+		_, err := runindex.DropPending(ctx, tx, check.Run, hosts, rc.Now())
+		return err
+	})
+}
+
+// hadEarlierCommit reports whether a check had the latest commit, and that is another now.
+func hadEarlierCommit(check *model.Request, commit string) bool {
+	ofOtherCommit := commit != "" && check.Content.Commit != "" && check.Content.Commit != commit
+	o := check.Options
+	choseCommit := o.Ref != "" || o.Repeats() || o.Rollback != nil
+	return ofOtherCommit && !choseCommit
 }
 
 // revertIfRejected ends the pending changes from the plan of a rollout that was rejected, on the
@@ -152,10 +233,7 @@ func mayShowRejected(history revision.History, check *model.Request, rechecks bo
 // commit than the project's present one. They must have the present commit, or the release if the
 // check may show a rejected change. If the server checks the job by itself, it checks them again.
 func (rc outdatedChecks) dropIfWithdrawn(ctx context.Context, check *model.Request, commit string) error {
-	ofOtherCommit := commit != "" && check.Content.Commit != "" && check.Content.Commit != commit
-	o := check.Options
-	choseCommit := o.Ref != "" || o.Repeats() || o.Rollback != nil
-	if !ofOtherCommit || choseCommit {
+	if !hadEarlierCommit(check, commit) {
 		return nil
 	}
 

@@ -169,6 +169,13 @@ func (h History) Lacks(host string) bool {
 	return a.Request < h.Released.Request
 }
 
+// IsAhead reports whether a host has a newer revision than the released one, or any while none is
+// released.
+func (h History) IsAhead(host string) bool {
+	hasRelease := h.Released != nil && h.Hosts[host].Of(h.Released.ID)
+	return !hasRelease && !h.Lacks(host)
+}
+
 // MissedRelease reports whether the last run on a host started before the latest release, which
 // did not reach it. That release may have had other secrets or inventory variables.
 func (h History) MissedRelease(host string) bool {

@@ -1,6 +1,7 @@
 package runindex
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -73,11 +74,13 @@ func (h *History) contradictedConvergences(ctx context.Context, project, job, ho
 		if why == "" && causes[key] != "" {
 			why = causes[key] + "."
 		}
-		if why == "" || !isConverged(*c) {
+		isAhead := c.Why != "" // nothing else gives a converged host a reason
+		if !isConverged(*c) || (why == "" && !isAhead) {
 			continue
 		}
 		c.State = model.ConvergencePending
-		c.Why = why
+		c.Why = cmp.Or(why, c.Why)
+		c.WithoutFinding = why == ""
 		c.Differs = true
 		c.New = false
 		c.Finished = time.Time{}

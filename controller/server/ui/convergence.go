@@ -139,7 +139,7 @@ func (p *views) convergence(ctx context.Context, rows []model.Convergence, back 
 			key.Request, key.Run = c.Request, c.Run
 			lacking.add(key, c.Host, time.Time{})
 		case model.ConvergencePending:
-			if c.Differs { // its finding is listed, unless that is silenced
+			if c.Differs && !c.WithoutFinding { // its finding is listed, unless that is silenced
 				continue
 			}
 			key := line("waits", "Pending")

@@ -29,6 +29,15 @@ func (w *world) commit(quality string, jobs ...string) {
 	w.git.Git("commit", "--quiet", "--message", string(v))
 }
 
+// revert reverts the last commit, which has changed a released job.
+func (w *world) revert(job string) {
+	w.note("the last commit is reverted")
+	w.git.Git("revert", "--no-edit", "HEAD")
+	w.head[job], _ = w.released(job)
+	w.must(w.server.Projects.Sync(w.t.Context(), project))
+	w.index.Changes.Add()
+}
+
 // releaseAll releases the first version of each job.
 func (w *world) releaseAll() {
 	for _, job := range jobs {

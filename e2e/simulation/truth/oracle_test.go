@@ -220,8 +220,28 @@ func (w *world) requireTruth(jobs ...string) {
 			w.t.Errorf("expected %s not to be %q in the job %s, since %s%s", host, claims, job, mismatch, w.context(job, host))
 		}
 		w.saw("outdated host", mismatch != "")
+		w.checkCandidate(job, host, claims)
 	})
 	w.stopIfFailed()
+}
+
+// checkCandidate checks the good statuses of a host that keeps an unreleased version after its
+// attempt has ended. It is not converged, and in sync only while the project has that version.
+func (w *world) checkCandidate(job, host string, claims []string) {
+	w.t.Helper()
+	held := w.machines[host].files[job].version()
+	released, candidates := w.released(job)
+	inProgress := w.last(job).open && w.last(job).version == held
+	if released == "" || held == released || inProgress || !slices.Contains(candidates, held) {
+		return
+	}
+
+	if slices.Contains(claims, "converged") {
+		w.t.Errorf("expected %s not to be converged in the job %s, since it has %s and the release is %s", host, job, held, released)
+	}
+	if len(claims) > 0 && held != w.head[job] {
+		w.t.Errorf("expected %s not to be %q in the job %s, since it has %s and the project has %s", host, claims, job, held, w.head[job])
+	}
 }
 
 // context adds to a mismatch what else is known.

@@ -63,6 +63,37 @@ var scripts = []struct {
 		w.settle()
 		w.expectHeld(web, "web1", "web2")
 	}},
+	{"revert after a canceled rollout", rules{dynamic: true, follow: followAll, onFailure: "halt"}, func(w *world) {
+		w.push(web, good)
+		w.await("the canary to get the version", func() bool { return w.machines["web1"].files[web].version() == w.head[web] })
+		w.wait(bake / 2)
+		w.act(w.last(web), model.PipelineCancel)
+		w.settle()
+		w.requireTruth(web)
+		w.expect(w.status(web, "web1") == model.HostInSync, "the canary to be In sync while the project has its version")
+		w.expect(w.status(web, "web2") == model.HostPending, "the other host to have pending changes")
+
+		processes := len(w.processes)
+		w.revert(web)
+		w.settle()
+		w.requireTruth(web)
+		w.expect(w.status(web, "web1") == model.HostPending, "the canary to have pending changes after the revert")
+		w.expect(len(w.claims("web2", nil)[web]) == 2, "the other host to be In sync and converged")
+		w.expect(len(w.processes) == processes, "the revert to start no run")
+		w.run(web)
+		w.finishRequests()
+	}},
+	{"check of a commit that is reverted", rules{dynamic: true, follow: followAll}, func(w *world) {
+		w.commit(good, web)
+		w.must(w.server.Projects.Sync(w.t.Context(), project))
+		w.check(web)
+		w.settle()
+		w.expect(w.status(web, "web1") == model.HostPending, "the check to find pending changes")
+		w.revert(web)
+		w.settle()
+		w.expect(w.status(web, "web1") == model.HostUnknown, "the revert to end the pending changes")
+		w.check(web)
+	}},
 	{"departure during the plan", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
 		w.push(web, good)
 		w.awaitPlan()

@@ -1,0 +1,142 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+
+	"volant/controller/server/model"
+	"volant/controller/server/requests"
+	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
+)
+
+// A canceled rollout or a limited run leaves hosts ahead of the release, and no run takes them
+// back. Such a host is converged only if its revision is equivalent to the release, and in sync
+// only while the project still has what its last run or check had.
+
+// candidateKey has all that a candidateState depends on.
+type candidateKey struct {
+	applied          revision.Applied
+	lastRun          string
+	release, present string // a revision and a commit
+}
+
+// candidateState is how a host that is ahead of the release compares with that and the project.
+type candidateState struct {
+	unreleased bool           // it differs from the release
+	outdated   runindex.Cause // zero unless the project has changed since its last run
+}
+
+// readCandidates sets evidence.candidates. It leaves out the hosts of open requests, which may yet
+// release their revision.
+func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) error {
+	var ahead []string
+	for host := range e.results {
+		if e.history.IsAhead(host) && !e.history.Hosts[host].Open {
+			ahead = append(ahead, host)
+		}
+	}
+	if len(ahead) == 0 {
+		e.memory.candidates = nil
+		return nil
+	}
+
+	open, err := rb.DB.OpenRequestsOfJob(ctx, e.project, e.job.Name)
+	if err != nil {
+		return err
+	}
+	key := candidateKey{present: rb.Projects.Commit(e.project)}
+	if e.history.Released != nil {
+		key.release = e.history.Released.ID
+	}
+
+	states := map[candidateKey]candidateState{}
+	e.candidates = map[string]candidateState{}
+	for _, host := range ahead {
+		key.applied = e.history.Hosts[host]
+		key.lastRun = e.results[host].Run
+		if slices.ContainsFunc(open, func(q *model.Request) bool { return q.ID == key.applied.Request }) {
+			continue
+		}
+
+		state, known := states[key]
+		if !known {
+			state, known = e.memory.candidates[key]
+		}
+		if !known {
+			if state.unreleased, err = e.differsFromRelease(ctx, rb, key.applied); err != nil {
+				return err
+			}
+			if state.outdated, err = e.outdatedCause(ctx, rb, key); err != nil {
+				return err
+			}
+		}
+		states[key] = state
+		e.candidates[host] = state
+	}
+	e.memory.candidates = states
+	return nil
+}
+
+// differsFromRelease reports whether the release of a converging job has other variables or files
+// than a run had.
+func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks, applied revision.Applied) (bool, error) {
+	released := e.history.Released
+	if released == nil || !e.job.Converge.On {
+		return false, nil
+	}
+	release, err := rb.DB.Request(ctx, released.Request)
+	if release == nil {
+		return true, err
+	}
+
+	spec := release.RunSpec
+	spec.Content = e.history.ByID(applied.Revision).Content
+	if hasSameVariables := applied.Of(revision.ID(spec)); !hasSameVariables {
+		return true, nil
+	}
+	same, err := rb.Equivalent(ctx, e.project, e.job.Name, applied.Run, spec.Content, released.Content)
+	return !same, err
+}
+
+// outdatedCause returns the cause of a host if the job has changed in git since its last run or
+// check, or zero.
+func (e *evidence) outdatedCause(ctx context.Context, rb requests.Rollbacks, key candidateKey) (none runindex.Cause, _ error) {
+	if key.present == "" {
+		return none, nil
+	}
+	present, _, err := rb.Projects.Content(rb.Projects.Get(e.project))
+	if err != nil {
+		return none, err
+	}
+	last, err := rb.DB.RequestOfRun(ctx, key.lastRun)
+	if err != nil {
+		return none, err
+	}
+
+	verified := e.history.ByID(key.applied.Revision).Content
+	if last != nil && last.Options.Check {
+		verified = last.Content
+	}
+	isCurrent, err := rb.Equivalent(ctx, e.project, e.job.Name, key.lastRun, verified, present)
+	if isCurrent || err != nil {
+		return none, err
+	}
+
+	if released := e.history.Released; released != nil {
+		isReverted, err := rb.Equivalent(ctx, e.project, e.job.Name, key.lastRun, released.Content, present)
+		if isReverted || err != nil {
+			return runindex.Cause{Text: causeWithdrawn, Status: model.HostPending}, err
+		}
+	}
+	return runindex.Cause{Text: causeOutdated, Status: model.HostUnknown}, nil
+}
+
+// unreleasedHosts returns converge.Facts.Unreleased.
+func (e *evidence) unreleasedHosts() map[string]bool {
+	hosts := map[string]bool{}
+	for host, state := range e.candidates {
+		hosts[host] = state.unreleased
+	}
+	return hosts
+}

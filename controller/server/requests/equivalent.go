@@ -1,0 +1,82 @@
+package requests
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/runspec"
+)
+
+// Equivalent reports whether a job has the same definition and files in two contents of its
+// project, as before a commit and after its revert. The files are those that run and the job's last
+// run have read. It is false if either content is gone.
+func (rb Rollbacks) Equivalent(ctx context.Context, project, job, run string, a, b model.Content) (bool, error) {
+	if a == b {
+		return true, nil
+	}
+	if a.Commit == "" || b.Commit == "" { // a directory keeps no earlier content
+		return false, nil
+	}
+	if isOfOtherRef(a) || isOfOtherRef(b) { // projectWith would return its base
+		return false, nil
+	}
+
+	s := model.RunSpec{Project: project, Job: job}
+	first, second := rb.projectWith(ctx, s, a), rb.projectWith(ctx, s, b)
+	if first == nil || second == nil {
+		return false, nil
+	}
+	j, _ := first.Job(job) // a missing job is equivalent to nothing
+	if j == nil || definitionOf(first, job) != definitionOf(second, job) {
+		return false, nil
+	}
+
+	last, err := rb.DB.LastFiles(ctx, s.FullName())
+	if err != nil {
+		return false, err
+	}
+	files := slices.AppendSeq(namedFiles(j), maps.Keys(last))
+	if report, err := rb.History.Report(ctx, run); err == nil { // its record may have expired
+		files = slices.AppendSeq(files, maps.Keys(report.Files))
+	}
+	files = slices.Compact(slices.Sorted(slices.Values(files)))
+
+	firstDigest, firstErr := rb.Projects.FilesDigest(first, files)
+	secondDigest, secondErr := rb.Projects.FilesDigest(second, files)
+	readable := errors.Join(firstErr, secondErr) == nil
+	return readable && firstDigest == secondDigest, nil
+}
+
+func isOfOtherRef(c model.Content) bool { return c.Base != "" && c.Base != c.Commit }
+
+// namedFiles returns the files and directories that the definition of a job implies.
+func namedFiles(j *jobs.Job) []string {
+	files := []string{ansibleConfig}
+	for _, name := range slices.Concat(runspec.Values(j.Playbook), runspec.Values(j.Inventory)) {
+		dir := filepath.Dir(name)
+		files = append(files, name, filepath.Join(dir, "group_vars"), filepath.Join(dir, "host_vars"))
+	}
+	return files
+}
+
+// definitionOf describes what a job applies, apart from its files.
+func definitionOf(p *projects.Project, job string) string {
+	j, err := p.Job(job)
+	if err != nil {
+		return ""
+	}
+
+	defaults := map[string]string{}
+	for name, prompt := range j.Prompts {
+		defaults[name] = prompt.DefaultText()
+	}
+	text, _ := json.Marshal([]any{runspec.Values(j.Inventory), j.Vars, defaults}) // specs store them as JSON
+	return selectionOf(p, job) + string(text)
+}
