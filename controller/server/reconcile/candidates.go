@@ -109,15 +109,11 @@ func (e *evidence) outdatedCause(ctx context.Context, rb requests.Rollbacks, key
 	if err != nil {
 		return none, err
 	}
-	last, err := rb.DB.RequestOfRun(ctx, key.lastRun)
+	verified, err := e.verifiedContent(ctx, rb, key.applied.Revision, key.lastRun)
 	if err != nil {
 		return none, err
 	}
 
-	verified := e.history.ByID(key.applied.Revision).Content
-	if last != nil && last.Options.Check {
-		verified = last.Content
-	}
 	isCurrent, err := rb.Equivalent(ctx, e.project, e.job.Name, key.lastRun, verified, present)
 	if isCurrent || err != nil {
 		return none, err
@@ -130,6 +126,16 @@ func (e *evidence) outdatedCause(ctx context.Context, rb requests.Rollbacks, key
 		}
 	}
 	return runindex.Cause{Text: causeOutdated, Status: model.HostUnknown}, nil
+}
+
+// verifiedContent returns the content for which a host is in sync: that of its last run if that was
+// a check, and otherwise that of its revision.
+func (e *evidence) verifiedContent(ctx context.Context, rb requests.Rollbacks, applied, lastRun string) (model.Content, error) {
+	last, err := rb.DB.RequestOfRun(ctx, lastRun)
+	if last != nil && last.Options.Check {
+		return last.Content, err
+	}
+	return e.history.ByID(applied).Content, err
 }
 
 // unreleasedHosts returns converge.Facts.Unreleased.

@@ -39,6 +39,10 @@ type evidence struct {
 
 	candidates map[string]candidateState // by host; see readCandidates
 
+	// These are set by readSharedVariables.
+	sharedVariables     map[string]runindex.Cause // by host
+	hasChangedVariables bool                      // a release of another job may add such causes
+
 	recorded recordedSecrets // see recordSecrets
 
 	// These are set by setPresent.
@@ -60,6 +64,8 @@ type jobMemory struct {
 	checks      map[string]*hostChecks
 	rewrites    map[string]requests.Rewrites // by run
 	candidates  map[candidateKey]candidateState
+
+	fileVariables variableMemory
 
 	// Of a job that converges: what was decided and stored last.
 	decided   *converge.Other
@@ -134,7 +140,10 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if e.sets, err = rc.DB.RunInputSets(ctx, slices.Collect(maps.Keys(runs))); err != nil {
 		return nil, err
 	}
-	return e, rc.loadSnapshots(ctx, e)
+	if err := rc.loadSnapshots(ctx, e); err != nil {
+		return nil, err
+	}
+	return e, e.readSharedVariables(ctx, rc.Requests.Rollbacks())
 }
 
 // readFailures reads the failures of the runs that left a host of a converging job incomplete
