@@ -83,7 +83,7 @@ func (m *mirror) managerFiles() string {
 func TestPackageVersions(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	profiles, cases := "default,redhat", []func(*mirror){upgradeInstallsPlannedVersions, pinnedVersionIsStale, droppedVersionIsStale}
+	profiles, cases := "default,redhat", []func(*mirror){upgradeInstallsPlannedVersions, pinnedVersionIsStale, droppedVersionIsStale, unconfiguredPackageIsShown}
 	if *versionProfiles != "" {
 		profiles = *versionProfiles
 		cases = append(cases, heldPackageIsStale, supersededNameIsApplied, skippedRepositoryIsShown,
@@ -131,6 +131,17 @@ func pinnedVersionIsStale(m *mirror) {
 	m.volant("apply site.plan", 6, "a pin in apt's preferences blocks demo 3")
 	m.MustExec("h1", "rm /etc/apt/preferences.d/demo")
 	m.expect("demo", "2")
+}
+
+func unconfiguredPackageIsShown(m *mirror) {
+	if m.isDNF {
+		return
+	}
+	m.Publish(pkg{Name: "unpacked", Version: "1"}, pkg{Name: "small", Version: "1"})
+	m.MustExec("h1", "apt-get update && cd /tmp && apt-get download unpacked && dpkg --unpack unpacked_*.deb")
+	m.planTasks("apt: {name: small}", "+ package  small  1", "+ package  unpacked  1")
+	m.volant("apply site.plan", 0)
+	m.expect("small", "1", "unpacked", "1")
 }
 
 func droppedVersionIsStale(m *mirror) {

@@ -203,7 +203,10 @@ func (a *apt) dropUninstalled(t *wire.Task) {
 // simulatedAction matches the lines of a simulation, such as "Inst demo [1] (2 stable [all])".
 var simulatedAction = lazyregexp.New(`(?m)^(?:Inst (\S+) (?:\[(\S+)\] )?\((\S+) |(?:Remv|Purg) (\S+)(?: \[(\S+)\])?)`)
 
-func (*apt) changes(result *value.Dict) (changes []transaction.Change) {
+// configuredPackage matches a line such as "Conf demo (2 stable [all])".
+var configuredPackage = lazyregexp.New(`(?m)^Conf (\S+) \((\S+) `)
+
+func (a *apt) changes(result *value.Dict) (changes []transaction.Change) {
 	out, _ := result.Str("stdout")
 	places := map[string]int{}
 	for _, m := range simulatedAction.FindAllStringSubmatch(out, -1) {
@@ -215,7 +218,23 @@ func (*apt) changes(result *value.Dict) (changes []transaction.Change) {
 		places[c.Name] = len(changes)
 		changes = append(changes, c)
 	}
+
+	// apt also completes what an interrupted run has left, which runs the scripts of those packages.
+	for _, m := range configuredPackage.FindAllStringSubmatch(out, -1) {
+		c := transaction.Change{Name: m[1], New: m[2]}
+		if _, seen := places[c.Name]; !seen && a.unconfigured.has(c) && !a.allowsVersion(c) {
+			changes = append(changes, c)
+		}
+	}
 	return changes
+}
+
+// allowsVersion reports whether the plan replaces a package with the new version of a change. An
+// earlier attempt has then unpacked it.
+func (a *apt) allowsVersion(c transaction.Change) bool {
+	return slices.ContainsFunc(a.Changes, func(planned transaction.Change) bool {
+		return planned.Name == c.Name && planned.New == c.New && planned.Old != ""
+	})
 }
 
 func (a *apt) installed(ctx context.Context) (installed, error) {
