@@ -31,7 +31,7 @@ import (
 // cfg.Binary is this program.
 func Call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) *wire.LockoutReply {
 	// The next login creates a missing home.
-	if err := home.Home(cfg.Dir).Check(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := home.Check(home.Home(cfg.Dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return &wire.LockoutReply{Error: "the agent would refuse the next run: " + err.Error()}
 	}
 

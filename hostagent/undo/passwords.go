@@ -28,8 +28,8 @@ const (
 const anyHash = "\x00hash"
 
 // loginSetting matches what suggests that a password is for another program: a user, a server, or
-// a qualified name such as MQ_PASSWORD. A key counts too, since newer data may be encrypted with it.
-var loginSetting = lazyregexp.New(`(?i:user|login|client|host|server|\bdb|redis|auth|://|\w[_.-]?(pass|secret))|` + decide.KeyOption)
+// a qualified name such as MQ_PASSWORD.
+var loginSetting = lazyregexp.New(`(?i)user|login|client|host|server|\bdb|redis|auth|://|\w[_.-]?(pass|secret)`)
 
 // passwordSurvey keeps the files in which the run replaced a password, unless there is evidence
 // that the old one works. Anybody may have changed it on a server that the undo cannot see.
@@ -66,7 +66,7 @@ func (f rewrittenFile) replacedPasswords() []string {
 
 func (f rewrittenFile) mayBeClient() bool {
 	text := filepath.Base(f.Name) + "\n" + string(f.now)
-	return loginSetting.MatchString(text) || databaseSetting.MatchString(text)
+	return loginSetting.MatchString(text) || databaseSetting.MatchString(text) || decide.HasKey(text)
 }
 
 // values returns what the run wrote into a file that others may have to match.

@@ -60,7 +60,8 @@ func TestHostWithUncheckedSitesIsNotUndone(t *testing.T) {
 	if done.Exact() || done.Reason == "" {
 		t.Errorf("expected an incomplete host with a reason, got %+v", done)
 	}
-	if done.Classify(); done.ChangesRemain || !done.Unverified {
+	done.Classify()
+	if done.ChangesRemain || !done.Unverified {
 		t.Errorf("expected an unverified host without remaining changes, got %+v", done)
 	}
 }

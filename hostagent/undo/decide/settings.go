@@ -36,11 +36,17 @@ func IsPluginOption(name string) bool {
 // RemovesLine reports whether the old content of a file has a line that the present one lacks.
 func RemovesLine(old, now []byte) bool { return len(ChangedOptions(now, old)) > 0 }
 
-// KeyOption matches the name of an option that has the key of an application, or a token.
-const KeyOption = `(?i:(?:api|app|encryption|master|secret|signing)[_-]?key(?:_base)?)|_TOKEN`
+// keyOption matches the name of an option that has the key of an application, or a token.
+const keyOption = `(?i:(?:api|app|encryption|master|secret|signing)[_-]?key(?:_base)?)|_TOKEN`
 
 // passwordSetting matches an option that has a password or key, or a URL that has a password.
-var passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret)|_PASS|` + KeyOption + `)["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
+var passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret)|_PASS|` + keyOption + `)["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
+
+var keySetting = lazyregexp.New(keyOption)
+
+// HasKey reports whether a text has an option for a key or token. Newer data may be encrypted with
+// it, or another program may have revoked the old one.
+func HasKey(text string) bool { return keySetting.MatchString(text) }
 
 // switches are the values of options that only allow or require a password.
 var switches = []string{"false", "no", "off", "on", "true", "yes"}
