@@ -55,7 +55,7 @@ type Options struct {
 	// A batch runs even if all hosts of the one before have failed.
 	Batches [][]string
 
-	// AutomaticLimit fails the tasks that read what the hosts outside the limit would have produced.
+	// AutomaticLimit fails the tasks that read what hosts outside the limit would produce.
 	AutomaticLimit bool
 
 	Forks   int // 0: as many as the machine drives

@@ -44,8 +44,8 @@ func namesRemovedByMigrations(ctx context.Context, p *plan) map[string]string {
 	return removedBy
 }
 
-// isEvidentlyUnmigrated reports whether the host has a database server whose tables are as they were
-// before the run, and ran no command that may have reached another one.
+// isEvidentlyUnmigrated reports whether the host has a database server whose tables are as they
+// were before the run, and ran no command that may have reached another one.
 func isEvidentlyUnmigrated(p *plan) bool {
 	return !p.sim.req.UnknownEffects && len(mysqlDirs(p)) > 0 && len(migratedDatabases(p)) == 0
 }

@@ -64,7 +64,7 @@ func isOwnCode(path string) bool {
 }
 
 // markRestoredReleases makes each release that is current again the newest by its change time.
-// deploy_helper removes releases in that order, and restoring or emptying others has renewed theirs.
+// deploy_helper removes releases in that order, and the undo may have changed the others.
 func markRestoredReleases(p *plan) {
 	for i, it := range p.host.Items {
 		chain := p.sim.chains[subject{wire.ChangeFile, it.Name}]

@@ -124,7 +124,7 @@ func (p dataSurvey) hasLostPart(dir string) bool {
 	})
 }
 
-// isUpload reports whether a path in a release is where applications store the files of their users.
+// isUpload reports whether a path in a release is where applications store users' files.
 func isUpload(path string) bool {
 	return slices.ContainsFunc(strings.Split(filepath.Dir(path), "/"), func(name string) bool {
 		return slices.Contains([]string{"attachments", "media", "upload", "uploads"}, name)

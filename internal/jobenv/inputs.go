@@ -19,8 +19,8 @@ const (
 	// before its first task if one of them has no visible host.
 	RequiredGroups = "VOLANT_REQUIRED_GROUPS"
 
-	// AutomaticLimit is the environment variable that is set if the server has chosen the hosts of a
-	// run that stands for a run on all hosts, as for convergence, a repair or their checks.
+	// AutomaticLimit is the environment variable that is set if the server has chosen the hosts
+	// of a run, as for convergence, a repair or their checks.
 	AutomaticLimit = "VOLANT_AUTOMATIC_LIMIT"
 
 	// SkippableTags is the environment variable with the tags, one per line, that the job's

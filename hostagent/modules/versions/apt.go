@@ -219,7 +219,7 @@ func (a *apt) changes(result *value.Dict) (changes []transaction.Change) {
 		changes = append(changes, c)
 	}
 
-	// apt also completes what an interrupted run has left, which runs the scripts of those packages.
+	// apt also completes what an interrupted run has left, and runs those packages' scripts.
 	for _, m := range configuredPackage.FindAllStringSubmatch(out, -1) {
 		c := transaction.Change{Name: m[1], New: m[2]}
 		if _, seen := places[c.Name]; !seen && a.unconfigured.has(c) && !a.allowsVersion(c) {

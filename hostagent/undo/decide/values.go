@@ -69,8 +69,8 @@ func IsDistinctive(word string) bool {
 	return mixed || (len(word) >= minToken && !isWords)
 }
 
-// CountName returns how often a name is in a file outside comments and ALTER TABLE statements, other
-// than in a longer name.
+// CountName returns how often a name is in a file outside comments and ALTER TABLE statements,
+// other than in a longer name.
 func CountName(content []byte, name string) (count int) {
 	inName := func(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 	for line := range strings.Lines(string(content)) {
