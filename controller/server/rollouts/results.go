@@ -6,6 +6,8 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/runindex"
+	"volant/controller/server/store"
 )
 
 // PipelineResults is what the requests and runs of a pipeline's stages add to it.
@@ -31,8 +33,12 @@ func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *P
 	}
 
 	for _, s := range p.Stages {
-		if s.Kind == model.StageWave || s.Kind == model.StageSlice {
-			r.count(s)
+		if s.Kind != model.StageWave && s.Kind != model.StageSlice {
+			continue
+		}
+		r.count(s)
+		if err := r.countEarlierChanges(ctx, ro.DB.Reader, s); err != nil {
+			return nil, err
 		}
 	}
 
@@ -67,6 +73,26 @@ func (r *PipelineResults) count(s model.Stage) {
 		}
 		last = false
 	}
+}
+
+// countEarlierChanges counts a host as changed if only its failed attempt had changes.
+func (r *PipelineResults) countEarlierChanges(ctx context.Context, db store.Reader, s model.Stage) error {
+	var runs []string
+	for _, a := range s.Attempts {
+		if r.Runs[a.Run] != nil {
+			runs = append(runs, a.Run)
+		}
+	}
+	if len(runs) < 2 {
+		return nil
+	}
+
+	n, err := runindex.CountChangedEarlier(ctx, db, runs)
+	n = min(n, r.Counts.OK) // an incomplete host is not among those
+	r.Counts.OK -= n
+	r.Counts.Changed += n
+	r.Changed += n
+	return err
 }
 
 // AwaitsDecision reports whether the pipeline of a request awaits an approval that the user of ctx may give.
