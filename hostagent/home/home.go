@@ -63,11 +63,6 @@ func (h Home) Open() error {
 	if err := os.MkdirAll(string(h), 0o700); err != nil {
 		return fmt.Errorf("creating the agent's home: %w", err)
 	}
-	return Check(h)
-}
-
-// Check returns why Open would refuse a directory, or that it does not exist.
-func Check(h Home) error {
 	st, err := os.Lstat(string(h))
 	if err != nil {
 		return fmt.Errorf("opening the agent's home: %w", err)

@@ -16,7 +16,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,9 +29,9 @@ import (
 // Call serves a request as root, through a new become command unless this process is root's.
 // cfg.Binary is this program.
 func Call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) *wire.LockoutReply {
-	// The next login creates a missing home.
-	if err := home.Check(home.Home(cfg.Dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return &wire.LockoutReply{Error: "the agent would refuse the next run: " + err.Error()}
+	// The owner is not checked, since a run may confirm with another login than it was armed with.
+	if info, err := os.Lstat(cfg.Dir); err == nil && info.IsDir() && info.Mode().Perm()&0o022 != 0 {
+		return &wire.LockoutReply{Error: "the agent would refuse the next run, because its home " + cfg.Dir + " is writable by other users"}
 	}
 
 	reply, err := call(ctx, cfg, r)
