@@ -76,11 +76,11 @@ func TestHostWithACandidateIsPendingAfterAForcePush(t *testing.T) {
 	})
 }
 
-func TestHostWithACandidateIsUnknownWhileTheJobHasAnotherChange(t *testing.T) {
+func TestAnotherChangeKeepsTheStatusInAJobWithoutConverge(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r, _ := newCanary(t, "", "motd", "first")
 		r.push("", "motd", "second")
-		r.expectCanary("after another change", model.HostUnknown)
+		r.expectCanary("after another change", model.HostInSync)
 		r.push("", "motd", "first")
 		r.expectCanary("after its revert", model.HostInSync)
 	})

@@ -125,6 +125,10 @@ func (e *evidence) outdatedCause(ctx context.Context, rb requests.Rollbacks, key
 			return runindex.Cause{Text: causeWithdrawn, Status: model.HostPending}, err
 		}
 	}
+	// Limited runs may be the usual ones of other jobs, and a commit alone changes no status there.
+	if !e.job.Converge.On {
+		return none, nil
+	}
 	return runindex.Cause{Text: causeOutdated, Status: model.HostUnknown}, nil
 }
 
