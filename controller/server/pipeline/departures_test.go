@@ -205,3 +205,18 @@ func TestNewHostOfAnUnfinishedRolloutIsRolledBack(t *testing.T) {
 		r.is(model.PipelineUndone, "request 7 was applied to b.")
 	}
 }
+
+func TestNextHostReplacesACanaryWhoseFailureIsTolerated(t *testing.T) {
+	failure := func(host string) Ended {
+		return Ended{Outcome: HostsFailed, Failed: []string{host}, TaskFailed: []string{host}}
+	}
+	tolerant := func(gated bool) *rollout {
+		r := newRollout(t, "a", "b c d")
+		r.Gated, r.Converges, r.MaxFailures = gated, false, 1
+		return r.run("a", failure("a"))
+	}
+
+	tolerant(false).run("b", failure("b")).is(model.PipelineHalted, "max_failures allows 1")
+	tolerant(false).run("b", Ended{}).run("c d", Ended{}).is(model.PipelineSucceeded, "1 host failed")
+	tolerant(true).pass("a", nil).run("b", Ended{}).pass("b", nil).run("c d", Ended{})
+}

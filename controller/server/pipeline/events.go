@@ -198,6 +198,8 @@ func (m *machine) startBaking(i int) {
 		if !m.Gated { // otherwise Evaluated does it
 			m.passWave(i)
 		}
+	} else if !m.Gated && m.onlyFailedUntil(i) {
+		m.passWave(i)
 	}
 	if m.Canceling == "" {
 		m.haltForDepartures()

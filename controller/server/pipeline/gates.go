@@ -114,12 +114,23 @@ func (e Evaluated) apply(m *machine) bool {
 	return true
 }
 
-// passWave ends a wave. If none of its hosts stayed, the next hosts take their place.
+// passWave ends a wave. If none of its hosts stayed, or the change has yet to succeed on a host,
+// the next hosts take their place.
 func (m *machine) passWave(i int) {
 	s := &m.Stages[i]
 	s.State = model.StageSucceeded
 	if len(s.Departed) > 0 && len(Stayed(&m.Pipeline, *s)) == 0 {
 		s.Message = "All its hosts have left."
 		m.replaceWave(i)
+	} else if m.onlyFailedUntil(i) {
+		s.Message = strings.TrimSpace(s.Message + " The change has not succeeded on any host yet.")
+		m.replaceWave(i)
 	}
+}
+
+// onlyFailedUntil reports whether a wave has failed on its hosts, and no earlier one has succeeded
+// on any. max_failures may tolerate that, but the next wave would get an untested change.
+func (m *machine) onlyFailedUntil(wave int) bool {
+	hasApplied := func(s model.Stage) bool { return len(Applied(&m.Pipeline, s)) > 0 }
+	return len(Stayed(&m.Pipeline, m.Stages[wave])) > 0 && !slices.ContainsFunc(m.Stages[:wave+1], hasApplied)
 }
