@@ -225,3 +225,32 @@ func TestHostsAreNotConvergedDuringOrRightAfterTheUndoOfARollback(t *testing.T) 
 		r.expectHostStatus("web2", model.HostInSync)
 	})
 }
+
+func TestUnrelatedCommitKeepsTheHoldOfAnUndoUntilAUserRunsTheJob(t *testing.T) {
+	for name, end := range map[string]func(*releases){
+		"a correction":   func(r *releases) { r.push("", "motd", "# corrected") },
+		"a user's run":   func(r *releases) { ask(r.ana, r.t, r.Services, model.Options{}) },
+		"a revert": func(r *releases) { r.push("", "motd", "# good") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			storetest.Simulate(t, func(t *testing.T) {
+				r := newReleases(t)
+				r.push("", "play.yml", "- hosts: all", "motd", "# good", "inventory/hosts", "web1\nweb2\n")
+				r.run()
+				r.push("", "motd", "# bad")
+				run := r.run()
+				_, err := r.Requests.Undo(r.ana, undoOf(run), "")
+				must(t, err)
+				r.undo(run, record.HostUndone)
+
+				for _, playbook := range []string{"- hosts: all # unrelated", "- hosts: all", "- hosts: all # again"} {
+					r.push("", "play.yml", playbook)
+					r.schedule()
+					r.expectHeld(t, "after an unrelated commit and a schedule", bothHosts...)
+				}
+				end(r)
+				r.expectHeld(t, "after "+name)
+			})
+		})
+	}
+}

@@ -3,9 +3,10 @@
 //
 // An undo adds a hold when it is claimed, a lockout when its request is closed, and a rollout when
 // a gate fails. Packages dispatch and rollouts store the hold in the transaction of that change. A
-// hold ends when a user releases it or when its files change. That of a gate also ends when the
-// gate passes or is skipped. A rollback ends those of the revisions that it replaces, and
-// adds one on the hosts that keep them.
+// hold ends when a user releases it or when its files change. If they still have the change that an
+// undo has removed, a user must also request the job. The hold of a gate also ends when the gate
+// passes or is skipped. A rollback ends those of the revisions that it replaces, and adds one on
+// the hosts that keep them.
 package holds
 
 import (
@@ -35,7 +36,7 @@ import (
 type Service struct {
 	*core.Env
 	Requests *requests.Service
-	compared sync.Map  // by the ID of a hold, the last model.Content in which its files were unchanged
+	compared sync.Map  // by the ID of a hold, its last comparison
 	lastPass time.Time // of Pass that has read directories
 }
 
@@ -185,21 +186,57 @@ func (hs *Service) releaseIfChanged(ctx context.Context, h model.Hold) error {
 	if err != nil || h.Digest == "" || p.Path == "" {
 		return nil //nolint:nilerr // in doubt, it stays
 	}
-	content, _, err := hs.Projects.Content(p)
-	last, _ := hs.compared.Load(h.ID)
-	if err == nil && last == content {
-		return nil
-	}
-	files, err := hs.DB.HoldFiles(ctx, h.ID)
-	if err != nil {
+
+	c, err := hs.compare(ctx, h, p, j)
+	if !c.changed || err != nil {
 		return err
 	}
-	digest, err := hs.jobDigest(p, j, files)
-	if err == nil && digest != h.Digest {
-		return hs.release(ctx, h, "the job's files changed: ")
+	if c.keepsUndone {
+		if requested, err := hs.isRequestedByUser(ctx, h); !requested || err != nil {
+			return err
+		}
 	}
-	hs.compared.Store(h.ID, content)
-	return nil
+	return hs.release(ctx, h, "the job's files changed: ")
+}
+
+// comparison is how a content of a project differs from the one that it had at the start of a hold.
+type comparison struct {
+	content     model.Content
+	changed     bool // in something that the job reads
+	keepsUndone bool // but not in what the undo has removed
+}
+
+// compare returns the comparison for the present content of a project.
+func (hs *Service) compare(ctx context.Context, h model.Hold, p *projects.Project, j *jobs.Job) (c comparison, err error) {
+	c.content, _, err = hs.Projects.Content(p)
+	stored, _ := hs.compared.Load(h.ID)
+	if last, ok := stored.(comparison); ok && err == nil && last.content == c.content {
+		return last, nil
+	}
+
+	files, err := hs.DB.HoldFiles(ctx, h.ID)
+	if err != nil {
+		return c, err
+	}
+	digest, err := hs.jobDigest(p, j, files)
+	c.changed = err == nil && digest != h.Digest
+	if c.changed && h.ByUndo() {
+		if c.keepsUndone, err = hs.Requests.Rollbacks().KeepsUndoneChange(model.Unrestricted(ctx), p, h.Run, files); err != nil {
+			return c, err
+		}
+	}
+	hs.compared.Store(h.ID, c)
+	return c, nil
+}
+
+// isRequestedByUser reports whether a user has requested the job of a hold since it started, and
+// that request is still open.
+func (hs *Service) isRequestedByUser(ctx context.Context, h model.Hold) (bool, error) {
+	open, err := hs.DB.OpenRequestsOfJob(ctx, h.Project, h.Job)
+	return slices.ContainsFunc(open, func(q *model.Request) bool {
+		appliesPresentCommit := q.Options.RunsJob() && !q.Options.Repeats() && q.Options.Rollback == nil
+		return q.Requester.Kind == model.ByUser && q.ID > h.Request && appliesPresentCommit
+	}), err
 }
 
 // HeldHosts ends the holds of a request's job whose files have changed, and returns the sorted hosts

@@ -76,6 +76,9 @@ const HeldByRollback = "a rollback"
 // ByRollback reports whether a rollback has left the hosts of the hold on a rejected revision.
 func (h Hold) ByRollback() bool { return h.User == HeldByRollback }
 
+// ByUndo reports whether an undo has added the hold. That of a lockout has no user.
+func (h Hold) ByUndo() bool { return h.User != "" && !h.ByGate() && !h.ByRollback() }
+
 // FullName returns PROJECT/JOB.
 func (h Hold) FullName() string { return h.Project + "/" + h.Job }
 

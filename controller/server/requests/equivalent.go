@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
 )
 
@@ -92,4 +93,35 @@ func definitionOf(p *projects.Project, job string) string {
 	}
 	text, _ := json.Marshal([]any{runspec.Values(j.Inventory), j.Vars, defaults}) // specs store them as JSON
 	return selectionOf(p, job) + string(text)
+}
+
+// KeepsUndoneChange reports whether a project still has the change that the undo of a run has
+// removed: all in which the run's commit differs from the release, among some files and in the
+// job's definition. It is false if that change is unknown, or if a gate has rejected it and would
+// judge it again.
+func (rb Rollbacks) KeepsUndoneChange(ctx context.Context, p *projects.Project, run string, files []string) (bool, error) {
+	undone, err := rb.DB.RequestOfRun(ctx, run)
+	if undone == nil || undone.Content.Commit == "" || isOfOtherRef(undone.Content) {
+		return false, err
+	}
+	history, err := rb.History.Revisions(ctx, undone.Project, undone.Job)
+	if history.Released == nil {
+		return false, err
+	}
+	if r := history.ByID(revision.ID(undone.RunSpec)); r != nil && r.Gate {
+		return false, nil
+	}
+
+	s := model.RunSpec{Project: undone.Project, Job: undone.Job}
+	good := rb.projectWith(ctx, s, history.Released.Content)
+	bad := rb.projectWith(ctx, s, undone.Content)
+	if good == nil || bad == nil {
+		return false, nil
+	}
+
+	changedFiles := slices.DeleteFunc(slices.Clone(files), func(name string) bool { return rb.sameFiles(good, bad, name) })
+	if definition := definitionOf(bad, s.Job); definition != definitionOf(good, s.Job) {
+		return definition == definitionOf(p, s.Job) && rb.sameFiles(bad, p, changedFiles...), nil
+	}
+	return len(changedFiles) > 0 && rb.sameFiles(bad, p, changedFiles...), nil
 }
