@@ -40,7 +40,7 @@ var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
 	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing, runindex.CauseConfigured, runindex.CauseUnselected,
-	causeUndoneToBackup, causeUnwatched, causeWithdrawn, causeOutdated, causeSharedVariable,
+	causeUndoneToBackup, causeUnwatched, causeWithdrawn, causeOutdated, causeSharedVariable, causeDiffers,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -175,6 +175,9 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 	}
 	if a.doubt.Cause == "" && e.isUndoneToBackup(host) {
 		a.doubt = converge.Doubt{Cause: causeUndoneToBackup + ".", Wait: "Run the job, or roll it back."}
+	}
+	if a.doubt.Cause == "" && e.differing[host] {
+		a.doubt = converge.Doubt{Cause: causeDiffers + ".", Wait: "Run the job, or roll it back."}
 	}
 	return e.addUnverified(host, a)
 }

@@ -64,7 +64,7 @@ func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) er
 			state, known = e.memory.candidates[key]
 		}
 		if !known {
-			if state.unreleased, err = e.differsFromRelease(ctx, rb, key.applied); err != nil {
+			if state.unreleased, err = e.differsFromRelease(ctx, rb, key.applied, e.history.ByID(key.applied.Revision).Content); err != nil {
 				return err
 			}
 			if state.outdated, err = e.outdatedCause(ctx, rb, key); err != nil {
@@ -79,8 +79,8 @@ func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) er
 }
 
 // differsFromRelease reports whether the release of a converging job has other variables or files
-// than a run had.
-func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks, applied revision.Applied) (bool, error) {
+// than a run had with some content.
+func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks, applied revision.Applied, content model.Content) (bool, error) {
 	released := e.history.Released
 	if released == nil || !e.job.Converge.On {
 		return false, nil
@@ -91,7 +91,7 @@ func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks
 	}
 
 	spec := release.RunSpec
-	spec.Content = e.history.ByID(applied.Revision).Content
+	spec.Content = content
 	if hasSameVariables := applied.Of(revision.ID(spec)); !hasSameVariables {
 		return true, nil
 	}

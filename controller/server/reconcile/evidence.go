@@ -38,6 +38,7 @@ type evidence struct {
 	undoing   map[string]runindex.Cause    // by host; see readUndoing
 
 	candidates map[string]candidateState // by host; see readCandidates
+	differing  map[string]bool           // by host; see readDiffering
 
 	// These are set by readSharedVariables.
 	sharedVariables     map[string]runindex.Cause // by host
@@ -64,6 +65,7 @@ type jobMemory struct {
 	checks      map[string]*hostChecks
 	rewrites    map[string]requests.Rewrites // by run
 	candidates  map[candidateKey]candidateState
+	differing   map[differingKey]differingHosts
 
 	fileVariables variableMemory
 
@@ -123,6 +125,9 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 		return nil, err
 	}
 	if err := e.readCandidates(ctx, rc.Requests.Rollbacks()); err != nil {
+		return nil, err
+	}
+	if err := e.readDiffering(ctx, rc.Requests.Rollbacks()); err != nil {
 		return nil, err
 	}
 

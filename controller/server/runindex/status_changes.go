@@ -105,3 +105,15 @@ func (x *indexer) transitions(removedBefore, removed, answeredBefore map[int64]b
 	}
 	return t
 }
+
+// DriftedBefore returns the ids of the hosts whose drift a run has corrected.
+func DriftedBefore(ctx context.Context, db store.Reader, run string) (map[int64]bool, error) {
+	members, err := db.FirstStatusChange(ctx, run, model.HostDrifted, model.HostInSync)
+	hosts := map[int64]bool{}
+	for _, span := range parseRanges(members) {
+		for id := span[0]; id <= span[1]; id++ {
+			hosts[int64(id)] = true
+		}
+	}
+	return hosts, err
+}

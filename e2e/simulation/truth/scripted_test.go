@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,6 +32,28 @@ var scripts = []struct {
 		w.requireTruth(web)
 		w.expectRollout(model.PipelineUndone)
 		w.expect(w.machines["web3"].files[web].version() != w.head[web], "the undo to cover the host that has converged")
+	}},
+	{"undo that puts a manual edit back", rules{dynamic: true, follow: followAll, onFailure: "halt"}, func(w *world) {
+		edited := maps.Clone(w.machines["web2"].files[web])
+		edited[port] = "edited"
+		w.write(w.machines["web2"], web, edited)
+		w.check(web)
+		w.settle()
+		w.push(web, good)
+		w.finishRequests()
+		w.expect(w.undoLast(web), "the undo to be accepted")
+		w.settle()
+		w.requireTruth(web)
+		w.expect(slices.Contains(w.claims("web1", nil)[web], "converged"), "the other host to be converged")
+
+		w.revert(web)
+		w.settle()
+		w.requireTruth(web)
+		w.check(web)
+		w.settle()
+		w.requireTruth(web)
+		w.run(web)
+		w.finishRequests()
 	}},
 	{"rollback after a failed gate and an arrival", rules{enrolled: true, follow: followAll, onFailure: "halt"}, func(w *world) {
 		w.push(web, bad)
@@ -80,6 +103,22 @@ var scripts = []struct {
 		w.expect(w.status(web, "web1") == model.HostPending, "the canary to have pending changes after the revert")
 		w.expect(len(w.claims("web2", nil)[web]) == 2, "the other host to be In sync and converged")
 		w.expect(len(w.processes) == processes, "the revert to start no run")
+		w.run(web)
+		w.finishRequests()
+	}},
+	{"another commit after a canceled rollout", rules{dynamic: true, follow: followAll, onFailure: "halt"}, func(w *world) {
+		w.push(web, good)
+		w.await("the canary to get the version", func() bool { return w.machines["web1"].files[web].version() == w.head[web] })
+		w.wait(bake / 2)
+		w.act(w.last(web), model.PipelineCancel)
+		w.settle()
+
+		w.commit(good, web)
+		w.must(w.server.Projects.Sync(w.t.Context(), project))
+		w.index.Changes.Add()
+		w.settle()
+		w.requireTruth(web)
+		w.expect(w.status(web, "web1") == model.HostUnknown, "the canary to be Unknown after the commit")
 		w.run(web)
 		w.finishRequests()
 	}},
