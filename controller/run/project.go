@@ -197,12 +197,10 @@ func (p *Project) Variables(opts []string) error {
 			}
 		}
 	}
-	names, _ := p.Getenv(jobenv.SecretVariables)
-	for name := range strings.SplitSeq(names, "\n") {
-		if text, ok := value.Text(p.Extra.Lookup(name)); ok && name != "" {
-			p.Masker.Register(text)
-		}
+	for _, text := range extraValues(p, jobenv.SecretVariables) {
+		p.Masker.Register(text)
 	}
+	p.Masker.AddShort(extraValues(p, jobenv.UnrecordedVariables)...)
 	if text, _ := p.Getenv(jobenv.UnansweredSecret); text != "" {
 		p.Masker.SetIncomplete()
 	}
@@ -216,6 +214,17 @@ func (p *Project) Variables(opts []string) error {
 		dropOwnTrigger(p)
 	}
 	return nil
+}
+
+// extraValues returns the texts of the variables of -e that an environment variable names.
+func extraValues(p *Project, variable string) (texts []string) {
+	names, _ := p.Getenv(variable)
+	for name := range strings.SplitSeq(names, "\n") {
+		if text, ok := value.Text(p.Extra.Lookup(name)); ok && name != "" {
+			texts = append(texts, text)
+		}
+	}
+	return texts
 }
 
 func (p *Project) mergeHashes() bool { return p.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge" }

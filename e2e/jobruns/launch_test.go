@@ -161,7 +161,7 @@ func TestOnlySecretVariablesAreMasked(t *testing.T) {
 - hosts: all
   gather_facts: false
   tasks:
-    - debug: {msg: "got {{ version }} {{ channel }} {{ word }} {{ db_password }} {{ db.token }} {{ api_token }}."}
+    - debug: {msg: "got {{ version }} {{ channel }} {{ word }} {{ db_password }} {{ db.token }} {{ api_token }} {{ pin }}."}
     - set_stats: {data: {deployed: "is {{ version }}"}}
 `, "volant.yml": `
 jobs:
@@ -169,9 +169,9 @@ jobs:
     playbook: show.yml
     inventory: staging
     vars: {channel: long-term-support, db_password: copper-kettle, db: {token: silver-spoon}}
-    prompts: {version: {}, word: {type: secret}, api_token: {}}
+    prompts: {version: {}, word: {type: secret}, pin: {type: secret}, api_token: {}}
 `})
-	run := f.launch("show", url.Values{"what": {"run"}, "prompt.version": {"release-1.2.3"}, "prompt.word": {"opensesame"}, "prompt.api_token": {"golden-ladle"}})
-	f.says(run+"/text", "got release-1.2.3 long-term-support ******** ******** ******** ********.")
+	run := f.launch("show", url.Values{"what": {"run"}, "prompt.version": {"release-1.2.3"}, "prompt.word": {"opensesame"}, "prompt.pin": {"k7q2"}, "prompt.api_token": {"golden-ladle"}})
+	f.says(run+"/text", "got release-1.2.3 long-term-support ******** ******** ******** ******** ********.")
 	f.says(run, "is release-1.2.3")
 }

@@ -56,6 +56,10 @@ func Secrets() (secrets []string) {
 // are masked at any length. A server sets it for a run whose requester has chosen a verbosity.
 const SecretVariables = "VOLANT_SECRET_VARIABLES"
 
+// UnrecordedVariables is SecretVariables for other runs. Their values are masked in records even if
+// they are as short as masking.MinWord.
+const UnrecordedVariables = "VOLANT_UNRECORDED_VARIABLES"
+
 // UnansweredSecret is the environment variable that is set if a secret prompt was left empty.
 const UnansweredSecret = "VOLANT_UNANSWERED_SECRET"
 

@@ -116,9 +116,12 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		text, _ := json.Marshal(v) // it has only strings
 		env = append(env, record.VariantVariable+"="+string(text))
 	}
+	secretNames := strings.Join(slices.AppendSeq(slices.Clone(s.Options.SecretAnswers), maps.Keys(d.Secrets)), "\n")
 	if s.Options.Verbosity > 0 {
 		args = append(args, "-"+strings.Repeat("v", s.Options.Verbosity))
-		env = append(env, jobenv.SecretVariables+"="+strings.Join(slices.AppendSeq(slices.Clone(s.Options.SecretAnswers), maps.Keys(d.Secrets)), "\n"))
+		env = append(env, jobenv.SecretVariables+"="+secretNames)
+	} else if secretNames != "" {
+		env = append(env, jobenv.UnrecordedVariables+"="+secretNames)
 	}
 	if hasUnansweredSecret(s) {
 		env = append(env, jobenv.UnansweredSecret+"=true")
