@@ -54,6 +54,7 @@ func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, 
 	r.Plan, r.Hold = a.check, plan.NewHold(a.plan, key, p.PlanProject())
 	_, r.Hold.IgnoreUnreachable = p.Getenv(jobenv.PartOfPlan)
 	r.Check, r.Diff, r.Changes, r.Inputs = true, true, nil, nil
+	r.RevertOnLockout = 0 // it needs undo data, even for a task with check_mode: false
 	prepared, err := p.prepareHeld(ctx, u, &r, nil, key)
 	if err != nil {
 		return err
