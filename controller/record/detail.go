@@ -128,11 +128,14 @@ func commandOf(cmd any) string {
 }
 
 // Headline is a message of MessageOf in one line. For a failed command it adds the last line of the
-// output.
+// output, and for a list its first item.
 func Headline(message string) string {
 	first, rest, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	if rest = strings.TrimSpace(rest); rest != "" && strings.Contains(first, "non-zero return code") {
 		first += ": " + strings.TrimSpace(rest[strings.LastIndexByte(rest, '\n')+1:])
+	} else if item, isList := strings.CutPrefix(rest, "- "); isList && strings.HasSuffix(first, ":") {
+		item, _, _ = strings.Cut(item, "\n")
+		first += " " + item
 	}
 	return first
 }

@@ -9,6 +9,7 @@ import (
 // TestHeadlineHasLastOutputLine: the one-line message of a failed command includes its output.
 func TestHeadlineHasLastOutputLine(t *testing.T) {
 	for message, want := range map[string]string{
+		"The plan is stale:\n  - on a, it differs\n  - on b too": "The plan is stale: on a, it differs",
 		"":                                   "",
 		"No space left\non /var":             "No space left",
 		"non-zero return code (exit code 1)": "non-zero return code (exit code 1)",
