@@ -80,7 +80,7 @@
 
     - name: List the services that must keep running
       ansible.builtin.shell: |
-        # Prints "running UNIT", "stopped UNIT", and "disabled UNIT" if a boot would not start it.
+        # Prints "running UNIT", "stopped UNIT", "enabled UNIT", and "disabled UNIT" if a boot would not start it.
         # Prints "worker UNIT" if systemd restarts it, and its exits of the last day were successful.
         # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
         # Prints "unusable UNIT=FILE" if it could no longer load a key or certificate.
@@ -152,6 +152,7 @@
           if (unit["NRestarts"] > 0 || unit["SubState"] == "auto-restart") print "worker", unit["Id"]
           if (!running || job || on_demand || session) next
           print "running", unit["Id"]
+          if (unit["UnitFileState"] == "enabled") print "enabled", unit["Id"]
           wanted = (unit["WantedBy"] unit["RequiredBy"] unit["BoundBy"] unit["UpheldBy"]) != ""
           disabled = unit["UnitFileState"] ~ /^(disabled|generated|linked|linked-runtime)$/
           static = unit["UnitFileState"] ~ /^(static|indirect)$/
@@ -723,6 +724,12 @@
           exit 1
         fi
         for unit in $RESTARTS; do
+          if [ "$REBOOTS" = yes ] && systemctl -q is-active -- "$unit"; then  # an update may have renamed or disabled it
+            case $(systemctl is-enabled -- "$unit" 2>/dev/null) in
+              '' | not-found | masked*) refuse 'would not start, because its unit file is gone or masked' ;;
+              disabled) if printf '%s\n' $ENABLED | grep -qxF -- "$unit"; then refuse 'is no longer enabled'; fi ;;
+            esac
+          fi
           required_paths | while read -r path; do
             if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi
           done || exit
@@ -765,13 +772,23 @@
         done
       environment:
         EDITS: "{{ before | regex_findall('edited (.+)') | join(' ') }}"
+        ENABLED: "{{ before | regex_findall('enabled (.+)') | join(' ') }}"
         UNUSABLE: "{{ before | regex_findall('unusable (.+)') | join(' ') }}"
         MAY_BE_EDITED: "{{ may_be_edited | join(' ') }}"
         SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd varnish
         RESTARTS: "{{ (expected | difference(excused) if reboots | bool else restarts) | join(' ') }}"
         REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"
+      register: tests
       changed_when: false
+      failed_when: tests.stderr is undefined  # the next task reports a refusal without the script
       when: not ansible_check_mode
+
+    - name: Check that the servers would start again
+      ansible.builtin.assert:
+        that: tests.rc == 0
+        fail_msg: "{{ tests.stderr | default('') or 'The test of the configuration has failed.' }}"
+        quiet: true
+      when: not ansible_check_mode and tests.rc is defined
 
     - name: Check that the running services start at boot
       ansible.builtin.assert:
@@ -877,7 +894,7 @@
         that: (failing + stopped) | length == 0
         fail_msg: >-
           Failed or restarting: {{ failing | sort | join(', ') or 'none' }}. Stopped: {{ stopped | sort | join(', ') or 'none' }}.
-          Repair these units, or add them to patch_ignore_failed.
+          Repair these units, or add them to patch_ignore_failed. One run with that forgets a unit that was removed on purpose.
         quiet: true
       when: not ansible_check_mode and units_after.stdout is defined
 

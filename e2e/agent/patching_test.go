@@ -123,12 +123,23 @@ func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 		printf '#!/bin/sh\nsleep infinity &\n' >/etc/rc.local; chmod +x /etc/rc.local # a generator enables it
 		systemctl enable --runtime --now runtime; systemctl start rc-local`)
 	h.patch(2, "not enabled: daemon.service, php-fpm.service, runtime.service, sysv.service.")
-	h.MustExec("h1", "rm /run/reboot-required && systemctl stop sysv runtime rc-local")
+	h.MustExec("h1", "systemctl stop sysv runtime rc-local")
+	h.wantRenamedUnitToPreventReboot()
+	h.MustExec("h1", "rm /run/reboot-required")
 	h.wantRemovedLibraryToPreventRestart()
 	h.wantChangedDatabaseToKeepRunning()
 	h.wantServerWithTitleToBeOutdated()
 	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service", "item=quote.service", "item=queue.service")
 	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled quote queue")
+}
+
+// wantRenamedUnitToPreventReboot renames the unit of a running service while a reboot is required.
+func (h patchedHost) wantRenamedUnitToPreventReboot() {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; cd /etc/systemd/system; cp runtime.service old.service
+		systemctl enable --now old; mv old.service new.service; systemctl daemon-reload`)
+	h.patch(2, "old.service would not start, because its unit file is gone", "-e", `{"patch_ignore_failed": ["daemon", "php-fpm"]}`)
+	h.MustExec("h1", "systemctl is-active old && systemctl stop old")
 }
 
 // wantServerWithTitleToBeOutdated replaces the script of a server that overwrites its command line.
@@ -193,6 +204,16 @@ func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 		h.T.Errorf("expected client to stay installed, got %q", got)
 	}
 	h.wantAutomaticMark("library")
+}
+
+// wantPlanToApplyWithLockoutGuard applies a plan of tasks that also run in check mode.
+func (h patchedHost) wantPlanToApplyWithLockoutGuard() {
+	h.T.Helper()
+	saved := h.File("guarded.plan", "")
+	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), filepath.Join(harness.Root(h.T), "contrib", "patch.yml"), "--out", saved)
+	h.Want(out, code, 0)
+	out, code = h.Run(3*time.Minute, "volant", "apply", saved, "--revert-on-lockout", "5m")
+	h.Want(out, code, 0, "failed=0")
 }
 
 // wantSecurityPlanToUseFreshLists plans a security update that the host's lists do not have.
@@ -351,6 +372,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.wantRestartsOnlyWithValidConfiguration()
 	h.ask("outdated services", 0, "no outdated services")
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
+	h.wantPlanToApplyWithLockoutGuard()
 
 	h.wantConflictToFailPatch(repository)
 	h.wantOtherNamesToBeRefused()
