@@ -316,6 +316,28 @@ func TestUndoRejectsARevisionThatALaterRunHasRepeated(t *testing.T) {
 	})
 }
 
+func TestRepeatedUndoDoesNotTakeBackALaterRun(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		r.release("1")
+		undone := r.run()
+		undo := func() {
+			_, err := r.Requests.Undo(r.ana, undoOf(undone), "")
+			must(t, err)
+			r.undo(undone, record.HostUndone)
+		}
+
+		undo()
+		must(t, r.Holds.Release(r.ana, 1, nil))
+		r.wait(time.Minute)
+		later := r.run()
+		undo()
+		if got := r.history().Hosts["web1"].Run; got != later {
+			t.Errorf("expected web1 to keep the run %s, got %q", later, got)
+		}
+	})
+}
+
 func TestUndoOfAStoredReleaseMakesTheOneBeforeItReleased(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, now, push := inGit(t, "")

@@ -51,7 +51,9 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 		if r.reversed[v.Target] == nil {
 			r.reversed[v.Target] = map[string]string{}
 		}
+		alreadyUndone := v.State == string(record.HostUndone) // so it has changed nothing
 		for _, host := range v.Hosts {
+			alreadyUndone = alreadyUndone && r.reversed[v.Target][host] == v.State
 			r.reversed[v.Target][host] = v.State
 		}
 		r.noteRedone(v)
@@ -59,7 +61,8 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 			r.undos[v.Target] = append(r.undos[v.Target], v.Run)
 		}
 		for run, id := range revisionOf {
-			if v.Target < run && run < v.Run && id == revisionOf[v.Target] {
+			isBetween := v.Target < run && run < v.Run
+			if isBetween && !alreadyUndone && id == revisionOf[v.Target] {
 				r.repeats[run] = append(r.repeats[run], v.Target)
 			}
 		}
