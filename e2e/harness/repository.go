@@ -24,6 +24,7 @@ type Package struct {
 	Name, Version string   // an RPM package also gets the release 1
 	Requires      []string // names of packages
 	Conflicts     []string
+	Obsoletes     []string // only for RPM
 	Script        string // shell commands that run after the installation
 	Security      bool   // an advisory of a dnf repository names it
 }
@@ -160,7 +161,7 @@ func (r *Repository) buildDeb(p Package) {
 
 func (r *Repository) buildRPM(p Package) {
 	spec := fmt.Sprintf("Name: %s\nVersion: %s\nRelease: 1\nSummary: A test package\nLicense: none\nBuildArch: noarch\n", p.Name, p.Version)
-	spec += listField("Requires", p.Requires) + listField("Conflicts", p.Conflicts)
+	spec += listField("Requires", p.Requires) + listField("Conflicts", p.Conflicts) + listField("Obsoletes", p.Obsoletes)
 	spec += "%description\nA test package.\n%install\nmkdir -p %{buildroot}/usr/share/%{name}\n" +
 		"echo %{version} >%{buildroot}/usr/share/%{name}/version\n%files\n/usr/share/%{name}\n"
 	if p.Script != "" {

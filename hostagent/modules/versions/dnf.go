@@ -40,6 +40,7 @@ type pluginRequest struct {
 	Prefer   []string `json:"prefer"`
 	Restrict bool     `json:"restrict"`
 	Only     []string `json:"only"`
+	Filtered bool     `json:"filtered"`
 	Files    string   `json:"files"`
 	Names    []string `json:"names"`
 	Room     int64    `json:"room"`
@@ -177,6 +178,7 @@ func (d *dnf) restrict(ctx context.Context, t *wire.Task, changes []transaction.
 	for i := 0; i < len(stored)+2 && report.TooLarge == 0; i++ {
 		request := pluginRequest{Expire: "never", Restrict: true, Only: nevras(changes), Files: d.store.files(), Names: d.args.Names(), Room: room}
 		request.Checksums = d.Checksums
+		request.Filtered = d.args.Enabled("security", "bugfix")
 		request.Cache = filepath.Join(parent, strconv.Itoa(min(i, len(stored))))
 		if i > len(stored) {
 			request.Expire = "all"

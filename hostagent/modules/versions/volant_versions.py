@@ -6,6 +6,7 @@ request.json, beside this file, has these keys:
     expire    which lists in it are refreshed at their first use: "all", "never" or "default"
     prefer    NEVRAs that hide the other versions of their packages, if they can be had
     restrict  whether only the NEVRAs in "only" are available
+    filtered  whether a filter for security updates or bug fixes has selected those
     checksums the planned checksums of those, if any
     files     the directory into which those are downloaded
     names     the packages as the task specifies them
@@ -161,10 +162,24 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
         self.download(paths)
         kept = available.filter(pkg=packages + self.named_but_unneeded(packages))
         self.base.sack.add_excludes(available.difference(kept))
+        if self.request["filtered"]:
+            self.upgrade_obsoleted(packages)
 
         # The module still verifies the signatures of these files.
         dnf.package.Package.localPkg = lambda package: paths[package]
         self.base.download_packages = lambda *args, **kwargs: None
+
+    def upgrade_obsoleted(self, planned: List[dnf.package.Package]) -> None:
+        """Request the planned upgrades of packages that another planned one obsoletes, as in a split.
+
+        The filter has chosen the upgrade. Without the filter, dnf would only install the other one.
+        """
+        query = self.base.sack.query()
+        available = query.filter(pkg=planned)
+        for package in available.upgrades():
+            installed = query.installed().filter(name=package.name)
+            if installed and available.filter(obsoletes=installed, name__neq=package.name):
+                self.base.package_install(package)  # the other one would satisfy package_upgrade
 
     def named_but_unneeded(self, planned: List[dnf.package.Package]) -> List[dnf.package.Package]:
         """Return the matches of the names that match no installed or planned package.
