@@ -559,13 +559,17 @@
           printf '%s\n' "$properties" | grep -qE '^TriggeredBy=.*[.](timer|path)\b' || return 1
           ! printf '%s\n' "$properties" | grep -qE '^(Restart=always|WantedBy=.*[.]target)'
         }
-        affected_names() {  # of the units that restart with the unit $1, and of those that they are part of
+        affected_units() {  # the unit $1, and those that restart with it
           affected=$1 previous=
           while [ "$affected" != "$previous" ]; do
             previous=$affected
             affected=$(printf '%s\n' $affected $(related RequiredBy,RequisiteOf,BoundBy,ConsistsOf "$affected") | sort -u)
           done
-          related Names,PartOf "$affected"
+          echo "$affected"
+        }
+        has_local_job() {  # among the units $1; a packaged one is meant to run again
+          systemctl show -p Type,ActiveState,FragmentPath -- $1 |
+            awk -v RS= '/Type=oneshot/ && /ActiveState=activ/ && /FragmentPath=\/(etc|usr\/local)\// { found = 1 } END { exit !found }'
         }
 
         if [ -e /run/reboot-required ]; then echo 'reboot /run/reboot-required exists'; fi
@@ -612,7 +616,8 @@
               continue ;;
           esac
           set -f  # the patterns are for units, not for files
-          for name in "$unit" $(affected_names "$unit"); do
+          affected=$(affected_units "$unit")
+          for name in "$unit" $(related Names,PartOf "$affected"); do
             for pattern in $NO_RESTART; do
               case $name in $pattern | $pattern.service) echo "leftover $unit"; continue 3 ;; esac
             done
@@ -627,6 +632,7 @@
             *RefuseManualStop=yes*) echo "reboot $unit cannot be restarted"; continue ;;
           esac
           if is_triggered_job; then echo "leftover $unit"; continue; fi
+          if has_local_job "$affected"; then echo "manual $unit"; continue; fi  # its script would run twice
           case $(systemctl is-enabled -- "$unit" 2>/dev/null) in  # older versions print nothing without a file
             '' | not-found | masked*) echo "manual $unit"; continue ;;
           esac
@@ -771,13 +777,15 @@
           exit 1
         done
       environment:
-        EDITS: "{{ before | regex_findall('edited (.+)') | join(' ') }}"
-        ENABLED: "{{ before | regex_findall('enabled (.+)') | join(' ') }}"
-        UNUSABLE: "{{ before | regex_findall('unusable (.+)') | join(' ') }}"
+        EDITS: "{{ units | regex_findall('edited (.+)') | join(' ') }}"
+        ENABLED: "{{ units | regex_findall('enabled (.+)') | join(' ') }}"
+        UNUSABLE: "{{ units | regex_findall('unusable (.+)') | join(' ') }}"
         MAY_BE_EDITED: "{{ may_be_edited | join(' ') }}"
         SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd varnish
         RESTARTS: "{{ (expected | difference(excused) if reboots | bool else restarts) | join(' ') }}"
         REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"
+      vars:  # with needs, which is known at apply, a plan is not bound to the units that ran at its time
+        units: "{{ before if needs.stdout is defined else '' }}"
       register: tests
       changed_when: false
       failed_when: tests.stderr is undefined  # the next task reports a refusal without the script

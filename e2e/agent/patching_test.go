@@ -64,7 +64,8 @@ func (h patchedHost) wantAutomaticMark(name string) {
 
 // wantOnlyInstalledUnitsToRestart patches a host that runs a purged, a masked and a oneshot unit.
 // A fourth unit has no main process, like that of an init script. A fifth must not restart,
-// because a part of an exempt unit requires it. Neither must the job of a timer.
+// because a part of an exempt unit requires it. Neither must the job of a timer, nor a unit that a
+// local oneshot unit requires.
 func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
@@ -77,7 +78,9 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		cp masked.service required.service
 		cp masked.service taping.service; printf '[Timer]\nOnActiveSec=1d\n' >taping.timer; systemctl start taping.timer taping
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
-		systemctl start masked purged required part; systemctl mask masked; rm purged.service /opt/leftover`)
+		cp masked.service seeded.service
+		printf '[Unit]\nRequires=seeded.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n' >/etc/systemd/system/seed.service
+		systemctl start masked purged required part seed; systemctl mask masked; rm purged.service /opt/leftover`)
 	h.MustExec("h1", "sleep 1.1; mv /etc/stream.xml /root")
 	h.patch(2, "/etc/stream.xml changed after", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
 	h.MustExec("h1", "mv /root/stream.xml /etc")
@@ -86,10 +89,10 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
 			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
 	}
-	out := h.patch(2, "Still running old code: masked.service, once.service. ", "-e",
+	out := h.patch(2, "Still running old code: masked.service, once.service, seeded.service. ", "-e",
 		`{"patch_no_restart": ["purged", "exempt"], "patch_ignore_edited": ["legacy"]}`)
 	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, taping.service, masked.service")
-	h.MustExec("h1", "systemctl stop masked purged legacy once required taping.timer taping")
+	h.MustExec("h1", "systemctl stop masked purged legacy once required taping.timer taping seeded")
 }
 
 // wantRestartsOnlyWithValidConfiguration replaces sshd and the program of the service managers.
@@ -207,13 +210,18 @@ func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 }
 
 // wantPlanToApplyWithLockoutGuard applies a plan of tasks that also run in check mode.
-func (h patchedHost) wantPlanToApplyWithLockoutGuard() {
+func (h patchedHost) wantPlanToApplyWithLockoutGuard(repository *harness.Repository) {
 	h.T.Helper()
+	repository.Publish(harness.Package{Name: "guarded", Version: "1"})
+	h.MustExec("h1", "apt-get -qq update && apt-get -qq install guarded")
+	repository.Publish(harness.Package{Name: "guarded", Version: "2"})
 	saved := h.File("guarded.plan", "")
 	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), filepath.Join(harness.Root(h.T), "contrib", "patch.yml"), "--out", saved)
 	h.Want(out, code, 0)
+	h.MustExec("h1", "systemctl enable --now runtime") // the plan does not depend on the running units
 	out, code = h.Run(3*time.Minute, "volant", "apply", saved, "--revert-on-lockout", "5m")
-	h.Want(out, code, 0, "failed=0")
+	h.Want(out, code, 0, "changed=1 ")
+	h.MustExec("h1", "systemctl disable --now runtime")
 }
 
 // wantSecurityPlanToUseFreshLists plans a security update that the host's lists do not have.
@@ -317,6 +325,26 @@ func (h patchedHost) wantContinueToFinishInstallation(repository *harness.Reposi
 	}
 }
 
+// wantSplitPackageToBeUpgraded applies the plan of a security update whose new dependency obsoletes
+// the old version.
+func (h patchedHost) wantSplitPackageToBeUpgraded(repository *harness.Repository) {
+	h.T.Helper()
+	repository.Publish(harness.Package{Name: "split", Version: "1"})
+	h.MustExec("h1", "dnf -qy --refresh install split")
+	repository.Publish(
+		harness.Package{Name: "split", Version: "2", Security: true, Requires: []string{"split-core"}},
+		harness.Package{Name: "split-core", Version: "2", Obsoletes: []string{"split < 2"}},
+	)
+	site := h.File("split.yml", `[{hosts: all, gather_facts: false, become: true,
+  tasks: [dnf: {name: '*', state: latest, security: true, update_cache: true}]}]`)
+
+	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), site, "--out", site+".plan")
+	h.Want(out, code, 0, "split  1-1 -> 2-1")
+	out, code = h.Run(3*time.Minute, "volant", "apply", site+".plan")
+	h.Want(out, code, 0, "changed=1")
+	h.MustExec("h1", "rpm -q split-2 split-core-2 && dnf -q --refresh makecache")
+}
+
 // files describes the state of the package managers. It leaves out the ctime, which changes when
 // dnf caches the checksum of a list in an extended attribute.
 func (h patchedHost) files() string {
@@ -372,7 +400,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.wantRestartsOnlyWithValidConfiguration()
 	h.ask("outdated services", 0, "no outdated services")
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
-	h.wantPlanToApplyWithLockoutGuard()
+	h.wantPlanToApplyWithLockoutGuard(repository)
 
 	h.wantConflictToFailPatch(repository)
 	h.wantOtherNamesToBeRefused()
@@ -441,6 +469,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	if got := h.MustExec("h1", "rpm -q fixed lab-tool"); strings.Contains(got, "fixed-1-1") || !strings.Contains(got, "lab-tool-1.0") {
 		t.Errorf("expected only the security update to be installed, got %s", got)
 	}
+	h.wantSplitPackageToBeUpgraded(repository)
 	h.MustExec("h1", "touch -d '30 days ago' /var/cache/dnf/test-*/repodata/*")
 	h.ask("updates", 4, "days old")
 
