@@ -38,7 +38,7 @@ type managedHost struct {
 	undoPlay   record.PlayRef  // of the login that an undo repeats
 	portMoved  bool            // see connectLogin
 	readAhead  bool            // the last answer was read ahead
-	age        time.Duration   // of the oldest answer that was read ahead
+	firstSent  time.Time       // of its sub-tasks, also those that were read ahead
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
 	noTree     bool            // directories are copied entry by entry
 	// destinations are the files that a copy manages, if the run tracks them.

@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"strings"
+	"time"
 
 	"volant/actions"
 	"volant/controller/events"
@@ -23,7 +24,11 @@ func (it *item) noteManaged(ctx context.Context, tracker *watch.Tracker, res *va
 		}
 		return
 	}
-	m := &watch.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog, Age: h.age}
+	m := &watch.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog}
+	mayHideChange := !it.keywords.check && it.Task.Keywords.Has(playbook.ChangedWhen)
+	if !h.firstSent.IsZero() && !mayHideChange {
+		m.Age = time.Since(h.firstSent)
+	}
 	switch t := h.target; {
 	case !own:
 		m.Elsewhere = "the task is delegated to another host"

@@ -126,10 +126,14 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 		h.runner.opt.Ahead.Note(req, ans, err)
 		return ans, err
 	}
+	sent := time.Now()
 	ans, early, err := h.runner.opt.Ahead.Host(h.Host).Via(h.transport).Send(ctx, req, h.keywords.noLog, h.transport.Run)
 	h.readAhead = early
 	if early {
-		h.age = max(h.age, ans.Age)
+		sent = sent.Add(-ans.Age)
+	}
+	if h.firstSent.IsZero() || sent.Before(h.firstSent) {
+		h.firstSent = sent
 	}
 	return ans, err
 }

@@ -22,7 +22,7 @@ type Item struct {
 	User         string      // whom the module ran as; "" if that is unknown
 	Elsewhere    string      // why it did not act on its inventory host, if it did not
 	NoLog        bool
-	Age          time.Duration // how long ago the host answered, if that was read ahead
+	Age          time.Duration // since its first sub-task was sent, or zero
 	// Acted says that it may have changed the host, also in ways that it does not name.
 	Acted bool
 }

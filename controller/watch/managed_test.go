@@ -138,8 +138,21 @@ func TestAgeOfAnAnswerThatWasReadAheadCounts(t *testing.T) {
 		tracker := New()
 		time.Sleep(time.Minute) // fake time
 		tracker.Note("h", task("copy", "dest", "/a").with(func(it *Item) { it.Age = 4 * time.Second }))
-		if got := tracker.managed(tracker.host("h"), func(string) bool { return false })[0].Age; got != 4*time.Second {
+		if got := tracker.managed(tracker.host("h"), func(string) bool { return false })[0].Age; got != 4*time.Second+transit {
 			t.Errorf("want an edit of the last 4 s to count as later than the task, got %s", got)
+		}
+	})
+}
+
+func TestAllowanceForTransitEndsAtTheRunsOwnChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tracker := New()
+		time.Sleep(time.Minute) // fake time
+		tracker.Note("h", task("copy", "dest", "/a").with(func(it *Item) { it.Acted = true }))
+		time.Sleep(20 * time.Millisecond) // fake time
+		tracker.Note("h", task("copy", "dest", "/a").with(func(it *Item) { it.Age = 10 * time.Millisecond }))
+		if got := tracker.managed(tracker.host("h"), func(string) bool { return false })[0].Age; got != 20*time.Millisecond {
+			t.Errorf("want only edits since the run's own change to count, got %s", got)
 		}
 	})
 }

@@ -60,6 +60,11 @@ func (t *Tracker) host(name string) *host {
 // now rounds up, so that a task's own change is never later than its end.
 func (t *Tracker) now() int64 { return time.Since(t.start).Milliseconds() + 1 }
 
+// transit allows for the time that a registration takes to reach the agent, which makes each task
+// seem that much later. It is less than the agent's delay of a hint, so that a check does not take
+// the change that has started it for a new one.
+const transit = 150 * time.Millisecond
+
 // Note adds the resources of an item that has just ended.
 func (t *Tracker) Note(name string, it *Item) {
 	found := derive(it)
@@ -69,8 +74,8 @@ func (t *Tracker) Note(name string, it *Item) {
 	if it.Acted && it.Elsewhere == "" {
 		h.acted = now
 	}
-	if !it.Acted {
-		now -= it.Age.Milliseconds()
+	if !it.Acted && it.Age > 0 { // the host may have read the resource at any time since
+		now = max(now-(it.Age+transit).Milliseconds(), min(h.acted, now-it.Age.Milliseconds()))
 	}
 	for _, r := range found {
 		i, ok := t.index[r]
