@@ -40,6 +40,11 @@ func (ro *Service) prepareRollback(ctx context.Context, q *model.Request, prepar
 	if !q.Definition.Rollout.Rollback || !hasTarget {
 		return nil
 	}
+	// After a restore, the hosts may have a later release than the one that the server would apply.
+	if restore, err := ro.DB.RestoreOf(ctx, q.Project, q.Job); restore.AwaitsConfirmation() || err != nil {
+		return err
+	}
+
 	_, err = ro.Requests.RollbackRelease(ctx, q.Project, q.Job, release.Request)
 	prepared.RollbackOnFailure = err == nil
 	return cannotReturn(release.Request, err)

@@ -25,6 +25,8 @@ type machine struct {
 	// lastWord has the jobs whose last run on it was a check that has missed it or has found that
 	// another version would change it. That status stays until the next run.
 	lastWord map[string]bool
+	// missedRollbacks counts, by job, the rollbacks that have left a rejected version on it.
+	missedRollbacks map[string]int
 
 	reloadFails bool
 	unloaded    map[string]bool // the jobs whose service has not loaded its files
@@ -37,7 +39,7 @@ func (w *world) newMachine() *machine {
 	return &machine{
 		id: digest(w.next()), online: true,
 		files: map[string]files{}, before: map[*process]files{}, had: map[string]bool{}, seenBy: map[string]bool{},
-		lastWord: map[string]bool{}, unloaded: map[string]bool{},
+		lastWord: map[string]bool{}, missedRollbacks: map[string]int{}, unloaded: map[string]bool{},
 	}
 }
 

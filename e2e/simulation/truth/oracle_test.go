@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -123,7 +124,9 @@ func (w *world) mismatch(job, host string) string {
 		held = m.files[job]
 	}
 	v, candidates := w.released(job)
-	if slices.Contains(candidates, held.version()) {
+	// A restore may have lost the run of the newest version. A job without converge has no other.
+	hasNewest := job == tools && w.restored && held.version() == w.head[job]
+	if slices.Contains(candidates, held.version()) || hasNewest {
 		v = held.version()
 	}
 
@@ -269,10 +272,14 @@ func (w *world) requireProgress() {
 			return
 		}
 
+		// The simulated tasks do not show that they replace whole files, so only a user ends leftovers.
+		hasLeftovers := m.missedRollbacks[job] > 0 && strings.Contains(w.why(job, host), runindex.CauseLeftovers)
+		awaitsUser := m.lastWord[job] || hasLeftovers
+
 		v, _ := w.released(job)
 		if held := m.files[job].version(); held != v {
 			w.t.Errorf("expected %s to get version %s of %s, got %q: %s", host, v, job, held, w.why(job, host))
-		} else if w.rules.follow[job] && !m.lastWord[job] && len(only(claims, []string{"In sync", "converged"})) < 2 {
+		} else if w.rules.follow[job] && !awaitsUser && len(only(claims, []string{"In sync", "converged"})) < 2 {
 			w.t.Errorf("expected %s to be In sync and converged in the job %s, got %q: %s", host, job, claims, w.why(job, host))
 		}
 		w.saw("required progress", true)
@@ -318,6 +325,16 @@ func (w *world) checkStart(p *process) {
 	byUser := q.Requester.Kind == model.ByUser
 	p.prompted = byUser || w.hints[q.ID]
 	p.compares = q.Options.IsComparison()
+	p.baseKnew = map[*machine]bool{}
+	for _, m := range p.reached {
+		p.baseKnew[m] = !m.rebuilt || m.seenBy[base]
+	}
+	p.rollback = q.Options.Rollback != nil && !p.checks()
+	for _, host := range p.hosts {
+		if m := w.machines[host]; m != nil && p.rollback {
+			m.missedRollbacks[p.job]++ // until the process reaches it
+		}
+	}
 	kind := p.name()
 	if kind == "playbook" && p.checks() {
 		kind = "check"
@@ -342,8 +359,7 @@ const listedWithin = 30 * time.Second
 
 // checkWrite checks a change that a process is about to make.
 func (w *world) checkWrite(p *process, host string, m *machine) {
-	baseKnowsMachine := !m.rebuilt || m.seenBy[base]
-	if p.job == web && p.converges() && !m.had[base] && baseKnowsMachine {
+	if p.job == web && p.converges() && !m.had[base] && p.baseKnew[m] {
 		w.t.Errorf("expected base to run before web on %s, got request %d", host, p.request)
 	}
 	if !w.rules.follow[lb] {

@@ -37,6 +37,8 @@ type process struct {
 	compares bool // it only looks for drift behind pending changes, which stay
 	record   *sample.ActiveRun
 	reached  map[string]*machine        // when it began
+	baseKnew map[*machine]bool          // those of them of which base had had a sign
+	rollback bool                       // it applies a rollback that a user has requested
 	wanted   map[string]files           // by host
 	outcomes map[string]map[string]byte // by host and task
 	changed  []string                   // the hosts that it has changed, or would change
@@ -322,6 +324,9 @@ func (w *world) apply(p *process) []record.Line {
 
 		machines[host] = m.id
 		m.seenBy[p.job] = true
+		if p.rollback {
+			m.missedRollbacks[p.job]--
+		}
 		if p.version.is(broken) && !p.checks() {
 			p.outcomes[host][release] = record.Failed
 			p.complete = false

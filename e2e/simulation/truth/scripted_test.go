@@ -73,6 +73,19 @@ var scripts = []struct {
 		w.settle()
 		w.expect(len(w.claims("web1", nil)[web]) == 2, "the canary to be In sync and converged")
 	}},
+	{"failed gate after an unconfirmed restore", rules{dynamic: true, follow: followAll, onFailure: "rollback"}, func(w *world) {
+		w.backUp()
+		w.push(web, good)
+		w.finishRequests()
+		w.settle()
+		w.restore()
+		w.settle()
+		w.push(web, bad)
+		w.settle()
+		w.expectRollout(model.PipelineHalted)
+		w.act(w.last(web), model.PipelineCancel)
+		w.finishRequests()
+	}},
 	{"automatic rollback of unrecorded changes", rules{dynamic: true, follow: followAll, onFailure: "rollback"}, func(w *world) {
 		w.omitsChanges = true
 		w.push(web, bad)
