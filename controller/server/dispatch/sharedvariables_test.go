@@ -1,11 +1,13 @@
 package dispatch
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
 
@@ -45,4 +47,33 @@ func TestVariableThatAnotherJobHasReleasedIsPendingWhereItWasRead(t *testing.T) 
 			})
 		})
 	}
+}
+
+func TestVariableThatWasRolledBackIsNotRecommendedAgain(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		const otherJob = "}\n  web: {playbook: play.yml, inventory: inventory"
+		finish := func(reads *record.Reads) {
+			r.record(r.running(), bothHosts, nil, reads)
+			r.wait(time.Minute)
+		}
+		readsPort := &record.Reads{Variables: map[string]string{"port": "0"}}
+		for _, variables := range []string{"port: 80", "port: 81"} {
+			r.push(otherJob, "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n", "group_vars/all.yml", variables)
+			ask(r.ana, t, r.Services, model.Options{})
+			finish(readsPort)
+		}
+		r.rollBack("")
+		finish(readsPort)
+
+		_, err := r.Requests.Submit(r.ana, "infra", "web", model.Options{}, "")
+		must(t, err)
+		finish(&record.Reads{})
+		r.expectCanary("after the release of the other job", model.HostPending)
+		causes, err := r.DB.StatusCauses(t.Context(), "web1")
+		must(t, err)
+		if cause := causes[store.JobHost{Job: "infra/site", Host: "web1"}]; !strings.Contains(cause, "revert or correct it") {
+			t.Errorf("expected the advice to correct the value, got %q", cause)
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/requests"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 )
 
@@ -127,7 +128,11 @@ func (r variableReader) addReleaseOf(ctx context.Context, job string, hosts map[
 			if digests == nil || digests[v.FileVariable] == r.digestsAt(ctx, v.since)[v.FileVariable] {
 				continue
 			}
-			text := fmt.Sprintf("%s %.100s, which this job reads. Run this job too", causeSharedVariable, v.Name)
+			advice := "Run this job too"
+			if r.hasRejected(ctx, v.FileVariable, digests) {
+				advice = "This job has rejected a revision with that value, so revert or correct it"
+			}
+			text := fmt.Sprintf("%s %.100s, which this job reads. %s", causeSharedVariable, v.Name, advice)
 			for _, host := range hosts[key] {
 				if v.readers[host] {
 					r.sharedVariables[host] = cmp.Or(r.sharedVariables[host], runindex.Cause{Text: text, Status: model.HostPending})
@@ -136,6 +141,17 @@ func (r variableReader) addReleaseOf(ctx context.Context, job string, hosts map[
 		}
 	}
 	return err
+}
+
+// hasRejected reports whether a rejected revision of the job had a variable as in some digests.
+func (r variableReader) hasRejected(ctx context.Context, v projects.FileVariable, digests projects.VariableDigests) bool {
+	return slices.ContainsFunc(r.history.Revisions, func(rejected *revision.Revision) bool {
+		if rejected.Status != revision.Rejected {
+			return false
+		}
+		then := r.digestsAt(ctx, rejected.Content)
+		return then != nil && then[v] == digests[v]
+	})
 }
 
 // digestsAt returns the variables of the job in a content, or nil if they are unknown.
