@@ -756,7 +756,7 @@
             httpd) as_unit "$program" -t $(options '-[dfD]') ;;
             sshd) as_unit "$program" -t $(options -f) ;;
             php-fpm*) as_unit "$program" -t -R $(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.*master process \((.+)\).*/-y \1/p') ;;
-            named) ! command -v named-checkconf || named-checkconf $(options -t) $(options -c | cut -c 5-) ;;
+            named) ! command -v named-checkconf || errors=$(named-checkconf -z $(options -t) $(options -c | cut -c 5-)) || { echo "$errors" | grep -v 'loaded serial' >&2; false; } ;;
             squid) as_unit "$program" -k parse $(options -f) ;;
             freeradius | radiusd) as_unit "$program" -C -l stdout $(options '-[dDn]') ;;
             varnishd)

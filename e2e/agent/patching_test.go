@@ -498,3 +498,18 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	out, code = h.Run(time.Minute, "volant", "plan", "-i", h.Inventory(), site)
 	h.Want(out, code, 0, "dnf has skipped unavailable repositories: test.")
 }
+
+func TestNameServerWithBrokenZoneIsNotRestarted(t *testing.T) {
+	h := patchedHost{harness.ParallelHost(t)}
+	h.MustExec("h1", `set -e; apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq install --no-install-recommends bind9 >/dev/null
+		cd /etc/bind; printf '$TTL 60\n@ SOA ns root 1 60 60 60 60\n@ NS ns\nns A 10.0.0.1\n' >db.test
+		echo 'zone "example.test" { type primary; file "/etc/bind/db.test"; };' >>named.conf.local
+		echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; notify no; };' >named.conf.options
+		systemctl restart named; cp /usr/sbin/named /usr/sbin/named.new; mv /usr/sbin/named.new /usr/sbin/named
+		echo 'mail A 10.0.0.300' >>db.test`)
+
+	const onlyBind = `{"patch_packages": ["bind9"]}`
+	h.patch(2, "named.service fails its configuration test", "-e", onlyBind)
+	h.MustExec("h1", "sed -i '$d' /etc/bind/db.test")
+	h.patch(0, "item=named.service", "-e", onlyBind)
+}
