@@ -115,6 +115,10 @@ func (x *indexer) saveUpdateAnswers(ctx context.Context, project, job string, an
 	if err != nil {
 		return err
 	}
+	renamed, err := x.updatesOfOtherNames(ctx, project, job, answers)
+	if err != nil {
+		return err
+	}
 
 	for hosts := range slices.Chunk(slices.Sorted(maps.Keys(answers)), updatesBatch) {
 		keys := make([]string, len(hosts))
@@ -134,6 +138,9 @@ func (x *indexer) saveUpdateAnswers(ctx context.Context, project, job string, an
 			row, answer := stored[keys[i]], answers[host]
 			if row.At.After(answer.At) { // records may arrive late
 				continue
+			}
+			if row.Machine == "" && answer.Machine != "" && len(row.Pending) == 0 {
+				row.Pending = renamed[machineName{answer.Machine, answer.Hostname}]
 			}
 			row.Project, row.Job, row.Host, row.Run = project, job, keys[i], x.run.ID
 			if err := catalog.apply(ctx, &row, answer); err != nil {

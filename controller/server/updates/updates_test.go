@@ -39,6 +39,16 @@ func TestAgeLastsWhileTheHostLacksTheUpdate(t *testing.T) {
 	}
 }
 
+func TestAgeContinuesAfterARename(t *testing.T) {
+	s := newSite(t)
+	for i, name := range []string{"web1", "shop1"} {
+		answer := lacks(name, "1", "2", true)
+		answer.Machine = "m1"
+		s.ask("infra/patch", 9-i, answer)
+		s.wantUpdates("openssl 2 security 1 9d")
+	}
+}
+
 func TestHostsAreUpToDateOnlyWithARecentAnswer(t *testing.T) {
 	s := newSite(t)
 	all := []string{"asked", "lost", "new", "old", "skipped"}
