@@ -723,6 +723,19 @@
             esac && findmnt -M "$target" >/dev/null || printf ' %s' "$target"
           done
         }
+        taken_port() {  # reads a configuration; its test and a reload succeed although another program has a port
+          sed -nE 's/^([^#]*[{;])?\s*(listen|bind)\s+(\S*:)?([0-9]+)([[:space:];].*)?$/\4/p' | sort -u | while read -r port; do
+            users=$(ss -Hltnp "sport = :$port" 2>/dev/null)
+            case $users in '' | *"((\"$name\""* | *'("systemd"'*) ;; *) echo "$port" ;; esac
+          done | head -n 1
+        }
+        encrypted_key() {  # reads the names of the configuration files of Apache
+          files=$(grep -oE ' /.*')
+          [ -n "$files" ] || return
+          if grep -hiE '^\s*SSLPassPhraseDialog\s+"?(exec:|[|])' $files | grep -qvE 'ask-for-passphrase|httpd-ssl-pass-dialog'; then return; fi
+          sed -nE 's,^\s*SSLCertificate(Key)?File\s+"?(/[^"[:space:]]+).*,\2,Ip' $files |
+            xargs -rd '\n' grep -lsE '^(-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)' | head -n 1
+        }
         [ -d /run/systemd/system ] || exit 0
         set -f
         if [ "$REBOOTS" = yes ] && mounts=$(doubtful_mounts) && [ -n "$mounts" ]; then
@@ -764,6 +777,15 @@
               [ -z "$(options -f)" ] || errors=$(as_unit "$program" -C $(options '-[fjpE]') $stores 2>&1) || { echo "$errors" >&2; false; } ;;
             *) continue ;;
           esac || refuse 'fails its configuration test'
+          port= key=
+          case $name in
+            nginx | openresty) port=$(as_unit "$program" -qT $(options '-[cp]') 2>/dev/null | taken_port) ;;
+            haproxy) port=$(for file in $(options -f | cut -c 5-); do find -H "$file" -type f -exec cat {} +; done | taken_port) ;;
+            apache2) key=$(as_unit apache2ctl -t -D DUMP_INCLUDES $(options '-[dfD]') 2>/dev/null | encrypted_key) ;;
+            httpd) key=$(as_unit "$program" -t -D DUMP_INCLUDES $(options '-[dfD]') 2>/dev/null | encrypted_key) ;;
+          esac
+          if [ -n "$port" ]; then refuse "could not listen on port $port, which another program uses"; fi
+          if [ -n "$key" ]; then refuse "would wait for the passphrase of $key"; fi
           tested="$tested $unit"
         done
         for edit in $UNUSABLE $EDITS; do

@@ -499,17 +499,31 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	h.Want(out, code, 0, "dnf has skipped unavailable repositories: test.")
 }
 
-func TestNameServerWithBrokenZoneIsNotRestarted(t *testing.T) {
+func TestServersThatWouldNotStartAreNotRestarted(t *testing.T) {
 	h := patchedHost{harness.ParallelHost(t)}
-	h.MustExec("h1", `set -e; apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq install --no-install-recommends bind9 >/dev/null
+	h.MustExec("h1", `set -e; apt-get -qq update; export DEBIAN_FRONTEND=noninteractive
+		apt-get -qq install --no-install-recommends apache2 bind9 iproute2 openssl >/dev/null
+		echo 'Listen 8080' >/etc/apache2/ports.conf; a2enmod -q ssl; systemctl restart apache2
+		apt-get -qq install --no-install-recommends nginx >/dev/null
 		cd /etc/bind; printf '$TTL 60\n@ SOA ns root 1 60 60 60 60\n@ NS ns\nns A 10.0.0.1\n' >db.test
 		echo 'zone "example.test" { type primary; file "/etc/bind/db.test"; };' >>named.conf.local
 		echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; notify no; };' >named.conf.options
-		systemctl restart named; cp /usr/sbin/named /usr/sbin/named.new; mv /usr/sbin/named.new /usr/sbin/named
-		echo 'mail A 10.0.0.300' >>db.test`)
+		systemctl restart named nginx
+		for f in /usr/sbin/named /usr/sbin/nginx /usr/sbin/apache2; do cp $f $f.new; mv $f.new $f; done`)
 
 	const onlyBind = `{"patch_packages": ["bind9"]}`
-	h.patch(2, "named.service fails its configuration test", "-e", onlyBind)
-	h.MustExec("h1", "sed -i '$d' /etc/bind/db.test")
-	h.patch(0, "item=named.service", "-e", onlyBind)
+	for _, c := range []struct{ file, fault, want string }{
+		{"/etc/bind/db.test", "echo 'mail A 10.0.0.300'", "named.service fails its configuration test"},
+		{"/etc/nginx/conf.d/test.conf", "echo 'server { listen 8080; }'", "nginx.service could not listen on port 8080"},
+		{
+			"/etc/apache2/conf-enabled/test.conf",
+			"openssl genpkey -algorithm ed25519 -aes256 -pass pass:sesame -out /etc/ssl/test.key && echo SSLCertificateKeyFile /etc/ssl/test.key",
+			"apache2.service would wait for the passphrase of /etc/ssl/test.key",
+		},
+	} {
+		h.MustExec("h1", c.fault+" >>"+c.file)
+		h.patch(2, c.want, "-e", onlyBind)
+		h.MustExec("h1", "sed -i '$d' "+c.file)
+	}
+	h.Want(h.patch(0, "item=named.service", "-e", onlyBind), 0, 0, "item=nginx.service", "item=apache2.service")
 }
