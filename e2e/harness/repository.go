@@ -25,8 +25,8 @@ type Package struct {
 	Requires      []string // names of packages
 	Conflicts     []string
 	Obsoletes     []string // only for RPM
-	Script        string // shell commands that run after the installation
-	Security      bool   // an advisory of a dnf repository names it
+	Script        string   // shell commands that run after the installation
+	Security      bool     // an advisory of a dnf repository names it
 }
 
 // Repository is an apt or dnf repository that the test serves to the hosts of a systemd lab over

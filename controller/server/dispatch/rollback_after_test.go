@@ -228,9 +228,9 @@ func TestHostsAreNotConvergedDuringOrRightAfterTheUndoOfARollback(t *testing.T) 
 
 func TestUnrelatedCommitKeepsTheHoldOfAnUndoUntilAUserRunsTheJob(t *testing.T) {
 	for name, end := range map[string]func(*releases){
-		"a correction":   func(r *releases) { r.push("", "motd", "# corrected") },
-		"a user's run":   func(r *releases) { ask(r.ana, r.t, r.Services, model.Options{}) },
-		"a revert": func(r *releases) { r.push("", "motd", "# good") },
+		"a correction": func(r *releases) { r.push("", "motd", "# corrected") },
+		"a user's run": func(r *releases) { ask(r.ana, r.t, r.Services, model.Options{}) },
+		"a revert":     func(r *releases) { r.push("", "motd", "# good") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {

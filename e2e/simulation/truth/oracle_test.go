@@ -272,7 +272,7 @@ func (w *world) requireProgress() {
 			return
 		}
 
-		// The simulated tasks do not show that they replace whole files, so only a user ends leftovers.
+		// Simulated tasks do not show that they replace files, so only a user ends leftovers.
 		hasLeftovers := m.missedRollbacks[job] > 0 && strings.Contains(w.why(job, host), runindex.CauseLeftovers)
 		awaitsUser := m.lastWord[job] || hasLeftovers
 
