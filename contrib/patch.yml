@@ -28,6 +28,7 @@
     ignored_units: "{{ patch_ignore_failed | default([]) }}"
     excused: "{{ ignored_units | list + ignored_units | map('regex_replace', '$', '.service') | list }}"
     may_be_edited: "{{ patch_ignore_edited | default(['cups', 'redis-sentinel']) }}"
+    servers: [nginx, openresty, haproxy, apache2, httpd, ssh, sshd, "*php*-fpm.service", named, named-chroot, squid, freeradius, radiusd, varnish]
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
     lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}\n{{ dnf_left.stdout | default('') }}"
     held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
@@ -78,12 +79,38 @@
         list_vars: "{{ [names, no_restart, ignored_units, may_be_edited, ignored_packages] }}"
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
 
+    # Also in check mode, which would otherwise miss the new updates. dnf does the same below.
+    - name: Refresh the package lists
+      ansible.builtin.apt:
+        update_cache: true
+      changed_when: false
+      check_mode: false
+      when: uses_apt | bool
+
+    # The dnf module succeeds without a repository that has skip_if_unavailable.
+    - name: Refresh the package lists of dnf
+      ansible.builtin.command: dnf -qy --refresh --setopt=*.skip_if_unavailable=False makecache
+      changed_when: false
+      check_mode: false
+      when: not uses_apt | bool
+
     - name: List the services that must keep running
       ansible.builtin.shell: |
         # Prints "running UNIT", "stopped UNIT", "enabled UNIT", and "disabled UNIT" if a boot would not start it.
         # Prints "worker UNIT" if systemd restarts it, and its exits of the last day were successful.
         # Prints "edited UNIT=FILE" if its configuration changed after systemd started or reloaded it.
         # Prints "unusable UNIT=FILE" if it could no longer load a key or certificate.
+        # Prints "updated PACKAGE UNIT=FILE" for an edited unit whose package has an update.
+        pending_package() {
+          file=$(setting FragmentPath)
+          if [ -s /var/lib/dpkg/status ]; then
+            package=$(dpkg-query -S "$file" "${file#/usr}" | head -n 1 | cut -d : -f 1)
+            [ -n "$package" ] && apt-get --simulate --only-upgrade install "$package" | grep -qF "Inst $package [" && echo "$package"
+          elif package=$(rpm -qf --qf '%{NAME}' "$file"); then
+            dnf -qC check-update "$package" >/dev/null
+            [ $? = 100 ] && echo "$package"
+          fi
+        }
         can_load() {
           groups=$({ id -G "$uid"; sed -n 's/^Groups://p' "/proc/$pid/status"; } | xargs | tr ' ' ,)
           setpriv --reuid "$uid" --regid "$gid" --groups "${groups:-$gid}" test -r "$file" -a -s "$file" || return
@@ -136,7 +163,11 @@
             for file in $(cat $(printf '/proc/%s/cmdline ' $pids) | tr '\0= ' '\n' | grep -axE '/etc/[[:alnum:]_./@-]+'); do
               if [ ! -e "$file" ] && find -H "${file%/*}" -maxdepth 0 -newermt "$loaded" | grep -q .; then echo "$file"; fi
             done
-          } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print "edited " ENVIRON["UNIT"] "=" $0; exit }'
+          } | UNIT=$unit awk '!/^\/etc\/(init[.]d|rc[.]d|systemd\/system[.]control)\// { print ENVIRON["UNIT"] "=" $0; exit }' |
+            while read -r edit; do
+              printf 'edited %s\n' "$edit"
+              if package=$(pending_package); then printf 'updated %s %s\n' "$package" "$edit"; fi
+            done
           for file in $(unusable_tls_files); do printf 'unusable %s=%s\n' "$unit" "$file"; done
         done 2>/dev/null
         if [ -e /run/patch-stopped-units ]; then awk 'NF { print "stopped", $1 }' /run/patch-stopped-units; fi
@@ -174,20 +205,19 @@
       changed_when: false
       check_mode: false
 
-    # Also in check mode, which would otherwise miss the new updates. dnf does the same below.
-    - name: Refresh the package lists
-      ansible.builtin.apt:
-        update_cache: true
-      changed_when: false
-      check_mode: false
-      when: uses_apt | bool
-
-    # The dnf module succeeds without a repository that has skip_if_unavailable.
-    - name: Refresh the package lists of dnf
-      ansible.builtin.command: dnf -qy --refresh --setopt=*.skip_if_unavailable=False makecache
-      changed_when: false
-      check_mode: false
-      when: not uses_apt | bool
+    - name: Check that no update restarts a service with untested edits
+      ansible.builtin.assert:
+        that: untested | length == 0
+        fail_msg: >-
+          Nothing was installed, because an update may restart these units with a configuration that changed after their start:
+          {{ untested | map('join', ' ') | join(', ') }}. Restart them yourself, or add them to patch_ignore_edited.
+        quiet: true
+      vars:
+        exempt: "({{ (servers + may_be_edited | list) | join('|') | replace('*', '.*') }})([.]service)?$"
+        untested: >-
+          {{ before | regex_findall('(?m)^updated ([^ ]+) ([^=]+)=(.+)') | map('list') | selectattr(0, 'match', names_regex)
+          | rejectattr(1, 'match', exempt) | list }}
+      when: not ansible_check_mode
 
     # The tasks below skip a package that is not installed, and so would skip a misspelled name.
     - name: Check that the named packages exist
@@ -803,7 +833,7 @@
         ENABLED: "{{ units | regex_findall('enabled (.+)') | join(' ') }}"
         UNUSABLE: "{{ units | regex_findall('unusable (.+)') | join(' ') }}"
         MAY_BE_EDITED: "{{ may_be_edited | join(' ') }}"
-        SERVERS: nginx openresty haproxy apache2 httpd ssh sshd *php*-fpm.service named named-chroot squid freeradius radiusd varnish
+        SERVERS: "{{ servers | join(' ') }}"
         RESTARTS: "{{ (expected | difference(excused) if reboots | bool else restarts) | join(' ') }}"
         REBOOTS: "{{ 'yes' if reboots | bool else 'no' }}"
       vars:  # with needs, which is known at apply, a plan is not bound to the units that ran at its time
@@ -816,7 +846,7 @@
     - name: Check that the servers would start again
       ansible.builtin.assert:
         that: tests.rc == 0
-        fail_msg: "{{ tests.stderr | default('') or 'The test of the configuration has failed.' }}"
+        fail_msg: "{{ tests.stderr_lines | default([]) | reverse | join(' | ') or 'The test of the configuration has failed.' }}"
         quiet: true
       when: not ansible_check_mode and tests.rc is defined
 

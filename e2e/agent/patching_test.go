@@ -224,6 +224,21 @@ func (h patchedHost) wantPlanToApplyWithLockoutGuard(repository *harness.Reposit
 	h.MustExec("h1", "systemctl disable --now runtime")
 }
 
+// wantEditToPreventOwnUpdate edits the configuration of a service whose package has an update.
+func (h patchedHost) wantEditToPreventOwnUpdate(repository *harness.Repository) {
+	h.T.Helper()
+	h.MustExec("h1", `set -e; unit=/usr/lib/systemd/system/guarded.service; echo $unit >>/var/lib/dpkg/info/guarded.list
+		printf '[Service]\nExecStart=/bin/sleep infinity\n' >$unit; systemctl start guarded
+		touch -d '1 minute' /etc/guarded.conf`)
+	repository.Publish(harness.Package{Name: "guarded", Version: "3"})
+
+	h.patch(2, "after their start: guarded guarded.service /etc/guarded.conf.")
+	h.MustExec("h1", `[ "$(dpkg-query -W -f '${Version}' guarded)" = 2 ]`)
+	h.patch(0, "changed=0 ", "-e", `{"patch_packages": ["fixed"]}`)
+	h.MustExec("h1", "systemctl stop guarded")
+	h.patch(0, "changed=1 ")
+}
+
 // wantSecurityPlanToUseFreshLists plans a security update that the host's lists do not have.
 func (h patchedHost) wantSecurityPlanToUseFreshLists() {
 	h.T.Helper()
@@ -401,6 +416,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.ask("outdated services", 0, "no outdated services")
 	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
 	h.wantPlanToApplyWithLockoutGuard(repository)
+	h.wantEditToPreventOwnUpdate(repository)
 
 	h.wantConflictToFailPatch(repository)
 	h.wantOtherNamesToBeRefused()
