@@ -21,9 +21,10 @@ import (
 type update struct {
 	Package, Installed, Version, Blocked string
 
-	Security  bool
-	Hosts     int       `json:"host_count"`
-	FirstSeen time.Time `json:"first_seen_at"`
+	Security        bool
+	SecurityUnknown bool      `json:"security_unknown"`
+	Hosts           int       `json:"host_count"`
+	FirstSeen       time.Time `json:"first_seen_at"`
 }
 
 // updateHost is the part of the API's host that the tables show.
@@ -70,11 +71,14 @@ func (t *updateTable) time(at time.Time) string {
 	return at.UTC().Format(time.RFC3339)
 }
 
-func (t *updateTable) flag(set bool) string {
-	if t.csv {
-		return strconv.FormatBool(set)
+func (t *updateTable) security(u update) string {
+	switch {
+	case u.SecurityUnknown:
+		return t.count(nil)
+	case t.csv:
+		return strconv.FormatBool(u.Security)
 	}
-	return map[bool]string{true: "yes", false: "no"}[set]
+	return map[bool]string{true: "yes", false: "no"}[u.Security]
 }
 
 func (t *updateTable) count(n *int) string {
@@ -147,7 +151,7 @@ func listUpdates(ctx context.Context, r *remote, opt *updatesOptions) error {
 		t := &updateTable{csv: opt.CSV}
 		t.add("package", "version", "security", "hosts", "first_seen")
 		for _, u := range list {
-			t.add(u.Package, u.Version, t.flag(u.Security), strconv.Itoa(u.Hosts), t.time(u.FirstSeen))
+			t.add(u.Package, u.Version, t.security(u), strconv.Itoa(u.Hosts), t.time(u.FirstSeen))
 		}
 		if err := t.print(r); err != nil {
 			return err
@@ -198,7 +202,7 @@ func listUpdateHosts(ctx context.Context, r *remote, opt *updatesOptions) error 
 		t.add("host", "installed", "version", "security", "blocked", "first_seen")
 		for _, h := range hosts {
 			for _, u := range h.Updates {
-				t.add(h.Host, u.Installed, u.Version, t.flag(u.Security), u.Blocked, t.time(u.FirstSeen))
+				t.add(h.Host, u.Installed, u.Version, t.security(u), u.Blocked, t.time(u.FirstSeen))
 			}
 		}
 	} else {
@@ -232,7 +236,7 @@ func showHostUpdates(ctx context.Context, r *remote, opt *updatesOptions) error 
 	t.add("package", "installed", "version", "security", "blocked", "first_seen")
 	for _, h := range hosts {
 		for _, u := range h.Updates {
-			t.add(u.Package, u.Installed, u.Version, t.flag(u.Security), u.Blocked, t.time(u.FirstSeen))
+			t.add(u.Package, u.Installed, u.Version, t.security(u), u.Blocked, t.time(u.FirstSeen))
 		}
 	}
 	if err := t.print(r); err != nil {

@@ -12,11 +12,12 @@ import (
 
 // PackageUpdate is a version of a package that some hosts lack.
 type PackageUpdate struct {
-	Package     string    `json:"package"`
-	Version     string    `json:"version"`
-	Security    bool      `json:"security" doc:"It is a security update on at least one host"`
-	Hosts       int       `json:"host_count"`
-	FirstSeenAt time.Time `json:"first_seen_at" doc:"A newer version keeps the time of the one that it supersedes"`
+	Package         string    `json:"package"`
+	Version         string    `json:"version"`
+	Security        bool      `json:"security" doc:"It is a security update on at least one host"`
+	SecurityUnknown bool      `json:"security_unknown,omitempty" doc:"It may be a security update, since the host cannot tell"`
+	Hosts           int       `json:"host_count"`
+	FirstSeenAt     time.Time `json:"first_seen_at" doc:"A newer version keeps the time of the one that it supersedes"`
 }
 
 // PackageUpdates is a page of updates, with the counts of the hosts.
@@ -46,12 +47,13 @@ type UpdateHost struct {
 
 // PendingUpdate is an update that a host lacks.
 type PendingUpdate struct {
-	Package     string    `json:"package"`
-	Installed   string    `json:"installed"`
-	Version     string    `json:"version"`
-	Security    bool      `json:"security"`
-	Blocked     string    `json:"blocked,omitempty" doc:"Why an ordinary upgrade leaves it out: held, pinned, phased or kept back"`
-	FirstSeenAt time.Time `json:"first_seen_at"`
+	Package         string    `json:"package"`
+	Installed       string    `json:"installed"`
+	Version         string    `json:"version"`
+	Security        bool      `json:"security"`
+	SecurityUnknown bool      `json:"security_unknown,omitempty" doc:"It may be a security update, since the host cannot tell"`
+	Blocked         string    `json:"blocked,omitempty" doc:"Why an ordinary upgrade leaves it out: held, pinned, phased or kept back"`
+	FirstSeenAt     time.Time `json:"first_seen_at"`
 }
 
 // UpdateLaunch is the input of launch-update. It needs a package or a status.
@@ -85,7 +87,7 @@ type UpdateHostsQuery struct {
 }
 
 func pendingUpdateOf(p updates.Pending) PendingUpdate {
-	return PendingUpdate{p.Package, p.Installed, p.Version, p.Security, p.Note, p.Since()}
+	return PendingUpdate{p.Package, p.Installed, p.Version, p.Security, p.SecurityUnknown, p.Note, p.Since()}
 }
 
 func updateHostOf(h *updates.Host) UpdateHost {
@@ -165,7 +167,7 @@ func listUpdates(ctx context.Context, service *updates.Service, in *UpdatesQuery
 	var list []PackageUpdate
 	for _, u := range updates.Group(hosts) {
 		if (u.Security || !in.Security) && !differs(in.Package, u.Package) {
-			list = append(list, PackageUpdate{u.Package, u.Version, u.Security, u.Hosts, u.Since})
+			list = append(list, PackageUpdate{u.Package, u.Version, u.Security, u.SecurityUnknown, u.Hosts, u.Since})
 		}
 	}
 	out.Page, err = pageByKey(in.Paging, list, func(u PackageUpdate) string { return u.Package + "\x00" + u.Version })

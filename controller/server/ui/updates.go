@@ -94,7 +94,11 @@ func (p *updatePages) updatesSpreadsheet(w http.ResponseWriter, r *http.Request)
 	}
 	header := []string{"package", "version", "security", "hosts", "first_seen"}
 	return writeList(w, "updates.csv", header, page.Updates, func(u updates.Update) []string {
-		return []string{u.Package, u.Version, strconv.FormatBool(u.Security), strconv.Itoa(u.Hosts), csvTime(u.Since)}
+		security := strconv.FormatBool(u.Security)
+		if u.SecurityUnknown {
+			security = ""
+		}
+		return []string{u.Package, u.Version, security, strconv.Itoa(u.Hosts), csvTime(u.Since)}
 	})
 }
 

@@ -180,6 +180,7 @@ func (h *Host) continueAges(earlier []store.PendingUpdate) {
 type Update struct {
 	Package, Version string
 	Security         bool // on any of the hosts
+	SecurityUnknown  bool // it is not, but none of them can tell
 	Hosts            int
 	// Since is when it was first seen on a host that still lacks it. For a security update, only
 	// the hosts on which it is one count.
@@ -202,11 +203,12 @@ func Group(hosts []*Host) []Update {
 	byIndex := make([]*group, len(hosts[0].catalog.updates))
 	for _, h := range hosts {
 		for _, stored := range h.pending {
-			p, g := h.catalog.resolve(stored), byIndex[stored.ID]
+			p, g := h.resolve(stored), byIndex[stored.ID]
 			if g == nil {
 				key := [2]string{p.Package, p.Version}
 				if g = byVersion[key]; g == nil {
 					g = &group{Update: Update{Package: p.Package, Version: p.Version, Security: p.Security}, since: p.since}
+					g.SecurityUnknown = true
 					groups, byVersion[key] = append(groups, g), g
 				}
 				byIndex[stored.ID] = g
@@ -217,6 +219,7 @@ func Group(hosts []*Host) []Update {
 			case p.Security:
 				g.Security, g.since = true, p.since
 			}
+			g.SecurityUnknown = g.SecurityUnknown && p.SecurityUnknown
 			if g.last != h {
 				g.Hosts++
 				g.last = h

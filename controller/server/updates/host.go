@@ -61,7 +61,9 @@ type jobHost struct {
 // Pending is an update that a host lacks.
 type Pending struct {
 	*record.Update
-	since uint32
+	// SecurityUnknown says that it is not marked as a security update, but that the host cannot tell.
+	SecurityUnknown bool
+	since           uint32
 }
 
 // Since returns when the host was first seen to lack the update, or one that it has superseded.
@@ -81,7 +83,9 @@ func newCatalog(byID map[uint32]record.Update) *catalog {
 	return c
 }
 
-func (c *catalog) resolve(p store.PendingUpdate) Pending { return Pending{&c.updates[p.ID], p.Since} }
+func (c *catalog) resolve(p store.PendingUpdate) Pending {
+	return Pending{Update: &c.updates[p.ID], since: p.Since}
+}
 
 // hostOf returns a host according to one job. It modifies the row.
 func hostOf(j *Job, row *store.HostUpdates, c *catalog, now time.Time) *Host {
@@ -151,8 +155,15 @@ func (h *Host) Is(status Status) bool {
 	return false
 }
 
-// KnowsSecurity reports whether Security is meaningful. Without advisories, zero is not.
-func (h *Host) KnowsSecurity() bool { return h.Answers.Security.Known || h.Security > 0 }
+// KnowsSecurity reports whether Security counts all security updates.
+func (h *Host) KnowsSecurity() bool { return h.Answers.Security.Known }
+
+// resolve returns one of the host's updates.
+func (h *Host) resolve(stored store.PendingUpdate) Pending {
+	p := h.catalog.resolve(stored)
+	p.SecurityUnknown = !p.Security && !h.KnowsSecurity()
+	return p
+}
 
 // Statuses returns the statuses of the host, the main one first.
 func (h *Host) Statuses() []Status {
@@ -191,7 +202,7 @@ func (h *Host) Reasons() []string {
 func (h *Host) Sorted() []Pending {
 	list := make([]Pending, len(h.pending))
 	for i, p := range h.pending {
-		list[i] = h.catalog.resolve(p)
+		list[i] = h.resolve(p)
 	}
 	slices.SortFunc(list, func(a, b Pending) int {
 		switch {

@@ -40,7 +40,7 @@ func (s Selection) UpdateOf(h *Host) *Pending {
 		return nil
 	}
 	for _, stored := range h.pending {
-		p := h.catalog.resolve(stored)
+		p := h.resolve(stored)
 		if p.Package != s.Package {
 			continue
 		}

@@ -104,6 +104,9 @@ func (s *site) wantUpdates(want ...string) {
 	var got []string
 	for _, u := range updates.Group(s.fleet().Hosts) {
 		kind := map[bool]string{true: " security"}[u.Security]
+		if u.SecurityUnknown {
+			kind = " unknown"
+		}
 		got = append(got, fmt.Sprintf("%s %s%s %d %dd", u.Package, u.Version, kind, u.Hosts, s.now.Sub(u.Since)/day))
 	}
 	if !slices.Equal(got, want) {

@@ -336,3 +336,17 @@ func TestAJobIsRequestedOnlyWithinItsLimit(t *testing.T) {
 		t.Errorf("got the hosts %q (%v), want web1", got, err)
 	}
 }
+
+func TestTypeOfAnUpdateIsUnknownUnlessAHostCanTell(t *testing.T) {
+	s := newSite(t)
+	unsure := lacks("web1", "1", "2", false)
+	unsure.SecurityUnknown = "no advisories"
+	s.ask("infra/patch", 1, unsure)
+	s.wantUpdates("openssl 2 unknown 1 1d")
+	if h := s.fleet().Hosts[0]; h.KnowsSecurity() || !h.Sorted()[0].SecurityUnknown {
+		t.Errorf("expected the host's count and type to be unknown, got %+v", h)
+	}
+
+	s.ask("infra/patch", 0, unsure, lacks("web2", "1", "2", false))
+	s.wantUpdates("openssl 2 2 1d")
+}

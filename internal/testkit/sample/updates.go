@@ -14,6 +14,8 @@ type HostUpdates struct {
 	Reboot   []string
 	Services []string
 	Unknown  string // the reason
+
+	SecurityUnknown string // the reason, if only that answer is unknown
 }
 
 // Updates returns the lines of a run that has asked hosts about their updates at a time. allHosts
@@ -53,7 +55,7 @@ func (h HostUpdates) answer(at time.Time, pending string) record.HostUpdates {
 	return record.HostUpdates{
 		Host: h.Host, At: at, Machine: h.Machine, Hostname: h.Machine, Pending: pending,
 		Answers: record.UpdateAnswers{
-			Updates: known, Security: known,
+			Updates: known, Security: record.UpdateAnswer{Known: h.SecurityUnknown == "", Reason: h.SecurityUnknown},
 			Reboot: record.UpdateAnswer{Known: true, Details: h.Reboot}, Services: record.UpdateAnswer{Known: true, Details: h.Services},
 		},
 	}
