@@ -28,6 +28,9 @@ func (w *world) compare() {
 		if len(w.rejected[w.hosts[name].revision(name)]) > 0 && slices.Contains(want, model.HostInSync) {
 			want = w.statusOnRejected(name)
 		}
+		if h := w.hosts[name]; w.rules.converge && want != nil && h.unclear && len(w.rejected[h.revision(name)]) > 0 {
+			want = append(slices.Clone(want), model.HostFailed) // an undo has left a part of it
+		}
 		if i := slices.Index(want, model.HostInSync); i >= 0 && w.isBeingUndone(name) {
 			want = slices.Clone(want)
 			want[i] = model.HostUnknown
