@@ -109,6 +109,7 @@ func describeVersions(d *draft, names []string, changes []transaction.Change) {
 	d.attributes = append(d.attributes, d.Attributes)
 	d.diff.lines = nil
 	d.args.takeIf("state", "present", "installed", "latest", "absent", "removed")
+	d.args.takeIf("security", "false") // beside a package, it would read as its type
 	d.args.take(names...)
 }
 
