@@ -64,20 +64,24 @@
 
     - name: Check the host and the variables
       ansible.builtin.assert:
-        that:
-          - ansible_facts.pkg_mgr in ['apt', 'dnf', 'dnf5']
-          - list_vars | select('sequence') | reject('string') | reject('mapping') | list == list_vars
-          - no_restart | select('search', ',') | list | length == 0
-          - switches | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0
-          - patch_packages is undefined or names | length > 0
-          - names | reject('match', '(@.+|[^ ,=<>]+)$') | list | length == 0
-        fail_msg: >-
-          This playbook requires apt or dnf. patch_security_only and patch_reboot must be true or false,
-          patch_no_restart and patch_ignore_* lists, and patch_packages a list of one or more names without versions.
+        that: broken | length == 0
+        fail_msg: "{{ broken | join(' ') }}"
         quiet: true
       vars:
         list_vars: "{{ [names, no_restart, ignored_units, may_be_edited, ignored_packages] }}"
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
+        broken: "{{ rules | rejectattr('holds') | map(attribute='text') | list }}"
+        rules:
+          - text: This playbook requires apt or dnf.
+            holds: "{{ ansible_facts.pkg_mgr in ['apt', 'dnf', 'dnf5'] }}"
+          - text: patch_packages, patch_no_restart and patch_ignore_* must be lists.
+            holds: "{{ list_vars | select('sequence') | reject('string') | reject('mapping') | list == list_vars }}"
+          - text: The items of patch_no_restart must not have commas.
+            holds: "{{ no_restart is not sequence or no_restart | select('search', ',') | list | length == 0 }}"
+          - text: patch_security_only and patch_reboot must be true or false.
+            holds: "{{ switches | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0 }}"
+          - text: patch_packages must have one or more names without versions.
+            holds: "{{ patch_packages is undefined or (names is sequence and names | length > 0 and names | reject('match', '(@.+|[^ ,=<>]+)$') | list | length == 0) }}"
 
     # Also in check mode, which would otherwise miss the new updates. dnf does the same below.
     - name: Refresh the package lists
@@ -149,6 +153,7 @@
           named=$(printf '%s\n' "$settings" | cat - $(printf '/proc/%s/cmdline ' $pids) | grep -aoE '/etc/[[:alnum:]_./@-]+')
           usual=$(printf '%s\n' $(setting Names) | sed -E 's,(@.*)?[.]service$,,; s,.*,/etc/& /etc/&.d /etc/&.conf,')
           nearby=$(printf '%s\n' $named | sed -nE '\,^/etc/(default|sysconfig|systemd)/,d; s,^(/etc/.+)/[^/]+[.](conf|cnf|cfg)$,\1,p')
+          nearby="$nearby /etc/systemd/system/$unit.d"  # DropInPaths lacks the files that systemd has not loaded
           data=$(readlink "/proc/$(setting MainPID)/cwd")
           if [ -e "$data/PG_VERSION" ]; then nearby="$nearby $data/postgresql.conf $data/postgresql.auto.conf $data/pg_hba.conf"; fi
           {

@@ -70,7 +70,7 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
-		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor /etc/legacy /etc/legacy.d; touch /etc/stream.xml
+		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor /etc/legacy /etc/legacy.d /etc/systemd/system/legacy.service.d; touch /etc/stream.xml
 		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy -- -f $FILE\nEnvironment=FILE=/etc/stream.xml\n' >legacy.service
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/tail /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
@@ -84,7 +84,10 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.MustExec("h1", "sleep 1.1; mv /etc/stream.xml /root")
 	h.patch(2, "/etc/stream.xml changed after", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
 	h.MustExec("h1", "mv /root/stream.xml /etc")
-	for _, file := range []string{"/etc/legacy.d/branches", "/etc/legacy/config.json", "/etc/vendor/access.conf", "/etc/legacy.conf", "/etc/stream.xml"} {
+	for _, file := range []string{
+		"/etc/legacy.d/branches", "/etc/legacy/config.json", "/etc/systemd/system/legacy.service.d/new.conf", "/etc/vendor/access.conf",
+		"/etc/legacy.conf", "/etc/stream.xml",
+	} {
 		h.MustExec("h1", "touch "+file)
 		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
 			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
