@@ -404,6 +404,18 @@
         # dnf succeeds although a script of a package has failed. Reinstalling the package repeats it.
         dnf -q history info last | sed -nE 's/.*%post(trans)?[(](.+)-[^-]+-[^-]+[)] scriptlet failed.*/incomplete \2/p'
         pending=$(dnf -qy repoquery --upgrades --qf='%{name}\n') || exit
+        # An exclude may have allowed one update, and block the next.
+        case $MANAGER in
+          dnf5) unlocked='--setopt=disable_excludes=*' ;;
+          *) unlocked='--disableexcludes=all --disableplugin=versionlock' ;;
+        esac
+        set -f
+        all=$(dnf -qy repoquery $unlocked --upgrades --qf='%{name}\n') || exit
+        if held=$(printf '%s\n' $all | grep . | grep -vxF "$pending"); then
+          fixes=$(dnf -qy $unlocked updateinfo list --security) || exit
+          printf 'held %s\n' $held
+          echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/\1/p' | grep -xF "$held" | sed 's/^/security /'
+        fi
         [ -n "$pending" ] || exit 0
         skipped=$(dnf --assumeno --setopt=best=False upgrade |
           awk '/^[A-Z]/ { skipping = /^Skipping packages/ } skipping && /^ [^ ]/ { print $1 }' |
@@ -414,6 +426,8 @@
         printf 'held %s\n' $skipped $hidden
         fixes=$(dnf -qy updateinfo list --security) || exit  # repoquery also counts installed fixes
         echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/\1/p' | grep -xF -e "$skipped" -e "$hidden" | sed 's/^/security /'
+      environment:
+        MANAGER: "{{ ansible_facts.pkg_mgr }}"
       register: dnf_left
       changed_when: false
       when: not uses_apt | bool and not ansible_check_mode
@@ -974,6 +988,7 @@
         fail_msg: >-
           Blocked, and not in patch_ignore_held: {{ withheld | sort | join(', ') or 'none' }}.
           Partly installed: {{ unfinished | sort | join(', ') or 'none' }}.
+          {{ 'If dnf history info last shows a failed script, repair its cause and reinstall the package.' if incomplete else '' }}
         quiet: true
       when: not ansible_check_mode
 

@@ -363,6 +363,15 @@ func (h patchedHost) wantSplitPackageToBeUpgraded(repository *harness.Repository
 	h.MustExec("h1", "rpm -q split-2 split-core-2 && dnf -q --refresh makecache")
 }
 
+// wantPartlyExcludedUpdateToFailPatch excludes only the later of two security updates.
+func (h patchedHost) wantPartlyExcludedUpdateToFailPatch(repository *harness.Repository) {
+	h.T.Helper()
+	repository.Publish(harness.Package{Name: "split", Version: "3", Security: true}, harness.Package{Name: "split", Version: "4", Security: true})
+	h.MustExec("h1", "sed -i 's/^excludepkgs=held$/&,split-4*/' /etc/dnf/dnf.conf")
+	h.patch(2, "not in patch_ignore_held: split.", "-e", "patch_security_only=true")
+	h.MustExec("h1", `rpm -q split-3 && sed -i 's/,split-4.$//' /etc/dnf/dnf.conf && dnf -qy upgrade split`)
+}
+
 // files describes the state of the package managers. It leaves out the ctime, which changes when
 // dnf caches the checksum of a list in an extended attribute.
 func (h patchedHost) files() string {
@@ -489,6 +498,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 		t.Errorf("expected only the security update to be installed, got %s", got)
 	}
 	h.wantSplitPackageToBeUpgraded(repository)
+	h.wantPartlyExcludedUpdateToFailPatch(repository)
 	h.MustExec("h1", "touch -d '30 days ago' /var/cache/dnf/test-*/repodata/*")
 	h.ask("updates", 4, "days old")
 

@@ -61,7 +61,7 @@ type jobHost struct {
 // Pending is an update that a host lacks.
 type Pending struct {
 	*record.Update
-	// SecurityUnknown says that it is not marked as a security update, but that the host cannot tell.
+	// SecurityUnknown says that it is not marked as a security update, but the host cannot tell.
 	SecurityUnknown bool
 	since           uint32
 }
