@@ -224,6 +224,182 @@
           | rejectattr(1, 'match', exempt) | list }}
       when: not ansible_check_mode
 
+    # The script of a package restarts its server, whatever the configuration is.
+    - name: Test the configuration of servers that have an update
+      ansible.builtin.shell: &test_servers |
+        # Fails if the host or a running service might not start again: its configuration is missing, invalid, or edited and untested.
+        PATH=$PATH:/usr/sbin:/sbin
+        options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
+        variables() {
+          systemctl show -p Environment --value "$unit" | xargs -r printf '%s\n'
+          systemctl show -p EnvironmentFiles --value "$unit" | sed 's/ (ignore_errors=.*//' |
+            xargs -r grep -hsE '^\s*\w+\s*=' | sed -E "s/^\s*(\w+)\s*=\s*/\1=/; s/\s+$//; s/^(\w+=)[\"'](.*)[\"']$/\1\2/"
+        }
+        as_unit() { variables | { while read -r variable; do export "$variable"; done; "$@"; }; }
+        alternative='add it to patch_no_restart and set patch_reboot=false'
+        if [ -n "$UPDATES" ]; then alternative='select other packages with patch_packages'; fi
+        refuse() { echo "$unit $1. Repair it, or $alternative." >&2; exit 1; }
+        required_paths() {  # without patterns and those in /run, which a start may create
+          systemctl show -p ExecStartPre,ExecStart,EnvironmentFiles,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths -- "$unit" | awk '
+            /^(Root|Bind)[A-Za-z]+=./ { has_own_mounts = 1 }
+            /^Exec/ && /ignore_errors=no/ { sub(/ ; argv.*/, ""); sub(/.* path=/, "Program=") }
+            /=(\/var)?\/run\/|[*?[]/ { next }
+            sub(/^EnvironmentFiles=/, "") && sub(/ \(ignore_errors=no\)$/, "") { print }
+            sub(/^(WorkingDirectory|Program)=\//, "/") { paths = paths $0 "\n" }
+            END { if (!has_own_mounts) printf "%s", paths }'
+        }
+        removed_accounts() {
+          [ "$(systemctl show -p DynamicUser --value -- "$unit")" != yes ] || return
+          systemctl show -p User,Group,SupplementaryGroups -- "$unit" | while IFS='=' read -r setting accounts; do
+            printf '%s\n' "$accounts" | if [ "$setting" = SupplementaryGroups ]; then xargs -rn 1; else cat; fi |
+              grep . | while read -r account; do
+                case $setting in
+                  User) getent passwd "$account" >/dev/null || echo "the user $account" ;;
+                  *) getent group "$account" >/dev/null || echo "the group $account" ;;
+                esac
+              done
+          done
+        }
+        removed_libraries() (  # that unchanged code still names; ldd could run untrusted code as root
+          group=$(systemctl show -p ControlGroup --value -- "$unit")
+          [ -n "$group" ] || exit
+          if [ "$(systemctl show -p KillMode --value -- "$unit")" = process ]; then  # the others are jobs, as with cron
+            pids=$(systemctl show -p MainPID --value -- "$unit")
+          else
+            pids=$(cat "/sys/fs/cgroup$group/cgroup.procs" "/sys/fs/cgroup/systemd$group/cgroup.procs" 2>/dev/null)
+          fi
+          for pid in $pids; do
+            code=$(sed -nE 's,^[^ ]+ ..x. [^/]*/,,p' "/proc/$pid/maps")
+            cd "/proc/$pid/root" || continue
+            printf '%s\n' "$code" | sed -nE 's,^((usr|opt|lib[0-9]*)/.*) \(deleted\)$,\1,p' | while read -r library; do
+              # libx.so.1.2 may be required as libx.so.1 or libx.so.
+              while [ ! -e "$library" ] && [ ! -L "$library" ]; do
+                name=${library##*/}
+                case $name in *.so | *.so.*) ;; *) break ;; esac
+                if ldconfig -p | awk '{ print $1 }' | grep -qxF -- "$name"; then break; fi  # it has moved
+                users=$(printf '%s\n' "$code" | xargs -rd '\n' grep -D skip -lszxF -- "$name")
+                if [ -n "$users" ]; then echo "/$library"; break; fi
+                library=${library%.*}
+              done
+            done
+          done 2>/dev/null
+        )
+        doubtful_mounts() {  # the local ones that a boot requires, if they are not mounted or their source is gone
+          findmnt --fstab -rn -o SOURCE,TARGET,FSTYPE,OPTIONS | while read -r source target type flags; do
+            source=$(env printf %b "$source") target=$(env printf %b "$target")
+            case ,$flags, in *,noauto,* | *,nofail,* | *,_netdev,* | *,x-systemd.automount,*) continue ;; esac
+            case $type in swap | nfs* | cifs | smb* | *ceph | *glusterfs | *sshfs) continue ;; esac
+            [ "$target" != / ] || continue
+            case $source in
+              /dev/* | *UUID=* | *LABEL=*)
+                [ ! -e /run/systemd/container ] || continue  # systemd ignores devices there
+                [ -e "$(findfs "$source")" ] ;;
+            esac && findmnt -M "$target" >/dev/null || printf ' %s' "$target"
+          done
+        }
+        awaits_update() {  # of its own package, if that matches $UPDATES
+          [ -n "$UPDATES" ] && systemctl -q is-active -- "$unit" || return
+          file=$(systemctl show -p FragmentPath --value -- "$unit")
+          if [ -s /var/lib/dpkg/status ]; then
+            package=$(dpkg-query -S "$file" "${file#/usr}" 2>/dev/null | head -n 1 | cut -d : -f 1)
+            [ -n "$package" ] && apt-get --simulate --only-upgrade install "$package" | grep -qF "Inst $package [" || return
+          else
+            package=$(rpm -qf --qf '%{NAME}' "$file") || return
+            dnf -qC check-update "$package" >/dev/null
+            [ $? = 100 ] || return
+          fi
+          printf '%s\n' "$package" "${package%-*}" | grep -qE "^$UPDATES"  # nginx-common has the unit of nginx
+        }
+        taken_port() {  # reads a configuration; its test and a reload succeed although another program has a port
+          sed -nE 's/^([^#]*[{;])?\s*(listen|bind)\s+(\S*:)?([0-9]+)([[:space:];].*)?$/\4/p' | sort -u | while read -r port; do
+            users=$(ss -Hltnp "sport = :$port" 2>/dev/null)
+            case $users in '' | *"((\"$name\""* | *'("systemd"'*) ;; *) echo "$port" ;; esac
+          done | head -n 1
+        }
+        encrypted_key() {  # reads the names of the configuration files of Apache
+          files=$(grep -oE ' /.*')
+          [ -n "$files" ] || return
+          if grep -hiE '^\s*SSLPassPhraseDialog\s+"?(exec:|[|])' $files | grep -qvE 'ask-for-passphrase|httpd-ssl-pass-dialog'; then return; fi
+          sed -nE 's,^\s*SSLCertificate(Key)?File\s+"?(/[^"[:space:]]+).*,\2,Ip' $files |
+            xargs -rd '\n' grep -lsE '^(-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)' | head -n 1
+        }
+        [ -d /run/systemd/system ] || exit 0
+        set -f
+        if [ "$REBOOTS" = yes ] && mounts=$(doubtful_mounts) && [ -n "$mounts" ]; then
+          echo "/etc/fstab requires file systems that are not mounted or have no device:$mounts. Repair them, add nofail, or set patch_reboot=false." >&2
+          exit 1
+        fi
+        for unit in $RESTARTS; do
+          if [ "$REBOOTS" = yes ] && systemctl -q is-active -- "$unit"; then  # an update may have renamed or disabled it
+            case $(systemctl is-enabled -- "$unit" 2>/dev/null) in
+              '' | not-found | masked*) refuse 'would not start, because its unit file is gone or masked' ;;
+              disabled) if printf '%s\n' $ENABLED | grep -qxF -- "$unit"; then refuse 'is no longer enabled'; fi ;;
+            esac
+          fi
+          required_paths | while read -r path; do
+            if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi
+          done || exit
+          removed=$({ removed_accounts; removed_libraries; } | head -n 1)
+          if [ -n "$removed" ]; then refuse "would not start without $removed"; fi
+        done
+        for unit in $(systemctl show -p Id --value $SERVERS); do
+          [ "$REBOOTS" = yes ] || printf '%s\n' $RESTARTS | grep -qxF "$unit" || awaits_update || continue
+          pid=$(systemctl show -p MainPID --value "$unit")
+          [ "${pid:-0}" != 0 ] || continue
+          name=$(cat "/proc/$pid/comm")
+          program=$(readlink "/proc/$pid/exe" | sed 's/ (deleted)$//')
+          [ -x "$program" ] || program=$(command -v "$name") || continue
+          case $name in
+            nginx | openresty) as_unit "$program" -t $(options '-[cp]') -g "$(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.* -g (.*;).*/\1/p')" ;;
+            haproxy) as_unit "$program" -c $(options -f) ;;
+            apache2) as_unit apache2ctl -t $(options '-[dfD]') ;;
+            httpd) as_unit "$program" -t $(options '-[dfD]') ;;
+            sshd) as_unit "$program" -t $(options -f) ;;
+            php-fpm*) as_unit "$program" -t -R $(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.*master process \((.+)\).*/-y \1/p') ;;
+            named) ! command -v named-checkconf || errors=$(named-checkconf -z $(options -t) $(options -c | cut -c 5-)) || { echo "$errors" | grep -v 'loaded serial' >&2; false; } ;;
+            squid) as_unit "$program" -k parse $(options -f) ;;
+            freeradius | radiusd) as_unit "$program" -C -l stdout $(options '-[dDn]') ;;
+            varnishd)
+              stores=$(options -s | sed -n 's/=.*/=malloc/p')  # VCL needs their names, not their files
+              [ -z "$(options -f)" ] || errors=$(as_unit "$program" -C $(options '-[fjpE]') $stores 2>&1) || { echo "$errors" >&2; false; } ;;
+            *) continue ;;
+          esac || refuse 'fails its configuration test'
+          port= key=
+          case $name in
+            nginx | openresty) port=$(as_unit "$program" -qT $(options '-[cp]') 2>/dev/null | taken_port) ;;
+            haproxy) port=$(for file in $(options -f | cut -c 5-); do find -H "$file" -type f -exec cat {} +; done | taken_port) ;;
+            apache2) key=$(as_unit apache2ctl -t -D DUMP_INCLUDES $(options '-[dfD]') 2>/dev/null | encrypted_key) ;;
+            httpd) key=$(as_unit "$program" -t -D DUMP_INCLUDES $(options '-[dfD]') 2>/dev/null | encrypted_key) ;;
+          esac
+          if [ -n "$port" ]; then refuse "could not listen on port $port, which another program uses"; fi
+          if [ -n "$key" ]; then refuse "would wait for the passphrase of $key"; fi
+          tested="$tested $unit"
+        done
+        for edit in $UNUSABLE $EDITS; do
+          unit=${edit%%=*}
+          printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
+          if printf '%s\n' $tested $MAY_BE_EDITED | grep -qxF -e "$unit" -e "${unit%.service}"; then continue; fi
+          if printf '%s\n' $UNUSABLE | grep -qxF -- "$edit"; then
+            refuse "could not load ${edit#*=}, which is missing, empty, or has the wrong owner or mode"
+          fi
+          echo "${edit#*=} changed after systemd last started or reloaded $unit. Restart it yourself, or add it to patch_ignore_edited." >&2
+          exit 1
+        done
+      environment:
+        SERVERS: "{{ servers | join(' ') }}"
+        UPDATES: "{{ names_regex }}"
+      register: early_tests
+      changed_when: false
+      check_mode: false
+      failed_when: early_tests.stderr is undefined
+
+    - name: Check that the servers would survive their update
+      ansible.builtin.assert:
+        that: early_tests.rc == 0
+        fail_msg: "Nothing was installed. {{ early_tests.stderr_lines | default([]) | reverse | join(' | ') }}"
+        quiet: true
+      when: not ansible_check_mode and early_tests.rc is defined
+
     # The tasks below skip a package that is not installed, and so would skip a misspelled name.
     - name: Check that the named packages exist
       ansible.builtin.shell: |
@@ -703,150 +879,7 @@
       check_mode: false
 
     - name: Test the configuration of servers before they stop
-      ansible.builtin.shell: |
-        # Fails if the host or a running service might not start again: its configuration is missing, invalid, or edited and untested.
-        PATH=$PATH:/usr/sbin:/sbin
-        options() { tr '\0' ' ' <"/proc/$pid/cmdline" | grep -oE " $1 [^ ]+"; }
-        variables() {
-          systemctl show -p Environment --value "$unit" | xargs -r printf '%s\n'
-          systemctl show -p EnvironmentFiles --value "$unit" | sed 's/ (ignore_errors=.*//' |
-            xargs -r grep -hsE '^\s*\w+\s*=' | sed -E "s/^\s*(\w+)\s*=\s*/\1=/; s/\s+$//; s/^(\w+=)[\"'](.*)[\"']$/\1\2/"
-        }
-        as_unit() { variables | { while read -r variable; do export "$variable"; done; "$@"; }; }
-        refuse() { echo "$unit $1. Repair it, or add it to patch_no_restart and set patch_reboot=false." >&2; exit 1; }
-        required_paths() {  # without patterns and those in /run, which a start may create
-          systemctl show -p ExecStartPre,ExecStart,EnvironmentFiles,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths -- "$unit" | awk '
-            /^(Root|Bind)[A-Za-z]+=./ { has_own_mounts = 1 }
-            /^Exec/ && /ignore_errors=no/ { sub(/ ; argv.*/, ""); sub(/.* path=/, "Program=") }
-            /=(\/var)?\/run\/|[*?[]/ { next }
-            sub(/^EnvironmentFiles=/, "") && sub(/ \(ignore_errors=no\)$/, "") { print }
-            sub(/^(WorkingDirectory|Program)=\//, "/") { paths = paths $0 "\n" }
-            END { if (!has_own_mounts) printf "%s", paths }'
-        }
-        removed_accounts() {
-          [ "$(systemctl show -p DynamicUser --value -- "$unit")" != yes ] || return
-          systemctl show -p User,Group,SupplementaryGroups -- "$unit" | while IFS='=' read -r setting accounts; do
-            printf '%s\n' "$accounts" | if [ "$setting" = SupplementaryGroups ]; then xargs -rn 1; else cat; fi |
-              grep . | while read -r account; do
-                case $setting in
-                  User) getent passwd "$account" >/dev/null || echo "the user $account" ;;
-                  *) getent group "$account" >/dev/null || echo "the group $account" ;;
-                esac
-              done
-          done
-        }
-        removed_libraries() (  # that unchanged code still names; ldd could run untrusted code as root
-          group=$(systemctl show -p ControlGroup --value -- "$unit")
-          [ -n "$group" ] || exit
-          if [ "$(systemctl show -p KillMode --value -- "$unit")" = process ]; then  # the others are jobs, as with cron
-            pids=$(systemctl show -p MainPID --value -- "$unit")
-          else
-            pids=$(cat "/sys/fs/cgroup$group/cgroup.procs" "/sys/fs/cgroup/systemd$group/cgroup.procs" 2>/dev/null)
-          fi
-          for pid in $pids; do
-            code=$(sed -nE 's,^[^ ]+ ..x. [^/]*/,,p' "/proc/$pid/maps")
-            cd "/proc/$pid/root" || continue
-            printf '%s\n' "$code" | sed -nE 's,^((usr|opt|lib[0-9]*)/.*) \(deleted\)$,\1,p' | while read -r library; do
-              # libx.so.1.2 may be required as libx.so.1 or libx.so.
-              while [ ! -e "$library" ] && [ ! -L "$library" ]; do
-                name=${library##*/}
-                case $name in *.so | *.so.*) ;; *) break ;; esac
-                if ldconfig -p | awk '{ print $1 }' | grep -qxF -- "$name"; then break; fi  # it has moved
-                users=$(printf '%s\n' "$code" | xargs -rd '\n' grep -D skip -lszxF -- "$name")
-                if [ -n "$users" ]; then echo "/$library"; break; fi
-                library=${library%.*}
-              done
-            done
-          done 2>/dev/null
-        )
-        doubtful_mounts() {  # the local ones that a boot requires, if they are not mounted or their source is gone
-          findmnt --fstab -rn -o SOURCE,TARGET,FSTYPE,OPTIONS | while read -r source target type flags; do
-            source=$(env printf %b "$source") target=$(env printf %b "$target")
-            case ,$flags, in *,noauto,* | *,nofail,* | *,_netdev,* | *,x-systemd.automount,*) continue ;; esac
-            case $type in swap | nfs* | cifs | smb* | *ceph | *glusterfs | *sshfs) continue ;; esac
-            [ "$target" != / ] || continue
-            case $source in
-              /dev/* | *UUID=* | *LABEL=*)
-                [ ! -e /run/systemd/container ] || continue  # systemd ignores devices there
-                [ -e "$(findfs "$source")" ] ;;
-            esac && findmnt -M "$target" >/dev/null || printf ' %s' "$target"
-          done
-        }
-        taken_port() {  # reads a configuration; its test and a reload succeed although another program has a port
-          sed -nE 's/^([^#]*[{;])?\s*(listen|bind)\s+(\S*:)?([0-9]+)([[:space:];].*)?$/\4/p' | sort -u | while read -r port; do
-            users=$(ss -Hltnp "sport = :$port" 2>/dev/null)
-            case $users in '' | *"((\"$name\""* | *'("systemd"'*) ;; *) echo "$port" ;; esac
-          done | head -n 1
-        }
-        encrypted_key() {  # reads the names of the configuration files of Apache
-          files=$(grep -oE ' /.*')
-          [ -n "$files" ] || return
-          if grep -hiE '^\s*SSLPassPhraseDialog\s+"?(exec:|[|])' $files | grep -qvE 'ask-for-passphrase|httpd-ssl-pass-dialog'; then return; fi
-          sed -nE 's,^\s*SSLCertificate(Key)?File\s+"?(/[^"[:space:]]+).*,\2,Ip' $files |
-            xargs -rd '\n' grep -lsE '^(-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)' | head -n 1
-        }
-        [ -d /run/systemd/system ] || exit 0
-        set -f
-        if [ "$REBOOTS" = yes ] && mounts=$(doubtful_mounts) && [ -n "$mounts" ]; then
-          echo "/etc/fstab requires file systems that are not mounted or have no device:$mounts. Repair them, add nofail, or set patch_reboot=false." >&2
-          exit 1
-        fi
-        for unit in $RESTARTS; do
-          if [ "$REBOOTS" = yes ] && systemctl -q is-active -- "$unit"; then  # an update may have renamed or disabled it
-            case $(systemctl is-enabled -- "$unit" 2>/dev/null) in
-              '' | not-found | masked*) refuse 'would not start, because its unit file is gone or masked' ;;
-              disabled) if printf '%s\n' $ENABLED | grep -qxF -- "$unit"; then refuse 'is no longer enabled'; fi ;;
-            esac
-          fi
-          required_paths | while read -r path; do
-            if LC_ALL=C stat -L "$path" 2>&1 | grep -q 'No such file'; then refuse "would not start without $path"; fi
-          done || exit
-          removed=$({ removed_accounts; removed_libraries; } | head -n 1)
-          if [ -n "$removed" ]; then refuse "would not start without $removed"; fi
-        done
-        for unit in $(systemctl show -p Id --value $SERVERS); do
-          [ "$REBOOTS" = yes ] || printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
-          pid=$(systemctl show -p MainPID --value "$unit")
-          [ "${pid:-0}" != 0 ] || continue
-          name=$(cat "/proc/$pid/comm")
-          program=$(readlink "/proc/$pid/exe" | sed 's/ (deleted)$//')
-          [ -x "$program" ] || program=$(command -v "$name") || continue
-          case $name in
-            nginx | openresty) as_unit "$program" -t $(options '-[cp]') -g "$(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.* -g (.*;).*/\1/p')" ;;
-            haproxy) as_unit "$program" -c $(options -f) ;;
-            apache2) as_unit apache2ctl -t $(options '-[dfD]') ;;
-            httpd) as_unit "$program" -t $(options '-[dfD]') ;;
-            sshd) as_unit "$program" -t $(options -f) ;;
-            php-fpm*) as_unit "$program" -t -R $(tr '\0' ' ' <"/proc/$pid/cmdline" | sed -nE 's/.*master process \((.+)\).*/-y \1/p') ;;
-            named) ! command -v named-checkconf || errors=$(named-checkconf -z $(options -t) $(options -c | cut -c 5-)) || { echo "$errors" | grep -v 'loaded serial' >&2; false; } ;;
-            squid) as_unit "$program" -k parse $(options -f) ;;
-            freeradius | radiusd) as_unit "$program" -C -l stdout $(options '-[dDn]') ;;
-            varnishd)
-              stores=$(options -s | sed -n 's/=.*/=malloc/p')  # VCL needs their names, not their files
-              [ -z "$(options -f)" ] || errors=$(as_unit "$program" -C $(options '-[fjpE]') $stores 2>&1) || { echo "$errors" >&2; false; } ;;
-            *) continue ;;
-          esac || refuse 'fails its configuration test'
-          port= key=
-          case $name in
-            nginx | openresty) port=$(as_unit "$program" -qT $(options '-[cp]') 2>/dev/null | taken_port) ;;
-            haproxy) port=$(for file in $(options -f | cut -c 5-); do find -H "$file" -type f -exec cat {} +; done | taken_port) ;;
-            apache2) key=$(as_unit apache2ctl -t -D DUMP_INCLUDES $(options '-[dfD]') 2>/dev/null | encrypted_key) ;;
-            httpd) key=$(as_unit "$program" -t -D DUMP_INCLUDES $(options '-[dfD]') 2>/dev/null | encrypted_key) ;;
-          esac
-          if [ -n "$port" ]; then refuse "could not listen on port $port, which another program uses"; fi
-          if [ -n "$key" ]; then refuse "would wait for the passphrase of $key"; fi
-          tested="$tested $unit"
-        done
-        for edit in $UNUSABLE $EDITS; do
-          unit=${edit%%=*}
-          printf '%s\n' $RESTARTS | grep -qxF "$unit" || continue
-          if printf '%s\n' $tested $MAY_BE_EDITED | grep -qxF -e "$unit" -e "${unit%.service}"; then continue; fi
-          if printf '%s\n' $UNUSABLE | grep -qxF -- "$edit"; then
-            refuse "could not load ${edit#*=}, which is missing, empty, or has the wrong owner or mode"
-          fi
-          echo "${edit#*=} changed after systemd last started or reloaded $unit. Restart it yourself, or add it to patch_ignore_edited." >&2
-          exit 1
-        done
+      ansible.builtin.shell: *test_servers
       environment:
         EDITS: "{{ units | regex_findall('edited (.+)') | join(' ') }}"
         ENABLED: "{{ units | regex_findall('enabled (.+)') | join(' ') }}"

@@ -554,5 +554,12 @@ func TestServersThatWouldNotStartAreNotRestarted(t *testing.T) {
 		h.patch(2, c.want, "-e", onlyBind)
 		h.MustExec("h1", "sed -i '$d' "+c.file)
 	}
+
+	h.MustExec("h1", `set -e; echo broken >/etc/nginx/conf.d/test.conf
+		sed -i '/^Package: nginx-common$/,/^$/s/^Version: .*/Version: 0.1/' /var/lib/dpkg/status
+		sed -i '/^Package: nginx$/,/^$/s/nginx-common (= [^)]*)/nginx-common/' /var/lib/dpkg/status`)
+	h.patch(2, "Nothing was installed. nginx.service fails its configuration test", "-e", `{"patch_packages": ["nginx"]}`)
+	h.MustExec("h1", "rm /etc/nginx/conf.d/test.conf")
+
 	h.Want(h.patch(0, "item=named.service", "-e", onlyBind), 0, 0, "item=nginx.service", "item=apache2.service")
 }
