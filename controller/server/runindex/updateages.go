@@ -127,10 +127,10 @@ func (c *updateCatalog) continueAges(ctx context.Context, before, now []store.Pe
 // one has the age of the earlier one, and whether it is a security update.
 func UpdateSuccession(earlier, later record.Update) (keepsAge, security bool) {
 	switch {
-	case later.Version == earlier.Version:
-		return true, later.Security || (earlier.Security && later.Installed == earlier.Installed)
 	case later.Installed != earlier.Installed: // the host was upgraded in between
 		return false, later.Security
+	case later.Version == earlier.Version:
+		return true, later.Security || earlier.Security
 	case earlier.Security: // the host still lacks that fix, also if the newer version is not marked
 		return true, true
 	}

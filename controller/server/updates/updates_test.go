@@ -350,3 +350,11 @@ func TestTypeOfAnUpdateIsUnknownUnlessAHostCanTell(t *testing.T) {
 	s.ask("infra/patch", 0, unsure, lacks("web2", "1", "2", false))
 	s.wantUpdates("openssl 2 2 1d")
 }
+
+func TestAgeEndsWithAnUpgradeToAnIntermediateVersion(t *testing.T) {
+	s := newSite(t)
+	s.ask("infra/patch", 9, lacks("web1", "1", "2", true))
+	s.ask("infra/patch", 5, lacks("web1", "1", "3", true))
+	s.ask("infra/patch", 1, lacks("web1", "2", "3", true))
+	s.wantUpdates("openssl 3 security 1 1d")
+}
