@@ -23,8 +23,11 @@ func (u *Updates) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 	type options Updates // without this method
 	*u = (Updates{})
 	if n.Kind == yaml.MappingNode {
-		u.On = true
+		*u = Updates{On: true, MaxAge: yamlfile.Duration(DefaultUpdatesAge)}
 		f.ReadNode(n, (*options)(u), name)
+		if u.MaxAge <= 0 {
+			f.Wrong(n.Line, n.Column, "%s: max_age must be above zero, such as 8d.", name)
+		}
 	} else if n.Decode(&u.On) != nil {
 		f.Wrong(n.Line, n.Column, "%s must be true, false or options such as {max_age: 8d}.", name)
 	}
