@@ -78,8 +78,9 @@ type Stage struct {
 	Hosts    []string `json:"hosts"`
 	Departed []string `json:"departed_hosts"`
 	Attempts []struct {
-		Request int64  `json:"request_id"`
-		Run     string `json:"run_id"`
+		Request int64    `json:"request_id"`
+		Run     string   `json:"run_id"`
+		Failed  []string `json:"failed_hosts"`
 	} `json:"attempts"`
 	Gates []struct{ Name, Verdict, Message string } `json:"gates"`
 }
@@ -113,6 +114,9 @@ func (s *Stage) Summary() string {
 	}
 	if isResumed := status == string(model.StageNotStarted) && len(s.Attempts) > 0; isResumed {
 		status = "not yet repeated"
+	}
+	if n := len(s.Attempts); status == string(model.StageSucceeded) && n > 0 && len(s.Attempts[n-1].Failed) > 0 {
+		status = "failures tolerated"
 	}
 	text = record.Cell(text + ": " + stateAndMessage(status, s.Message))
 	if len(s.Departed) > 0 {

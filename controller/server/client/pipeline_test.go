@@ -24,3 +24,18 @@ func TestHostSummaryCountsUndoneHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestWaveWithFailedHostsIsNotCalledSucceeded(t *testing.T) {
+	for attempts, want := range map[string]string{
+		`[{"failed_hosts": ["h1"]}]`:     "Stage 1, Canary: failures tolerated.",
+		`[{"failed_hosts": ["h1"]}, {}]`: "Stage 1, Canary: succeeded.",
+	} {
+		s := Stage{Number: 1, Name: "Canary", Status: "succeeded"}
+		if err := json.Unmarshal([]byte(attempts), &s.Attempts); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Summary(); got != want {
+			t.Errorf("%s: expected %q, got %q", attempts, want, got)
+		}
+	}
+}

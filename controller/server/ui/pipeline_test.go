@@ -125,6 +125,13 @@ func TestResumedWaveKeepsItsSuccesses(t *testing.T) {
 	}
 }
 
+func TestWaveWithFailedHostsIsNotCalledSucceeded(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	wave := model.Stage{Kind: model.StageWave, State: model.StageSucceeded, Hosts: []string{"a"}, Attempts: []model.Attempt{{Failed: []string{"a"}}}}
+	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineRollout, State: model.PipelineRunning, Stages: []model.Stage{wave}})
+	s.expect("/pipelines/1", "Failures tolerated")
+}
+
 func TestListsMarkAPipelineInCheckMode(t *testing.T) {
 	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
 	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineSteps, State: model.PipelineSucceeded, Check: true})
