@@ -528,7 +528,9 @@
         possible=$(upgrades --refresh '--setopt=*.skip_if_unavailable=False') || exit
 
         for name in $NAMES; do
-          { rpm -q --whatprovides "$name" || query $unlocked list "$name"; } >/dev/null || { echo "No package matches $name" >&2; exit 1; }
+          if rpm -q --whatprovides "$name" >/dev/null; then continue; fi
+          regex=$(printf '%s\n' "$name" | sed 's/[*]/.*/g; s/?/./g')  # list ignores case, and an upgrade does not
+          query $unlocked list "$name" | grep -q "^$regex" || { echo "No package matches $name" >&2; exit 1; }
         done
         if [ -n "$NAMES" ]; then query repoquery $unlocked --upgrades --qf='named %{name}\n' $NAMES || exit; fi
 

@@ -518,6 +518,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	h.ask("security updates contains lab-tool", 0, "lab-tool (held)")
 
 	h.patch(2, "No package matches fxied", "-e", `{"patch_packages": ["held", "fxied"]}`)
+	h.patch(2, "No package matches Fixed", "-e", `{"patch_packages": ["hel?", "Fixed"]}`)
 	h.MustExec("h1", "echo skip_if_unavailable=True >>/etc/yum.repos.d/test.repo")
 	if err := os.RemoveAll(filepath.Join(filepath.Dir(repository.File("fixed", "1")), "..", "repodata")); err != nil {
 		t.Fatal(err)
