@@ -48,8 +48,9 @@ native: needs ## like build, with only this machine's agent and without volant-c
 every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 	$(call programs,$(sort $(AGENTS) arm))
 
-demo: native ## show a first run, a converged run, a plan and an undo on temporary hosts
-	@scripts/demo.sh
+demo: needs ## show a first run, a converged run, a plan and an undo on temporary hosts
+	$(BUILD) -tags release -o $(BIN)/ ./cmd/volant-lab
+	@DEMO_BUILD=1 scripts/demo.sh
 
 test: ## the quick tests, in under 10 minutes, and all that cover your changes; passes without root (FULL=1 runs every package and conformance)
 	@$(MAKE) --no-print-directory --jobs=2 native test-needs

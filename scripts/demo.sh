@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # demo.sh [METRICS_FILE]: a first run, a converged run, a plan and an undo on temporary hosts, on one screen.
+# With DEMO_BUILD, only volant-lab must exist: the other programs are built while the hosts start.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 export PATH=${VOLANT_BIN:-$root/bin}:$PATH
@@ -10,7 +11,9 @@ kind=process
 if [ "$(id -u)" = 0 ] && [ -z "${DEMO_PROCESS:-}" ] && [ "$(uname -s)" = Linux ] && command -v apt-get >/dev/null; then kind=systemd; fi
 
 dir=$(mktemp -d "${TMPDIR:-/tmp}/volant-demo.XXXXXX")
+builder=
 cleanup() {
+  [ -z "$builder" ] || kill -- "-$builder" 2>/dev/null || true
   volant-lab down --dir "$dir/lab" >/dev/null 2>&1 || true
   rm -rf "$dir"
 }
@@ -51,15 +54,26 @@ lab() {
   XDG_CACHE_HOME=/var/cache quietly volant-lab "$1" up --hosts "$hosts" --dir "$dir/lab"
 }
 
-if [ -z "${VOLANT_ANSIBLE_CORE:-}" ]; then
-  echo "Installing ansible-core, which provides the Python modules"
-  python3 -c 'import ensurepip' 2>/dev/null || "$root/scripts/packages.sh" python
-  quietly volant setup
+if [ -n "${DEMO_BUILD:-}" ]; then
+  echo "Building volant, which takes a few minutes the first time"
+  set -m # a process group, so that cleanup also ends the compilers
+  make -C "$root" --no-print-directory native >"$dir/build" 2>&1 </dev/null &
+  builder=$!
+  set +m
 fi
 if ! lab "$kind"; then
   [ "$kind" = systemd ] || exit 1
   volant-lab down --dir "$dir/lab" >/dev/null 2>&1 || true
   lab process
+fi
+if [ -n "$builder" ]; then
+  wait "$builder" || { cat "$dir/build" >&2; exit 1; }
+  builder=
+fi
+if [ -z "${VOLANT_ANSIBLE_CORE:-}" ]; then
+  echo "Installing ansible-core, which provides the Python modules"
+  python3 -c 'import ensurepip' 2>/dev/null || "$root/scripts/packages.sh" python
+  quietly volant setup
 fi
 
 cp -R "$root/demo" "$dir/project"

@@ -38,8 +38,11 @@ func needTools(ctx context.Context) error {
 		return errors.New("a systemd lab requires root; run this with sudo, or use `volant-lab process up`")
 	}
 	packages := map[string]string{
-		"debootstrap": "debootstrap", "systemd-nspawn": "systemd-container", "ip": "iproute2",
+		"systemd-nspawn": "systemd-container", "ip": "iproute2",
 		"nsenter": "util-linux", "mount": "mount", "chroot": "coreutils",
+	}
+	if _, err := exec.LookPath("debootstrap"); err != nil { // installDebian uses either
+		packages["mmdebstrap"] = "mmdebstrap"
 	}
 	missing := map[string]bool{}
 	var names, progs []string
