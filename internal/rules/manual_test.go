@@ -60,9 +60,8 @@ func TestUserManualStaysShort(t *testing.T) {
 	}
 }
 
-// The version of a build in a command's output, which has a time and a hash, may be older.
 func TestOnlyUpgradePagesNameOldReleases(t *testing.T) {
-	dotted := regexp.MustCompile(`\d+(\.\d+)+(-\d{14})?`)
+	dotted := regexp.MustCompile(`\d+(\.\d+)+`)
 	releases := regexp.MustCompile(`(?m)^## \S+`).FindAllString(pageText(t, "CHANGELOG.md"), -1)
 	for _, page := range append(userPages(t), "README.md") {
 		if filepath.Base(page) == "upgrade.md" {
