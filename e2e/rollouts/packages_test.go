@@ -30,6 +30,7 @@ const patchPlaybook = `- hosts: all
     - MODULE: {name: extra}
       async: 300
       poll: 1
+    - service: {name: standby, state: stopped}
   handlers:
     - name: Restart demo
       service: {name: demo, state: restarted}
@@ -50,6 +51,12 @@ const demoUnit = `[Service]
 Type=oneshot
 RemainAfterExit=true
 ExecStart=/bin/sh /etc/demo.sh
+`
+
+const sleepingUnit = `[Service]
+ExecStart=/bin/sleep infinity
+[Install]
+WantedBy=multi-user.target
 `
 
 // demo returns a version whose service exits with a code. Its installation waits for /run/continue.
@@ -77,6 +84,9 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	repository := newRepository("h1", "h2")
 	for _, host := range []string{"h1", "h2"} {
 		l.MustExec(host, "rm -f /etc/apt/sources.list /var/lib/apt/lists/*_*; echo '"+demoUnit+"' >/etc/systemd/system/demo.service")
+		for _, unit := range []string{"standby", "forgotten"} {
+			l.MustExec(host, "echo '"+sleepingUnit+"' >/etc/systemd/system/"+unit+".service && systemctl enable --now "+unit)
+		}
 	}
 	repository.Publish(demo("2", "0"), harness.Package{Name: "extra", Version: "1", Script: "systemctl start crashes || true"})
 	l.MustExec("h2", `printf '[Service]\nExecStart=/bin/false\n' >/etc/systemd/system/crashes.service`)
@@ -114,13 +124,18 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	s.awaitCanary(path, model.StageRunning)
 	l.Within("h1", "cat /etc/demo.sh", "exit 0", 2*time.Minute) // a pause would hold a queued run
 	s.control(path, "pause")
-	l.MustExec("h1", "touch /run/continue")
+	l.MustExec("h1", "systemctl stop forgotten && touch /run/continue")
 	s.awaitCanary(path, model.StageBaking)
 	expect("h1", "demo", "2")
 	expect("h2", "demo", "")
 	repository.Publish(demo("3", "1"), harness.Package{Name: "extra", Version: "2"})
 	repository.Delete("demo", "2")
 	l.MustExec("h2", refresh+" && touch /run/continue")
+	s.control(path, "resume")
+
+	// Two services were stopped during the first wave, but only one by a task.
+	stops(model.PipelinePaused, "Stopped on h1 since its wave began: forgotten.service.")
+	l.MustExec("h1", "systemctl start forgotten")
 	s.control(path, "resume")
 	stops(model.PipelinePaused, "on h2 since its wave began: crashes.service")
 	l.MustExec("h2", "systemctl reset-failed")

@@ -1,7 +1,10 @@
 package plan
 
 import (
+	"cmp"
+	"maps"
 	"slices"
+	"strings"
 
 	"volant/actions"
 	"volant/controller/record"
@@ -63,4 +66,32 @@ func (r *Report) Rebooted() map[string]bool {
 		}
 	}
 	return hosts
+}
+
+// StoppedServices returns the sorted names of the services that the plan leaves stopped on any host.
+func (r *Report) StoppedServices() []string {
+	type serviceOnHost struct{ name, host string }
+	stopped := map[serviceOnHost]bool{}
+	for _, e := range r.Entries {
+		form := formOf(actions.Short(e.Task.Module))
+		if form.kind != "service" {
+			continue
+		}
+		args := parseArguments(e.Args)
+		name, state := strings.TrimSuffix(args.take(form.names...).text, ".service"), args.get("state").text
+		for _, host := range e.Hosts {
+			key := serviceOnHost{name, cmp.Or(e.Delegate, host)}
+			if state == "stopped" {
+				stopped[key] = true
+			} else if state != "" && !e.Unexpected {
+				delete(stopped, key)
+			}
+		}
+	}
+
+	names := map[string]bool{}
+	for key := range stopped {
+		names[key.name] = true
+	}
+	return slices.Sorted(maps.Keys(names))
 }

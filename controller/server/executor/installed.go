@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/internal/lazyregexp"
 	"volant/internal/transaction"
 )
 
@@ -23,13 +24,22 @@ const listInstalled = `(dpkg-query -W -f '${db:Status-Status}/${Package}/${Versi
 // has that line, and otherwise 0. That keeps the answers of a large wave small.
 const markPresent = `awk -v wanted='%s' '{ has[$0] } END { n = split(wanted, w, " "); for (i = 1; i <= n; i++) printf "%%d", (w[i] in has); print "" }'`
 
-// listServices follows the assignment of $began and $finished, the times of a wave.
+// listServices follows the assignment of the variables that its first comment names.
 //
 //go:embed services.sh
 var listServices string
 
 // ignoredServices is the template of the assignment of $ignored for listServices.
 const ignoredServices = `ignored={{ patch_ignore_failed | default([]) | join(' ') | quote }}`
+
+// plainUnitName matches the names that mean nothing to a template or a shell.
+var plainUnitName = lazyregexp.New(`^[\w.@:-]+$`)
+
+// plannedServices returns the assignment of $planned for listServices.
+func plannedServices(names []string) string {
+	isUnusual := func(name string) bool { return !plainUnitName.MatchString(name) }
+	return "planned='" + strings.Join(slices.DeleteFunc(slices.Clone(names), isUnusual), " ") + "'"
+}
 
 func installedLine(c transaction.Change) string { return "installed/" + c.Name + "/" + c.New }
 
@@ -41,10 +51,10 @@ type Findings struct {
 }
 
 // Inspect asks hosts for the new versions of some changes, and for the services that have crashed
-// or stopped since their wave. A host that has not answered has no entry. p and secrets are as for
-// Command.
+// or stopped since their wave began, except for those that it was planned to stop. A host that has
+// not answered has no entry. p and secrets are as for Command.
 func (e *Executor) Inspect(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string,
-	expected map[string][]transaction.Change, wave model.Stage,
+	expected map[string][]transaction.Change, wave model.Stage, plannedStops []string,
 ) (map[string]Findings, error) {
 	wanted := map[string]bool{}
 	for _, changes := range expected {
@@ -59,7 +69,7 @@ func (e *Executor) Inspect(ctx context.Context, s model.RunSpec, p *projects.Pro
 	filter := fmt.Sprintf(markPresent, strings.Join(asked, " "))
 	times := fmt.Sprintf("now=$(date +%%s); began=$((now - %.0f)); finished=$((now - %d))",
 		e.Now().Sub(wave.Started).Seconds(), e.Now().Sub(wave.Finished)/time.Second)
-	script := strings.Join([]string{times, listInstalled + " | " + filter, ignoredServices, listServices}, "\n")
+	script := strings.Join([]string{times, listInstalled + " | " + filter, ignoredServices, plannedServices(plannedStops), listServices}, "\n")
 	s.Options.Hosts = slices.Sorted(maps.Keys(expected))
 	answers, err := e.runInPlays(ctx, s, p, secrets, script)
 

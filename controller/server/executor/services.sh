@@ -1,9 +1,9 @@
 #!/bin/sh
 # Prints crashed/UNIT for each service that has failed, or that systemd has restarted, since a wave
-# began. Prints stopped/UNIT for each enabled one that has exited by itself since then, or was
-# stopped after the wave: its tasks may stop services on purpose. It leaves out jobs, logins,
-# workers and the units in $ignored. $began and $finished are the Unix times of the wave.
-# shellcheck disable=SC2154 # the caller assigns those three
+# began. Prints stopped/UNIT for each enabled one that has ended since then, unless it is in
+# $planned and was stopped during the wave. It leaves out jobs, logins, workers and the units in
+# $ignored. $began and $finished are the Unix times of the wave.
+# shellcheck disable=SC2154 # the caller assigns those four
 [ -d /run/systemd/system ] || exit 0
 export LC_ALL=C TZ=UTC
 booted=$(systemctl show -p FinishTimestampMonotonic) || exit
@@ -28,6 +28,12 @@ is_worker() {
     restarts_cleanly UNIT="$1" --since "@$day_before"
 }
 
+# Succeeds if $unit is among some names, which may lack the suffix.
+is_among() {
+  case " $1 " in *" $unit "* | *" ${unit%.service} "*) return 0 ;; esac
+  return 1
+}
+
 printf '%s\n' "$units" | awk -v RS= -v OFS=, -v booted="${booted#*=}" -F '\n' '{
   split("", unit)
   for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
@@ -44,18 +50,23 @@ printf '%s\n' "$units" | awk -v RS= -v OFS=, -v booted="${booted#*=}" -F '\n' '{
   # systemctl stop deactivates a unit before its process exits.
   exited = unit["ExecMainExitTimestampMonotonic"]
   kind = (exited > 0 && exited <= unit["ActiveExitTimestampMonotonic"]) ? "exited" : "stopped"
-  if (booted == 0 || unit["InactiveExitTimestampMonotonic"] <= booted) kind = "started_at_boot"
+  started_at_boot = booted == 0 || unit["InactiveExitTimestampMonotonic"] <= booted
+  ended_at_boot = booted == 0 || unit["ActiveExitTimestampMonotonic"] <= booted
+  if (ended_at_boot || (started_at_boot && kind == "exited")) kind = "started_at_boot"
   print kind, unit["Id"], unit["ActiveExitTimestamp"], unit["InactiveExitTimestamp"]
 }' | while IFS=, read -r kind unit time started; do
-  case " $ignored " in *" $unit "* | *" ${unit%.service} "*) continue ;; esac
+  if is_among "$ignored"; then continue; fi
   time=$(date -d "$time" +%s)
   [ "$time" -ge "$began" ] || continue
   case $kind in
     crashed) is_worker "$unit" || printf 'crashed/%s\n' "$unit"; continue ;;
-    stopped) [ "$time" -gt "$finished" ] || continue ;;
-    started_at_boot) # it may be a job, unless it was running at the end of the wave
-      [ "$time" -gt "$finished" ] || continue
-      [ "$(date -d "$started" +%s)" -le "$finished" ] || continue ;;
+    stopped) if [ "$time" -le "$finished" ] && is_among "$planned"; then continue; fi ;;
+    started_at_boot) # it may be a job, unless it was running at the start or the end of the wave
+      started=$(date -d "$started" +%s)
+      if [ "$started" -ge "$began" ]; then
+        [ "$started" -le "$finished" ] || continue
+        [ "$time" -gt "$finished" ] || continue
+      fi ;;
   esac
   printf 'stopped/%s\n' "$unit"
 done

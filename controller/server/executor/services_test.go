@@ -31,3 +31,36 @@ func TestRestartOfAWorkerIsNotACrash(t *testing.T) {
 		}
 	}
 }
+
+// endedUnit imitates a host that finished its boot at $boot, and had a wave from 200 to 300. Its
+// enabled unit started at $1 and ended at $2. Its process exited at $3.
+const endedUnit = `began=200 finished=300 start=$1 end=$2 exit=$3
+systemctl() {
+	if [ "$2" = -p ]; then echo "FinishTimestampMonotonic=$boot"; return; fi
+	printf '%s\n' Id=a.service SubState=dead WantedBy=multi-user.target "ExecMainExitTimestampMonotonic=$exit" \
+		"InactiveExitTimestamp=@$start" "InactiveExitTimestampMonotonic=$start" "ActiveExitTimestamp=@$end" "ActiveExitTimestampMonotonic=$end"
+}
+`
+
+func TestServiceThatEndsDuringAWaveIsReported(t *testing.T) {
+	const reported = "stopped/a.service\n"
+	for name, c := range map[string]struct{ boot, start, end, exit, planned, want string }{
+		"stopped before the wave":     {"100", "50", "150", "151", "", ""},
+		"stopped":                     {"100", "50", "250", "251", "", reported},
+		"exited":                      {"100", "50", "250", "250", "", reported},
+		"stopped by a task":           {"100", "50", "250", "251", "a", ""},
+		"stopped again later":         {"100", "50", "350", "351", "a", reported},
+		"planned name is a template":  {"100", "50", "250", "251", "a {{ b }}", reported},
+		"stopped after a reboot":      {"240", "230", "250", "251", "", reported},
+		"job of a reboot":             {"240", "230", "250", "250", "", ""},
+		"stopped by a reboot's units": {"240", "230", "235", "236", "", ""},
+	} {
+		script := strings.Join([]string{
+			"boot=" + c.boot, plannedServices([]string{c.planned}), endedUnit, strings.Replace(listServices, "/run/systemd/system", "/", 1),
+		}, "\n")
+		got, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", c.start, c.end, c.exit).CombinedOutput()
+		if err != nil || string(got) != c.want {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}

@@ -95,6 +95,7 @@ func (ro *Service) inspectWaves(ctx context.Context, q *model.Request, report *p
 		return nil, err
 	}
 
+	plannedStops := report.StoppedServices()
 	for i, names := range slices.Backward(hosts) {
 		expected := map[string][]transaction.Change{}
 		for _, host := range names {
@@ -102,7 +103,7 @@ func (ro *Service) inspectWaves(ctx context.Context, q *model.Request, report *p
 				expected[host] = changes
 			}
 		}
-		silent, err := ro.inspectHosts(ctx, q, expected, p.Stages[i])
+		silent, err := ro.inspectHosts(ctx, q, expected, p.Stages[i], plannedStops)
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +117,9 @@ func (ro *Service) inspectWaves(ctx context.Context, q *model.Request, report *p
 
 // inspectHosts fails if a host lacks one of its versions, or a service has crashed or stopped since
 // its wave. It returns the hosts that have not answered.
-func (ro *Service) inspectHosts(ctx context.Context, q *model.Request, expected map[string][]transaction.Change, wave model.Stage) (silent []string, _ error) {
+func (ro *Service) inspectHosts(ctx context.Context, q *model.Request,
+	expected map[string][]transaction.Change, wave model.Stage, plannedStops []string,
+) (silent []string, _ error) {
 	if len(expected) == 0 {
 		return nil, nil
 	}
@@ -124,7 +127,7 @@ func (ro *Service) inspectHosts(ctx context.Context, q *model.Request, expected 
 	if err != nil {
 		return nil, err
 	}
-	findings, err := ro.Executor.Inspect(ctx, spec, project, ro.Requests.Unseal(q), expected, wave)
+	findings, err := ro.Executor.Inspect(ctx, spec, project, ro.Requests.Unseal(q), expected, wave, plannedStops)
 	if err != nil {
 		return nil, fmt.Errorf("listing the packages and services: %w", err)
 	}
