@@ -63,6 +63,7 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	expect("run infra/other --package demo", 1, "select none of these hosts: h1")
 	f.says("/jobs/infra/other/updates?package=demo", "select none of these hosts: h1")
 	expect("run infra/patch --package demo=3", 1, "Nothing was requested")
+	expect("run infra/patch --status unknown", 2, "one of these statuses: security, updates")
 	if got := lab.InstalledVersion("h1", "demo"); got != "1" {
 		t.Fatalf("got version %q after the check, want 1", got)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"volant/controller/cli"
@@ -49,6 +50,9 @@ type updatesOptions struct {
 	Name     string  `arg:"" optional:""`
 }
 
+// runStatuses are the statuses of hosts that need something from a job.
+var runStatuses = []string{"security", "updates", "reboot", "services"}
+
 // selection has the filters that were given. The server rejects an empty one.
 func (o *updatesOptions) selection() url.Values {
 	query := url.Values{}
@@ -88,6 +92,8 @@ func updatesMain(ctx context.Context, p *cli.Process, args []string) error {
 		return cli.UsageError("specify the job as PROJECT/JOB, such as infra/patch")
 	case action == "run" && opt.Package == nil && opt.Status == nil:
 		return cli.UsageError("select the hosts with --package or --status")
+	case action == "run" && opt.Status != nil && !slices.Contains(runStatuses, *opt.Status):
+		return cli.UsageError("run takes one of these statuses: %s", strings.Join(runStatuses, ", "))
 	}
 
 	r, err := opt.connect(p)
