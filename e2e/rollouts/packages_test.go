@@ -94,7 +94,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	s.commit(map[string]string{
 		"hosts":      read(t, l.Inventory()),
 		"site.yml":   strings.ReplaceAll(patchPlaybook, "MODULE", module),
-		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [canary, 100%], bake: 1s}}}\n",
+		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [canary, 100%]}}}\n",
 	})
 	var broken atomic.Bool
 	s.prometheus = newPrometheus(t, nil, func(string) string {
@@ -231,6 +231,17 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	l.MustExec("h1", "sleep 2; touch /run/continue")
 	stops(model.PipelineCanceled, `"changed":1`)
 	expect("h1", "extra", "4")
+
+	// A canary whose failure is tolerated lacks the planned version, and the rollout continues.
+	repository.Publish(harness.Package{Name: "extra", Version: "5"})
+	failsOnCanary := "  tasks:\n    - command: test {{ inventory_hostname }} != h1\n"
+	s.commit(map[string]string{
+		"site.yml":   strings.NewReplacer("MODULE", module, "  tasks:\n", failsOnCanary).Replace(extraPlaybook),
+		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [canary, 100%], max_failures: 1}}}\n",
+	})
+	s.await(s.rollOut("tolerated"), model.PipelineSucceeded)
+	expect("h1", "extra", "4")
+	expect("h2", "extra", "5")
 	if *versionProfiles == "" {
 		return
 	}

@@ -16,7 +16,7 @@ type Prepared struct {
 	Refusal                string
 	Complete               bool
 	Held, Pending          []string // sorted
-	ChangesPackages        bool     // an implicit gate follows each bake time
+	ChangesPackages        bool     // an implicit gate follows each wave
 	// These are as in model.Pipeline.
 	New               []string
 	Previous          int64
@@ -30,7 +30,7 @@ func (e Prepared) apply(m *machine) bool {
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
 	m.Held, m.Pending = e.Held, e.Pending
 	m.New = e.New
-	m.Gated = m.Gated || (e.ChangesPackages && m.Bake > 0)
+	m.Gated = m.Gated || e.ChangesPackages
 	m.Previous, m.RollbackOnFailure = e.Previous, e.RollbackOnFailure
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted

@@ -20,7 +20,15 @@ func Applied(p *model.Pipeline, s model.Stage) []string {
 	if len(s.Attempts) == 0 {
 		return nil
 	}
-	return model.Without(Stayed(p, s), slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
+	return model.Without(Stayed(p, s), FailedHosts(s))
+}
+
+// FailedHosts returns the sorted hosts on which the last attempt of a stage has failed.
+func FailedHosts(s model.Stage) []string {
+	if len(s.Attempts) == 0 {
+		return nil
+	}
+	return slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed))
 }
 
 // replaceWave gives the place of a wave that reached no host to as many hosts of the next one. The

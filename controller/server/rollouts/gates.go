@@ -152,7 +152,7 @@ func (ro *Service) judge(ctx context.Context, q *model.Request, p *model.Pipelin
 	var e pipeline.Evaluated
 	if len(hosts) > 0 && p.Converges && p.Bake > 0 {
 		var lost []string
-		e, lost = ro.checkPresence(ctx, q, p, model.Without(hosts, slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed))))
+		e, lost = ro.checkPresence(ctx, q, p, model.Without(hosts, pipeline.FailedHosts(s)))
 		hosts = model.Without(hosts, lost)
 	}
 	e.Departed = departed

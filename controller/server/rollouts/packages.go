@@ -46,15 +46,10 @@ func (ro *Service) requireTestedVersions(ctx context.Context, q *model.Request, 
 	return nil
 }
 
-// checkPackages is the gate that a wave with packages has after its bake time and after Resume. If
-// its hosts have other versions by then, the other gates say nothing about those that later hosts
-// would get. It never fails, since the cause may be unrelated to the rollout.
+// checkPackages is the gate that every wave with packages has. If its hosts have other versions by
+// then, the other gates say nothing about those that later hosts would get. It never fails, since
+// the cause may be unrelated to the rollout.
 func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model.Pipeline, wave int, hosts []string) []model.GateResult {
-	s := p.Stages[wave]
-	resumed := len(s.Gates) > 0 || p.LastAction.Time.After(s.Finished)
-	if !resumed && p.Bake == 0 {
-		return nil
-	}
 	report, err := ro.Requests.PlanOf(ctx, q)
 	if err == nil && !needsPackagesGate(report) {
 		return nil
@@ -78,7 +73,7 @@ func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model
 // offline, and are then returned.
 func (ro *Service) inspectWaves(ctx context.Context, q *model.Request, report *plan.Report, p *model.Pipeline, wave int, judged []string) (offline []string, _ error) {
 	hosts := make([][]string, wave+1) // by stage
-	hosts[wave] = judged
+	hosts[wave] = model.Without(judged, pipeline.FailedHosts(p.Stages[wave])) // which may lack packages
 	for i, s := range p.Stages[:wave] {
 		wasOverruled := slices.ContainsFunc(s.Gates, func(r model.GateResult) bool {
 			return r.Name == packagesGate && r.Verdict != model.GatePassed
