@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # release-inputs.sh STEP: prints a digest of what can affect a step of make test-release.
 #
-# A step that is listed here depends on all files but the manual, the Go tests and the configuration
-# of CI, and also on the paths in its line. Any other step depends on all files.
+# A step that is listed here depends on all files but the manual, contrib, the Go tests and the
+# configuration of CI, and also on the paths in its line. Any other step depends on all files.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case $1 in
@@ -22,13 +22,13 @@ modules) own=(hostagent internal/argspec) ;;
 package-versions) own=(e2e/plans e2e/rollouts) ;;
 plan-property) own=(e2e/plans/property) ;;
 plugins) own=(e2e/extensions) ;;
-test-vm) own=(e2e/vm hostagent/modules) ;;
+test-vm) own=(e2e/vm hostagent/modules contrib) ;;
 undo-property) own=(e2e/undo/property) ;;
 undo-truth) own=(e2e/undo/truth) ;;
 *) own=(.) ;;
 esac
 {
   go env GOVERSION
-  scripts/tree.sh ':!docs' ':(exclude,glob)*.md' ':!*_test.go' ':!.ci' ':!.github' ':!.golangci.yml'
+  scripts/tree.sh ':!docs' ':!contrib' ':(exclude,glob)*.md' ':!*_test.go' ':!.ci' ':!.github' ':!.golangci.yml'
   scripts/tree.sh "${own[@]}"
 } | git hash-object --stdin
