@@ -370,7 +370,9 @@ func (w *world) noteSuccesses() {
 			continue
 		}
 		for _, name := range p.hosts {
-			if _, changes := p.before[name]; !changes {
+			_, changes := p.before[name]
+			undoneSincePlan := w.hosts[name].app != p.version
+			if !changes && !undoneSincePlan {
 				w.hosts[name].reached = append(w.hosts[name].reached, p)
 			}
 		}
