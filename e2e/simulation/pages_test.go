@@ -68,6 +68,10 @@ func (w *world) statusOnRejected(name string) []model.HostStatus {
 	if parent != nil && w.request(parent.Pipeline).State.Open() { // a user may have requested it again
 		statuses = append(statuses, model.HostInSync)
 	}
+	isAccepted := func(p *process) bool { return len(w.rejected[p.version]) == 0 }
+	if w.rules.converge && !slices.ContainsFunc(reached, isAccepted) {
+		statuses = append(statuses, model.HostNew)
+	}
 	return statuses
 }
 
