@@ -204,7 +204,7 @@ func (r *Recorder) Event(e events.Event) {
 	case events.Item:
 		r.item(e)
 	case events.FileDiff:
-		r.stepOf(e.Task).diff = e.Outcome // what follows is its end, or that of an item
+		r.stepOf(e.Task).setDiff(e.Host, true)
 	case events.Result:
 		r.result(e)
 	case events.Retry:

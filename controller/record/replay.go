@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -22,13 +23,27 @@ type Replay struct {
 	// Time, unless nil, is called with the time of the next event.
 	Time func(time.Time)
 
-	begun   time.Time
-	tasks   map[uint64]*events.Task
-	task    *events.Task
-	hosts   []string // of the play
-	waiting []*Result
-	items   *value.List      // of the host whose end is told next
-	told    map[string][]any // items of hosts that take turns, whose ends are to come
+	begun time.Time
+	tasks map[uint64]*events.Task
+	task  *events.Task
+	hosts []string         // of the play
+	items *value.List      // of the host whose end is told next
+	told  map[string][]any // items of hosts that take turns, whose ends are to come
+
+	waiting  map[string][]waitingResult // for their Outcomes line, by host
+	received int
+	flushed  map[hostItem]*events.Outcome // items that were emitted before their Outcomes line
+}
+
+// waitingResult is a result with its position among those of all hosts.
+type waitingResult struct {
+	*Result
+	position int
+}
+
+type hostItem struct {
+	host string
+	item int
 }
 
 // Line takes the next line.
@@ -43,10 +58,10 @@ func (p *Replay) Line(l Line) {
 			}
 			return
 		}
-		p.waiting = append(p.waiting, l)
+		p.hold(l)
 		return
 	case *Notify: // among the results
-		p.waiting = append(p.waiting, &Result{Kind: typeNotify, Host: l.Host, Outcome: l.Handler})
+		p.hold(&Result{Kind: typeNotify, Host: l.Host, Outcome: l.Handler})
 		return
 	case *Outcomes:
 		p.outcomes(l)
@@ -110,16 +125,34 @@ func (p *Replay) begin(l *Task) {
 		p.tasks = map[uint64]*events.Task{}
 	}
 	p.tasks[l.ID], p.task = t, t
+	clear(p.flushed)
 	p.Bus.Event(events.TaskStart{Task: t})
+}
+
+// hold keeps a result until its Outcomes line.
+func (p *Replay) hold(r *Result) {
+	if p.waiting == nil {
+		p.waiting, p.flushed = map[string][]waitingResult{}, map[hostItem]*events.Outcome{}
+	}
+	p.received++
+	p.waiting[r.Host] = append(p.waiting[r.Host], waitingResult{r, p.received})
 }
 
 // Flush emits the results that have no Outcomes line yet: those of hosts outside the play, and of a
 // run that was interrupted or is in progress.
 func (p *Replay) Flush() {
-	for _, r := range p.waiting {
-		p.result(r)
+	if len(p.waiting) == 0 {
+		return
 	}
-	p.waiting = nil
+	all := slices.Concat(slices.Collect(maps.Values(p.waiting))...)
+	slices.SortFunc(all, func(a, b waitingResult) int { return a.position - b.position })
+	p.waiting = map[string][]waitingResult{}
+	for _, r := range all {
+		o := p.result(r.Result)
+		if r.Kind == kindItem {
+			p.flushed[hostItem{r.Host, r.Item}] = o
+		}
+	}
 }
 
 // taskOf is the task of a result on its host.
@@ -207,37 +240,32 @@ func itemOf(o *events.Outcome) *value.Dict {
 // next emits the host's next recorded result, if there is one: an item, counted from 0, or the task's
 // result, with the preceding attempts and the handlers that it notified.
 func (p *Replay) next(host, kind string, item int) (o *events.Outcome, kept bool) {
-	for len(p.waiting) > 0 && !kept {
-		p.polls(host, item)
-		r := p.waiting[0]
-		switch {
-		case r.Host != host || r.Item != item:
-			return nil, false
-		case r.Kind == kind:
-			kept = true
-		case r.Kind == kindItem || r.Kind == "":
-			return nil, false
-		}
-		o = p.result(r)
-		p.waiting = p.waiting[1:]
+	if early := p.flushed[hostItem{host, item}]; early != nil && kind == kindItem {
+		delete(p.flushed, hostItem{host, item})
+		return early, true
 	}
-	for kept && len(p.waiting) > 0 && p.waiting[0].Kind == typeNotify && p.waiting[0].Host == host {
-		p.result(p.waiting[0])
-		p.waiting = p.waiting[1:]
+
+	own := p.waiting[host]
+	for len(own) > 0 && !kept {
+		r := own[0]
+		isOtherResult := r.Kind != kind && (r.Kind == kindItem || r.Kind == "")
+		if r.Item != item || isOtherResult {
+			break
+		}
+		o, kept = p.result(r.Result), r.Kind == kind
+		own = own[1:]
+	}
+	for kept && len(own) > 0 && own[0].Kind == typeNotify {
+		p.result(own[0].Result)
+		own = own[1:]
+	}
+
+	if len(own) == 0 {
+		delete(p.waiting, host)
+	} else {
+		p.waiting[host] = own
 	}
 	return o, kept
-}
-
-// polls replays the progress of async jobs, of any hosts, that precedes the host's next result.
-func (p *Replay) polls(host string, item int) {
-	n := slices.IndexFunc(p.waiting, func(r *Result) bool { return r.Kind != kindPoll && r.Kind != kindAsyncOK && r.Kind != kindAsyncFailed })
-	if n < 0 || p.waiting[n].Host != host || p.waiting[n].Item != item {
-		return
-	}
-	for _, r := range p.waiting[:n] {
-		p.result(r)
-	}
-	p.waiting = p.waiting[n:]
 }
 
 // result emits a recorded result.

@@ -1,8 +1,12 @@
 package record
 
 import (
+	"math/rand/v2"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"volant/controller/events"
 )
@@ -30,7 +34,7 @@ func TestReplayShowsOneResultPerHostAfterAlternatingPolls(t *testing.T) {
 	} {
 		p.Line(l)
 	}
-	if got, want := strings.Join(seen, ", "), "result skipped, poll b, poll a, poll b, result a, result b"; got != want {
+	if got, want := strings.Join(seen, ", "), "result skipped, poll a, result a, poll b, poll b, result b"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -46,6 +50,47 @@ func TestReplayIgnoresChangesAmongResults(t *testing.T) {
 		}
 		if got, want := strings.Join(seen, ", "), "result a"; got != want {
 			t.Errorf("with a %s line: got %q, want %q", between.kind(), got, want)
+		}
+	}
+}
+
+// With the strategy linear, the events of hosts alternate once a host is slow.
+func TestReplayKeepsAlternatingItemsWithTheirHosts(t *testing.T) {
+	for seed := range uint64(200) {
+		rnd := rand.New(rand.NewPCG(seed, 2))
+		dir := Dir(t.TempDir())
+		r := New(Run{ID: "20260102-030405-abcd", Begun: time.Now(), Command: "playbook"}, &Secrets{})
+		if err := r.Open(string(dir)); err != nil {
+			t.Fatal(err)
+		}
+
+		hosts := []string{"a", "b", "c", "d"}
+		task := &events.Task{ID: 1, Name: "loop", Action: "command", Loop: true}
+		var alternating eventList
+		emitInterleavedTask(rnd, events.NewBus(&alternating), hosts, task)
+		live, want := screen(r)
+		live.Event(events.PlayStart{Play: &events.Play{Strategy: "linear", Hosts: hosts}})
+		live.Event(events.TaskStart{Task: task})
+		for _, e := range alternating {
+			live.Event(e)
+			if rnd.IntN(8) == 0 {
+				events.Reporter{To: live}.Note("a note")
+			}
+		}
+		live.Event(events.StepDone{Task: task, Hosts: len(hosts), Wall: time.Second})
+		if err := r.Close(0, events.NewStats(), nil, ""); err != nil {
+			t.Fatal(err)
+		}
+
+		var got strings.Builder
+		if err := dir.WriteText(t.Context(), &got, r.ID()); err != nil {
+			t.Fatal(err)
+		}
+		hostLines := func(text string) []string {
+			return slices.Sorted(slices.Values(regexp.MustCompile(`(?m)^.*\[[a-d]\].*$`).FindAllString(text, -1)))
+		}
+		if !slices.Equal(hostLines(got.String()), hostLines(want.String())) {
+			t.Fatalf("seed %d: expected the lines of the terminal, in any order:\n%s\ngot:\n%s", seed, want, got.String())
 		}
 	}
 }

@@ -20,7 +20,6 @@ type step struct {
 	outcomes []byte // by the hosts of the play
 	took     []byte
 	last     int // the host of outcomes that ended last; -1: none
-	diff     *events.Outcome
 	wall     time.Duration
 	spent    events.Timing
 
@@ -28,13 +27,33 @@ type step struct {
 	labels []any    // of the items, on hosts that have the usual ones
 	other  map[string][]json.RawMessage
 
-	// Of the host whose items come in:
-	item   []byte
-	own    []any // its labels
-	differ bool  // from labels
+	// running is by host, since the events of slow hosts alternate with every strategy.
+	running map[string]unfinished
+}
+
+// unfinished is what a host has reported of a task that has not ended there.
+type unfinished struct {
+	items  []byte
+	labels []any
+	diff   bool // was shown for its next item or result
 }
 
 func newStep(t *events.Task) *step { return &step{task: t, last: -1} }
+
+func (s *step) setRunning(host string, u unfinished) {
+	if s.running == nil {
+		s.running = map[string]unfinished{}
+	}
+	s.running[host] = u
+}
+
+// setDiff notes whether a diff was shown for the next item or result of a host.
+func (s *step) setDiff(host string, shown bool) {
+	if u := s.running[host]; u.diff != shown {
+		u.diff = shown
+		s.setRunning(host, u)
+	}
+}
 
 // current is the task that runs at the moment.
 func (r *Recorder) current() *events.Task {
@@ -61,7 +80,7 @@ func (r *Recorder) split() *step {
 		return s
 	}
 	next := newStep(s.task)
-	next.item, next.own, next.differ, next.labels, next.diff = s.item, s.own, s.differ, s.labels, s.diff
+	next.running = s.running
 	r.endStep()
 	r.step = next
 	return next
@@ -137,15 +156,18 @@ func (r *Recorder) item(e events.Item) {
 			o = &short
 		}
 		r.writeResult(kindItem, e.Host, e.Task, o, c)
-		r.step.diff = nil
+		r.step.setDiff(e.Host, false)
 		return
 	}
-	s.name(label(e.Outcome))
-	s.item = append(s.item, c)
 	if !r.plain(s, e.Host, e.Task, e.Outcome, c) {
 		r.writeResult(kindItem, e.Host, e.Task, e.Outcome, c)
 	}
-	s.diff = nil
+
+	u := s.running[e.Host]
+	if u.items == nil { // most hosts have as many items as the others
+		u.items, u.labels = make([]byte, 0, len(s.labels)), make([]any, 0, len(s.labels))
+	}
+	s.setRunning(e.Host, unfinished{items: append(u.items, c), labels: append(u.labels, label(e.Outcome))})
 }
 
 // label is what an item is called, nil for one that is hidden.
@@ -159,18 +181,15 @@ func label(o *events.Outcome) any {
 	return o.Value.Lookup("item")
 }
 
-// name notes the label of the host's next item.
-func (s *step) name(label any) {
-	at := len(s.item)
-	switch {
-	case s.differ:
-		s.own = append(s.own, label)
-	case at == len(s.labels):
-		s.labels = append(s.labels, label)
-	case !value.Equal(s.labels[at], label):
-		s.differ = true
-		s.own = append(append([]any(nil), s.labels[:at]...), label)
+// shareLabels reports whether the common labels start with those of a host. It extends them if the
+// host only has more.
+func (s *step) shareLabels(labels []any) bool {
+	n := min(len(labels), len(s.labels))
+	if !slices.EqualFunc(labels[:n], s.labels[:n], value.Equal) {
+		return false
 	}
+	s.labels = append(s.labels, labels[n:]...)
+	return true
 }
 
 // result records the outcome of a task on a host.
@@ -185,7 +204,8 @@ func (r *Recorder) result(e events.Result) {
 	if at < 0 || !r.plain(s, e.Host, e.Task, e.Outcome, c) {
 		r.writeResult("", e.Host, e.Task, e.Outcome, c)
 	}
-	s.diff = nil
+	loop := s.running[e.Host]
+	delete(s.running, e.Host)
 	if at < 0 {
 		return
 	}
@@ -193,14 +213,13 @@ func (r *Recorder) result(e events.Result) {
 	s.outcomes[at], s.took[at] = c, tookChar(e.Timing.Total)
 	s.last = at
 	r.progress.set(e.Task.ID, at, c)
-	s.items = append(s.items, string(s.item))
-	if s.differ {
+	s.items = append(s.items, string(loop.items))
+	if !s.shareLabels(loop.labels) {
 		if s.other == nil {
 			s.other = map[string][]json.RawMessage{}
 		}
-		s.other[e.Host] = r.Secrets.of(e.Host).labels(s.own)
+		s.other[e.Host] = r.Secrets.of(e.Host).labels(loop.labels)
 	}
-	s.item, s.own, s.differ = s.item[:0], nil, false
 	t := &e.Timing
 	s.spent.Render += t.Render + t.Union
 	s.spent.Connect += t.Connect
@@ -307,14 +326,13 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 	s := r.step
 	l := &Result{
 		Task: t.ID, Host: host, Kind: kind, Now: now, Outcome: string(rune(c)), At: r.at(), Took: o.Timing.Total.Milliseconds(),
-		ShowDiff: s != nil && s.diff != nil, Error: hider.text(o.Err, 0), NotEvaluated: o.NotEvaluated, Offline: o.Offline, Rescued: o.Rescued,
+		Error: hider.text(o.Err, 0), NotEvaluated: o.NotEvaluated, Offline: o.Offline, Rescued: o.Rescued,
 	}
-	switch {
-	case s == nil || kind == "" || now:
-	case kind == kindItem:
-		l.Item = len(s.item) - 1
-	default:
-		l.Item = len(s.item)
+	if s != nil {
+		l.ShowDiff = s.running[host].diff
+		if kind != "" && !now {
+			l.Item = len(s.running[host].items)
+		}
 	}
 	if s != nil && t != s.task {
 		if t.DelegateTo != s.task.DelegateTo {
