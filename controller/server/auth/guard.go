@@ -208,10 +208,13 @@ func allowed(l *login, permissions *model.Permissions, path []string, method str
 		}
 		needs = model.Member
 	}
+	remedy := ""
 	if needs == granted {
 		needs = model.Operator
 		if permissions.MayAnywhere(model.AllRights &^ model.RightView) {
 			needs = model.Member
+		} else if p.Role == model.Member {
+			remedy = " For a project with access rules, it requires a right of one of your teams instead."
 		}
 	}
 	switch {
@@ -226,9 +229,9 @@ func allowed(l *login, permissions *model.Permissions, path []string, method str
 	case l.Scope == model.ScopeAlert && r.tokens != tokensAlert:
 		return inputErrorf("This token can only send alerts.")
 	case !p.Role.May(needs) && p.Token != "":
-		return inputErrorf("This requires the role %s, but the token has the role %s.", needs, p.Role)
+		return inputErrorf("This requires the role %s, but the token has the role %s.%s", needs, p.Role, remedy)
 	case !p.Role.May(needs):
-		return inputErrorf("This requires the role %s, but you have the role %s.", needs, p.Role)
+		return inputErrorf("This requires the role %s, but you have the role %s.%s", needs, p.Role, remedy)
 	}
 	return nil
 }

@@ -82,6 +82,12 @@ func TestPathsRequireTheirRoles(t *testing.T) {
 	nobody.bearer(reports, "POST", "/api/v1/records/x").want(t, no)
 }
 
+func TestRefusalTellsAMemberAboutTeams(t *testing.T) {
+	s := newSite(t, auth.Options{})
+	member := s.add(s.first(), "max", model.Member)
+	member.do("POST", "/api/v1/jobs", nil).want(t, http.StatusForbidden, "a right of one of your teams")
+}
+
 func TestProgramsAreToldWhy(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
