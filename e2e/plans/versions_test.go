@@ -87,7 +87,8 @@ func TestPackageVersions(t *testing.T) {
 	if *versionProfiles != "" {
 		profiles = *versionProfiles
 		cases = append(cases, heldPackageIsStale, supersededNameIsApplied, skippedRepositoryIsShown,
-			loopsAndConstraints, removals, addedRepository, alteredDownloadIsStale, fullDiskIsStale, selectedUpgrades, backgroundTask, withoutFastPaths, killedApply)
+			loopsAndConstraints, removals, removedDependencyNeedsANewPlan, addedRepository,
+			alteredDownloadIsStale, fullDiskIsStale, selectedUpgrades, backgroundTask, withoutFastPaths, killedApply)
 	}
 	for profile := range strings.SplitSeq(profiles, ",") {
 		t.Run(profile, func(t *testing.T) {
@@ -217,6 +218,14 @@ func removals(m *mirror) {
 	m.install(m.pick("two=1", "two-1"))
 	m.volant("apply site.plan", 0)
 	m.expect("rival", "1", "two", "")
+}
+
+func removedDependencyNeedsANewPlan(m *mirror) {
+	m.Publish(pkg{Name: "base", Version: "1"}, pkg{Name: "client", Version: "1", Requires: []string{"base"}})
+	m.install("base")
+	m.planTasks("MODULE: {name: base, state: absent}, MODULE: {name: client}", "- package  base  1-R", "+ package  client  1-R")
+	m.volant("apply site.plan", 2, "If it needs others, make a new plan.")
+	m.expect("base", "", "client", "")
 }
 
 func addedRepository(m *mirror) {

@@ -147,6 +147,9 @@ func (x *task) restricts() bool {
 func (x *task) install(ctx context.Context, t *wire.Task) (out *wire.Outcome, err error) {
 	if x.restricts() {
 		t, out, err = x.manager.restrict(ctx, t, x.toDownload())
+		if err == nil && out.Result.Dict != nil && !succeeded(out) {
+			warn(out, "Only the packages of the plan were available to this task. If it needs others, make a new plan.")
+		}
 	} else {
 		out, err = x.manager.simulate(ctx, asCheck(t), false)
 	}
