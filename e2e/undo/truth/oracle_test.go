@@ -161,7 +161,10 @@ func (r *trial) reverse(result report, after snapshot) {
 	}
 
 	for _, match := range slices.Backward(reverseCommand.FindAllStringSubmatch(result.text, -1)) {
-		r.volant(strings.Fields(match[1])...)
+		command := strings.Fields(match[1])
+		if out, _ := r.volant(command...); strings.Contains(out, "data that the earlier location lacks") {
+			r.stopWritersAndRepeat(command)
+		}
 	}
 	r.shell(guardEnds)
 	r.outcomes = append(r.outcomes, "reversed with the printed command")
@@ -172,4 +175,15 @@ func (r *trial) reverse(result report, after snapshot) {
 	}
 	r.wantServices("after the printed command", reversed.answers, nil)
 	r.wantServices("at its next start after the printed command", r.restartAll(reversed), nil)
+}
+
+// stopWritersAndRepeat repeats an undo after stopping the services that have their data open for
+// writing. Until then, the undo must assume that they have data which is not on disk yet.
+func (r *trial) stopWritersAndRepeat(command []string) {
+	for _, a := range r.apps {
+		if a.has("holds-rows") && a.broken {
+			r.shell("systemctl stop " + a.name)
+			r.volant(command...)
+		}
+	}
 }
