@@ -68,7 +68,8 @@ func (r *Report) Rebooted() map[string]bool {
 	return hosts
 }
 
-// StoppedServices returns the sorted names of the services that the plan leaves stopped on any host.
+// StoppedServices returns the sorted names of the services that the plan stops on any host and
+// leaves stopped.
 func (r *Report) StoppedServices() []string {
 	type serviceOnHost struct{ name, host string }
 	stopped := map[serviceOnHost]bool{}

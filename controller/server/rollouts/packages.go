@@ -73,7 +73,9 @@ func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model
 // offline, and are then returned.
 func (ro *Service) inspectWaves(ctx context.Context, q *model.Request, report *plan.Report, p *model.Pipeline, wave int, judged []string) (offline []string, _ error) {
 	hosts := make([][]string, wave+1) // by stage
-	hosts[wave] = model.Without(judged, pipeline.FailedHosts(p.Stages[wave])) // which may lack packages
+
+	// A host whose failure is tolerated may lack the packages.
+	hosts[wave] = model.Without(judged, pipeline.FailedHosts(p.Stages[wave]))
 	for i, s := range p.Stages[:wave] {
 		wasOverruled := slices.ContainsFunc(s.Gates, func(r model.GateResult) bool {
 			return r.Name == packagesGate && r.Verdict != model.GatePassed
