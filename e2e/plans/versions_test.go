@@ -221,11 +221,11 @@ func removals(m *mirror) {
 }
 
 func removedDependencyNeedsANewPlan(m *mirror) {
-	m.Publish(pkg{Name: "base", Version: "1"}, pkg{Name: "client", Version: "1", Requires: []string{"base"}})
-	m.install("base")
-	m.planTasks("MODULE: {name: base, state: absent}, MODULE: {name: client}", "- package  base  1-R", "+ package  client  1-R")
+	m.Publish(pkg{Name: "engine", Version: "1"}, pkg{Name: "client", Version: "1", Requires: []string{"engine"}})
+	m.install("engine")
+	m.planTasks("MODULE: {name: engine, state: absent}, MODULE: {name: client}", "- package  engine  1-R", "+ package  client  1-R")
 	m.volant("apply site.plan", 2, "If it needs others, make a new plan.")
-	m.expect("base", "", "client", "")
+	m.expect("engine", "", "client", "")
 }
 
 func addedRepository(m *mirror) {
