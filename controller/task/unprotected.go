@@ -6,6 +6,8 @@ import (
 
 	"volant/bootstrap/enrol"
 	"volant/controller/change"
+	"volant/controller/change/plan"
+	"volant/controller/lang/playbook"
 	"volant/wire"
 )
 
@@ -20,7 +22,8 @@ func (h *managedHost) warnUnprotected(task *wire.Task) {
 		return
 	}
 	agent := link.Info()
-	if agent.BootID == "" {
+	readsInCheck := h.runner.opt.Check && plan.Silences(h.Task.Keywords.List(playbook.ChangedWhen))
+	if agent.BootID == "" || readsInCheck {
 		return
 	}
 

@@ -48,6 +48,12 @@ func TestDoctorPredictsFallbacks(t *testing.T) {
 		}
 	}
 
+	probe := l.File("probe.yml", "- {hosts: h3, gather_facts: false, tasks: [{raw: 'true', check_mode: false, changed_when: false}]}\n")
+	out, code = volant("playbook", "--check", probe)
+	if code != 0 || strings.Contains(out, noUndo) {
+		t.Errorf("expected no warning about undo in a check that changes nothing, got exit code %d:\n%s", code, out)
+	}
+
 	site := l.File("site.yml", "- {hosts: h1, gather_facts: false, vars: {volant_agent: transient}, tasks: [{raw: 'true'}]}\n")
 	out, code = volant("playbook", site)
 	if code != 0 || strings.Contains(out, "WARNING") {
