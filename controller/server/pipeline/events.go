@@ -1,9 +1,11 @@
 package pipeline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/internal/plural"
@@ -23,6 +25,10 @@ type Prepared struct {
 	RollbackOnFailure bool
 }
 
+// packagesBake is the default bake time of a rollout with packages. A broken service is often active
+// for a few seconds after its start.
+const packagesBake = 15 * time.Second
+
 func (e Prepared) apply(m *machine) bool {
 	if !Preparing(&m.Pipeline) {
 		return false
@@ -30,7 +36,9 @@ func (e Prepared) apply(m *machine) bool {
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
 	m.Held, m.Pending = e.Held, e.Pending
 	m.New = e.New
-	m.Gated = m.Gated || e.ChangesPackages
+	if e.ChangesPackages {
+		m.Gated, m.Bake = true, cmp.Or(m.Bake, packagesBake)
+	}
 	m.Previous, m.RollbackOnFailure = e.Previous, e.RollbackOnFailure
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted
