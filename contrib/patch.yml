@@ -436,7 +436,7 @@
         echo '#clear APT::Update;' | apt-get -c /dev/stdin $fresh -qq -o APT::Update::Error-Mode=any update >/dev/null || exit
 
         LISTS=$(apt-get $fresh indextargets --format '$(DESCRIPTION)|$(SUITE)|$(CODENAME)|$(LABEL)|' | grep -iE '[-|]security\|' | cut -d '|' -f 1)
-        if [ -z "$LISTS" ]; then echo 'apt has no source of security updates' >&2; exit 1; fi
+        if [ -z "$LISTS" ]; then echo 'apt has no source of security updates, or it is empty' >&2; exit 1; fi
         export LISTS
         simulation=$(apt-get $fresh --simulate --with-new-pkgs upgrade) || exit
         printf '%s\n' "$simulation" | awk '$1 == "Inst" && $3 ~ /^\[/ { print $2 }' | xargs -r apt-cache $fresh policy | awk '

@@ -55,7 +55,7 @@ func (h *Host) aptUpdates(ctx context.Context) (updates.Packages, error) {
 	found.ListsTime = lists.refreshed
 	found.Security = updates.Status{Known: true}
 	if len(lists.security) == 0 {
-		found.Security = updates.Status{Reason: "apt has no source of security updates"}
+		found.Security = updates.Status{Reason: "apt has no source of security updates, or it is empty"}
 	}
 	return found, err
 }
