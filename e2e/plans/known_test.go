@@ -189,6 +189,17 @@ func TestTasksThatDifferEachTimeAreApplied(t *testing.T) {
 	s.has("h1/log", "ran\n")
 }
 
+func TestTemplateThatIsConvergedOnlyInCheckModeIsPlanned(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.put("h1/conf", "dry\n")
+	s.File("conf.j2", "{{ 'dry' if ansible_check_mode else 'real' }}\n")
+	s.File("site.yml", `[{hosts: h1, tasks: [{name: conf, template: {src: conf.j2, dest: "{{ dir }}/conf"}}]}]`)
+	s.lists(s.report(2, "--out", "site.plan"), "known_at_apply conf h1")
+	s.volant("apply site.plan", 0)
+	s.has("h1/conf", "real\n")
+}
+
 func TestPlanRunsOnlyTheCallbacksThatSetVariables(t *testing.T) {
 	t.Parallel()
 	const callback = `

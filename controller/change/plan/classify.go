@@ -206,6 +206,8 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	switch {
 	case converged && t.Rescue:
 		return open(CaveatRescue)
+	case converged && t.Content.Level == CheckMode: // apply renders another content
+		return open(t.Content.Reason)
 	case converged && (p.affects(it, false) || h.cleansUp(it, t)):
 		return open(p.cause())
 	case converged && refreshed && it.upgrades():
