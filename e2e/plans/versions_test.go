@@ -182,6 +182,11 @@ func skippedRepositoryIsShown(m *mirror) {
 	m.planTasks("dnf: {name: demo, state: latest, update_cache: true}", "demo  2-R -> 4-R", "an unavailable repository was skipped")
 	m.planTasks("dnf: {name: more, state: latest, update_cache: true}", "1 may change", "a repository is unavailable")
 	m.volant("apply site.plan", 0, "skipped unavailable repositories: down")
+
+	m.Publish(pkg{Name: "withdrawn", Version: "1"})
+	m.planTasks("dnf: {name: withdrawn, update_cache: true}", "withdrawn  1-R")
+	m.Delete("withdrawn", "1")
+	m.volant("apply site.plan", 6, "not in the repositories that answered; unavailable: down")
 	m.MustExec("h1", "rm /etc/yum.repos.d/down.repo")
 }
 

@@ -155,7 +155,10 @@ class Versions(dnf.Plugin):  # type: ignore[misc]  # dnf is installed only on ho
             raise dnf.exceptions.Error(", ".join(rebuilt) + ": rebuilt since the plan")
         missing = [nevra for nevra in nevras if nevra not in chosen]
         if missing:
-            raise dnf.exceptions.Error(", ".join(missing) + ": not in the repositories")
+            reason = "not in the repositories"
+            if self.skipped():
+                reason += " that answered; unavailable: " + ", ".join(self.skipped())
+            raise dnf.exceptions.Error(", ".join(missing) + ": " + reason)
 
         packages = list(chosen.values())
         paths = {p: os.path.join(self.request["files"], p.returnIdSum()[1] + ".rpm") for p in packages}
