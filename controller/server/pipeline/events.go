@@ -25,8 +25,8 @@ type Prepared struct {
 	RollbackOnFailure bool
 }
 
-// packagesBake is the default bake time of a rollout with packages. A broken service is often active
-// for a few seconds after its start.
+// packagesBake is the default bake time of a rollout with packages. A broken service is often
+// active for a few seconds after its start.
 const packagesBake = 15 * time.Second
 
 func (e Prepared) apply(m *machine) bool {
