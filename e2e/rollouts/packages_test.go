@@ -239,7 +239,8 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 		"site.yml":   strings.NewReplacer("MODULE", module, "  tasks:\n", failsOnCanary).Replace(extraPlaybook),
 		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [canary, 100%], max_failures: 1}}}\n",
 	})
-	s.await(s.rollOut("tolerated"), model.PipelineSucceeded)
+	path = s.rollOut("tolerated")
+	stops(model.PipelineSucceeded, "No host of this wave was checked")
 	expect("h1", "extra", "4")
 	expect("h2", "extra", "5")
 	if *versionProfiles == "" {

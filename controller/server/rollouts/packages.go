@@ -65,6 +65,9 @@ func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model
 	} else if len(offline) > 0 {
 		r.Message = "Offline hosts of earlier waves were not checked again: " + model.HostList(offline) + "."
 	}
+	if err == nil && len(pipeline.Applied(p, p.Stages[wave])) == 0 {
+		r.Message = strings.TrimSpace("No host of this wave was checked, because none has succeeded. " + r.Message)
+	}
 	return []model.GateResult{r}
 }
 
