@@ -71,6 +71,8 @@ type host struct {
 	jobs    sync.WaitGroup // that were given to drivers
 	silent  bool           // it did not say that it stopped; belongs to its driver
 	late    *task.Outcome  // of a task that finished after an interrupt; belongs to its driver
+
+	postponement postponement
 }
 
 // message is sent by a driver to the coordinator: an event, or the end of its job. If taken is set it

@@ -328,6 +328,7 @@ func (b *batch) notify(h *host, names []string, noLog bool) error {
 }
 
 func (b *batch) notifyHost(t *playbook.Task, h *host) {
+	delete(h.postponement.handlers, t)
 	if b.notified[t] == nil {
 		b.notified[t] = map[string]bool{}
 	}

@@ -483,10 +483,10 @@ func (l *lockstep) end(ctx context.Context, j *running) error {
 func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	h := j.h
 	exploring, rescuable := h.exploring(), b.rescuable(h) // the driver must not read the cursor
-	// If the block succeeds at apply, a handler that its rescue section flushes runs at the next flush.
-	if j.step.Splice != nil && j.step.Splice.Flush && !exploring {
-		delete(b.notified[j.step.Task], h.name)
+	if j.step.Splice != nil && j.step.Splice.Flush {
+		b.takeNotification(h, j.step)
 	}
+	postponed := h.postponement.isRunning && inFlush(j.step)
 	if ledger := b.runner.opt.Ledger; ledger != nil {
 		ledger.Host(h.name).Start(b.ledgerStep(j.step).Task)
 	}
@@ -513,7 +513,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		defer h.jobs.Done()
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
 		x.Rescue, x.Rescuable, x.Reading = exploring, rescuable, &b.reading
-		x.StandbyFor = j.standbyFor
+		x.StandbyFor, x.Postponed = j.standbyFor, postponed
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
 			say(message{taken: taken})

@@ -69,6 +69,9 @@ func (b *batch) conditionHolds(ctx context.Context, step *compile.Step, h *host)
 	}
 	ok, err := x.MetaCondition(ctx, v)
 	x.TellWarnings()
+	if step.Task.Meta() == "flush_handlers" {
+		h.postponement.flushMayBeSkipped = x.MayBeSkipped && !step.Task.Implicit
+	}
 	return ok, err
 }
 

@@ -72,7 +72,11 @@ func (x *HostTask) around(it *plan.Item) plan.Uncertainty {
 	if x.Rescue {
 		return plan.Uncertainty{Level: plan.Unknown, Reason: plan.CaveatRescue, False: true}
 	}
-	return x.runner.Collector().Around(it)
+	around := x.runner.Collector().Around(it)
+	if x.Postponed {
+		return around.Or(plan.PostponedUncertainty())
+	}
+	return around
 }
 
 // Standbys is plan.Collector.Standbys for a task with run_once, in a run that makes a plan.
@@ -92,6 +96,7 @@ func (it *item) newTrial() *plan.Trial {
 	}
 	it.takeUncertainty()
 	t := &plan.Trial{Loop: it.loopUncertainty, When: it.around(it.planned), LoopVariables: it.localUncertainties, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
+	t.Postponed = it.Postponed
 	t.StandbyFor = cmp.Or(it.runner.opt.Hold.StandbyFor(it.planned), it.StandbyFor)
 	if t.StandbyFor != "" {
 		t.When.Level, t.When.Reason, t.When.False = plan.Unknown, plan.CaveatStandby, true
@@ -150,6 +155,7 @@ func (x *HostTask) MetaCondition(ctx context.Context, v *vars.Context) (bool, er
 	x.trackUncertainty()
 	t := &plan.Trial{When: x.around(x.planItem())}
 	ok, _, err := x.tryConditions(ctx, v, list, t)
+	x.MayBeSkipped = t.When.Level > plan.Certain || c.MayFailBefore(x.Host, x.Step)
 	if !ok || t.When.Level == plan.Certain || !strings.HasPrefix(x.Task.Meta(), "end_") {
 		return ok, err
 	}

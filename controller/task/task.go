@@ -71,6 +71,10 @@ type HostTask struct {
 	Finishes bool
 	// Rescue is plan.Trial.Rescue.
 	Rescue bool
+	// Postponed is plan.Trial.Postponed.
+	Postponed bool
+	// MayBeSkipped says, after MetaCondition in a plan, that apply may not run the task.
+	MayBeSkipped bool
 	// StandbyFor is plan.Binding.StandbyFor.
 	StandbyFor string
 	// Rescuable says that a block would rescue a failure. Only volant compare needs it.

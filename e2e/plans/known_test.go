@@ -2,6 +2,7 @@ package plans
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -121,6 +122,48 @@ func TestHandlerIsPlannedAtAFlushInRescueAndAtTheEnd(t *testing.T) {
 		s.report(2, "--out", "site.plan")
 		s.volant("apply site.plan", 0)
 		s.has("h1/stage", want)
+	}
+}
+
+func TestHandlerOfASkippedFlushIsAllowedAtTheEnd(t *testing.T) {
+	t.Parallel()
+	flushes := map[string]string{
+		"condition": `
+  - {command: /bin/sh -c PROGRAM, register: result, ignore_errors: true}
+  - {meta: flush_handlers, when: result is succeeded}`,
+		"rescued failure": `
+  - block: [command: /bin/sh -c PROGRAM, meta: flush_handlers]
+    rescue: [debug: {msg: rescued}]`,
+	}
+	for name, flush := range flushes {
+		for program, want := range map[string]string{"true": "early", "false": "late"} {
+			t.Run(name+"/"+program, func(t *testing.T) {
+				t.Parallel()
+				s := localSite(t)
+				s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - {copy: {dest: "{{ dir }}/conf", content: new}, notify: all}`+strings.ReplaceAll(flush, "PROGRAM", program)+`
+  - set_fact: {stage: late}
+  handlers:
+  - {name: stage, listen: all, copy: {dest: "{{ dir }}/stage", content: "{{ stage | default('early') }}"}}
+  - {name: once, listen: all, run_once: true, copy: {dest: "{{ dir }}/once", content: "{{ stage | default('early') }}"}}
+  - {name: same copy, listen: all, copy: {dest: "{{ dir }}/same", content: same}}
+  - {name: same command, listen: all, shell: "echo ran >> {{ dir }}/log"}
+`)
+				listed := map[string]int{}
+				for _, e := range s.report(2, "--out", "site.plan").Entries {
+					if e.Task.Handler {
+						listed[e.Task.Name]++
+					}
+				}
+				if counts := map[string]int{"stage": 2, "once": 2, "same copy": 1, "same command": 1}; !maps.Equal(listed, counts) {
+					t.Errorf("want the handlers listed %v times, got %v", counts, listed)
+				}
+				s.volant("apply site.plan", 0)
+				s.has("h1/stage", want, "h1/once", want, "h1/same", "same", "h1/log", "ran\n")
+			})
+		}
 	}
 }
 

@@ -64,7 +64,8 @@ type host struct {
 	// lacksVariables says that a task was stopped which may have set any variable.
 	lacksVariables bool
 
-	upgradeItems map[string]int // by task, the number of items that only upgrade
+	upgradeItems map[string]int        // by task, the number of items that only upgrade
+	handlerTerms map[handlerTerms]bool // of its bindings in this play
 }
 
 type entryHosts struct {
@@ -124,6 +125,7 @@ func (c *Collector) Event(e events.Event) {
 		for _, name := range e.Play.Hosts {
 			h := c.host(name)
 			h.named, h.play, h.notified, h.mayNotify = true, id, nil, nil
+			h.handlerTerms = nil
 			c.batch = append(c.batch, h)
 		}
 	case events.Result:

@@ -91,6 +91,9 @@ func (c *Collector) list(it *Item, t *Trial, f finding) {
 	if t.StandbyFor != "" {
 		f.caveat = CaveatStandby
 	}
+	if t.Postponed {
+		f.caveat, t.When.False = caveatPostponed, true
+	}
 	expected := c.expected(it, t, f)
 	b := Binding{Task: it.ID, Class: f.class, Module: cmp.Or(it.Module, it.Task.Resolved), ReadsOnly: f.declaredReader}
 	b.Unverified, b.Precaution, b.Converged = f.declaredReader && !f.readsOnly, f.precaution, f.converged
@@ -124,6 +127,11 @@ func (c *Collector) list(it *Item, t *Trial, f finding) {
 	h := c.host(it.Host)
 	if _, known := c.order[it.ID]; !known {
 		c.order[it.ID] = len(c.order)
+	}
+	if it.Task.Handler {
+		if isAllowed := h.noteHandler(b); isAllowed && t.Postponed {
+			return
+		}
 	}
 	c.bind(h, b)
 	if !f.unlisted {

@@ -24,6 +24,8 @@ type Trial struct {
 	LoopVariables map[string]Uncertainty
 	// Rescue says that it is in a rescue section that the plan enters without a failure.
 	Rescue bool
+	// Postponed says that it is a handler that has run at an earlier flush, which apply may skip.
+	Postponed bool
 	// StandbyFor is Binding.StandbyFor.
 	StandbyFor string
 	// Assumed: the condition is false or fails now, and was taken to hold because it is uncertain.
