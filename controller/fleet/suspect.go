@@ -54,13 +54,19 @@ func (c *conn) expect() *wait {
 	if c.quic.Peer() == nil {
 		return nil
 	}
-	w, after := new(wait), c.patience()
-	w.due = time.Now().Add(after)
+	w := new(wait)
 	w.received, w.sent = c.quic.Packets()
+	c.watchFor(w, c.patience())
+	return w
+}
+
+// watchFor has a wait checked after a time, unless it is answered by then.
+func (c *conn) watchFor(w *wait, after time.Duration) {
+	w.due = time.Now().Add(after)
 	c.watch.mu.Lock()
 	defer c.watch.mu.Unlock()
 	if c.watch.over {
-		return w
+		return
 	}
 	if len(c.watch.waits) == cap(c.watch.waits) {
 		c.watch.tidy()
@@ -69,7 +75,6 @@ func (c *conn) expect() *wait {
 	if c.watch.timer == nil {
 		c.watch.timer = time.AfterFunc(after, c.checkOverdue)
 	}
-	return w
 }
 
 // patience is how long an acknowledgement may take.
@@ -106,29 +111,33 @@ func (c *conn) checkOverdue() {
 		}
 		return false
 	})
-	var n uint64
-	silent := false
-	if len(late) > 0 { // what came since the last of them came since all of them
-		last := late[len(late)-1]
-		received, sent := c.quic.Packets()
-		owed := sent != last.sent
-		n, silent = received, owed && received == last.received
-		if last.probes++; owed && !silent && last.probes < maxProbes {
-			last.received, last.sent, last.due = received, sent, now.Add(2*c.patience())
-			w.waits = append(w.waits, last)
-			if next.IsZero() || last.due.Before(next) {
-				next = last.due
-			}
-		}
-	}
 	if w.over || next.IsZero() {
 		w.timer = nil
 	} else {
 		w.timer.Reset(next.Sub(now))
 	}
 	w.mu.Unlock()
-	if silent {
-		c.suspect(n)
+	if len(late) > 0 { // what came since the last of them came since all of them
+		c.checkWait(late[len(late)-1])
+	}
+}
+
+// checkWait probes the agent if nothing has come since an overdue wait began. If a packet comes,
+// before or during the probe, the wait begins again.
+func (c *conn) checkWait(w *wait) {
+	received, sent := c.quic.Packets()
+	if sent == w.sent { // nothing is owed
+		return
+	}
+	if received == w.received {
+		c.suspect(received)
+		received, sent = c.quic.Packets()
+	}
+
+	w.probes++
+	if received != w.received && w.probes < maxProbes {
+		w.received, w.sent = received, sent
+		c.watchFor(w, 2*c.patience())
 	}
 }
 

@@ -57,16 +57,27 @@ func TestCutLinkRunsTaskOnce(t *testing.T) {
 // TestStrayPacketIsNoAnswer: a packet that was in flight when the link was cut does not count as an answer, and
 // does not delay detecting the cut.
 func TestStrayPacketIsNoAnswer(t *testing.T) {
-	s := startSim(t, sim.Options{Agents: 1, Runner: new(scripted)})
+	r := new(scripted)
+	s := startSim(t, sim.Options{Agents: 1, Runner: r})
 	rel := newRelay(t, s.Agents[0].Addr)
 	ssh := sshTo{agent: func() (ed25519.PublicKey, string) { return s.Agents[0].Key, rel.addr() }}
-	log := new(fleetLog)
-	l := link(t, newFleet(t, ssh, log.attach, func(c *fleet.Config) { c.Silence = time.Hour }))
+	l := link(t, newFleet(t, ssh, func(c *fleet.Config) { c.Silence = time.Hour }))
 	run(t, l, task("echo"))
+	dials := rel.dials.Load()
+
+	// The agent keeps repeating this result, since no acknowledgement reaches it. One of the
+	// repetitions is the stray packet: QUIC would ignore a packet that it has already received.
+	deafen := func() { rel.deaf.Store(true) }
+	r.slept.Store(&deafen)
+	run(t, l, task("sleep", "ms", int64(10)))
 	rel.cutUntilDialled()
+	rel.deaf.Store(false)
+
 	time.AfterFunc(100*time.Millisecond, rel.stray)
 	run(t, l, task("echo"))
-	log.want(t, "Connection is unresponsive and was replaced")
+	if rel.dials.Load() == dials {
+		t.Error("expected a second connection to be dialed while the link was cut")
+	}
 }
 
 func TestLinkCutWhileStaging(t *testing.T) {

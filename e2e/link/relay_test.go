@@ -16,6 +16,7 @@ type relay struct {
 	front, back *net.UDPConn // the controller's side, the agent's side
 	cut         atomic.Bool  // nothing passes
 	mute        atomic.Bool  // nothing comes back from the agent
+	deaf        atomic.Bool  // nothing reaches the agent
 	dials       atomic.Int32 // packets of the controller that begin a connection
 	width       atomic.Int64 // bytes of the largest datagram that passes, 0: any
 	mu          sync.Mutex   // guards what follows
@@ -42,13 +43,16 @@ func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 			if err != nil {
 				return
 			}
-			if n > 0 && buf[0]&0x80 != 0 { // a long header
+			if n <= 1 { // the controller tests from another socket whether the port is open
+				continue
+			}
+			if buf[0]&0xb0 == 0x80 { // a long header of the type Initial
 				r.dials.Add(1)
 			}
 			r.mu.Lock()
 			r.peer = from
 			r.mu.Unlock()
-			if !r.cut.Load() && r.fits(n) {
+			if !r.cut.Load() && !r.deaf.Load() && r.fits(n) {
 				_, _ = back.Write(buf[:n])
 			}
 		}
