@@ -35,6 +35,9 @@ func (w *world) compare() {
 			want = slices.Clone(want)
 			want[i] = model.HostUnknown
 		}
+		if slices.Contains(want, model.HostInSync) && w.awaitsLaterUndo(name) {
+			want = append(slices.Clone(want), model.HostUnknown)
+		}
 		if slices.Contains(w.held(true), name) {
 			want = failed
 		}
@@ -58,6 +61,14 @@ func (w *world) isBeingUndone(name string) bool {
 	return slices.ContainsFunc(w.alive(), func(p *process) bool {
 		return p.command == "undo" && !p.check && slices.Contains(p.hosts, name)
 	})
+}
+
+// awaitsLaterUndo reports whether an undo of a host was killed before its first task, and another
+// undo is running. If that one followed at once, the host stays Unknown until it ends.
+func (w *world) awaitsLaterUndo(name string) bool {
+	isUndo := func(p *process) bool { return p.command == "undo" && !p.check }
+	killed := w.find(func(p *process) bool { return isUndo(p) && p.killed && slices.Contains(p.hosts, name) })
+	return len(killed) > 0 && slices.ContainsFunc(w.alive(), isUndo)
 }
 
 // statusOnRejected returns what a host with a rejected version shows in place of In sync.
