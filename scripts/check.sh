@@ -18,10 +18,8 @@
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers: upgrades from 0.2.0 and 0.3.0, and PostgreSQL stopped for OUTAGE (2m)
 #   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
-#   fleet-truth         random histories of simulated hosts: In sync and converged are true of what
-# they hold (SEED=n RUNS=n LENGTH=n)
-#   fleet-churn         simulated hosts, 5% of them replaced each minute, through a rollout and a
-# rollback: runs and CPU time (HOSTS=n)
+#   fleet-truth         In sync is true in random histories (SEED=n RUNS=n LENGTH=n)
+#   fleet-churn         runs and CPU time of a rollout while hosts are replaced (HOSTS=n)
 #   undo-property       random plays are run and undone, with edits, kills and full disks in between (SEED=n RUNS=n TASKS=n)
 #   undo-truth          undos keep real services and every byte (root; SEED=n RUNS=n HOSTS=n)
 #   plan-property       random plays are planned and applied: apply makes only changes that the plan shows (root; SEED=n RUNS=n LENGTH=n SHRINK=true)
