@@ -28,7 +28,7 @@ func TestAgentIsProbedAgainIfAStrayPacketEndsTheProbe(t *testing.T) {
 
 		c.f.probes <- struct{}{} // another agent is being probed
 		c.expect()
-		time.Sleep(pingAfter)
+		time.Sleep(pingAfter) // until the answer is overdue
 		synctest.Wait()
 
 		link.received.Add(1)
@@ -39,7 +39,7 @@ func TestAgentIsProbedAgainIfAStrayPacketEndsTheProbe(t *testing.T) {
 		}
 
 		c.f.probes <- struct{}{}
-		time.Sleep(2 * pingAfter)
+		time.Sleep(2 * pingAfter) // until it is overdue again
 		synctest.Wait()
 		if !c.suspected.Load() {
 			t.Error("expected another probe, since nothing has followed the packet")
