@@ -311,7 +311,7 @@ func (b *batch) notify(h *host, names []string, noLog bool) error {
 		}
 		if flushing {
 			for _, t := range found {
-				b.notifyHost(t, h)
+				b.notifyDuringFlush(t, h)
 			}
 			continue
 		}

@@ -38,3 +38,14 @@ func (b *batch) takeNotification(h *host, step *compile.Step) {
 	}
 	b.notified[handler][h.name] = true
 }
+
+// notifyDuringFlush notifies a handler for another one. If that one is postponed, so is the
+// handler, unless something else has notified it too.
+func (b *batch) notifyDuringFlush(handler *playbook.Task, h *host) {
+	p := &h.postponement
+	isDueAnyway := b.notified[handler][h.name] && !p.handlers[handler]
+	b.notifyHost(handler, h)
+	if p.isRunning && !isDueAnyway {
+		p.handlers[handler] = true
+	}
+}

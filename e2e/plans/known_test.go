@@ -148,23 +148,59 @@ func TestHandlerOfASkippedFlushIsAllowedAtTheEnd(t *testing.T) {
   handlers:
   - {name: stage, listen: all, copy: {dest: "{{ dir }}/stage", content: "{{ stage | default('early') }}"}}
   - {name: once, listen: all, run_once: true, copy: {dest: "{{ dir }}/once", content: "{{ stage | default('early') }}"}}
-  - {name: same copy, listen: all, copy: {dest: "{{ dir }}/same", content: same}}
-  - {name: same command, listen: all, shell: "echo ran >> {{ dir }}/log"}
+  - {name: same copy, listen: all, copy: {dest: "{{ dir }}/same", content: same}, notify: chained copy}
+  - {name: same command, listen: all, shell: "echo ran >> {{ dir }}/log", notify: chained command}
+  - {name: chained command, shell: "echo chained >> {{ dir }}/log"}
+  - {name: chained copy, copy: {dest: "{{ dir }}/chained", content: same}}
+  - {name: include, listen: all, include_tasks: included.yml}
 `)
+				s.File("included.yml", `[{name: included, copy: {dest: "{{ dir }}/included", content: same}}]`)
 				listed := map[string]int{}
 				for _, e := range s.report(2, "--out", "site.plan").Entries {
 					if e.Task.Handler {
 						listed[e.Task.Name]++
 					}
 				}
-				if counts := map[string]int{"stage": 2, "once": 2, "same copy": 1, "same command": 1}; !maps.Equal(listed, counts) {
+				counts := map[string]int{
+					"stage": 2, "once": 2, "same copy": 1, "same command": 1, "chained command": 1, "chained copy": 1, "included": 1,
+				}
+				if !maps.Equal(listed, counts) {
 					t.Errorf("want the handlers listed %v times, got %v", counts, listed)
 				}
 				s.volant("apply site.plan", 0)
-				s.has("h1/stage", want, "h1/once", want, "h1/same", "same", "h1/log", "ran\n")
+				s.has("h1/stage", want, "h1/once", want, "h1/same", "same", "h1/log", "ran\nchained\n")
 			})
 		}
 	}
+}
+
+func TestChainedHandlerIsNotExpectedTwice(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - block:
+    - {copy: {dest: "{{ dir }}/conf", content: new}, notify: first}
+    - meta: flush_handlers
+    rescue: [debug: {msg: rescued}]
+  - set_fact: {stage: late}
+  handlers:
+  - {name: first, copy: {dest: "{{ dir }}/first", content: same}, notify: second}
+  - {name: second, copy: {dest: "{{ dir }}/second", content: "{{ stage | default('early') }}"}}
+`)
+	var listed []string
+	for _, e := range s.report(2, "--out", "site.plan").Entries {
+		if e.Task.Handler {
+			listed = append(listed, e.Task.Name+": "+e.Caveat)
+		}
+	}
+	want := []string{"first: ", "second: ", "second: runs if flush_handlers is skipped"}
+	if diff := cmp.Diff(want, listed); diff != "" {
+		t.Errorf("expected other handlers and caveats (-want +got):\n%s", diff)
+	}
+	s.volant("apply site.plan", 0)
+	s.has("h1/first", "same", "h1/second", "early")
 }
 
 func TestApplyHoldsATaskToItsKnownValues(t *testing.T) {
