@@ -70,7 +70,7 @@ type host struct {
 
 type entryHosts struct {
 	order int
-	hosts map[*host]bool
+	hosts map[*host]int // how often each has the entry
 }
 
 // NewCollector returns a Collector whose texts hide secrets.

@@ -23,6 +23,7 @@ type entryKey struct {
 	unknown                             string // names, one on each line
 	anyArguments, readsOnly, unexpected bool
 	precaution                          bool
+	times                               int // only report sets it
 }
 
 // describe returns the Task of an item.
@@ -161,10 +162,31 @@ func (c *Collector) bind(h *host, b Binding) {
 func (c *Collector) enter(h *host, e entryKey) {
 	found := c.entries[e]
 	if found == nil {
-		found = &entryHosts{order: len(c.entries), hosts: map[*host]bool{}}
+		found = &entryHosts{order: len(c.entries), hosts: map[*host]int{}}
 		c.entries[e] = found
 	}
-	found.hosts[h] = true
+	if e.isCounted() {
+		found.hosts[h]++
+	} else {
+		found.hosts[h] = 1
+	}
+}
+
+// isCounted reports whether the plan says how often the entry occurs on a host. The items of a loop
+// that is known only at apply are not counted, because their number may differ.
+func (e entryKey) isCounted() bool {
+	return e.class != ClassAtApply || (e.task.Handler && !e.anyArguments)
+}
+
+// placesByCount groups the places of the entry's hosts by how often they have it.
+func (e *entryHosts) placesByCount() map[int][]int {
+	places := map[int][]int{}
+	for h, count := range e.hosts {
+		if h.failure == nil {
+			places[count] = append(places[count], h.place)
+		}
+	}
+	return places
 }
 
 // hostName stands for the name of each host in an entry that they share.
@@ -209,23 +231,20 @@ func (c *Collector) report(names []string) []Entry {
 	}
 	groups := map[entryKey]*group{}
 	for e, found := range c.entries {
-		var places []int
-		for h := range found.hosts {
-			if h.failure == nil {
-				places = append(places, h.place)
+		for count, places := range found.placesByCount() {
+			exact := e
+			if count > 1 {
+				exact.times = count
 			}
-		}
-		key := e
-		switch len(places) {
-		case 0:
-			continue
-		case 1:
-			key = e.generic(names[places[0]])
-		}
-		if g := groups[key]; g != nil {
-			g.entryKey, g.order, g.hosts = key, min(g.order, found.order), append(g.hosts, places...)
-		} else {
-			groups[key] = &group{e, found.order, places}
+			key := exact
+			if len(places) == 1 {
+				key = exact.generic(names[places[0]])
+			}
+			if g := groups[key]; g != nil {
+				g.entryKey, g.order, g.hosts = key, min(g.order, found.order), append(g.hosts, places...)
+			} else {
+				groups[key] = &group{exact, found.order, places}
+			}
 		}
 	}
 	sorted := make([]*group, 0, len(groups))
@@ -241,6 +260,7 @@ func (c *Collector) report(names []string) []Entry {
 		entries[i] = Entry{
 			Class: g.class, Task: c.hideTask(g.task), Delegate: c.secrets.Task("", nil).Name(g.delegate), Check: g.check, Observed: g.observed, Reason: g.reason,
 			Caveat: g.caveat, Unexpected: g.unexpected, AnyArguments: g.anyArguments, ReadsOnly: g.readsOnly, Precaution: g.precaution,
+			Times: g.times,
 		}
 		if g.unknown != "" {
 			entries[i].Unknown = strings.Split(g.unknown, "\n")

@@ -66,6 +66,8 @@ type Entry struct {
 	Class Class    `json:"class"`
 	Task  Task     `json:"task"`
 	Hosts []string `json:"hosts"`
+	// Times is how often it occurs on each host, such as a handler at several flushes; 0 for once.
+	Times int `json:"times,omitempty"`
 	// Delegate is the host on which the task acts, if that is another one.
 	Delegate string `json:"delegate_to,omitempty"`
 	Item     string `json:"item,omitempty"`      // the label of a loop's item

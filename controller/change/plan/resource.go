@@ -9,6 +9,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/record"
+	"volant/internal/plural"
 )
 
 // Action is what apply does to a resource.
@@ -155,6 +156,9 @@ func (e *Entry) qualify(r *Resource, f form) {
 	}
 	if intended == ActionRemove && r.Action != ActionRemove {
 		r.Attributes = strings.TrimSpace("absent  " + r.Attributes)
+	}
+	if e.Times > 1 {
+		r.Notes = append(r.Notes, plural.Count(e.Times, "time"))
 	}
 	if e.AllowsAny() {
 		r.Notes = append(r.Notes, "any arguments")

@@ -76,6 +76,7 @@ type PlanEntry struct {
 	Caveat       string       `json:"caveat,omitempty" doc:"Why the run may do something else than check mode reported"`
 	Unknown      List[string] `json:"unknown_arguments,omitempty" doc:"The arguments with values that are known only at apply"`
 	AnyArguments bool         `json:"any_arguments" doc:"The run is allowed the task with any arguments"`
+	Times        int          `json:"times,omitempty" doc:"How often it occurs on each host, if more than once"`
 }
 
 // PlanFailure is an error that ended the plan of some hosts.
@@ -100,7 +101,7 @@ func planOf(r *plan.Report) Plan {
 		Entries: each(r.Entries, func(e plan.Entry) PlanEntry {
 			return PlanEntry{
 				string(e.Class), PlanTask(e.Task), e.Hosts, e.Delegate, e.Item, e.Args, e.Diff, e.Reason, e.ReadsOnly,
-				e.Environment, e.BecomeUser, string(e.Check), e.Caveat, e.Unknown, e.AllowsAny(),
+				e.Environment, e.BecomeUser, string(e.Check), e.Caveat, e.Unknown, e.AllowsAny(), e.Times,
 			}
 		}),
 		Pending: r.Pending,
