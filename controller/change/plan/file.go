@@ -68,6 +68,23 @@ func Read(path string) (*Plan, error) {
 	return p, nil
 }
 
+// IsOtherFile reports whether path is a regular file with other content than a plan of any format.
+func IsOtherFile(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil { // such as the plan of another user
+		return false
+	}
+	defer func() { _ = f.Close() }() // it was only read
+
+	start := make([]byte, len(magic))
+	n, _ := io.ReadFull(f, start) // a shorter file differs too
+	return string(start[:n]) != magic
+}
+
 // Decode reads what Encode wrote.
 func Decode(data []byte) (*Plan, error) {
 	rest, ok := bytes.CutPrefix(data, []byte(header))

@@ -48,7 +48,7 @@ var PlanCommand = &cli.Command{
 
 // planOptions are the options of playbook that make sense for a plan, and its own.
 type planOptions struct {
-	Out              string `placeholder:"FILE" help:"Save the plan to this file for volant apply."`
+	Out              string `placeholder:"FILE" help:"Save the plan to this file for volant apply. It replaces only another plan."`
 	Format           string `enum:"text,markdown,json" default:"text" help:"Output format: text, markdown or json."`
 	DetailedExitcode bool   `help:"Exit with 0 for no changes, 1 for any error and 2 for changes."`
 	ShowPrivateDiffs bool   `help:"Show the diffs of files that not everyone can read, as text on a terminal does. They are never saved."`
@@ -177,6 +177,9 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	}
 	if p.Gave("--out") && (opt.Out == "" || opt.Out == "-") {
 		return nil, cli.UsageError("--out requires the name of a file")
+	}
+	if out := p.Absolute(opt.Out); opt.Out != "" && atomicfile.Descriptor(out) < 0 && plan.IsOtherFile(out) {
+		return nil, cli.UsageError("--out would replace %s, which is not a plan; specify another file, or remove it first", opt.Out)
 	}
 	if p.Gave("--ref") || p.Gave("--reason") {
 		return nil, cli.UsageError("--ref and --reason require --on")
