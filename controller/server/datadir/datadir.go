@@ -56,7 +56,7 @@ var ErrInUse = errors.New("another server is using this directory; stop it first
 
 // Lock creates the directory if necessary, and locks it for this process until the file is closed.
 func Lock(dir string) (*os.File, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := create(dir); err != nil {
 		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
