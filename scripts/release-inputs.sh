@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # release-inputs.sh STEP: prints a digest of what can affect a step of make test-release.
 #
-# A step that is listed here depends on all files but the manual, contrib, the Go tests and the
-# configuration of CI, and also on the paths in its line. Any other step depends on all files.
+# A step that is listed here depends on all files but the manual and its site, contrib, the Go
+# tests and the configuration of CI, and also on the paths in its line. Any other step depends on
+# all files.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case $1 in
@@ -29,6 +30,7 @@ undo-truth) own=(e2e/undo/truth) ;;
 esac
 {
   go env GOVERSION
-  scripts/tree.sh ':!docs' ':!contrib' ':(exclude,glob)*.md' ':!*_test.go' ':!.ci' ':!.github' ':!.golangci.yml'
+  scripts/tree.sh ':!docs' ':!contrib' ':(exclude,glob)*.md' ':!*_test.go' ':!.ci' ':!.github' ':!.golangci.yml' \
+    ':!mkdocs.yml' ':!scripts/site'
   scripts/tree.sh "${own[@]}"
 } | git hash-object --stdin
