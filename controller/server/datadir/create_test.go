@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,7 +12,9 @@ import (
 func TestOnlyRootCreatesParentsThatAServiceCanEnter(t *testing.T) {
 	defer syscall.Umask(syscall.Umask(0o077))
 	top := t.TempDir()
-	t.Setenv("HOME", filepath.Join(top, "home"))
+	if err := errors.Join(os.Chmod(top, 0o755), os.Mkdir(filepath.Join(top, "home"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
 	for _, dir := range []string{"lib/volant/server", "home/state/server"} {
 		lock, err := Lock(filepath.Join(top, dir))
 		if err != nil {
