@@ -2,6 +2,7 @@ package install
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -106,9 +107,18 @@ func TestInstall(t *testing.T) {
 	prefix := filepath.Join(root, "usr/local")
 	script := filepath.Join(harness.Root(t), "scripts/install.sh")
 	built := t.TempDir()
-	runScript(t, built, "mkdir reference; touch reference/runbook.html")
+	runScript(t, built, "mkdir reference search; touch index.html reference/runbook.html search/search_index.json")
 	for _, site := range []string{"", built} {
 		harness.Must(t, []string{"SITE=" + site}, script, filepath.Join(bin, "volant"), prefix, "/usr/local/")
+		want := "file://" + prefix + "/share/doc/volant/html/index.html\n"
+		if site == "" {
+			want = "The manual is not installed"
+		}
+		address, err := exec.CommandContext(t.Context(), filepath.Join(prefix, "bin/volant"), "manual").CombinedOutput()
+		if !strings.Contains(string(address), want) || (err == nil) != (site != "") {
+			t.Errorf("expected volant manual to print %q, got %q: %v", want, address, err)
+		}
+
 		alerts := readFile(t, prefix, "share/doc/volant/examples/volant-alerts.yml")
 		links := regexp.MustCompile(`runbook_url: .*file://([^{]+)`).FindAllSubmatch(alerts, -1)
 		if len(links) == 0 {

@@ -30,5 +30,15 @@ var CompletionCommand = &cli.Command{
 	},
 }
 
-// ManualCommand is volant manual, which installers call.
-var ManualCommand = &cli.Command{Run: manualMain, Hidden: true}
+// ManualCommand is volant manual.
+var ManualCommand = &cli.Command{
+	Run: manualMain,
+	Page: manual.Page{
+		Summary: "show where the manual is",
+		Text:    []string{"Prints the address of the installed copy."},
+		Exit:    cli.PlainExit[:3],
+		Examples: []manual.Item{
+			{Term: `xdg-open "$(volant manual)"`, Text: "open it in a browser"},
+		},
+	},
+}

@@ -23,7 +23,7 @@ var headings = []heading{
 	{title: "Inspect and manage hosts", commands: "inventory ask explain blame agent"},
 	{title: "Run and use a server", brief: true, commands: "serve login logout status search jobs requests pipeline hosts findings updates revisions rollback holds sync pause resume notifications"},
 	{title: "More Ansible commands", brief: true, commands: "vault galaxy doc config console pull"},
-	{title: "Tools", brief: true, commands: "lock shims completion bench version"},
+	{title: "Tools", brief: true, commands: "lock shims completion bench manual version"},
 }
 
 // namesPerLine keeps the lines of a brief heading within 80 columns.

@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"volant/controller/cli"
+	"volant/controller/server/docsite"
 	"volant/internal/manual"
 )
 
@@ -49,15 +53,36 @@ func CommandPage(p *cli.Process, sub, name string) (*manual.Command, error) {
 	return c, nil
 }
 
-// manualMain writes the man pages.
-func manualMain(_ context.Context, p *cli.Process, args []string) error {
-	var opt struct {
-		Man string `required:"" help:"Write man pages into this directory."`
-	}
-	if err := cli.Parse(p, &opt, "Generate the man pages.", args); err != nil {
+// printSite prints the address of the site that is installed with this program.
+func printSite(p *cli.Process) error {
+	program, err := os.Executable()
+	if err != nil {
 		return err
 	}
-	if err := TopPage(p.App.Commands).WriteMan(opt.Man, p.App.Release); err != nil {
+	dir := docsite.Find(docsite.Dirs(program))
+	if dir == "" {
+		return cli.PlainError("The manual is not installed with this program. Packages include it; in a checkout, run `make docs`.")
+	}
+	address := url.URL{Scheme: "file", Path: filepath.Join(dir, "index.html")}
+	_, err = fmt.Fprintln(p.Stdout, address.String())
+	return err
+}
+
+// manualMain prints the address of the manual, or writes the man pages.
+func manualMain(_ context.Context, p *cli.Process, args []string) error {
+	var opt struct {
+		Man *string `placeholder:"DIR" help:"Write man pages into this directory instead."`
+	}
+	if err := cli.Parse(p, &opt, "Show where the manual is.", args); err != nil {
+		return err
+	}
+	if opt.Man == nil {
+		return printSite(p)
+	}
+	if *opt.Man == "" {
+		return cli.UsageError("--man requires the name of a directory")
+	}
+	if err := TopPage(p.App.Commands).WriteMan(*opt.Man, p.App.Release); err != nil {
 		return err
 	}
 	for _, n := range CommandNames(p.App.Commands) {
@@ -65,7 +90,7 @@ func manualMain(_ context.Context, p *cli.Process, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := c.WriteMan(opt.Man, p.App.Release); err != nil {
+		if err := c.WriteMan(*opt.Man, p.App.Release); err != nil {
 			return err
 		}
 	}
