@@ -73,6 +73,7 @@ func TestProductionGuide(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "process", "web1")
 	s.write("site.yml", "- hosts: web\n  tasks: [{ping: }]\n")
+	s.write("group_vars/all.yml", "ansible_python_interpreter: auto_silent\n") // the guide replaces ansible.cfg
 	s.must("volant agent upgrade -i inventory")
 	s.alias("24000", fmt.Sprint(freeport.Address(t).Port))
 	s.vary(`pid \d+|SHA256:\S+ \S+@\S+`)
