@@ -8,6 +8,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/requests"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -19,7 +20,11 @@ const restoredMessage = "The database was restored while this request was open, 
 func NoteRestore(ctx context.Context, db *store.DB, how string) error {
 	ctx = auth.With(model.Unrestricted(ctx), &model.User{Name: "system"})
 	return db.Update(ctx, func(tx *store.Tx) error {
-		if err := tx.NoteRestore(ctx, time.Now()); err != nil {
+		now := time.Now()
+		if err := tx.NoteRestore(ctx, now); err != nil {
+			return err
+		}
+		if err := runindex.MarkRestored(ctx, tx, now); err != nil {
 			return err
 		}
 

@@ -36,6 +36,17 @@ func TestRestoreCancelsOpenRequestsThatChangeHosts(t *testing.T) {
 	})
 }
 
+func TestHostsAreUnknownAfterARestoreBeforeTheProjectIsRead(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		e.runs(t, model.Options{}, "cc")
+		e.expectStatus(t, model.HostInSync)
+
+		must(t, backup.NoteRestore(t.Context(), e.DB, "from a backup"))
+		e.expectStatus(t, model.HostUnknown)
+	})
+}
+
 func TestRestoreCancelsARolloutWithoutUndoingIt(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, rollout: {waves: [1, 100%], on_failure: undo}}\n")

@@ -2,6 +2,7 @@ package truth
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
+	"volant/controller/server/runindex"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -210,7 +212,9 @@ func (w *world) restore() {
 	}
 
 	w.openDatabase()
-	w.update(func(ctx context.Context, tx *store.Tx) error { return tx.NoteRestore(ctx, w.now()) })
+	w.update(func(ctx context.Context, tx *store.Tx) error {
+		return errors.Join(tx.NoteRestore(ctx, w.now()), runindex.MarkRestored(ctx, tx, w.now()))
+	})
 	w.writeEnrolled()
 	w.restart()
 }
