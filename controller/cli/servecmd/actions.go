@@ -84,11 +84,23 @@ func restoreServer(ctx context.Context, j *cli.Session, dir string, opt *serveOp
 	}
 	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
 		_, err = fmt.Fprintf(j.Stdout, "Data directory restored. If the database was also lost, configure an empty one in %s and load it with:\n  volant serve import %s --dir %s\n"+
-			"Then delete that file and start the server with: volant serve --dir %[3]s\nIf you load that file, this applies:\n%s", settings.Name, export, dir, afterRestore)
+			"Then delete that file and start the server with: %s\nIf you load that file, this applies:\n%s", settings.Name, export, dir, startCommand(dir), afterRestore)
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "Backup restored. Start the server with: volant serve --dir %s\n%s", dir, afterRestore)
+	_, err = fmt.Fprintf(j.Stdout, "Backup restored. Start the server with: %s\n%s", startCommand(dir), afterRestore)
 	return err
+}
+
+// serviceDir is the data directory in contrib/volant-serve.service.
+const serviceDir = "/var/lib/volant/server"
+
+// startCommand returns how to start the server of a data directory. That of the service must not be
+// started by hand with sudo, which would run its playbooks as root.
+func startCommand(dir string) string {
+	if dir == serviceDir {
+		return "sudo systemctl enable --now volant"
+	}
+	return "volant serve --dir " + dir
 }
 
 // backupPassphrases returns the passphrase of a backup. It is followed by the forms in which earlier

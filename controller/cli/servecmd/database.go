@@ -72,8 +72,8 @@ func importExport(ctx context.Context, j *cli.Session, dir, path string) (err er
 	case err != nil:
 		return fmt.Errorf("importing %s: %w", path, err)
 	}
-	_, err = fmt.Fprintf(j.Stdout, "Import complete. Start the server with: volant serve --dir %s\n"+
-		"If a server changed hosts after this export was written, first run: volant serve mark-restored --dir %[1]s\n", dir)
+	_, err = fmt.Fprintf(j.Stdout, "Import complete. Start the server with: %s\n"+
+		"If a server changed hosts after this export was written, first run: volant serve mark-restored --dir %s\n", startCommand(dir), dir)
 	return err
 }
 
