@@ -74,8 +74,9 @@ func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 		}
 	})
 	t.Cleanup(func() {
-		front.Close()
-		back.Close()
+		if err := errors.Join(front.Close(), back.Close()); err != nil {
+			t.Error(err)
+		}
 		r.wg.Wait()
 	})
 	return r
