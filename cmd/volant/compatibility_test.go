@@ -100,7 +100,7 @@ func pluginTables(w io.Writer) {
 	row(w, "strategy", codes(run.Strategies), "Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` are aliases of these. "+
 		"A Python strategy that derives from a built-in one runs as that one.")
 	row(w, "cache", codes(run.Caches), "Others run as Python plugins.")
-	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "")
+	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "Others run as Python plugins.")
 	row(w, "vars", code("host_group_vars"), "")
 	row(w, "shell", codes(run.Shells), "A host with another shell [gets no agent](plugins.md#hosts-without-an-agent).")
 	fmt.Fprint(w, "\nThe SSH connections and `volant` use SSH and the agent. `chroot`, `docker`, `podman` and `volant.command` run the agent over a pipe;\n"+
