@@ -235,7 +235,8 @@ func (d *decider) advance(c *model.Convergence) (due bool) {
 func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, known bool, doubt Doubt) {
 	wasConverged := c.State == model.ConvergenceDone
 	convergedAt := c.Finished
-	lostItsRevision := !known && (wasConverged || c.Cause != "")
+	awaitedUpdate := c.State != "" && !c.New && !d.History.Former[c.Host]
+	lostItsRevision := !known && (wasConverged || c.Cause != "" || awaitedUpdate)
 	newlyBehind := wasConverged || c.State == "" || lostItsRevision
 	if newlyBehind {
 		// A run of the whole job drops the revisions of the hosts that it leaves out, but those

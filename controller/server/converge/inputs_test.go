@@ -120,6 +120,21 @@ func TestHostWithAnotherMachineIDIsNewAndReplaced(t *testing.T) {
 	}
 }
 
+func TestHostThatIsRebuiltWhileItAwaitsAReleaseIsNew(t *testing.T) {
+	j := converged(t, "w1")
+	j.InWindow = false
+	j.run(revision.Event{Revision: "b", Verdict: revision.Released})
+	j.expect(0)
+	j.expectState("w1", model.ConvergencePending, "window")
+
+	j.events = slices.Delete(j.events, 1, 2) // the run on the earlier machine
+	j.History = revision.Derive(j.events)
+	j.expect(0, "w1")
+	if c := j.state["w1"]; !c.New || !c.Replaced {
+		t.Fatalf("expected a new host in place of another, got %+v", c)
+	}
+}
+
 func TestHostThatAnnouncedItsDepartureLeavesADynamicInventoryAndConvergesIfItReturns(t *testing.T) {
 	j := newJob(t)
 	j.Listing.Hosts["ip-1"] = true
