@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"volant/controller/server/model"
@@ -210,9 +211,11 @@ func (w *world) reportLostAgent(host string) {
 	w.after(5*time.Second, func() { w.checkLostAgent(host) })
 }
 
-// checkLostAgent repeats its request while another check is in the way.
+// checkLostAgent repeats its request while another check is in the way. Like the watch service, it
+// also waits for a run of the job on the host.
 func (w *world) checkLostAgent(host string) {
-	if !w.server.Down() {
+	isBusy := slices.ContainsFunc(w.alive(), func(p *process) bool { return p.job == base && slices.Contains(p.hosts, host) })
+	if !w.server.Down() && !isBusy {
 		id, taken, err := w.server.Watch.SubmitCheck(w.t.Context(), project, base, []string{host})
 		w.must(err)
 		if len(taken) > 0 {

@@ -44,6 +44,7 @@ type attempt struct {
 
 	open      bool
 	succeeded bool
+	cutShort  bool // its process has ended early; a restore removes that process
 	rejected  bool // by a gate, an automatic undo or a rollback
 	undone    bool // by the user
 }
@@ -86,8 +87,10 @@ func (w *world) observe() {
 		a.open = q.State.Open()
 		finished := q.State == model.RequestFinished && q.Error == ""
 		if p := w.processOf(a.request); p != nil {
-			finished = finished && p.complete && (len(p.reached) > 0 || len(p.hosts) == 0)
+			reachedHosts := len(p.reached) > 0 || len(p.hosts) == 0
+			a.cutShort = !a.open && (!p.complete || !reachedHosts)
 		}
+		finished = finished && !a.cutShort
 		if finished && !a.succeeded {
 			a.succeeded = true
 			w.unconfirmed[job] = false // a new release needs no confirmation
@@ -360,7 +363,7 @@ const listedWithin = 30 * time.Second
 // checkWrite checks a change that a process is about to make.
 func (w *world) checkWrite(p *process, host string, m *machine) {
 	if p.job == web && p.converges() && !m.had[base] && p.baseKnew[m] {
-		w.t.Errorf("expected base to run before web on %s, got request %d", host, p.request)
+		w.t.Errorf("expected base to run before web on %s, got request %d: %s", host, p.request, w.why(base, host))
 	}
 	if !w.rules.follow[lb] {
 		return
