@@ -8,8 +8,10 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"os"
 	"time"
 
+	"volant/controller/record"
 	"volant/internal/wait"
 )
 
@@ -40,7 +42,15 @@ func retryUnavailable[T any](ctx context.Context, call func() (T, error)) (T, er
 
 // Follow copies the record of a run to a file as it grows, until the run ends. It reconnects if the
 // stream breaks, because a run continues while its server restarts.
-func (c *Client) Follow(ctx context.Context, run string, file io.Writer) error {
+func (c *Client) Follow(ctx context.Context, run string, file *os.File) error {
+	return c.copyRecord(ctx, run, file, func() bool {
+		s, err := record.Summarize(file.Name())
+		return err == nil && s.End != nil
+	})
+}
+
+// copyRecord implements Follow. hasEnd reports whether the copy has the record's last line.
+func (c *Client) copyRecord(ctx context.Context, run string, file io.Writer, hasEnd func() bool) error {
 	open := func() (io.ReadCloser, error) {
 		resp, err := c.send(ctx, http.MethodGet, v1+"/runs/"+url.PathEscape(run)+"/record?follow=true", nil)
 		if err != nil {
@@ -54,10 +64,14 @@ func (c *Client) Follow(ctx context.Context, run string, file io.Writer) error {
 	}
 
 	var copied int64
-	for {
+	for repeated := false; ; repeated = true {
 		n, err := copyAfter(file, stream, copied)
 		_ = stream.Close() // only read
-		if err == nil {
+
+		// A server of 0.4.0 ends the stream without an error when it stops. A record without an
+		// end is therefore complete only if another request adds nothing.
+		addedNothing := repeated && n == 0
+		if err == nil && (addedNothing || hasEnd()) {
 			return nil
 		}
 		copied += n

@@ -35,17 +35,30 @@ func clientOf(t *testing.T, responses ...response) *Client {
 
 func TestFollowResumesAfterARestart(t *testing.T) {
 	t.Parallel()
-	c := clientOf(t, response{200, "start", true}, response{status: 502}, response{200, "start end", false})
+	for _, aborted := range []bool{true, false} {
+		c := clientOf(t, response{200, "start", aborted}, response{status: 502}, response{200, "start end", false}, response{status: 401})
+		var got strings.Builder
+		hasEnd := func() bool { return strings.HasSuffix(got.String(), "end") }
+		if err := c.copyRecord(t.Context(), "1", &got, hasEnd); err != nil || got.String() != "start end" {
+			t.Errorf("aborted %v: expected the whole record once, got %q, %v", aborted, &got, err)
+		}
+	}
+}
+
+func neverEnds() bool { return false }
+
+func TestFollowReturnsTheRecordOfAnInterruptedRun(t *testing.T) {
+	t.Parallel()
 	var got strings.Builder
-	if err := c.Follow(t.Context(), "1", &got); err != nil || got.String() != "start end" {
-		t.Errorf("expected the whole record once, got %q, %v", &got, err)
+	if err := clientOf(t, response{200, "start", false}).copyRecord(t.Context(), "1", &got, neverEnds); err != nil || got.String() != "start" {
+		t.Errorf("expected the record as it is, got %q, %v", &got, err)
 	}
 }
 
 func TestFollowFailsIfTheRestIsRefusedOrLost(t *testing.T) {
 	t.Parallel()
 	for _, second := range []response{{status: 401}, {200, "st", false}} {
-		err := clientOf(t, response{200, "start", true}, second).Follow(t.Context(), "1", io.Discard)
+		err := clientOf(t, response{200, "start", true}, second).copyRecord(t.Context(), "1", io.Discard, neverEnds)
 		if err == nil || !strings.Contains(err.Error(), "may continue") {
 			t.Errorf("%+v: expected an error that says that the run may continue, got %v", second, err)
 		}
