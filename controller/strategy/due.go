@@ -115,7 +115,7 @@ func (b *batch) track(j *running, o *task.Outcome) {
 	}
 	changed := task.IsChanged(o.Value)
 	if o.Status == events.Failed || o.Status == events.Unreachable {
-		lost := o.Status == events.Unreachable && !o.Offline
+		lost := o.LostHost() && !o.Offline
 		partly := changed || lost
 		ledger.Host(j.h.name).Failed(partly)
 		if partly {

@@ -1,6 +1,9 @@
 package task
 
 import (
+	"slices"
+
+	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 )
@@ -10,6 +13,14 @@ func (it *item) noteConnected() {
 	if it.runner.opt.FindOffline {
 		it.runner.connected.Store(it.targetName(), true)
 	}
+}
+
+// LostHost reports whether the task became unreachable after it may have started on its host.
+func (o *Outcome) LostHost() bool {
+	if len(o.Items) > 0 {
+		return slices.ContainsFunc(o.Items, (*Outcome).LostHost)
+	}
+	return o.Status == events.Unreachable && !o.neverConnected
 }
 
 // Offline reports whether a host that is unreachable at a step has been so for the whole run.

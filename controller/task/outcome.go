@@ -48,6 +48,8 @@ type Outcome struct {
 	refused  bool        // see Refused
 	done     bool        // Value does not change anymore
 	exported *value.Dict // what later items of the loop see of it; nil until one asks
+
+	neverConnected bool // the item could not connect, and has sent nothing
 }
 
 // InventoryDone is a key of the result of add_host or group_by if the task itself has changed

@@ -209,6 +209,7 @@ func (h *managedHost) connect(ctx context.Context) error {
 		h.transport, err = h.runner.opt.Transport.Remote(ctx, t.Fleet)
 	}
 	h.connecting = time.Since(begin)
+	h.out.neverConnected = errors.As(err, new(*fleet.Unreachable)) && !h.started
 	if errors.Is(err, fleet.ErrAgentless) {
 		h.agentless = true
 		return actions.ErrAgentless

@@ -3,6 +3,8 @@ package playbookcmd
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -85,6 +87,34 @@ func TestHandlerThatTheRunOnceGuardStopsStaysDue(t *testing.T) {
 		due, output, err = p.retry(due, "changes="+changes)
 		if err == nil || !strings.Contains(output+err.Error(), "A task with run_once") || due["h1"] == nil || !due["h1"].HasHandlers() {
 			t.Fatalf("changes=%s: expected the guard's error and a due handler, got %v, %v:\n%s", changes, err, due, output)
+		}
+	}
+}
+
+func TestTaskThatNeverConnectsLeavesNoHandlerDue(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	vars := fmt.Sprint("ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=", listener.Addr().(*net.TCPAddr).Port)
+	if err := listener.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, keywords := range []string{"", "loop: [1, 2]", "ignore_unreachable: true"} {
+		p := newServerProject(t, map[string]string{"site.yml": `
+- hosts: all
+  handlers: [{name: reload, debug: {}}]
+  tasks:
+  - {copy: {dest: /nonexistent/conf, content: new}, notify: reload, ` + keywords + `}
+  - fail: {}
+`})
+		due, output, _ := p.retry(nil, vars)
+		if !strings.Contains(output, "Connection refused") {
+			t.Fatalf("%q: expected an unreachable host:\n%s", keywords, output)
+		}
+		if due["h1"] != nil && len(due["h1"].FollowUps) > 0 {
+			t.Errorf("%q: expected no due handler, got %+v", keywords, due["h1"].FollowUps)
 		}
 	}
 }
