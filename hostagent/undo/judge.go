@@ -53,7 +53,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		if !u.req.Purge {
 			return now, errUnchanged
 		}
-	case left, withheld, u.changedByPackages(e, now), u.lockedSince(e, now):
+	case left, withheld, u.changedByPackages(e, now), u.lockedSince(e, now), sharesRestoredMetadata(e, now):
 	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
 		return now, errUnchanged
 	case u.restoredByLink(e, now), sameLink(e, now, earlier[len(earlier)-1]):
@@ -165,5 +165,17 @@ func (u *undoer) restoredByLink(e *entry, now resource.State) bool {
 		return s.time < e.step.time && slices.ContainsFunc(s.entries, func(o *entry) bool {
 			return o.Kind == e.Kind && o.Metadata && files.Linked(o.Before) && o.After.Equal(e.Before) && o.Before.Equal(now)
 		})
+	})
+}
+
+// sharesRestoredMetadata reports whether a file is a hard link that a task made, and differs only
+// because the metadata that this task gave to the other name has been restored.
+func sharesRestoredMetadata(e *entry, now resource.State) bool {
+	if e.Kind != wire.ChangeFile || !e.settled || e.Metadata || !files.Linked(now) {
+		return false
+	}
+	return slices.ContainsFunc(e.step.entries, func(other *entry) bool {
+		sameFile := other.Kind == e.Kind && other.Metadata && files.SameInode(other.After, e.After)
+		return sameFile && other.Before.Equal(now)
 	})
 }

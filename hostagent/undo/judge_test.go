@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
@@ -39,4 +40,23 @@ func TestUpgradeTakenBackByHand(t *testing.T) {
 			t.Errorf("version %s: expected %v, got %v", version, want, err)
 		}
 	}
+}
+
+func TestHardLinkWithANewModeIsRestoredWithItsOtherName(t *testing.T) {
+	h := newHost(t)
+	h.put("first", "1")
+	h.put("second", "2")
+	h.check(os.Link(h.path("first"), h.path("link")))
+	before := h.snapshot()
+
+	r := h.recorder()
+	r.Describe(h.Context(), resource.File(h.path("link")))
+	r.Describe(h.Context(), resource.Change{Kind: wire.ChangeFile, Name: h.path("second"), Metadata: true})
+	h.check(os.Remove(h.path("link")))
+	h.check(os.Link(h.path("second"), h.path("link")))
+	h.check(os.Chmod(h.path("link"), 0o700))
+	r.End(h.Context())
+
+	h.undo("run", "second restored, link restored")
+	h.expect(before)
 }

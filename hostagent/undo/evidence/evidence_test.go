@@ -35,11 +35,14 @@ func readStates(t *testing.T, root string) map[string]resource.State {
 
 func TestOnlyTheFilesOfOthersAreUnnamed(t *testing.T) {
 	const setup = `mkdir -p @/etc/app @/etc/old @/src/sub; echo 1 | tee @/etc/conf @/etc/old/a @/src/sub/b @/etc/edited
+		echo 1 > @/etc/shared; ln @/etc/shared @/etc/app/alias
 		tar cf @/a.tar --mtime=2020-01-01 -C @/src sub
 		echo 'sh @/inner.sh' > @/outer; echo 'echo 2 > @/etc/conf' > @/inner.sh; chmod +x @/outer`
 	for _, line := range []string{
 		"sed -i.bak s/1/2/ @/etc/conf",
 		"echo app > @/etc/app/ours",
+		"echo 2 > @/etc/shared",
+		"chmod 600 @/etc/shared",
 		`echo 1 > "@/etc/a b"`,
 		"cd @/etc; mv old new; echo 2 > conf",
 		"mkdir -p @/etc/x/y; rm -r @/etc/old",

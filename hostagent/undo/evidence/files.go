@@ -34,10 +34,34 @@ func (t *Task) UnnamedFiles(seen []resource.Observation, began time.Time) map[st
 				delete(unnamed, file)
 			}
 		}
+		removeOtherNames(unnamed, changed)
 		removeRelated(unnamed, changed)
 		return len(unnamed) == 0
 	})
 	return unnamed
+}
+
+// removeOtherNames takes out of unnamed the hard links of the files that the task changed in place.
+func removeOtherNames(unnamed map[string]bool, changed map[string]*resource.Observation) {
+	type identity struct {
+		oldState           string
+		oldInode, newInode uint64
+	}
+	identify := func(o *resource.Observation) identity {
+		return identity{string(o.Before.Data), files.Inode(o.Before), files.Inode(o.After)}
+	}
+
+	named := map[identity]bool{}
+	for _, o := range changed {
+		if !unnamed[o.Name] && files.Linked(o.Before) && files.SameInode(o.Before, o.After) {
+			named[identify(o)] = true
+		}
+	}
+	for file := range unnamed {
+		if len(named) > 0 && named[identify(changed[file])] {
+			delete(unnamed, file)
+		}
+	}
 }
 
 // removeRelated takes out of unnamed the directories that came or went with the task's files, and

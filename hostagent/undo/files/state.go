@@ -141,6 +141,12 @@ func Times(s resource.State) (modified, changed time.Time) {
 	return time.Unix(f.Mtime[0], f.Mtime[1]), time.Unix(f.Ctime[0], f.Ctime[1])
 }
 
+// Inode returns the inode number of a state, or 0 if the file is absent.
+func Inode(s resource.State) uint64 {
+	f, _ := decode(s)
+	return f.Inode
+}
+
 // SameInode reports whether two states are of the same file.
 func SameInode(a, b resource.State) bool {
 	x, _ := decode(a)
