@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/system"
@@ -195,7 +197,7 @@ func (p *plan) addReference(it decide.Item, paths []string) {
 				}
 				break // the undo decides where this link leads
 			}
-			if p.created(hop) && !p.internal(&it, hop) {
+			if p.created(hop) && !p.internal(&it, hop) && !linkHadOldTarget(p, &it, hop) {
 				it.Mentions = append(it.Mentions, hop)
 				it.Binds = it.Binds || (it.Link && usage.IsDir(hop) && !slices.Contains(p.abandoned, hop))
 			}
@@ -207,6 +209,26 @@ func (p *plan) addReference(it decide.Item, paths []string) {
 		p.read[len(p.host.Items)] = true
 		p.host.Items = append(p.host.Items, it)
 	}
+}
+
+// linkHadOldTarget reports whether a link is older than the run, and what it led to before is
+// known: the run is itself an undo, or has removed the target before it created it again. After
+// another run, a command may have removed a target that cannot come back.
+func linkHadOldTarget(p *plan, it *decide.Item, target string) bool {
+	var st unix.Stat_t
+	if !it.Link || unix.Lstat(it.Name, &st) != nil || st.Ctim.Nano() >= p.sim.h.steps[0].time {
+		return false
+	}
+	if own := p.runs[p.sim.req.Run]; own != nil && own.reverses != "" {
+		return true
+	}
+
+	removedHere := slices.ContainsFunc(p.sim.chains[subject{wire.ChangeFile, target}], func(e *entry) bool {
+		return e.Before.Exists() && !e.After.Exists()
+	})
+	return removedHere || slices.ContainsFunc(p.sim.req.Previewed, func(c wire.Change) bool {
+		return c.Kind == wire.ChangeFile && c.Name == target && c.Before != "" && c.After == ""
+	})
 }
 
 // keepLinkFor keeps a link that the run pointed elsewhere, if a newer file uses a path through it

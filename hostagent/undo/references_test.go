@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/wire"
 )
 
 // putLater writes a file whose time is clearly after that of the run.
@@ -40,6 +42,31 @@ func TestNewFilesStayForReferencesFromOutside(t *testing.T) {
 				c.refer(h)
 			}, c.want)
 		})
+	}
+}
+
+func TestReversalRemovesTheTargetOfAnOlderLinkAgain(t *testing.T) {
+	h := newHost(t)
+	h.put("data/file", "old")
+	h.check(os.Symlink("data", h.path("link")))
+	h.remove("data")
+	before := h.snapshot()
+
+	h.undo("run", "data restored, data/file restored")
+	h.undo("undo of run", "data/file restored, data restored")
+	h.expect(before)
+}
+
+func TestOlderLinkKeepsANewTargetUnlessTheRunRemovedTheOldOne(t *testing.T) {
+	h := newHost(t)
+	h.check(os.Symlink("data", h.path("link")))
+	h.mkdir("data")
+	h.undo("run", "data conflict")
+
+	req := h.request("run")
+	req.Previewed = []wire.Change{{Kind: wire.ChangeFile, Name: h.path("data"), Before: "a directory of root"}}
+	if got, want := h.summary(h.serve(req, Options{})), "data restored"; got != want {
+		t.Errorf("expected %q after another store's removal, got %q", want, got)
 	}
 }
 
