@@ -125,7 +125,7 @@ fleet-truth)
   ;;
 fleet-churn) isolated_test CGO_ENABLED=0 "${go_test[@]}" -timeout 0 ./e2e/simulation/truth -run TestChurn -truth.hosts "${HOSTS:-1000}" ;;
 undo-property)
-  prepare native reference
+  prepare native test-needs
   isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "$collections" "${go_test[@]}" -timeout 0 ./e2e/undo/property \
     -property.seed "$seed" -property.runs "${RUNS:-120}" -property.hosts "${RUNS:-120}" -property.tasks "${TASKS:-20}"
   ;;
