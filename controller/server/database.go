@@ -87,7 +87,7 @@ func OpenExistingDatabase(ctx context.Context, dir string, set *settings.Setting
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
-		return nil, fmt.Errorf("%s contains no server data; use %s to specify another directory: %w", dir, flag, err)
+		return nil, fmt.Errorf("%s contains no server data; start the server first, or use %s to specify another directory: %w", dir, flag, err)
 	}
 	db, err := OpenDatabase(ctx, dir, set, environ)
 	if err != nil {
