@@ -128,9 +128,16 @@ func testBasePath(t *testing.T, strips bool) {
 	if err := os.WriteFile(c.TokenFile, []byte(regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(page)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var followed strings.Builder
-	if err := c.Follow(t.Context(), run, &followed); err != nil || followed.Len() == 0 {
-		t.Errorf("the client reads %d bytes, %v; want the record", followed.Len(), err)
+	followed, err := os.Create(filepath.Join(t.TempDir(), "record"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = followed.Close() })
+	if err := c.Follow(t.Context(), run, followed); err != nil {
+		t.Fatalf("the client got %v, want the record", err)
+	}
+	if data, err := os.ReadFile(followed.Name()); err != nil || len(data) == 0 {
+		t.Errorf("the client reads %d bytes, %v; want the record", len(data), err)
 	}
 }
 
