@@ -213,6 +213,36 @@ func TestInstallUndoInstall(t *testing.T) {
 	}
 }
 
+// Debian's nginx-common has the unit and the configuration, and nginx has the program.
+func TestUndoOfAnInstallationKeepsTheProgramThatALaterRunUses(t *testing.T) {
+	harness.ReleaseTier(t)
+	l := harness.ParallelHost(t)
+	installation := applyPlay(l, `
+- hosts: all
+  gather_facts: false
+  become: true
+  tasks:
+    - apt: {name: nginx, update_cache: true}
+    - service: {name: nginx, state: started, enabled: true}
+`)
+	site := l.File("later.yml", `
+- hosts: all
+  gather_facts: false
+  become: true
+  tasks:
+    - copy: {dest: /etc/nginx/conf.d/lab.conf, content: "server { listen 127.0.0.1:8080; return 200 served; }"}
+    - service: {name: nginx, state: restarted}
+`)
+	wantVolant(l, "playbook -i "+l.Inventory()+" "+site, 0, "changed=2")
+
+	out, _ := volant(l, "undo", installation, "--yes")
+	if strings.Contains(out, "failed") || !strings.Contains(out, "conflict") {
+		t.Errorf("expected only conflicts, got:\n%s", out)
+	}
+	onSystemdHost(l, "systemctl restart nginx")
+	l.Eventually("h1", `python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8080").read().decode())'`, "served")
+}
+
 var devsecPath = flag.String("devsec", "", "a collections path with devsec.hardening and community.crypto, for TestHardeningRoles")
 
 func TestHardeningRoles(t *testing.T) {

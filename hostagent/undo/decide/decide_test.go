@@ -78,6 +78,10 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 			item("/etc/x edited", says("Requires=queue.service")), item("unit queue new"), item("user worker new"), item("unit other new"),
 			item("/etc/systemd/system/queue.service new", says("User=worker")), item("/etc/systemd/system/multi-user.target.wants/queue.service new link"),
 		}}, "queue worker /etc/systemd/system/queue.service /etc/systemd/system/multi-user.target.wants/queue.service"},
+		"the packages that are named after a service in use": {Host{Items: []Item{
+			item("/etc/web/site edited"), item("package web:amd64 new"), item("package web-imap new"), item("package webalizer new"),
+			item("package web-common new", func(it *Item) { it.Files = []string{"/usr/lib/systemd/system/web.service"} }),
+		}}, "web:amd64 web-imap web-common"},
 		"data keeps no service": {Host{Items: []Item{
 			item("/var/lib/queue/db new edited"), item("unit queue new"), item("/etc/systemd/system/queue.service new"),
 		}}, ""},

@@ -159,6 +159,15 @@ func (d *decision) keepService(name string, user int) {
 		d.keepFor(s.pkg, user, reason)
 	}
 
+	// The package with the unit need not depend on the one with the program, as with nginx-common.
+	for i, it := range d.Items {
+		installedByRun := it.Kind == wire.ChangePackage && it.New && !it.Absent && it.Origin != LaterRun
+		withoutArchitecture, _, _ := strings.Cut(it.Name, ":")
+		if installedByRun && namedFor(withoutArchitecture, name) {
+			d.keepFor(i, user, reason)
+		}
+	}
+
 	if !s.created && s.pkg < 0 {
 		return
 	}
