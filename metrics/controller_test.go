@@ -212,3 +212,27 @@ func TestDocumented(t *testing.T) {
 		}
 	}
 }
+
+func TestWriteFileReplacesOnlyMetrics(t *testing.T) {
+	const playbook = "- hosts: all\n"
+	for _, c := range []struct {
+		name, content string
+		replaced      bool
+	}{
+		{"site.yml", playbook, false},
+		{"damaged.prom", playbook, true},
+		{"empty", "\n", true},
+		{"metrics.txt", "# TYPE up gauge\nup 1\n", true},
+	} {
+		path := filepath.Join(t.TempDir(), c.name)
+		if err := os.WriteFile(path, []byte(c.content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		err := sample().WriteFile(path, Run{Playbook: "site.yml"})
+		content, _ := os.ReadFile(path)
+		if replaced := string(content) != c.content; replaced != c.replaced || (err == nil) != c.replaced {
+			t.Errorf("%s: got replaced = %t and the error %v, want replaced = %t", c.name, replaced, err, c.replaced)
+		}
+	}
+}

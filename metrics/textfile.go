@@ -39,6 +39,9 @@ func WriteFile(reg prometheus.Gatherer, path string, run Run) error {
 	}
 	opt := atomicfile.Options{Mode: 0o644, Anew: true} // node_exporter is another user
 	err = atomicfile.Update(path, largestFile, opt, func(old []byte) ([]byte, error) {
+		if isOtherFile(path, old) {
+			return nil, fmt.Errorf("%s is not a metrics file; specify another file, or remove it first", path)
+		}
 		var b bytes.Buffer
 		err := encode(&b, merge(families, old))
 		return b.Bytes(), err
@@ -47,6 +50,13 @@ func WriteFile(reg prometheus.Gatherer, path string, run Run) error {
 		return fmt.Errorf("writing metrics: %w", err)
 	}
 	return nil
+}
+
+// isOtherFile reports whether neither the name nor the content of a file is that of metrics.
+func isOtherFile(path string, content []byte) bool {
+	isEmpty := len(bytes.TrimSpace(content)) == 0
+	hasMetrics := bytes.Contains(content, []byte("# TYPE "))
+	return !isEmpty && !hasMetrics && !strings.HasSuffix(path, ".prom")
 }
 
 // gather collects the metrics of a run that is written to path, with the run's
