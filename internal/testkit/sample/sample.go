@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/record"
+	"volant/internal/filelock"
 	"volant/internal/py/value"
 )
 
@@ -340,6 +341,9 @@ func (g *ActiveRun) Break(dir string) error {
 	if err := g.End(); err != nil {
 		return err
 	}
+	if err := awaitUnlock(path); err != nil {
+		return err
+	}
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -348,6 +352,16 @@ func (g *ActiveRun) Break(dir string) error {
 		return errors.New("this record is too short to be broken off")
 	}
 	return os.WriteFile(path, b[:len(b)-40], 0o600) // inside the last segment
+}
+
+// awaitUnlock waits for the lock of a closed record. A process that the test is starting at that
+// moment shares it until it executes its program.
+func awaitUnlock(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(filelock.LockShared(f), f.Close())
 }
 
 // Names are the names of n hosts, such as web1.
