@@ -70,6 +70,19 @@ func TestOlderLinkKeepsANewTargetUnlessTheRunRemovedTheOldOne(t *testing.T) {
 	}
 }
 
+func TestOlderLinkKeepsNothingInADirectoryThatAnotherStoreFindsUnchanged(t *testing.T) {
+	h := newHost(t)
+	h.check(os.Symlink("data", h.path("link")))
+	h.mkdir("data")
+	h.write("data/file", "new")
+
+	req := h.request("run")
+	req.Keep = []wire.UndoItem{{Change: wire.Change{Kind: wire.ChangeFile, Name: h.path("data")}, Status: wire.UndoUnchanged}}
+	if got, want := h.summary(h.serve(req, Options{})), "data/file restored, data unchanged"; got != want {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+}
+
 func TestCacheIsRemovedWithItsDirectoryAndComesBack(t *testing.T) {
 	const cache = "v2/__pycache__/app.pyc"
 	h := deploy(t)

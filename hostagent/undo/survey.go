@@ -239,6 +239,9 @@ func (p *plan) addOtherStores() {
 		switch {
 		case kept.Status == wire.UndoUnchanged: // another store has found its first state
 			it.Obstacle, it.Edited, it.Done = nil, false, true
+			if it.Kind == wire.ChangeFile && !it.Absent { // so the run has only created it again
+				it.New = false
+			}
 			for _, e := range p.sim.chains[subject{it.Kind, it.Name}] {
 				p.foreseen[e] = outcome{err: errSuperseded}
 			}
