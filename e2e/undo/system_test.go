@@ -214,7 +214,7 @@ func TestInstallUndoInstall(t *testing.T) {
 }
 
 // Debian's nginx-common has the unit and the configuration, and nginx has the program.
-func TestUndoOfAnInstallationKeepsTheProgramThatALaterRunUses(t *testing.T) {
+func TestUndoOfAnInstallationKeepsTheProgramsInUse(t *testing.T) {
 	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	installation := applyPlay(l, `
@@ -222,7 +222,7 @@ func TestUndoOfAnInstallationKeepsTheProgramThatALaterRunUses(t *testing.T) {
   gather_facts: false
   become: true
   tasks:
-    - apt: {name: nginx, update_cache: true}
+    - apt: {name: [nginx, jq, bc, tree], update_cache: true}
     - service: {name: nginx, state: started, enabled: true}
 `)
 	site := l.File("later.yml", `
@@ -232,12 +232,18 @@ func TestUndoOfAnInstallationKeepsTheProgramThatALaterRunUses(t *testing.T) {
   tasks:
     - copy: {dest: /etc/nginx/conf.d/lab.conf, content: "server { listen 127.0.0.1:8080; return 200 served; }"}
     - service: {name: nginx, state: restarted}
+    - copy: {dest: /opt/report, mode: "755", content: "#!/bin/sh\njq -n 1\n"}
 `)
-	wantVolant(l, "playbook -i "+l.Inventory()+" "+site, 0, "changed=2")
+	wantVolant(l, "playbook -i "+l.Inventory()+" "+site, 0, "changed=3")
+	onSystemdHost(l, `printf '#!/bin/sh\necho 1+1 | bc\n' >/usr/local/sbin/sum`)
 
 	out, _ := volant(l, "undo", installation, "--yes")
 	if strings.Contains(out, "failed") || !strings.Contains(out, "conflict") {
 		t.Errorf("expected only conflicts, got:\n%s", out)
+	}
+	got := onSystemdHost(l, "/opt/report; sh /usr/local/sbin/sum; command -v tree || echo removed")
+	if !slices.Equal(strings.Fields(got), []string{"1", "2", "removed"}) {
+		t.Errorf("expected only tree to be removed, got %q after:\n%s", got, out)
 	}
 	onSystemdHost(l, "systemctl restart nginx")
 	l.Eventually("h1", `python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8080").read().decode())'`, "served")

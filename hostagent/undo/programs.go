@@ -20,8 +20,11 @@ var starterPatterns = []string{
 	"/etc/cron.*/*", "/var/spool/cron/*", "/var/spool/cron/crontabs/*", "/etc/crontabs/*", "/etc/periodic/*/*",
 }
 
-// addProgramUsers keeps a new package if a unit, a cron job or a script that they start names one
-// of its programs, and is newer than the run. That needs no record of who added it.
+// localPrograms matches the scripts that administrators start themselves.
+const localPrograms = "/usr/local/*bin/*"
+
+// addProgramUsers keeps a new package if something newer than the run names one of its programs: a
+// unit, a cron job, a script that they start, a local program, or the script of a later run.
 func (p *plan) addProgramUsers(ctx context.Context, d *directory, log string) {
 	packages := map[string]*decide.Item{} // by the paths and names of their programs
 	for i := range p.host.Items {
@@ -54,6 +57,16 @@ func (p *plan) addProgramUsers(ctx context.Context, d *directory, log string) {
 		for _, file := range starters {
 			s.scan(ctx, file, 0, false)
 		}
+	}
+
+	scripts, _ := filepath.Glob(localPrograms) // the pattern is valid
+	for _, it := range p.host.Items {
+		if it.Kind == wire.ChangeFile && it.Run != "" {
+			scripts = append(scripts, it.Name)
+		}
+	}
+	for _, file := range scripts {
+		s.scan(ctx, file, 1, false)
 	}
 }
 
