@@ -42,7 +42,7 @@ func TestServeActions(t *testing.T) {
 	do(0, "password for ana, open\nhttp://127.0.0.1:8440/invite/", "admin", "ana", "--dir", data)
 	do(1, "The name can contain only", "admin", "<ana>", "--dir", data)
 	do(2, "is inside the data directory", "backup", filepath.Join(data, "x"), "--dir", data, "--passphrase-file", secret)
-	do(2, "is the passphrase file", "backup", secret, "--dir", data, "--passphrase-file", secret)
+	do(2, "is not a backup", "backup", secret, "--dir", data, "--passphrase-file", secret)
 	do(0, "Backup written to volant.age", "backup", "volant.age", "--dir", data, "--passphrase-file", secret)
 	do(1, "is not empty", "restore", file, "--dir", data, "--passphrase-file", secret)
 	do(0, "volant serve --dir "+filepath.Join(home, "new"), "restore", file, "--dir", "new", "--passphrase-file", secret)

@@ -42,7 +42,7 @@ func TestOutReplacesOnlyAPlanOrAnEmptyFile(t *testing.T) {
 	s := localSite(t)
 	const playbook = `[{hosts: h1, tasks: [copy: {dest: "{{ dir }}/a", content: a}]}]`
 	path := s.File("site.yml", playbook)
-	s.volant("plan site.yml --out site.yml", 2, "which is not a plan")
+	s.volant("plan site.yml --out site.yml", 2, "is not a plan")
 	if got, err := os.ReadFile(path); err != nil || string(got) != playbook {
 		t.Fatalf("expected the playbook to be unchanged, got %q (%v)", got, err)
 	}

@@ -17,8 +17,9 @@ import (
 
 // A plan's file is the line "volant plan VERSION", followed by JSON in gzip format.
 const (
-	magic  = "volant plan "
-	header = magic + "1\n"
+	// Signature is the beginning of a plan of any format.
+	Signature = "volant plan "
+	header    = Signature + "1\n"
 )
 
 // Bounds of a file and of its JSON.
@@ -68,28 +69,11 @@ func Read(path string) (*Plan, error) {
 	return p, nil
 }
 
-// IsOtherFile reports whether path is a regular file with other content than a plan of any format.
-func IsOtherFile(path string) bool {
-	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return false
-	}
-	f, err := os.Open(path)
-	if err != nil { // such as the plan of another user
-		return false
-	}
-	defer func() { _ = f.Close() }() // it was only read
-
-	start := make([]byte, len(magic))
-	n, _ := io.ReadFull(f, start) // a shorter file differs too
-	return string(start[:n]) != magic
-}
-
 // Decode reads what Encode wrote.
 func Decode(data []byte) (*Plan, error) {
 	rest, ok := bytes.CutPrefix(data, []byte(header))
 	switch {
-	case !bytes.HasPrefix(data, []byte(magic)):
+	case !bytes.HasPrefix(data, []byte(Signature)):
 		return nil, errors.New("not a plan; create one with volant plan --out")
 	case !ok:
 		return nil, errors.New("the plan has a format that this release cannot read")

@@ -72,6 +72,9 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.Runs < 1 {
 		return cli.UsageError("--runs must be at least 1")
 	}
+	if err := cli.CheckOutputFile(opt.JSON, "{", "a JSON report"); err != nil {
+		return err
+	}
 	if path, _ := lock.Find(p.Dir); path != "" { // all contenders use its environment; their runs report an error
 		if _, err := cli.Configure(p, 0); err != nil {
 			return err

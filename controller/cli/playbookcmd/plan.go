@@ -178,8 +178,10 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	if p.Gave("--out") && (opt.Out == "" || opt.Out == "-") {
 		return nil, cli.UsageError("--out requires the name of a file")
 	}
-	if out := p.Absolute(opt.Out); opt.Out != "" && atomicfile.Descriptor(out) < 0 && plan.IsOtherFile(out) {
-		return nil, cli.UsageError("--out would replace %s, which is not a plan; specify another file, or remove it first", opt.Out)
+	if opt.Out != "" {
+		if err := cli.CheckOutputFile(p.Absolute(opt.Out), plan.Signature, "a plan"); err != nil {
+			return nil, err
+		}
 	}
 	if p.Gave("--ref") || p.Gave("--reason") {
 		return nil, cli.UsageError("--ref and --reason require --on")

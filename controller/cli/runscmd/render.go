@@ -170,7 +170,13 @@ func exportRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	if err != nil {
 		return fmt.Errorf("exporting a run: %w", err)
 	}
-	return atomicfile.Write(j.Absolute(opt.Names[1]), b, atomicfile.Options{Mode: 0o600})
+
+	const zstdSignature = "\x28\xb5\x2f\xfd"
+	path := j.Absolute(opt.Names[1])
+	if err := cli.CheckOutputFile(path, zstdSignature, "a record"); err != nil {
+		return err
+	}
+	return atomicfile.Write(path, b, atomicfile.Options{Mode: 0o600})
 }
 
 // importRuns imports records from another controller.

@@ -41,8 +41,9 @@ func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
 		return cli.UsageError("%s is inside the data directory; write the backup elsewhere, preferably to another disk", name)
 	}
-	if opt.PassphraseFile != "" && j.Absolute(opt.PassphraseFile) == path {
-		return cli.UsageError("%s is the passphrase file; specify another file for the backup", name)
+	const ageSignature = "age-encryption.org/"
+	if err := cli.CheckOutputFile(path, ageSignature, "a backup"); err != nil {
+		return err
 	}
 	passphrases, err := backupPassphrases(ctx, j, opt, true)
 	if err != nil {

@@ -1,7 +1,6 @@
 package setupcmd
 
 import (
-	"compress/gzip"
 	"context"
 	"fmt"
 	"os"
@@ -28,26 +27,11 @@ func installOffline(ctx context.Context, p *cli.Session, s *union.Setup, dir str
 	return nil
 }
 
-// isOtherThanArchive reports whether path is a regular file with other content than gzip data.
-func isOtherThanArchive(path string) bool {
-	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return false
-	}
-	f, err := os.Open(path)
-	if err != nil { // such as the bundle of another user
-		return false
-	}
-	defer func() { _ = f.Close() }() // it was only read
-
-	_, err = gzip.NewReader(f)
-	return err != nil
-}
-
 // bundle writes the archive for an offline setup.
 func bundle(ctx context.Context, p *cli.Session, s *union.Setup, file, requirements string) error {
-	if isOtherThanArchive(p.Absolute(file)) {
-		return cli.UsageError("--bundle would replace %s, which is not an archive; specify another file, or remove it first", file)
+	const gzipSignature = "\x1f\x8b"
+	if err := cli.CheckOutputFile(p.Absolute(file), gzipSignature, "an archive"); err != nil {
+		return err
 	}
 	if requirements != "" {
 		requirements = p.Absolute(requirements)

@@ -1,7 +1,6 @@
 package setupcmd
 
 import (
-	"compress/gzip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -54,21 +53,5 @@ func TestReplacementNoticeSaysWhoIsAffected(t *testing.T) {
 	}
 	if own := replacementNotice("/home/ana/core", "2.19.15", "2.16"); strings.Contains(own, "all users") {
 		t.Errorf("want no word of other users in: %s", own)
-	}
-}
-
-func TestBundleReplacesOnlyAnArchive(t *testing.T) {
-	var archive strings.Builder
-	if err := gzip.NewWriter(&archive).Close(); err != nil {
-		t.Fatal(err)
-	}
-	for content, want := range map[string]bool{"collections: [ansible.posix]\n": true, archive.String(): false, "": false} {
-		path := filepath.Join(t.TempDir(), "site")
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if got := isOtherThanArchive(path); got != want {
-			t.Errorf("%q: got isOtherThanArchive = %t, want %t", content, got, want)
-		}
 	}
 }
