@@ -53,10 +53,14 @@ type run struct {
 	results     []*result
 	byStep      map[step]*result
 	failedHosts map[string]bool // by the recap
+	abortedAt   string          // the place of the task that notified a missing handler
 }
 
 // projectDir is the directory of the project in a generated.Outcome.
 const projectDir = "/WORK/p/"
+
+// missingHandler is a part of an error that ends a run without a failed task.
+const missingHandler = "was not found in either the main handlers list"
 
 var (
 	entryStart  = lazyregexp.New(`(?m)^(?:PLAY |TASK \[|RUNNING HANDLER \[|(?:ok|changed|skipping|failed|fatal): \[|\.\.\.ignoring|--- before)`)
@@ -102,6 +106,9 @@ func parseRun(o generated.Outcome) *run {
 	}
 	for _, m := range failedHost.FindAllStringSubmatch(o.Stdout, -1) {
 		r.failedHosts[m[1]] = true
+	}
+	if strings.Contains(o.Stderr, missingHandler) {
+		r.abortedAt = p.place
 	}
 	return r
 }

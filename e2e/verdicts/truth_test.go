@@ -37,6 +37,7 @@ func (tr truth) reached(host, place string) bool {
 //     Only always sections and handlers came after it.
 //   - The host shares no later step, another host failed, and no task was started after that.
 //
+// An earlier task that ended the run by notifying a missing handler counts too.
 // A step that only the failing run has, such as one in a rescue section, is never explained.
 func (tr truth) stoppedBy(s step) *result {
 	has, lacks := tr.ansible, tr.volant
@@ -47,6 +48,12 @@ func (tr truth) stoppedBy(s step) *result {
 		return nil
 	}
 	at := slices.Index(has.results, has.byStep[s])
+	for _, r := range has.results[:at] {
+		if lacks.abortedAt != "" && r.place == lacks.abortedAt && lacks.byStep[r.step] == nil {
+			return r
+		}
+	}
+
 	from, to := 0, len(lacks.results)
 	for i, r := range has.results {
 		shared := slices.Index(lacks.results, lacks.byStep[r.step])
@@ -124,6 +131,17 @@ func TestOnlyAFailureThatStoppedTheHostExplainsAStep(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: expected the explanation %q, got %q", c.name, c.want, got)
+		}
+	}
+}
+
+func TestMissingHandlerExplainsOnlyTheStepsAfterItsTask(t *testing.T) {
+	stdout := runOf("a", false).Stdout + "TASK [b] ***\ntask path: " + projectDir + "b\n"
+	aborted := parseRun(generated.Outcome{Stdout: stdout, Stderr: missingHandler})
+	tr := truth{ansible: runOf("before a b after", false), volant: aborted}
+	for place, want := range map[string]bool{"before": false, "b": false, "after": true} {
+		if got := tr.stoppedBy(step{host: "h1", place: place}) != nil; got != want {
+			t.Errorf("%s: expected explained = %t, got %t", place, want, got)
 		}
 	}
 }
