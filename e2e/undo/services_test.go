@@ -62,6 +62,16 @@ func TestUndoWithJobsAndASocketActivatedSSHD(t *testing.T) {
 	wantVolant(l, "undo "+run, 2, "partly undone: h1")
 	onSystemdHost(l, "timedatectl show -P Timezone | grep UTC")
 
+	// A service that a user has stopped is reported only if a command of the run may have done it.
+	run = applyAsRoot(l, "copy: {dest: /etc/unrelated, content: x}")
+	onSystemdHost(l, "systemctl stop web")
+	wantVolant(l, "undo --exact "+run, 0, "Hosts: 1 undone.")
+	onSystemdHost(l, "! systemctl is-active web && systemctl start web")
+	run = applyAsRoot(l, "copy: {dest: /etc/unrelated, content: x}", "command: systemd-run --no-block true")
+	onSystemdHost(l, "systemctl stop web")
+	wantVolant(l, "undo "+run, 2, "failed: h1", "service web", "still down")
+	onSystemdHost(l, "systemctl start web; until ss -Hltn sport 8099 | grep .; do sleep 0.2; done")
+
 	// A server that exits with 0 is still reported.
 	run = applyAsRoot(l, "copy: {dest: /etc/unrelated, content: x}")
 	onSystemdHost(l, "touch /run/end-web")

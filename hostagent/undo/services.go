@@ -226,13 +226,27 @@ func (s *services) judgeDown(ctx context.Context, v *system.ServiceStatus) (expe
 	}
 	verb, at := system.LastJob(ctx, v.Name)
 	if verb == verbStop {
-		return related || at.Before(s.ended.Add(lastCommands)), !at.After(s.ended)
+		mayBeByRun := at.Before(s.ended.Add(lastCommands)) && !s.stoppedByUser(ctx, v)
+		return related || mayBeByRun, !at.After(s.ended)
 	}
 	if verb == verbStart && s.completedJob(ctx, v, at, system.ReadRunning().Ports) {
 		return false, false
 	}
 	daemon := !v.Unit.Static && !v.Unit.Finished // see checkFinished for the others
 	return related || daemon, related && verb == verbStart
+}
+
+// stoppedByUser reports whether a service was stopped after a run whose changes are all recorded.
+func (s *services) stoppedByUser(ctx context.Context, v *system.ServiceStatus) bool {
+	req := s.plan.sim.req
+	knowsEffects := req.Stores > 0 && !req.Lockout // other senders do not set UnknownEffects
+	if !knowsEffects || req.UnknownEffects || req.Killed {
+		return false
+	}
+
+	changedByRun := func(name string) bool { return s.firstEntry(health.Find(s.list, name)) != nil }
+	stops := health.Stops{Since: s.ended, Touched: changedByRun, Read: health.Read, LastJob: system.LastJob}
+	return stops.ByUser(ctx, v.Name)
 }
 
 // completedJob reports whether a service began before the run and has exited with 0, so that
