@@ -2,6 +2,8 @@ package check
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -145,9 +147,17 @@ func (c *checker) skipData(path string) bool {
 	return true
 }
 
-// warnMalformedPlaybook warns about a file of a directory that has no valid play, but is evidently
-// meant as a playbook. It is no problem, because 0.4.0 passed over it with the exit code 0.
+// warnMalformedPlaybook warns about a file of a directory that is unreadable, or that has no
+// valid play but is evidently meant as a playbook. It is no problem, because 0.4.0 passed over it
+// with the exit code 0.
 func (c *checker) warnMalformedPlaybook(path string) {
+	start := value.Pos{File: path, Line: 1, Column: 1}
+	if _, err := os.ReadFile(path); errors.Is(err, fs.ErrPermission) {
+		c.report.Skipped++
+		c.warn("This file was not checked, because it is not readable. It may be a playbook.", start)
+		return
+	}
+
 	data, _, _ := c.Files.LoadQuietly(path) // isPlaybook decides about invalid YAML
 	var intended bool
 	switch data := data.(type) {
@@ -163,7 +173,7 @@ func (c *checker) warnMalformedPlaybook(path string) {
 		return
 	}
 	if _, err := c.loader.Quiet().Load(path); err != nil {
-		c.notChecked(sentence(usererr.Brief(err))+" A run fails to load it.", err, value.Pos{File: path, Line: 1, Column: 1})
+		c.notChecked(sentence(usererr.Brief(err))+" A run fails to load it.", err, start)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf16"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 )
 
 // succeeds runs site.yml, which asserts its own results, with fast paths on and off.
@@ -183,6 +184,17 @@ func TestAskWithoutAMatchLimitsToNoHost(t *testing.T) {
 			t.Errorf("%s: expected a limit that leaves no host, got %q and exit code %d:\n%s", question, written, code, out)
 		}
 	}
+}
+
+func TestCheckNamesAnUnreadableFile(t *testing.T) {
+	testneed.Programs(t, "setpriv")
+	const play = "- hosts: all\n"
+	l := harness.ProjectWith(t, map[string]string{"shop/web.yml": play, "shop/db.yml": play})
+	const script = `chmod 0 shop/db.yml
+test "$(id -u)" != 0 || set -- setpriv --bounding-set=-dac_override,-dac_read_search --inh-caps=-all
+"$@" "$0" check shop`
+	out, code := l.Run(time.Minute, "/bin/sh", "-c", script, filepath.Join(l.Bin, "volant"))
+	l.Want(out, code, 0, "shop/db.yml", "it is not readable", "1 warning")
 }
 
 func TestCheckOfARole(t *testing.T) {
