@@ -115,13 +115,13 @@ func (x *indexer) serverJob() (project, job string) {
 
 // FailGate gives the hosts of a new hold the status Failed.
 func FailGate(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time) error {
-	return setByLastRun(ctx, tx, h, now, func(string) model.HostStatus { return model.HostFailed })
+	return setByLastRun(ctx, tx, h, now, gateFinding(h.Request), func(string) model.HostStatus { return model.HostFailed })
 }
 
 // PassGate ends the status Failed on the hosts of a hold, because the gate has passed or was skipped.
 // waves are the runs of the rollout. What a later check has found is unknown until the next one.
 func PassGate(ctx context.Context, tx *store.Tx, h model.Hold, waves []string, now time.Time) error {
-	return setByLastRun(ctx, tx, h, now, func(run string) model.HostStatus {
+	return setByLastRun(ctx, tx, h, now, "", func(run string) model.HostStatus {
 		if slices.Contains(waves, run) {
 			return model.HostInSync
 		}
@@ -130,7 +130,7 @@ func PassGate(ctx context.Context, tx *store.Tx, h model.Hold, waves []string, n
 }
 
 // setByLastRun gives each host of a hold the status that follows from the job's last run there.
-func setByLastRun(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time, statusAfter func(run string) model.HostStatus) error {
+func setByLastRun(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time, finding string, statusAfter func(run string) model.HostStatus) error {
 	job, err := tx.JobID(ctx, h.FullName())
 	if job == 0 {
 		return err
@@ -151,7 +151,7 @@ func setByLastRun(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time
 	for id, hosts := range byRun {
 		run, err := tx.RunOwner(ctx, id)
 		if err == nil && run != nil {
-			err = x.setStatus(ctx, run, hosts, statusAfter(id), gateFinding(h.Request))
+			err = x.setStatus(ctx, run, hosts, statusAfter(id), finding)
 		}
 		if err != nil {
 			return err

@@ -121,6 +121,13 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		if err := x.tx.SaveReversal(ctx, v); err != nil {
 			return err
 		}
+		reversed, err := x.markReversedUndo(ctx, v)
+		if err != nil {
+			return err
+		}
+		if reversed {
+			continue
+		}
 		explaining, effect := *x.run, reversalEffects[v.State]
 		explaining.JobID = target.JobID
 		if v.Lockout {
@@ -137,6 +144,40 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		}
 	}
 	return x.saveUnfinishedUndo(ctx)
+}
+
+// markReversedUndo makes hosts Unknown if v has completely reversed an undo on them, and reports
+// whether it has. They are as before that undo, which only a check can confirm to be in sync.
+func (x *indexer) markReversedUndo(ctx context.Context, v model.Reversal) (bool, error) {
+	if v.Lockout || v.Check || v.State != string(record.HostUndone) {
+		return false, nil
+	}
+	original, err := x.originalRun(ctx, v.Target)
+	if err != nil || original == v.Target {
+		return false, err
+	}
+	target, err := x.tx.RunOwner(ctx, original)
+	if target == nil || target.Owner != x.run.Owner {
+		return false, err
+	}
+
+	explaining := *x.run
+	explaining.JobID = target.JobID
+	return true, x.setStatus(ctx, &explaining, v.Hosts, model.HostUnknown, "An undo was reversed. Check or run the job")
+}
+
+// originalRun follows undos to their targets, and returns the first run that is no undo.
+func (x *indexer) originalRun(ctx context.Context, run string) (string, error) {
+	const maxUndos = 100 // a record may come from elsewhere
+	for range maxUndos {
+		list, err := x.tx.ReversalsBy(ctx, run)
+		at := slices.IndexFunc(list, func(v model.Reversal) bool { return !v.Lockout })
+		if at < 0 {
+			return run, err
+		}
+		run = list[at].TargetRun()
+	}
+	return run, nil
 }
 
 // saveUnfinishedUndo covers the hosts for which an interrupted undo has no result.
@@ -157,6 +198,7 @@ func (x *indexer) saveUnfinishedUndo(ctx context.Context) error {
 }
 
 // setStatus gives the job of a run a status on the hosts where no later run has replaced that run.
+// A text becomes a finding.
 func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []string, status model.HostStatus, text string) error {
 	if run.JobID == 0 || len(hosts) == 0 {
 		return nil
@@ -188,7 +230,7 @@ func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []
 	if status.Differs() {
 		row.State = record.StateChanged
 	}
-	if status == model.HostFailed || status.Differs() {
+	if text != "" {
 		if err := x.tx.AddFinding(ctx, run, row, len(ids)); err != nil {
 			return err
 		}

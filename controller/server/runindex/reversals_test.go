@@ -37,6 +37,30 @@ func TestUndoneHostsAreNotInSync(t *testing.T) {
 	f.states("after a check", model.States{Hosts: 4, InSync: 2, Pending: 2})
 }
 
+func TestHostIsUnknownAfterItsUndoIsReversed(t *testing.T) {
+	for _, job := range []string{"infra/site", ""} {
+		f := newFixture(t)
+		applied := site(four, map[string]sample.Outcome{"web1": changed})
+		applied.Job = job
+		target := f.run(applied)
+
+		undo := site([]string{"web1"}, nil)
+		undo.Job, undo.Command = job, "undo"
+		for _, step := range []struct {
+			name string
+			want model.States
+		}{
+			{"the undo", model.States{Hosts: 4, InSync: 3, Pending: 1}},
+			{"its reversal", model.States{Hosts: 4, InSync: 3, Unknown: 1}},
+			{"the reversal of that", model.States{Hosts: 4, InSync: 3, Unknown: 1}},
+		} {
+			undo.Lines = []record.Line{&record.Undone{Run: target, Host: "web1", State: record.HostUndone}}
+			target = f.run(undo)
+			f.states("after "+step.name, step.want)
+		}
+	}
+}
+
 func TestLockoutIsNoSuccessAndItsVerdictReachesTheEarlierRun(t *testing.T) {
 	f := newFixture(t)
 	locked := site(four, nil)
