@@ -72,6 +72,15 @@ type Ending struct {
 	Command func() (line string, readsOnly bool)
 }
 
+// mayHaveFailedHalfway reports whether a task has failed, and is not known to only read.
+func (e Ending) mayHaveFailedHalfway() bool {
+	if !e.Failed || e.Command == nil {
+		return e.Failed
+	}
+	_, readsOnly := e.Command()
+	return !readsOnly
+}
+
 // Empty reports whether there is nothing to record, however the task ends.
 func (c *Collector) Empty() bool {
 	return len(c.line.Changes) == 0 && c.line.Omitted == 0 && c.uncovered == ""
@@ -83,7 +92,7 @@ func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending
 	l := &c.line
 	l.Task, l.Host, l.Private = task.ID, host, task.Private
 
-	if !end.Changed && !end.Failed && !end.Lost {
+	if !end.Changed && !end.Lost && !end.mayHaveFailedHalfway() {
 		if end.Silenced && c.program.Kind != "" && end.Command != nil {
 			line := record.Changes{Task: task.ID, Host: host, User: l.User, Private: task.Private, Changes: []wire.Change{c.program}}
 			t.recordSilenced(t.silenced.add(silencedTask{line: line, owner: owner, command: end.Command}))

@@ -62,6 +62,7 @@ func TestRunsChanges(t *testing.T) {
     - {name: memory, set_fact: {a: 1}, changed_when: true}
     - {name: claimed, stat: {path: /}, changed_when: true}
     - {name: quiet, command: "true", changed_when: false}
+    - {name: probe, command: test -e /nonexistent, changed_when: false, ignore_errors: true}
     - {name: retried, command: "false", retries: 2, delay: 0, ignore_errors: true}
     - {name: hidden, copy: {content: x, dest: "{{ private }}"}, no_log: true}
     - {name: delegated, file: {path: "{{ dir }}/a", mode: "0600"}, delegate_to: h2}
