@@ -220,6 +220,7 @@ func TestWriteFileReplacesOnlyMetrics(t *testing.T) {
 		replaced      bool
 	}{
 		{"site.yml", playbook, false},
+		{"dump.sql", strings.Repeat("x", largestFile+1), false},
 		{"damaged.prom", playbook, true},
 		{"empty", "\n", true},
 		{"metrics.txt", "# TYPE up gauge\nup 1\n", true},

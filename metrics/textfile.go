@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -53,10 +54,19 @@ func WriteFile(reg prometheus.Gatherer, path string, run Run) error {
 }
 
 // isOtherFile reports whether neither the name nor the content of a file is that of metrics.
+// content is nil if the file was not read, as when it is too large.
 func isOtherFile(path string, content []byte) bool {
+	if strings.HasSuffix(path, ".prom") {
+		return false
+	}
+	if content == nil {
+		info, err := os.Stat(path)
+		return err == nil && !atomicfile.Special(path) && info.Size() > 0
+	}
+
 	isEmpty := len(bytes.TrimSpace(content)) == 0
 	hasMetrics := bytes.Contains(content, []byte("# TYPE "))
-	return !isEmpty && !hasMetrics && !strings.HasSuffix(path, ".prom")
+	return !isEmpty && !hasMetrics
 }
 
 // gather collects the metrics of a run that is written to path, with the run's
