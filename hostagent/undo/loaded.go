@@ -196,11 +196,13 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 		servers = s.servers()
 	}
 	upgraded := s.upgradedFiles(ctx)
+	removed := removalsOf(p).removedPackages()
 	revised := false
 	for i := range s.list {
 		v := &s.list[i]
 		tested := hasAction(actions, v.Name, verbStart, verbRestart, verbReload) && !servers[v.Name]
-		if tested || s.losesUnit(v) || hasAction(actions, v.Name, verbRemove) {
+		disappears := s.losesUnit(v) || belongsTo(v, removed) || hasAction(actions, v.Name, verbRemove)
+		if tested || disappears {
 			continue
 		}
 
@@ -231,7 +233,7 @@ func (s *services) doubtAboutStart(v *system.ServiceStatus, items []int, upgrade
 
 	programs := s.inputsOf(v).Programs
 	if slices.ContainsFunc(programs, func(program string) bool { return s.replaced(v, program, upgraded) }) {
-		return "the program of the service " + v.Name + " has been replaced, and may not start with the old file"
+		return "the program of the service " + v.Name + " is new or has been replaced, and may not start with the old file"
 	}
 
 	hasProgram := func(item int) bool {

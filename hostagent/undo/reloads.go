@@ -208,7 +208,7 @@ func (s *services) riskOfRestart(ctx context.Context, name string) string {
 	v := health.Find(s.list, name)
 	upgraded := s.upgradedFiles(ctx)
 	if slices.ContainsFunc(s.inputsOf(v).Programs, func(program string) bool { return s.replaced(v, program, upgraded) }) {
-		return "a restart would start a program that has been replaced"
+		return "a restart would start a program that is new or has been replaced"
 	}
 	if settings := redisSettingsOf(v, readStart); settings.onlyInMemory() {
 		return "a restart would lose its data"

@@ -185,18 +185,23 @@ func (s *services) planned() (list []serviceAction) {
 	stopped := func(name string) bool { return hasAction(list, name, verbStop) }
 	for i := range s.list {
 		v := &s.list[i]
-		contains := func(pkg *decide.Item) bool {
-			return slices.Contains(pkg.Files, v.Unit.File) || slices.Contains(pkg.Files, "/etc/init.d/"+filepath.Base(v.Name))
-		}
 		switch {
 		case v.Condition == system.ServiceStopped, v.Condition == system.ServiceAbsent:
-		case slices.ContainsFunc(removed, contains):
+		case belongsTo(v, removed):
 			add(v.Name, verbRemove)
 		case slices.ContainsFunc(v.Unit.Follows, stopped) && (system.IsTrigger(v.Name) || !s.ranBefore(v)):
 			list = append(list, s.stopWithOthers(v, stopped)...)
 		}
 	}
 	return list
+}
+
+// belongsTo reports whether one of some packages has the unit file or init script of a service.
+func belongsTo(v *system.ServiceStatus, packages []*decide.Item) bool {
+	script := "/etc/init.d/" + filepath.Base(v.Name)
+	return slices.ContainsFunc(packages, func(pkg *decide.Item) bool {
+		return slices.Contains(pkg.Files, v.Unit.File) || slices.Contains(pkg.Files, script)
+	})
 }
 
 // lastCommands is how long a run is assumed to go on after its last recorded change.
