@@ -87,6 +87,9 @@ func fold(items []wire.UndoItem) (lines []Line) {
 			l.Status, l.Change.Before = it.Status, c.Before
 			l.Action, l.Reason = cmp.Or(it.Action, l.Action), cmp.Or(it.Reason, l.Reason)
 		}
+		if followsPackage(it) { // as when a purge deletes a file that a later task had edited
+			l.Change.Before, l.Change.Reversal = c.Before, c.Reversal
+		}
 		l.Change.Observed = l.Change.Observed || c.Observed
 		if it.Diff.Dict != nil {
 			l.Diffs = append(l.Diffs, it.Diff.Dict)
@@ -119,13 +122,22 @@ func relate(lines []Line) {
 			l.Did = unmounted
 		case c.Kind == wire.ChangeMount && l.Did == restored && c.After == notMounted:
 			l.Did = mounted
-		case packages && l.Status == wire.UndoUnchanged && c.Kind == wire.ChangeFile && c.Reversal == wire.ReversalNone && c.Before == "":
-			l.Did = removed // with its package
+		case packages && followsPackage(l.UndoItem) && c.Before == "":
+			l.Did = removed
+		case packages && followsPackage(l.UndoItem):
+			l.Did = restored
 		case l.Action == "" && l.Status == wire.UndoRestored && (c.Kind == wire.ChangeRestart || c.Kind == wire.ChangeReload) && gone[strings.TrimSuffix(c.Name, ".service")] && c.Name != "systemd":
 			// 0.3.0 reported a restart that it skipped as repeated.
 			l.Did, l.Reason = "not "+l.Did, "the undo stopped or removed it"
 		}
 	}
+}
+
+// followsPackage reports whether an item has its earlier state through the removal of a package.
+// The agent reports it as unchanged, since it had nothing left to do.
+func followsPackage(it wire.UndoItem) bool {
+	kinds := []wire.ChangeKind{wire.ChangeFile, wire.ChangeUser, wire.ChangeGroup, wire.ChangePassword}
+	return it.Status == wire.UndoUnchanged && it.Change.Reversal == wire.ReversalNone && slices.Contains(kinds, it.Change.Kind)
 }
 
 // summarize replaces the files that have the same result by their directories, at the place of the first.
