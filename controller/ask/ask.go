@@ -266,7 +266,7 @@ func compared(t Term, words []word) (Term, error) {
 	for _, c := range comparisons {
 		known = append(known, c.words[0])
 	}
-	return t, fmt.Errorf("unexpected %s after %s: expected older than, newer than, at least, at most, is, is not, contains, or `and`%s",
+	return t, fmt.Errorf("unexpected %s after %s: expected older than, newer than, at least, at most, is, is not, is installed, is missing, contains, or `and`%s",
 		short(words[0].text), about, suggest.Meant(words[0].text, known))
 }
 
