@@ -179,3 +179,15 @@ func TestValuesWithOn(t *testing.T) {
 		}
 	}
 }
+
+func TestOnMentionsLocalSettingsOnlyOutsideAProject(t *testing.T) {
+	for other, want := range map[string]bool{"site.yml": true, "volant.yml": false} {
+		files := map[string]string{"ansible.cfg": "[defaults]\ninventory = hosts", other: ""}
+		_, p, _ := sentWithOn(t, nil, files, "playbook", "infra/site")
+
+		stderr := p.Stderr.(*strings.Builder).String()
+		if got := strings.Contains(stderr, "are not sent"); got != want {
+			t.Errorf("beside %s: got the note = %t, want %t:\n%s", other, got, want, stderr)
+		}
+	}
+}

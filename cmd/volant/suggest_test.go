@@ -104,3 +104,15 @@ func TestCheckNeedsThePassword(t *testing.T) {
 		t.Errorf("%d %s%s\nwant %s", code, got, errs, want)
 	}
 }
+
+func TestPlaybookRecognizesAPlan(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "site.plan"), []byte("volant plan 1\n\xff"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "site.plan is a plan, not a playbook"
+	if _, got, code := own(t, dir, "playbook", "site.plan"); !strings.Contains(got, want) || code != 4 {
+		t.Errorf("got exit code %d and %q, want 4 and %q", code, got, want)
+	}
+}

@@ -12,20 +12,25 @@ import (
 func CheckOutputFile(path, signature, kind string) error {
 	info, err := os.Stat(path)
 	hasContent := err == nil && info.Mode().IsRegular() && info.Size() > 0
-	if !hasContent || atomicfile.Descriptor(path) >= 0 || mayBeginWith(path, signature) {
+	if !hasContent || atomicfile.Descriptor(path) >= 0 {
+		return nil
+	}
+	// A file that cannot be read may be the plan of another user.
+	if matches, err := BeginsWith(path, signature); matches || err != nil {
 		return nil
 	}
 	return UsageError("%s exists and is not %s; specify another file, or remove it first", path, kind)
 }
 
-func mayBeginWith(path, signature string) bool {
+// BeginsWith reports whether a file begins with signature.
+func BeginsWith(path, signature string) (bool, error) {
 	f, err := os.Open(path)
-	if err != nil { // such as the plan of another user
-		return true
+	if err != nil {
+		return false, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
 
 	start := make([]byte, len(signature))
 	n, _ := io.ReadFull(f, start) // a shorter file differs too
-	return string(start[:n]) == signature
+	return string(start[:n]) == signature, nil
 }

@@ -3,6 +3,8 @@ package playbookcmd
 import (
 	"cmp"
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -133,13 +135,16 @@ func (p *runner) localSettings() error {
 	for _, name := range runSettings {
 		switch {
 		case !p.Config.IsSet(name):
-		case p.Config.Lookup(name).Origin == p.Config.File: // usually a checkout of the same project
+		case p.Config.Lookup(name).Origin == p.Config.File:
 			inFile = append(inFile, name)
 		default:
 			return refuse(name)
 		}
 	}
-	if len(inFile) > 0 {
+	// In a checkout of a project, the server has its own copy of the file, as of the playbooks.
+	_, err := os.Stat(filepath.Join(filepath.Dir(p.Config.File), jobs.Name))
+	inProject := err == nil
+	if len(inFile) > 0 && !inProject {
 		p.Display.Note("The server uses the project's own ansible.cfg. These settings of %s are not sent: %s.", p.Config.File, strings.Join(inFile, ", "))
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/controller/callbacks"
+	"volant/controller/change/plan"
 	"volant/controller/cli"
 	"volant/controller/cli/setupcmd"
 	"volant/controller/events"
@@ -118,6 +119,11 @@ func findPlaybook(j *runner, name string) error {
 		return &usererr.Error{Msg: fmt.Sprintf("the playbook: %s could not be found", name)}
 	case err == nil && !st.Mode().IsRegular() && st.Mode()&(fs.ModeNamedPipe|fs.ModeCharDevice) == 0:
 		return &usererr.Error{Msg: fmt.Sprintf("the playbook: %s does not appear to be a file", name)}
+	case err == nil && st.Mode().IsRegular():
+		// The parser reports a file that cannot be read.
+		if isPlan, _ := cli.BeginsWith(j.Absolute(name), plan.Signature); isPlan {
+			return &usererr.Error{Kind: usererr.Parser, Msg: name + " is a plan, not a playbook; apply it with volant apply"}
+		}
 	}
 	return nil
 }
