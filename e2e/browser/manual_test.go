@@ -39,7 +39,9 @@ func TestManualSearchLeadsToAnswers(t *testing.T) {
 		{"dynamic inventory", "works unchanged"},
 		{"add a user", "Admin > Users"},
 		{"backup server", "volant serve backup"},
-		{"security updates", "patch.yml"},
+		{"security updates reboot", "patch_security_only"},
+		{"web login password", "first administrator"},
+		{"undo disk space", "14 days"},
 		{"migrate from AWX", "volant serve convert"},
 	} {
 		if links := s.searchManual(c.words); !s.anySays(links, c.answer) {
