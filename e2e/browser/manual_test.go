@@ -41,6 +41,7 @@ func TestManualSearchLeadsToAnswers(t *testing.T) {
 		{"backup server", "volant serve backup"},
 		{"security updates reboot", "patch_security_only"},
 		{"web login password", "first administrator"},
+		{"email on failure", "smtp:"},
 		{"undo disk space", "14 days"},
 		{"migrate from AWX", "volant serve convert"},
 	} {

@@ -41,6 +41,7 @@ var notRun = map[string]string{
 	"sudo cp /usr/share/doc":         "needs root and systemd: TestFailedTimer",
 	"sudo systemctl":                 "needs root and systemd: TestPackages",
 	"sudo vi ":                       "somebody has to type",
+	"tar -tzf":                       "needs a download: TestArchiveIsRemovedAsTheManualSays",
 	"tar -xzf site.tar.gz":           "TestOffline",
 	"volant bench":                   "runs ansible-core for a minute: make bench",
 	"volant galaxy":                  "downloads from Galaxy: TestRemedyInstallsWhatIsMissing",
