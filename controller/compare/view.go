@@ -243,7 +243,8 @@ func (v *view) addItem(r *record, result, call *value.Dict, registers bool) {
 		slices.SortFunc(list(facts, name), func(a, b any) int { return strings.Compare(value.Str(a), value.Str(b)) })
 	}
 	item.Set(KindFacts, facts)
-	if called && !r.isInclude() && (registers || r.action == "debug") {
+	printsResult := r.action == "debug" || r.action == "assert"
+	if called && !r.isInclude() && (registers || printsResult) {
 		for _, name := range result.Keys() {
 			if s := value.Str(name); strings.HasPrefix(s, "_ansible_") || slices.Contains(ignoredResults, s) {
 				result.Delete(name)

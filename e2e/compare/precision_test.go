@@ -3,6 +3,7 @@ package compare
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -100,4 +101,28 @@ systemctl show -p Result limited | grep start-limit-hit`)
 	r, _ := report(l, harness.Reference(t), 0, "-i", l.Inventory())
 	wantNamedVerdicts(t, r, files)
 	l.MustExec("h1", "test ! -e /etc/fstab")
+}
+
+func TestFailedWhenHidesNoAssertionThatDiffers(t *testing.T) {
+	core := testneed.OldCore(t)
+	t.Parallel()
+	l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": `- hosts: w1
+  gather_facts: false
+  vars: {word: text, n: "{{ 1 }}"}
+  tasks:
+    - {name: same, assert: {that: word == 'text'}}
+    - {name: same, assert: {that: word == 'other'}, failed_when: false}
+    - {name: rejected, assert: {that: word}, failed_when: false}
+    - {name: typed, assert: {that: n is string}, failed_when: false}
+`})
+	l.Env = append(l.Env, "VOLANT_CORE_BEHAVIOR=2.19")
+	r, out := report(l, core, 1, "-i", "hosts")
+
+	var differing []string
+	for _, d := range r.Differences {
+		differing = append(differing, d.Task)
+	}
+	if want := []string{"rejected", "typed"}; !slices.Equal(differing, want) {
+		t.Errorf("expected differences in %q, got %q:\n%s", want, differing, out)
+	}
 }
