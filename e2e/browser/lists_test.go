@@ -158,7 +158,7 @@ func TestLongListsOpenInASecond(t *testing.T) {
 		"/", "/search?q=web", "/search?q=job", "/search?q=install",
 		"/hosts", "/hosts?sort=-last_seen&page=50", "/hosts?state=ok", "/hosts?text=web&group=web&state=ok&sort=-status",
 		"/jobs", "/jobs?sort=-last_run&page=100", "/jobs?text=number&status=succeeded",
-		"/runs", "/runs?sort=-duration&page=100", "/runs?text=job", "/jobs/infra/job0",
+		"/runs", "/runs?sort=-duration&page=100", "/runs?text=job", "/jobs/infra/job0#tab-inventory",
 	} {
 		s.reloadUntil(path, cmp.Or(texts[path], fmt.Sprint(" of ", n))) // statuses are cached briefly
 		var all []float64
