@@ -37,7 +37,8 @@ const policyPlay = `
 `
 
 // policyState prints the settings in the store, in the files for the next boot and in the kernel.
-const policyState = `grep -hv '^#' /var/lib/selinux/default/active/*.local /etc/selinux/default/contexts/files/file_contexts.local | grep . || true
+// A missing file of local settings is equal to one without settings.
+const policyState = `grep -shv '^#' /var/lib/selinux/default/active/*.local /etc/selinux/default/contexts/files/file_contexts.local | grep . || true
 python3 -c '
 import glob, setools
 for file in max(glob.glob("/etc/selinux/default/policy/policy.*")), "/sys/fs/selinux/policy":
