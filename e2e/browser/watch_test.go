@@ -242,6 +242,7 @@ func TestWatchAndRemediate(t *testing.T) {
 	w.click("Resume")
 	w.lab.Eventually("h1", edit.intact+" && echo restored", "restored")
 	w.says("All hosts are in sync")
+	w.look(1400, "light") // a narrow window hides the user
 	w.Open("/runs")
 	w.says("remediation")
 	w.says("drift checks are hidden")
