@@ -129,6 +129,17 @@ func TestAccountsAndServices(t *testing.T) {
 	}
 }
 
+func TestUndoStopsAServiceThatTheFirstPythonModuleStarted(t *testing.T) {
+	l := harness.ParallelHost(t)
+	onSystemdHost(l, labUnit)
+	l.Env = append(l.Env, "VOLANT_NATIVE_MODULES=off")
+	for _, task := range []string{"service: {name: spare, state: started}", "systemd: {name: spare.service, state: restarted}"} {
+		run := applyAsRoot(l, task)
+		wantVolant(l, "undo "+run, 0, "stopped       service spare")
+		onSystemdHost(l, "! systemctl is-active spare")
+	}
+}
+
 func TestAccountOfAnotherProcessStays(t *testing.T) {
 	l := harness.ParallelHost(t)
 	onSystemdHost(l, `systemd-run sh -c 'until [ -e /run/started ]; do sleep 0.1; done; useradd other; touch /run/added; sleep 60'`)

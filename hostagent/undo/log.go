@@ -93,7 +93,8 @@ func (l *runLog) protect() {
 }
 
 // prepare returns the key for a sub-task's frames, after storing it for the scope's recipients.
-func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
+// With a new key, it stores what readRunning returns.
+func (l *runLog) prepare(scope *wire.UndoScope, readRunning func() *system.Running) (_ *dataKey, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.maxAge, l.maxBytes = limitsOf(scope)
@@ -124,7 +125,7 @@ func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
 	if len(all) == 0 || len(all) > len(l.recipients) {
 		wrapped, err := l.key.wrap(scope.Run, scope.Host, all)
 		if err == nil {
-			running := encode(system.ReadRunning())
+			running := encode(readRunning())
 			err = l.write(appendFrame(nil, &head{Kind: frameKey, Key: l.key.id, Wrapped: wrapped, MaxBytes: l.maxBytes}, l.key, running), margin{})
 		}
 		if err != nil {

@@ -44,7 +44,7 @@ func (r *Recorder) begin() error {
 	if o.log == nil {
 		o.log, o.time = r.store.acquire(r.session, r.scope.Run, r.scope.Host), r.store.now()
 		o.urgent = r.module == wire.UndoModule
-		o.key, o.err = o.log.prepare(r.scope)
+		o.key, o.err = o.log.prepare(r.scope, r.runningBefore)
 	}
 	return o.err
 }

@@ -20,6 +20,18 @@ func (r *Recorder) noteServices() {
 	}
 }
 
+// runningBefore returns what ran before the sub-task. A Python module may have started its service
+// by the time that the log is opened.
+func (r *Recorder) runningBefore() *system.Running {
+	running := system.ReadRunning()
+	for _, e := range r.entries {
+		if e.Kind == wire.ChangeUnit && !e.Unknown && !system.Runs(e.Before) {
+			running.Services = slices.DeleteFunc(running.Services, func(name string) bool { return name == e.Name })
+		}
+	}
+	return running
+}
+
 // findRestarts turns the start of a service that ran before the run into a restart. Something that
 // is not recorded stopped it, such as a command, and reversing only the start would leave it down.
 func (h *history) findRestarts() {
