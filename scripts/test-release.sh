@@ -20,6 +20,8 @@ scripts/packages.sh all
 
 # These would narrow a step, whose result would then stand for the whole.
 unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORE CORPUS PLAYS RUNS LENGTH TASKS KINDS OUTAGE CLI VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
+# The programs of another checkout must not stand for those of this one.
+unset VOLANT_BIN
 
 # describe prints the commit, and a digest of the uncommitted changes if there are any.
 describe() {
