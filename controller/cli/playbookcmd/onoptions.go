@@ -141,7 +141,7 @@ func (p *runner) localSettings() error {
 			return refuse(name)
 		}
 	}
-	// In a checkout of a project, the server has its own copy of the file, as of the playbooks.
+	// The file of a project needs no note, because the server has its own copy.
 	_, err := os.Stat(filepath.Join(filepath.Dir(p.Config.File), jobs.Name))
 	inProject := err == nil
 	if len(inFile) > 0 && !inProject {
