@@ -19,7 +19,7 @@ results=.cache/results
 # The longest first, here and below, so that no package runs alone at the end.
 concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/undo
   ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
-  ./controller/server/{cluster,live,relay}
+  ./controller/server/{cluster,live,reconcile,relay}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,watch/...}
   ./controller/server/{watch,remediation})
 

@@ -83,8 +83,9 @@ func (rc *Service) secretsOf(ctx context.Context, project string, j *jobs.Job, n
 		rc.Work.Go(func() { readSecrets(ctx, rc, project, job, last, next) }) // ends with ctx
 	}
 
-	last.names = names
-	return last
+	current := last // a copy, because the goroutine reads last
+	current.names = names
+	return current
 }
 
 func readSecrets(ctx context.Context, rc *Service, project, job string, last, next secretReading) {

@@ -147,12 +147,13 @@ func (rc *Service) surveyOf(ctx context.Context, o surveyOrder) survey {
 	if last.release != o.release {
 		return survey{}
 	}
+	current := last // a copy, because the goroutine reads last
 	if last.listing != nil {
 		listing := *last.listing
 		listing.Valid = last.valid
-		last.listing = &listing
+		current.listing = &listing
 	}
-	return last
+	return current
 }
 
 // isDue reports whether the last survey is too old, or about something else.
