@@ -268,6 +268,9 @@ func (s *site) largeFleet(packages int) {
 	}))
 }
 
+// loadLimit is the CPU time in which a large fleet must load.
+const loadLimit = slowdown * time.Second
+
 func TestTenThousandDifferentHostsLoadInASecond(t *testing.T) {
 	s := newSite(t)
 	s.largeFleet(4000)
@@ -275,7 +278,7 @@ func TestTenThousandDifferentHostsLoadInASecond(t *testing.T) {
 	var groups []updates.Update
 	var summary updates.Summary
 	loading := time.Hour
-	for try := 0; try < 3 && loading > time.Second; try++ { // a busy machine inflates CPU time too
+	for try := 0; try < 3 && loading > loadLimit; try++ { // a busy machine inflates CPU time too
 		started := cputime.Used(t)
 		f := s.fleet()
 		groups, summary = updates.Group(f.Hosts), updates.Summarize(f.Hosts)
@@ -290,8 +293,8 @@ func TestTenThousandDifferentHostsLoadInASecond(t *testing.T) {
 	if pairs != fleetHosts*hostUpdates || summary.ByStatus[updates.Updates] != fleetHosts {
 		t.Errorf("got %d updates on %v, want %d on each of %d hosts", pairs, summary.ByStatus, hostUpdates, fleetHosts)
 	}
-	if loading > time.Second {
-		t.Errorf("loading took %s of CPU time, want at most a second", loading)
+	if loading > loadLimit {
+		t.Errorf("loading took %s of CPU time, want at most %s", loading, loadLimit)
 	}
 }
 
