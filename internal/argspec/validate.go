@@ -3,6 +3,7 @@ package argspec
 import (
 	"fmt"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 
@@ -278,6 +279,7 @@ func (v *validator) reportUnsupported() {
 	}
 	last := v.unsupported[len(v.unsupported)-1]
 	sort.Strings(names)
+	names = slices.Compact(names) // several items of a list may have the same one
 	sort.Strings(last.params)
 	sort.Strings(last.aliases)
 	supported := strings.Join(last.params, ", ")

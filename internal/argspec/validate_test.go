@@ -64,6 +64,20 @@ func TestValidate(t *testing.T) {
 	}
 }
 
+func TestUnsupportedParameterOfSeveralItemsIsNamedOnce(t *testing.T) {
+	options := value.DictOf("port", value.DictOf("type", "int"))
+	spec, err := FromDict(value.DictOf("rules", value.DictOf("type", "list", "elements", "dict", "options", options)))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	res := Validate(spec, value.DictOf("rules", value.ListOf("prot=22", "prot=80")))
+	const want = "rules.prot. Supported parameters include: port."
+	if len(res.Errors) != 1 || res.Errors[0].Text != want {
+		t.Errorf("expected the error %q, got %v", want, res.Errors)
+	}
+}
+
 func TestNoLogIsCollected(t *testing.T) {
 	res := Validate(sampleSpec(), value.DictOf("name", "x", "pass", "s3cret"))
 	if len(res.NoLog) != 1 || res.NoLog[0] != "s3cret" {
