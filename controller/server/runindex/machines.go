@@ -42,6 +42,29 @@ func (x *indexer) noteRebuilt(ctx context.Context) error {
 	return others.setCause(ctx, x.tx, Cause{Text: CauseRebuilt, Status: model.HostNew}, finishedAt(x.run))
 }
 
+// noteOvertakenMachines tells the other jobs if the run has found another machine on a host that a
+// later run has already reported on. That run may not have read the machine ID, as an undo does
+// not. The order of the two readings is unknown, so a check must decide.
+func (x *indexer) noteOvertakenMachines(ctx context.Context) error {
+	if !x.hasMachines() {
+		return nil
+	}
+
+	stored, err := x.tx.MachinesOfLaterRuns(ctx, x.run.JobID, x.run.ID, x.run.Started)
+	if err != nil {
+		return err
+	}
+
+	others := otherJobs{}
+	err = x.eachOtherMachine(stored, func(host int64, _, _ string) error {
+		return others.add(x.tx.OtherJobsOnMachine(ctx, x.run.JobID, host, x.run.Started))
+	})
+	if err != nil {
+		return err
+	}
+	return others.setCause(ctx, x.tx, otherMachine, finishedAt(x.run))
+}
+
 // saveMachines records the machines that the job has not known. Their results must exist. Other
 // jobs with its inventory may know another machine. That proves no rebuild, since a playbook can
 // choose the address of a host.
@@ -111,9 +134,14 @@ func (o otherJobs) setCause(ctx context.Context, tx *store.Tx, cause Cause, now 
 	return nil
 }
 
+// hasMachines reports whether the run has read machine IDs that count for its job.
+func (x *indexer) hasMachines() bool {
+	return x.hasInputs() && x.report.Reads != nil && len(x.report.Reads.Machines) > 0
+}
+
 // eachMachine calls do for each host of the run whose machine differs from the stored one.
 func (x *indexer) eachMachine(ctx context.Context, do func(host int64, old, machine string) error) error {
-	if !x.hasInputs() || x.report.Reads == nil || len(x.report.Reads.Machines) == 0 {
+	if !x.hasMachines() {
 		return nil
 	}
 
@@ -121,7 +149,11 @@ func (x *indexer) eachMachine(ctx context.Context, do func(host int64, old, mach
 	if err != nil {
 		return err
 	}
+	return x.eachOtherMachine(stored, do)
+}
 
+// eachOtherMachine calls do for each host in stored on which the run has found another machine.
+func (x *indexer) eachOtherMachine(stored map[int64]string, do func(host int64, old, machine string) error) error {
 	machines := x.report.Reads.Machines
 	for _, host := range slices.Sorted(maps.Keys(machines)) {
 		old, current := stored[x.hosts[host]]

@@ -68,3 +68,33 @@ func TestOtherJobsLearnOfAnotherMachine(t *testing.T) {
 		t.Errorf("expected no drift and no failure, got %v, %v", statuses, err)
 	}
 }
+
+func TestOvertakenRunStillReportsAnotherMachine(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlier, later string // the machine that each run has found, if any
+		want           model.States
+	}{
+		"only the earlier run has found it": {"b", "", model.States{Hosts: 1, Unknown: 1}},
+		"only the later run has found it":   {"a", "b", model.States{Hosts: 1, New: 1}},
+		"both have found it":                {"b", "b", model.States{Hosts: 1, New: 1}},
+		"the machine is the same":           {"a", "", model.States{Hosts: 1, InSync: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			first := f.next
+			runAt := func(after time.Duration, job, machine string) {
+				run := site([]string{"web1"}, nil)
+				run.Job = job
+				run.Lines = []record.Line{&record.Reads{Machines: map[string]string{"web1": strings.Repeat(machine, 16)}}}
+				f.next = first.Add(after)
+				f.run(run)
+			}
+
+			runAt(0, "infra/base", "a")
+			runAt(time.Minute, "infra/web", "a")
+			runAt(3*time.Minute, "infra/web", c.later)
+			runAt(2*time.Minute, "infra/web", c.earlier)
+			f.states("after the earlier run has ended last", c.want)
+		})
+	}
+}

@@ -19,6 +19,12 @@ func (r Reader) Machines(ctx context.Context, job int64, run string) (map[int64]
 	return selectMap[int64, string](ctx, r, "SELECT host, machine FROM host_jobs WHERE job = $1 AND run <= $2", job, run)
 }
 
+// MachinesOfLaterRuns returns what Machines leaves out, except for the hosts on which a rebuild has
+// been found since a time.
+func (r Reader) MachinesOfLaterRuns(ctx context.Context, job int64, run string, since time.Time) (map[int64]string, error) {
+	return selectMap[int64, string](ctx, r, "SELECT host, machine FROM host_jobs WHERE job = $1 AND run > $2 AND rebuilt < $3", job, run, since.UnixMilli())
+}
+
 // SetMachine records the first machine ID that a job sees on a host.
 func (tx *Tx) SetMachine(ctx context.Context, job, host int64, machine string) error {
 	return tx.execute(ctx, "UPDATE host_jobs SET machine = $1 WHERE job = $2 AND host = $3", machine, job, host)
