@@ -263,7 +263,10 @@ func (w *world) finished(p *process, failing string) {
 		w.rollout.hosts, w.rollout.ungated = append(w.rollout.hosts, p.hosts...), failing == "" && len(p.hosts) > 0
 		w.timed = true
 	case isWhole(p.request) && failing == "":
-		w.releaseVersion(p)
+		staysRejected := len(p.hosts) == 0 && len(w.rejected[p.version]) > 0
+		if !staysRejected {
+			w.releaseVersion(p)
+		}
 	}
 }
 
