@@ -3,6 +3,7 @@ package runindex
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -87,26 +88,26 @@ func (x *indexer) possiblyChanged() map[string]bool {
 	return hosts
 }
 
-// lostPlaces returns the places in a run's host set of the hosts that became unreachable after the
-// run had changed them.
-func lostPlaces(ctx context.Context, db store.Reader, run *store.IndexedRun) (map[int]bool, error) {
-	var unreachable []int
+// changedBefore reports whether a run had changed the hosts that ended with one of some outcomes,
+// by their places in its host set.
+func changedBefore(ctx context.Context, db store.Reader, run *store.IndexedRun, outcomes ...byte) (map[int]bool, error) {
+	var places []int
 	for place, outcome := range run.Outcomes.All {
-		if outcome == record.Unreachable {
-			unreachable = append(unreachable, place)
+		if slices.Contains(outcomes, outcome) {
+			places = append(places, place)
 		}
 	}
-	if len(unreachable) == 0 {
+	if len(places) == 0 {
 		return nil, nil
 	}
 
 	hosts, findings, err := db.ChangedHosts(ctx, run.ID)
-	lost := map[int]bool{}
+	changed := map[int]bool{}
 	for _, members := range findings {
-		changed := parseRanges(members)
-		for _, place := range unreachable {
-			lost[place] = lost[place] || changed.has(hosts[place])
+		ids := parseRanges(members)
+		for _, place := range places {
+			changed[place] = changed[place] || ids.has(hosts[place])
 		}
 	}
-	return lost, err
+	return changed, err
 }

@@ -19,6 +19,7 @@ type revisionReader struct {
 	sets     map[int64]map[int]string     // names of hosts, by set and place
 	reversed map[string]map[string]string // results of undos, by run and host
 	undos    map[string][]string          // the runs of those undos, by the run that they reverse
+	rejected map[string]bool              // the runs whose stored events reject their revision
 	// settled has the hosts that a later run without tags has completed, and settledSets the sets
 	// that have only such hosts.
 	settled     map[string]bool
@@ -33,10 +34,12 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 	r := &revisionReader{
 		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{}, undos: map[string][]string{},
 		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{}, repeats: map[string][]string{},
+		rejected: map[string]bool{},
 	}
 	revisionOf := map[string]string{} // by run
 	for _, e := range stored {
 		revisionOf[e.Run] = e.Revision
+		r.rejected[e.Run] = e.Verdict == revision.Rejected
 	}
 	for _, q := range requests {
 		revisionOf[q.Run] = q.revision
@@ -358,26 +361,17 @@ func (r *revisionReader) verdict(ctx context.Context, run *store.IndexedRun, rul
 // asked for that. A host that had left before an undo does not count. One that leaves later does,
 // or an undo on a single host would reject the revision once the others have been replaced.
 func (r *revisionReader) undoneAsAWhole(ctx context.Context, run *store.IndexedRun) (bool, error) {
-	reversed := r.reversed[run.ID]
-	if len(reversed) == 0 {
+	if len(r.reversed[run.ID]) == 0 {
 		return false, nil
 	}
-	names, err := r.namesOf(ctx, run)
+	if r.rejected[run.ID] { // the findings that showed it may have expired
+		return true, nil
+	}
+	remaining, err := r.notReversed(ctx, run)
 	if err != nil {
 		return false, err
 	}
-	changed := 0
-	var remaining []string
-	for place, outcome := range run.Outcomes.All {
-		if outcome != record.Changed {
-			continue
-		}
-		changed++
-		if reversed[names[place]] == "" {
-			remaining = append(remaining, names[place])
-		}
-	}
-	if len(reversed) >= changed {
+	if len(remaining) == 0 {
 		return true, nil
 	}
 
@@ -400,6 +394,28 @@ func (r *revisionReader) undoneAsAWhole(ctx context.Context, run *store.IndexedR
 	return false, nil
 }
 
+// notReversed returns the hosts that a run may have changed, and on which it was not reversed.
+func (r *revisionReader) notReversed(ctx context.Context, run *store.IndexedRun) ([]string, error) {
+	names, namesErr := r.namesOf(ctx, run)
+	hasFindings, findingsErr := r.db.HasFindings(ctx, run.ID)
+	changedFirst, err := changedBefore(ctx, r.db, run, record.Failed, record.Unreachable)
+	if err := errors.Join(namesErr, findingsErr, err); err != nil {
+		return nil, err
+	}
+
+	var hosts []string
+	for place, outcome := range run.Outcomes.All {
+		mayBeChanged := outcome == record.Changed
+		if outcome == record.Failed || outcome == record.Unreachable {
+			mayBeChanged = changedFirst[place] || !hasFindings
+		}
+		if mayBeChanged && r.reversed[run.ID][names[place]] == "" {
+			hosts = append(hosts, names[place])
+		}
+	}
+	return hosts, nil
+}
+
 // addHosts adds the hosts on which no later run has fully replaced a run. A plan counts for those
 // that need no change.
 func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *store.IndexedRun, isPlan bool) error {
@@ -412,7 +428,7 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 	}
 	var lost map[int]bool
 	if !isPlan && !e.Repeats { // convergence and remediation retry such hosts
-		if lost, err = lostPlaces(ctx, r.db, run); err != nil {
+		if lost, err = changedBefore(ctx, r.db, run, record.Unreachable); err != nil {
 			return err
 		}
 	}

@@ -148,6 +148,11 @@ func (r Reader) ChangedHosts(ctx context.Context, run string) (hosts map[int]int
 	return hosts, members, err
 }
 
+// HasFindings reports whether a run has findings. They expire before the run does.
+func (r Reader) HasFindings(ctx context.Context, run string) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM findings WHERE run = $1)", run)
+}
+
 func hostsByPlace(ctx context.Context, r Reader, run string) (map[int]int, error) {
 	return selectMap[int, int](ctx, r, "SELECT s.place, s.host FROM set_hosts s JOIN runs r ON r.host_set = s.host_set WHERE r.id = $1", run)
 }
