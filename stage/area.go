@@ -111,9 +111,7 @@ func (a *Area) Get() (*Dir, error) {
 
 // fresh makes a directory, and also the area if somebody removed that. The caller holds mu.
 func (a *Area) fresh() (string, error) {
-	// Named as ansible-core names its own, for whoever filters listings by it.
-	now := time.Now()
-	name := fmt.Sprintf("ansible-tmp-%d.%06d-%d-%d", now.Unix(), now.Nanosecond()/1000, os.Getpid(), randomNumber())
+	name := newDirName()
 	err := os.Mkdir(filepath.Join(a.dir, name), 0o700)
 	if errors.Is(err, os.ErrNotExist) {
 		if err = a.open(); err == nil {
@@ -234,6 +232,12 @@ func sweep(parent string) {
 		}
 		_ = os.RemoveAll(path)
 	}
+}
+
+// newDirName names a staging directory as ansible-core does, for playbooks that filter by it.
+func newDirName() string {
+	now := time.Now()
+	return fmt.Sprintf("ansible-tmp-%d.%06d-%d-%d", now.Unix(), now.Nanosecond()/1000, os.Getpid(), randomNumber())
 }
 
 func randomNumber() uint64 {

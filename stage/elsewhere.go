@@ -38,8 +38,12 @@ func (e *elsewhere) open() bool {
 	if os.MkdirAll(parent, 0o700) != nil || unix.Statfs(parent, &fs) != nil || fs.Flags&platform.MountNoExec != 0 {
 		return false
 	}
-	e.path, _ = os.MkdirTemp(parent, "ansible-tmp-") // "" if it fails
-	return e.path != ""
+	path := filepath.Join(parent, newDirName())
+	if os.Mkdir(path, 0o700) != nil {
+		return false
+	}
+	e.path = path
+	return true
 }
 
 func (e *elsewhere) remove() {
