@@ -42,11 +42,14 @@ type varsDir struct {
 	names   map[string]bool       // of its entries; nil: there is no such directory
 	id      fileid.ID             // of the directory when it was listed; zero: names may be incomplete
 	results map[string]varsResult // by host or group
+
+	merged map[string]*value.Dict // by the names of several groups; see mergeGroups
 }
 
 type varsResult struct {
-	vars *value.Dict
-	err  error
+	vars  *value.Dict
+	files []*value.Dict // what vars is combined from
+	err   error
 }
 
 // NewVarsDirs returns a reader for a stage.
@@ -130,6 +133,7 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 					value.Repr(file), value.TaggedName(v))
 			} else {
 				r.vars = d.trace.Combine(r.vars, vars, d.merge)
+				r.files = append(r.files, vars)
 			}
 		}
 		if err != nil {
@@ -141,13 +145,35 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 	return r.vars, r.err
 }
 
+// mergeGroups merges the files of groups that load has read, one file after the other, as
+// ansible-core does under hash_behaviour=merge. Merging the files of each group first would differ
+// where a value that is no mapping lies between two mappings.
+func (d *VarsDirs) mergeGroups(base string, names []string) *value.Dict {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	dir := d.dir(base, "group_vars")
+	key := strings.Join(names, "\x00")
+	if vars := dir.merged[key]; vars != nil {
+		return vars
+	}
+
+	var vars *value.Dict
+	for _, name := range names {
+		for _, file := range dir.results[name].files {
+			vars = d.trace.Combine(vars, file, true)
+		}
+	}
+	dir.merged[key] = vars
+	return vars
+}
+
 // dir returns base/kind, which is listed once. d is locked.
 func (d *VarsDirs) dir(base, kind string) *varsDir {
 	key := [2]string{filepath.Clean(base), kind}
 	if dir := d.dirs[key]; dir != nil {
 		return dir
 	}
-	dir := &varsDir{path: filepath.Join(base, kind), results: map[string]varsResult{}}
+	dir := &varsDir{path: filepath.Join(base, kind), results: map[string]varsResult{}, merged: map[string]*value.Dict{}}
 	if id := fileid.Stat(dir.path); id.Settled() {
 		dir.id = id
 	}

@@ -136,10 +136,12 @@ func (d *VarsDirs) Generation() uint64 {
 // read returns the variables of files.
 func (d *VarsDirs) read(base string, host *Host, groups []*Group) ([]*value.Dict, error) {
 	var out []*value.Dict
+	var names []string // of the groups in out
 	add := func(kind, name string) error {
 		v, err := d.load(base, kind, name)
 		if err == nil && v.Len() > 0 {
 			out = append(out, v)
+			names = append(names, name)
 		}
 		return err
 	}
@@ -151,6 +153,9 @@ func (d *VarsDirs) read(base string, host *Host, groups []*Group) ([]*value.Dict
 		if err := add("group_vars", g.Name); err != nil {
 			return nil, err
 		}
+	}
+	if d.merge && len(out) > 1 {
+		return []*value.Dict{d.mergeGroups(base, names)}, nil
 	}
 	return out, nil
 }
