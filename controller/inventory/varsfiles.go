@@ -147,7 +147,7 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 
 // mergeGroups merges the files of groups that load has read, one file after the other, as
 // ansible-core does under hash_behaviour=merge. Merging the files of each group first would differ
-// where a value that is no mapping lies between two mappings.
+// where a value that is not a mapping lies between two mappings.
 func (d *VarsDirs) mergeGroups(base string, names []string) *value.Dict {
 	d.mu.Lock()
 	defer d.mu.Unlock()
