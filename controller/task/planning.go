@@ -33,6 +33,7 @@ func (x *HostTask) watch(host, name string) {
 		d = x.runner.Collector().Read(cmp.Or(host, x.Host), name)
 	}
 	if d.StatusOnly && !plan.TestsStatus(x.Task, x.Step.Keywords) {
+		x.statusReads.AddResult(d)
 		return
 	}
 	d.StatusOnly = false
@@ -55,7 +56,7 @@ func (r planRelevance) SecretsVersion() uint64 { return r.task.planSecrets().Ver
 
 // takeUncertainty returns the uncertainty about what was read since the last call.
 func (x *HostTask) takeUncertainty() plan.Uncertainty {
-	d := x.uncertainty
+	d := x.uncertainty.Or(x.statusReads.Take())
 	x.uncertainty = plan.Uncertainty{}
 	return d
 }
@@ -63,6 +64,7 @@ func (x *HostTask) takeUncertainty() plan.Uncertainty {
 // trackUncertainty prepares the task for tracking what it reads.
 func (x *HostTask) trackUncertainty() {
 	if c := x.runner.Collector(); c != nil {
+		x.statusReads = plan.StatusReads{}
 		x.uncertainty, x.localUncertainties = plan.Uncertainty{}, c.LocalUncertainties(x.planItem(), x.Step)
 	}
 }
@@ -86,7 +88,7 @@ func Standbys(x *HostTask, later []string) map[string]bool {
 	if x.Task.Include != playbook.NotInclude || !it.MayChange() {
 		return nil
 	}
-	return x.runner.Collector().Standbys(it, later)
+	return x.runner.Collector().Standbys(it, x.Step, later)
 }
 
 // newTrial returns nil unless the run makes a plan.

@@ -38,6 +38,7 @@ func scopeOptions(x *HostTask, v *vars.Context, search []string) template.ScopeO
 	opt.Trust, opt.Source = x.trusted(), x.sourceOf
 	if x.runner.Collector() != nil {
 		opt.Reads, opt.Values, opt.Relevance = x.watch, x.planSecrets(), planRelevance{x}
+		opt.Texts = x.statusReads.AddText
 	} else if x.reads != nil {
 		opt.Reads, opt.Vaults, opt.Values = x.reads.add, vaultReads{task: x}, x.runner.opt.CompareValues
 	}

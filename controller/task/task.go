@@ -93,6 +93,7 @@ type HostTask struct {
 	uncertainty, loopUncertainty plan.Uncertainty            // about what was read last, and by the loop
 	localUncertainties           map[string]plan.Uncertainty // see plan.Trial.LoopVariables
 	itemUncertainties            []plan.Uncertainty          // by item, if they differ
+	statusReads                  plan.StatusReads            // since uncertainty was taken
 	asAtApply                    bool                        // ansible_check_mode is false
 	secrets                      *redact.Task                // see planSecrets
 

@@ -40,3 +40,28 @@ func TestRunOnceInAnUnknownInclude(t *testing.T) {
 		})
 	}
 }
+
+func TestRunOnceAfterARescuedFailure(t *testing.T) {
+	t.Parallel()
+	for failing, want := range map[string]string{"h1": "h2\n", "h2": "h1\n"} {
+		t.Run("on "+failing, func(t *testing.T) {
+			t.Parallel()
+			s := localSite(t)
+			s.File("site.yml", `
+- hosts: all
+  tasks:
+  - block:
+    - command: "sh -c 'exit {{ (inventory_hostname == '`+failing+`') | int }}'"
+    - {shell: "echo {{ inventory_hostname }} >> {{ root }}/log", run_once: true}
+    rescue:
+    - debug:
+`)
+			s.volant("plan site.yml --out site.plan", 0, "echo h2 >> "+s.root+"/log  (has run_once, and runs here only if")
+			s.volant("apply site.plan", 0)
+			log, err := os.ReadFile(filepath.Join(s.root, "log"))
+			if string(log) != want {
+				t.Errorf("expected the log %q, got %q, %v", want, log, err)
+			}
+		})
+	}
+}

@@ -61,6 +61,31 @@ func TestsStatus(t *playbook.Task, kw playbook.Keywords) bool {
 	return slices.ContainsFunc(written, func(v any) bool { return slices.ContainsFunc(scalars(v), testsStatus.MatchString) })
 }
 
+// StatusReads does for variables and template files what TestsStatus does for a task's own text.
+type StatusReads struct {
+	results Uncertainty
+	texts   []string
+}
+
+// AddResult notes that a result with Uncertainty.StatusOnly was read.
+func (r *StatusReads) AddResult(d Uncertainty) {
+	d.StatusOnly = false
+	r.results = r.results.Or(d)
+}
+
+// AddText notes the source of a variable or a file that is rendered.
+func (r *StatusReads) AddText(text string) { r.texts = append(r.texts, text) }
+
+// Take returns the uncertainty about the results if a text may ask how a task ended, and resets r.
+func (r *StatusReads) Take() Uncertainty {
+	taken := *r
+	*r = StatusReads{}
+	if taken.results.Level == Certain || !slices.ContainsFunc(taken.texts, testsStatus.MatchString) {
+		return Uncertainty{}
+	}
+	return taken.results
+}
+
 // scalars returns the texts of the values in v, as they are written.
 func scalars(v any) (texts []string) {
 	switch v := v.(type) {

@@ -1,6 +1,10 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"volant/controller/lang/compile"
+)
 
 // A task with run_once runs on the first host that reaches it. If the plan cannot tell which one
 // that is, it also lists the task for the other candidates: the standbys of the expected host.
@@ -10,17 +14,36 @@ const CaveatStandby = "has run_once, and runs here only if no earlier host reach
 
 // Standbys returns those of the later hosts that may run an item with run_once at apply, although
 // the item's host is the first to reach it in the plan.
-func (c *Collector) Standbys(it *Item, later []string) map[string]bool {
+func (c *Collector) Standbys(it *Item, step *compile.Step, later []string) map[string]bool {
 	standbys := map[string]bool{}
-	mayBeFirst := c.Around(it).Level > Certain
+	mayBeFirst := c.mayMiss(it, step)
 	for _, name := range later {
 		other := &Item{Identity: it.Identity, Host: name}
 		if mayBeFirst || c.inUnknownLoop(other) {
 			standbys[name] = true
 		}
-		mayBeFirst = mayBeFirst && c.Around(other).Level > Certain
+		mayBeFirst = mayBeFirst && c.mayMiss(other, step)
 	}
 	return standbys
+}
+
+// mayMiss reports whether an item's host may continue at apply without reaching the item.
+func (c *Collector) mayMiss(it *Item, step *compile.Step) bool {
+	return c.Around(it).Level > Certain || c.mayBeRescuedBefore(it.Host, step)
+}
+
+// mayBeRescuedBefore reports whether a failure at apply may take a host past a step, to the rescue
+// section of a block around it.
+func (c *Collector) mayBeRescuedBefore(host string, step *compile.Step) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h := c.host(host)
+	for span, part := range enclosing(step) {
+		if part == compile.InBlock && span.HasRescue() && h.blocks[span.Block] != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // inUnknownLoop reports whether an include around an item may have other loop items at apply.

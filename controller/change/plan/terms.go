@@ -78,6 +78,10 @@ func fits(pattern, actual any) bool {
 		list, ok := actual.(*value.List)
 		return ok && fitsList(pattern.Items, list.Items)
 	}
+	// A template that is a single expression loses its final newline if the result is not text.
+	if _, isText := value.Text(actual); !isText && value.Str(pattern) == UnknownValue+"\n" {
+		return true
+	}
 	return fitsText(value.Str(pattern), value.Str(actual))
 }
 

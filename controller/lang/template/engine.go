@@ -193,6 +193,8 @@ type ScopeOptions struct {
 	Reads func(host, name string)
 	// Values is notified of the values that templates read. May be nil.
 	Values ValueWatcher
+	// Texts is notified of the source of each variable and file that is rendered. May be nil.
+	Texts func(text string)
 	// Relevance lets a scope with both Reads and Values share results. May be nil.
 	Relevance Relevance
 	// Vaults is notified of what may come from a vault. May be nil.

@@ -247,6 +247,7 @@ func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string
 		return nil, asFault(err, t, false)
 	}
 	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
+	watchText(s, text)
 	r := s.render(t.Pos)
 	r.Results = results
 	include := o
@@ -338,6 +339,7 @@ func (l *fileLoader) Load(c *jinja.Context, name, _ string) (*jinja.Template, er
 	if err != nil {
 		return nil, err
 	}
+	watchText(l.s, text)
 	return l.s.e.fileProgram(text, name, l.opts)
 }
 

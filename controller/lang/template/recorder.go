@@ -58,6 +58,7 @@ func record(s *Scope, p *jinja.Part, key shareKey) *sharedOutcome {
 	if key.traced {
 		r.trace = &trace{}
 		opt.Reads, opt.Values = tracer{r}.read, tracer{r}
+		opt.Texts = tracer{r}.text
 	}
 	own := s.e.Scope(ctx, recordedVars{Vars: s.vars, recorder: r}, opt)
 	own.state.recorder, own.depth, own.inFile = r, s.depth, s.inFile

@@ -146,6 +146,7 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 		s.state.recorder.abandon()
 		return errorMarker(recursionError(t)), nil
 	}
+	watchText(s, t.Text)
 	r := &rendered{busy: true}
 	s.done[t] = r
 	outer, at := s.mark, s.at

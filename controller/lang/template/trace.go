@@ -28,6 +28,7 @@ type trace struct {
 	reads     []tracedRead
 	ownReads  []tracedRead // the distinct reads of the task's host
 	peerNames []string     // the distinct names that were read of other hosts
+	texts     map[string]bool
 	values    []tracedValue
 	secrets   atomic.Pointer[tracedSecrets]
 }
@@ -66,6 +67,18 @@ func (r tracer) read(host, name string) {
 	}
 }
 
+// text is ScopeOptions.Texts.
+func (r tracer) text(text string) {
+	if len(r.trace.texts) == maxNotifications {
+		r.abandon()
+		return
+	}
+	if r.trace.texts == nil {
+		r.trace.texts = map[string]bool{}
+	}
+	r.trace.texts[text] = true
+}
+
 // Variable implements ValueWatcher.
 func (r tracer) Variable(name string, v any) { r.add(tracedValue{name: name, value: v}) }
 
@@ -88,6 +101,11 @@ func (t *trace) replay(opt *ScopeOptions) {
 	}
 	for _, read := range reads {
 		opt.Reads(read.host, read.name)
+	}
+	if opt.Texts != nil {
+		for text := range t.texts {
+			opt.Texts(text)
+		}
 	}
 
 	version := opt.Relevance.SecretsVersion()

@@ -31,6 +31,13 @@ type VaultWatcher interface {
 	Decrypted(file string, err error)
 }
 
+// watchText reports the source of a template to ScopeOptions.Texts.
+func watchText(s *Scope, text string) {
+	if s.opt.Texts != nil {
+		s.opt.Texts(text)
+	}
+}
+
 // watchOrigin reports the file of a value to ScopeOptions.Vaults.
 func watchOrigin(s *Scope, v any) {
 	if s.opt.Vaults != nil {
