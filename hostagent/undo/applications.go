@@ -171,7 +171,7 @@ func (a *Applications) restoresWorkerSettings(p *plan, trees []string) bool {
 }
 
 // keepUnlessCause keeps all items of reasons, or none if they need more than the files of
-// applications and the settings of their databases.
+// applications, the settings of their databases and passive packages.
 func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map[*decide.Item]string, trees []string) {
 	if len(reasons) == 0 {
 		return
@@ -186,7 +186,8 @@ func (a *Applications) keepUnlessCause(ctx context.Context, p *plan, reasons map
 	for i, action := range p.decided.Items {
 		newlyKept := action.Verb == decide.Keep && before.Items[i].Verb != decide.Keep
 		needed := &p.host.Items[i]
-		if newlyKept && !a.owns(needed, trees) && !configuresDatabase(needed) {
+		harmless := a.owns(needed, trees) || configuresDatabase(needed) || needed.IsPassivePackage()
+		if newlyKept && !harmless {
 			for it := range reasons {
 				it.Obstacle = nil
 			}

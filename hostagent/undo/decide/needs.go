@@ -263,8 +263,10 @@ func (d *decision) keepMentioned(i int, word string) {
 	if pkg, ok := d.packageOf[word]; ok {
 		d.keepFor(pkg, i, namesFile)
 	}
-	if pkg, ok := d.findNew(wire.ChangePackage, word); ok && IsConfig(d.Items[i].Name) && !d.Lockout {
-		d.keepFor(pkg, i, namedBy)
+	if pkg, ok := d.findNew(wire.ChangePackage, word); ok && IsConfig(d.Items[i].Name) {
+		if !d.Lockout || !d.mayCauseLockout(pkg) {
+			d.keepFor(pkg, i, namedBy)
+		}
 	}
 	for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
 		other, ok := d.findNew(kind, word)
