@@ -80,9 +80,11 @@ func (f *File) Read(text string) error {
 			continue
 		}
 		if cur != nil && key != "" && at > indent {
-			if s, ok := cur.vals[key].(string); ok {
-				cur.vals[key] = s + "\n" + body
+			s, hasValue := cur.vals[key].(string)
+			if !hasValue { // the message of Python before 3.13
+				return value.Raise("AttributeError", "'NoneType' object has no attribute 'append'")
 			}
+			cur.vals[key] = s + "\n" + body
 			continue
 		}
 		indent = at

@@ -28,3 +28,10 @@ func TestFileMatchesConfigparser(t *testing.T) {
 		t.Errorf("options: %v", got)
 	}
 }
+
+func TestContinuationOfAKeyWithoutValueIsAnError(t *testing.T) {
+	f := &File{NoValue: true}
+	if err := f.Read("[a]\nflag\n  lost = 1\n"); err == nil {
+		t.Errorf("expected an error, got the options %q", f.Options("a"))
+	}
+}
