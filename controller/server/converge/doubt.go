@@ -36,6 +36,8 @@ type Doubt struct {
 	Split bool
 	// Unchecked says that nothing is known about the host until a run or a check has visited it.
 	Unchecked bool
+	// OtherMachine says that the host may have been rebuilt, and that a check will tell.
+	OtherMachine bool
 	// Untried says that the inputs have changed again since a run failed on the host.
 	Untried bool
 	// Groups are those that its tasks have read. A run must not find one of them empty.

@@ -56,6 +56,9 @@ func ChangesSoon(c model.Convergence, held bool) bool {
 // awaitedJob says which other job a host has to get first, or returns "".
 func (d *decider) awaitedJob(c model.Convergence) string {
 	required := d.earlierJobs(d.fullName(), nil)
+	if doubt := d.Doubts[c.Host]; doubt.OtherMachine && len(required) > 0 { // the host may lack those jobs
+		return doubt.Wait
+	}
 	for _, name := range required {
 		if why := d.awaitRequired(c, name); why != "" {
 			return why

@@ -122,9 +122,12 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		}
 		return a
 	case r.Started.Before(e.agentLost[host]): // package watch requests the check
-		return unknown(causeAgentLost)
+		a := unknown(causeAgentLost)
+		a.doubt.OtherMachine = true
+		return a
 	case e.mayBeOtherMachine(host):
 		a := unknown(runindex.CauseOtherMachine)
+		a.doubt.OtherMachine = true
 		a.check = true
 		return a
 	case e.differsAfterRestore(host, checked):
@@ -259,9 +262,14 @@ func (e *evidence) staysFailedByGate(host string) bool {
 	return failedGate && r.Caused && r.Status == model.HostFailed
 }
 
-// hasReturned reports whether a host was out of a dynamic inventory since its last run, but too
-// briefly to get the release again.
+// hasReturned reports whether a host was out of its inventory since its last run, and does not get
+// the release again. It was out of a dynamic one too briefly, or the job does not converge.
 func (e *evidence) hasReturned(host string) bool {
+	enrolledSince := e.results[host].Started.Before(e.enrolled[host].Enrolled)
+	if enrolledSince && !e.job.Converge.On {
+		return true
+	}
+
 	row := e.rows[host]
 	converges := row.Enrolled || row.New || row.Unverified
 	return !converges && e.results[host].Started.Before(row.Arrived)

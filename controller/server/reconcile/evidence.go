@@ -51,6 +51,8 @@ type evidence struct {
 	secrets secretReading
 	now     inputs.State
 	unready []string // the groups whose hosts are all hidden
+
+	enrolled map[string]model.EnrolledHost
 }
 
 // jobMemory is what this server remembers about a job between passes. It can be lost at any time.
@@ -252,6 +254,7 @@ func (rc *Service) loadSnapshots(ctx context.Context, e *evidence) error {
 func (e *evidence) setPresent(s survey, secrets secretReading, hidden []string, enrolled map[string]model.EnrolledHost) {
 	e.survey = s
 	e.secrets = secrets
+	e.enrolled = enrolled
 	e.now = inputs.State{Inventory: s.currentInventory(), Hidden: hidden, Secrets: map[string]string{}}
 	maps.Copy(e.now.Secrets, secrets.digests)
 	maps.Copy(e.now.Secrets, e.recorded.digests)

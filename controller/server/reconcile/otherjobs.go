@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"volant/controller/record"
@@ -13,6 +14,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
+	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/panics"
 )
@@ -29,6 +31,7 @@ type assessedState struct {
 	commit         string // of the project
 	open           string // its open requests
 	restored       time.Time
+	lastEnrolled   int64 // a host under a known name leaves the listing as it is
 	agentsLost     int
 	uncheckedHosts int
 	unwatchedHosts int
@@ -49,7 +52,8 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
 	marks, marksErr := rc.DB.Marks(ctx, rc.Now())
 	unknown, unknownErr := rc.DB.CountUnknownByCause(ctx)
-	if err := errors.Join(openErr, indexErr, restoreErr, marksErr, unknownErr); err != nil {
+	lastEnrolled, enrolledErr := rc.DB.LastEnrollment(ctx)
+	if err := errors.Join(openErr, indexErr, restoreErr, marksErr, unknownErr, enrolledErr); err != nil {
 		return err
 	}
 
@@ -82,9 +86,13 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 			if !decides[project] {
 				return err
 			}
-			return rc.assessJob(ctx, project, j, job, assessedState{
+			state := assessedState{
 				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown[job.ID], lastMark: lastMark[name],
-			})
+			}
+			if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
+				state.lastEnrolled = lastEnrolled
+			}
+			return rc.assessJob(ctx, project, j, job, state)
 		})
 		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
 	}

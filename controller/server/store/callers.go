@@ -126,6 +126,11 @@ func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
 		encodeList(h.Jobs), h.Ephemeral.Milliseconds())
 }
 
+// LastEnrollment returns when the newest host enrolled, in Unix milliseconds, or 0.
+func (r Reader) LastEnrollment(ctx context.Context) (int64, error) {
+	return selectValue[int64](ctx, r, "SELECT coalesce(max(made), 0) FROM callers")
+}
+
 // UpdateEnrolledHost stores the address, release and system of a host.
 func (tx *Tx) UpdateEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
 	return tx.execute(ctx, `UPDATE callers SET address = $1, release = $2, system = $3,

@@ -17,6 +17,7 @@ import (
 // machine is what answers under the name of a host.
 type machine struct {
 	id      string
+	created time.Time
 	online  bool
 	files   map[string]files   // by job
 	before  map[*process]files // its undo data
@@ -38,7 +39,7 @@ func (m *machine) disguised() bool { return m.rebuilt && len(m.seenBy) == 0 }
 
 func (w *world) newMachine() *machine {
 	return &machine{
-		id: digest(w.next()), online: true,
+		id: digest(w.next()), created: w.now(), online: true,
 		files: map[string]files{}, before: map[*process]files{}, had: map[string]bool{}, seenBy: map[string]bool{},
 		lastWord: map[string]bool{}, missedRollbacks: map[string]int{}, unloaded: map[string]bool{},
 	}

@@ -47,6 +47,8 @@ type attempt struct {
 	cutShort  bool // its process has ended early; a restore removes that process
 	rejected  bool // by a gate, an automatic undo or a rollback
 	undone    bool // by the user
+	// undoKilled says that its undo was killed. That has written nothing, but holds the hosts.
+	undoKilled bool
 }
 
 func (a *attempt) releases() bool { return a.succeeded && !a.rejected && !a.undone }
@@ -167,7 +169,7 @@ func (w *world) untroubled(job string) bool {
 		return false
 	}
 	awaitsRun := job == lb && w.oldGroups
-	return w.last(job).releases() && !w.unconfirmed[job] && !awaitsRun
+	return w.last(job).releases() && !w.last(job).undoKilled && !w.unconfirmed[job] && !awaitsRun
 }
 
 // claims returns the good statuses that the server shows for a host, by job.
@@ -332,6 +334,7 @@ func (w *world) checkStart(p *process) {
 	for _, m := range p.reached {
 		p.baseKnew[m] = !m.rebuilt || m.seenBy[base]
 	}
+	p.inRollout = q.Options.Parent != nil
 	p.rollback = q.Options.Rollback != nil && !p.checks()
 	for _, host := range p.hosts {
 		if m := w.machines[host]; m != nil && p.rollback {
@@ -362,7 +365,8 @@ const listedWithin = 30 * time.Second
 
 // checkWrite checks a change that a process is about to make.
 func (w *world) checkWrite(p *process, host string, m *machine) {
-	if p.job == web && p.converges() && !m.had[base] && p.baseKnew[m] {
+	obeysOrder := p.converges() && !p.inRollout // a rollback returns hosts that a user's rollout has changed
+	if p.job == web && obeysOrder && !m.had[base] && p.baseKnew[m] {
 		w.t.Errorf("expected base to run before web on %s, got request %d: %s", host, p.request, w.why(base, host))
 	}
 	if !w.rules.follow[lb] {
@@ -372,7 +376,9 @@ func (w *world) checkWrite(p *process, host string, m *machine) {
 	if p.job == lb {
 		before := m.files[lb].backendHosts()
 		for member := range p.wanted[host].backendHosts() {
-			if other := w.machines[member]; !before[member] && other != nil && !other.had[web] && !other.rebuilt {
+			other := w.machines[member]
+			predatesRun := other != nil && !other.created.After(p.begun)
+			if !before[member] && predatesRun && !other.had[web] && !other.rebuilt {
 				w.t.Errorf("expected %s not to list %s before that has converged, got request %d", host, member, p.request)
 			}
 		}

@@ -43,6 +43,8 @@ type process struct {
 	outcomes map[string]map[string]byte // by host and task
 	changed  []string                   // the hosts that it has changed, or would change
 	complete bool                       // it has ended, and no host has failed or was lost
+
+	inRollout bool // it is a stage of a rollout
 }
 
 func (p *process) ended() bool {
@@ -235,8 +237,21 @@ func (w *world) kill(p *process) {
 		return
 	}
 	w.note("  request %d is killed", p.request)
+	if p.name() == "undo" && !p.inRollout {
+		w.forgetUndo(w.runs[p.args[1]])
+	}
 	w.must(p.record.Break(string(w.index.Records())))
 	w.exit(p)
+}
+
+// forgetUndo notes that the undo of a run was killed.
+func (w *world) forgetUndo(run *process) {
+	for _, a := range w.attempts[run.job] {
+		if a.request == run.request {
+			a.undone = false
+			a.undoKilled = true
+		}
+	}
 }
 
 func (w *world) exit(p *process) {

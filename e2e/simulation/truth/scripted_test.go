@@ -33,6 +33,9 @@ var scripts = []struct {
 		w.expectRollout(model.PipelineUndone)
 		w.expect(w.machines["web3"].files[web].version() != w.head[web], "the undo to cover the host that has converged")
 	}},
+	{"killed undo", rules{enrolled: true, follow: followAll}, killUndo},
+	{"enrollment under a known name after a restore", rules{enrolled: true}, enrollAgainUnconfirmed},
+	{"rebuild just before a retry", rules{dynamic: true, follow: followAll, watch: true}, rebuildBeforeRetry},
 	{"undo that puts a manual edit back", rules{dynamic: true, follow: followAll, onFailure: "halt"}, func(w *world) {
 		edited := maps.Clone(w.machines["web2"].files[web])
 		edited[port] = "edited"
