@@ -270,6 +270,26 @@ func (w *world) finished(p *process, failing string) {
 	}
 }
 
+// killedUndo makes those hosts of a killed undo Unknown that were in sync.
+func (w *world) killedUndo(p *process) {
+	for _, name := range p.hosts {
+		h := w.hosts[name]
+		if h.clean && h.status != nil {
+			h.status = []model.HostStatus{model.HostInSync}
+		}
+		h.clean = false
+		i := slices.Index(h.status, model.HostInSync)
+		switch {
+		case i < 0:
+		case len(w.rejected[h.revision(name)]) > 0:
+			h.status = []model.HostStatus{model.HostPending, model.HostFailed, model.HostUnknown}
+		default:
+			h.status = slices.Clone(h.status)
+			h.status[i] = model.HostUnknown
+		}
+	}
+}
+
 // failedUnreleased reports whether the job converges, and its last run on a host has failed there
 // with another version than the released one.
 func (w *world) failedUnreleased(name string) bool {

@@ -221,6 +221,9 @@ func (w *world) kill(p *process) {
 	}
 	w.note("  request %d is killed", p.id)
 	p.killed = true
+	if p.command == "undo" && !p.check {
+		w.killedUndo(p)
+	}
 	Must(w.t, p.record.Break(string(w.index.Records())))
 	close(p.exited)
 	w.indexRecord(p.record.ID())
