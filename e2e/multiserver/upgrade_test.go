@@ -171,9 +171,10 @@ func (u *upgrade) submit(n *Node, job string) int64 {
 func (u *upgrade) approve(n *Node, id int64) {
 	u.t.Helper()
 	path := fmt.Sprint("/requests/", id)
-	form, offered := harness.ServerApprovalForm(n.post(u.ben, path, nil))
+	page := n.post(u.ben, path, nil)
+	form, offered := harness.ServerApprovalForm(page)
 	if !offered {
-		u.t.Fatalf("expected the page to offer the approval of %+v", u.Request(id))
+		u.t.Fatalf("expected %s to offer the approval of %+v, got:\n%s", n.executable, u.Request(id), page)
 	}
 	n.post(u.ben, path+"/approve", form)
 }
