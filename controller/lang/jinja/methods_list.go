@@ -170,7 +170,7 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 			}
 			return c.Call(a[0], Args{Pos: []any{v}})
 		}, value.Truth(a[1]))
-		if err == nil {
+		if sorted != nil {
 			l.Items = sorted
 		}
 		return nil, err
@@ -204,7 +204,8 @@ var tupleMethods = methods(map[string]func(*Context, any, []any) (any, error){
 })
 
 // sorted is Python's sorted with a key function: stable, and in reverse stable
-// too. A marker as key is raised.
+// too. A marker as key is raised. If a comparison fails, it returns the partly sorted items with
+// the error, as list.sort leaves them.
 func (c *Context) sorted(items []any, key func(v any) (any, error), reverse bool) ([]any, error) {
 	keys := make([]any, len(items))
 	for i, v := range items {
@@ -223,9 +224,7 @@ func (c *Context) sorted(items []any, key func(v any) (any, error), reverse bool
 	if reverse {
 		slices.Reverse(order)
 	}
-	if err := sortOrder(order, keys); err != nil {
-		return nil, err
-	}
+	err := sortOrder(order, keys)
 	if reverse {
 		slices.Reverse(order)
 	}
@@ -233,7 +232,7 @@ func (c *Context) sorted(items []any, key func(v any) (any, error), reverse bool
 	for i, k := range order {
 		out[i] = items[k]
 	}
-	return out, nil
+	return out, err
 }
 
 // smallSort is the size up to which sorting makes Python's very comparisons,
@@ -264,6 +263,9 @@ func sortOrder(order []int, keys []any) error {
 		for run < n && less(order[run], order[run-1]) {
 			run++
 		}
+		if fail != nil {
+			return fail
+		}
 		slices.Reverse(order[:run])
 	} else {
 		for run < n && !less(order[run], order[run-1]) && fail == nil {
@@ -279,6 +281,9 @@ func sortOrder(order []int, keys []any) error {
 			} else {
 				l = m + 1
 			}
+		}
+		if fail != nil {
+			return fail
 		}
 		copy(order[l+1:i+1], order[l:i])
 		order[l] = pivot

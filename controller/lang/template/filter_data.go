@@ -91,7 +91,11 @@ func boolFilter(c *jinja.Context, a []any) (any, error) {
 	}
 	result := value.Equal(v, int64(1))
 	if sc := of(c); sc != nil && sc.has(compat.PluginsCheckTypes) {
-		sc.deprecate(fmt.Sprintf("The `bool` filter coerced invalid value %s (%s) to %s.", repr(c, v), value.TypeName(v), value.Repr(result)), nil, "", "2.23")
+		shown, err := c.Repr(v)
+		if err != nil {
+			return nil, err
+		}
+		sc.deprecate(fmt.Sprintf("The `bool` filter coerced invalid value %s (%s) to %s.", shown, value.TypeName(v), value.Repr(result)), nil, "", "2.23")
 	}
 	return result, nil
 }

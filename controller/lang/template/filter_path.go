@@ -10,19 +10,19 @@ import (
 )
 
 var pathFilters = map[string]*jinja.Plugin{
-	"basename":       def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := splitPath(p); return b })),
-	"dirname":        def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := splitPath(p); return d })),
-	"expanduser":     def("expanduser(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().expandUser(p) })),
-	"expandvars":     def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().expandVars(p) })),
+	"basename":       markup(def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := splitPath(p); return b }))),
+	"dirname":        markup(def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := splitPath(p); return d }))),
+	"expanduser":     markup(def("expanduser(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().expandUser(p) }))),
+	"expandvars":     markup(def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().expandVars(p) }))),
 	"normpath":       def("normpath(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { return normPath(p) })),
 	"realpath":       def("realpath(filename, *, strict=False)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().realPath(p) })),
 	"splitext":       markup(def("splitext(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { r, e := splitExt(p); return value.Tuple{r, e} }))),
 	"relpath":        def("relpath(path, start=None)", relPath),
 	"commonpath":     def("commonpath(paths)", commonPath),
-	"path_join":      def("path_join(paths)", pathJoin),
+	"path_join":      markup(def("path_join(paths)", pathJoin)),
 	"fileglob":       def("fileglob(pathname)", fileGlobFilter),
-	"win_basename":   def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := winSplit(p); return b })),
-	"win_dirname":    def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := winSplit(p); return d })),
+	"win_basename":   markup(def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := winSplit(p); return b }))),
+	"win_dirname":    markup(def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := winSplit(p); return d }))),
 	"win_splitdrive": markup(def("splitdrive(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, r := winDrive(p); return value.Tuple{d, r} }))),
 }
 
@@ -36,6 +36,10 @@ func onPath(what string, fn func(s *Scope, p string) any) call {
 			return nil, value.TypeErrorf(what, lazyName(a[0]))
 		}
 		out := fn(of(c), p)
+		text, isText := out.(string)
+		if _, isMarkup := a[0].(value.Markup); isMarkup && isText {
+			return value.Markup(text), nil
+		}
 		pair, _ := out.(value.Tuple)
 		for i, part := range pair { // the parts of a pair have the type of the path
 			switch a[0].(type) {
@@ -171,8 +175,8 @@ func commonPath(c *jinja.Context, a []any) (any, error) {
 }
 
 func pathJoin(c *jinja.Context, a []any) (any, error) {
-	if p, ok := value.Text(a[0]); ok {
-		return p, nil
+	if _, ok := value.Text(a[0]); ok {
+		return a[0], nil
 	}
 	items, ok := sequenceItems(a[0])
 	if !ok {

@@ -364,8 +364,13 @@ func trailingNewlines(source string, result any, newline string) any {
 		return result
 	}
 	count := func(s string) int { return len(s) - len(strings.TrimRight(s, "\n")) }
-	if n := count(source) - count(text); n > 0 {
-		return text + strings.Repeat(newline, n)
+	missing := count(source) - count(text)
+	if missing <= 0 {
+		return result
 	}
-	return result
+	text += strings.Repeat(newline, missing)
+	if _, ok := result.(value.Markup); ok {
+		return value.Markup(text)
+	}
+	return text
 }
