@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"volant/e2e/harness"
 	"volant/hostagent/home"
@@ -83,7 +84,9 @@ func TestAssignedHostIsIsolated(t *testing.T) {
 			})
 		})
 		for project := range homes {
-			at, _ := f.post("ana", "/jobs/"+project+"/mark", url.Values{"what": {"run"}})
+			// Without a new reason, the request may count as a double click on the previous one.
+			form := url.Values{"what": {"run"}, "reason": {time.Now().String()}}
+			at, _ := f.post("ana", "/jobs/"+project+"/mark", form)
 			want := slices.Contains(allowed, project)
 			if want {
 				f.until(at, "1 changed")
