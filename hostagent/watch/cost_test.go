@@ -13,6 +13,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 
@@ -72,7 +73,17 @@ func expectIdle(t *testing.T, f *fixture) {
 		return wakeups, time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
 	f.settled()
-	time.Sleep(3 * time.Second) // for late signals, and the runtime's work after a collection
+	// Late signals and the runtime's work after a collection precede the measurement. The quiet time
+	// is counted in steps, so that a stall of the process does not count as quiet.
+	const step, quietSteps = 100 * time.Millisecond, 30
+	testwait.Until(t, "3 s without a wakeup", func() bool {
+		before, _ := usage()
+		for range quietSteps {
+			time.Sleep(step)
+		}
+		after, _ := usage()
+		return after == before
+	})
 	wakeups, cpu := usage()
 	time.Sleep(10 * time.Second) // the measurement
 	laterWakeups, laterCPU := usage()
