@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/sandbox"
+	"volant/internal/mounts"
 	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 	"volant/wire"
@@ -73,21 +74,24 @@ func expectIdle(t *testing.T, f *fixture) {
 		return wakeups, time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
 	f.settled()
-	// Late signals and the runtime's work after a collection precede the measurement. The quiet time
-	// is counted in steps, so that a stall of the process does not count as quiet.
-	const step, quietSteps = 100 * time.Millisecond, 30
-	testwait.Until(t, "3 s without a wakeup", func() bool {
-		before, _ := usage()
-		for range quietSteps {
-			time.Sleep(step)
-		}
-		after, _ := usage()
-		return after == before
+	var wakeups int
+	var cpu time.Duration
+	// A lab host inherits the mounts of the labs that ran when it started. The removal of such
+	// a lab changes its mount table, which is an event for the watcher.
+	testwait.Until(t, "10 s without a change of the mount table", func() bool {
+		table, err := unix.Open(mounts.Table, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+		must(t, err)
+		defer unix.Close(table) //nolint:errcheck // it is only polled
+
+		time.Sleep(3 * time.Second) // for late signals, and the runtime's work after a collection
+		earlierWakeups, earlierCPU := usage()
+		time.Sleep(10 * time.Second) // the measurement
+		laterWakeups, laterCPU := usage()
+		wakeups, cpu = laterWakeups-earlierWakeups, laterCPU-earlierCPU
+		changes, err := unix.Poll([]unix.PollFd{{Fd: int32(table), Events: unix.POLLPRI}}, 0)
+		must(t, err)
+		return changes == 0
 	})
-	wakeups, cpu := usage()
-	time.Sleep(10 * time.Second) // the measurement
-	laterWakeups, laterCPU := usage()
-	wakeups, cpu = laterWakeups-wakeups, laterCPU-cpu
 	t.Logf("10 idle seconds: %d wakeups, %v of CPU", wakeups, cpu)
 	if wakeups > 0 || cpu > 10*time.Millisecond {
 		t.Error("expected no wakeup, and at most 10 ms for the runtime and the test")
