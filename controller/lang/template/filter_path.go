@@ -76,7 +76,7 @@ func normPath(p string) string {
 		}
 	}
 	var out []string
-	for _, part := range strings.Split(p, "/") {
+	for part := range strings.SplitSeq(p, "/") {
 		switch {
 		case part == "" || part == ".":
 		case part != ".." || lead == "" && len(out) == 0 || len(out) > 0 && out[len(out)-1] == "..":
@@ -152,7 +152,7 @@ func commonPath(c *jinja.Context, a []any) (any, error) {
 		}
 		abs = strings.HasPrefix(p, "/")
 		var parts []string
-		for _, part := range strings.Split(p, "/") {
+		for part := range strings.SplitSeq(p, "/") {
 			if part != "" && part != "." {
 				parts = append(parts, part)
 			}
