@@ -21,6 +21,7 @@ var volatileKeys = map[string]bool{
 	"ansible_memory_mb": true, "ansible_uptime_seconds": true, "ansible_ssh_host_key_ed25519_public": true, "ansible_ssh_host_key_rsa_public": true,
 	"ansible_ssh_host_key_ecdsa_public": true, "macaddress": true, "block_available": true, "block_used": true, "inode_available": true,
 	"inode_used": true, "size_available": true, "SSH_CLIENT": true, "SSH_CONNECTION": true,
+	"XDG_SESSION_ID": true, // counts the logins to the host
 }
 
 // unitVolatile are properties of a unit that are new whenever it runs, or come
