@@ -24,6 +24,9 @@ type controller struct {
 	enter []string // the command that enters the namespaces
 }
 
+// niceness keeps other tests from delaying a run until what it has read ahead expires.
+const niceness = -15
+
 // setup mounts its arguments at fixed paths, and keeps the namespaces until its input ends.
 const setup = `set -e
 mount -t tmpfs none /mnt
@@ -63,8 +66,8 @@ func newController(t *testing.T, lab string) *controller {
 	pid := start(t, exec.Command("unshare", args...), "ready")
 	c := &controller{t: t, dir: "/proc/" + strconv.Itoa(pid) + "/root/mnt/work"}
 	c.write("ansible.cfg", "[defaults]\n")
-	// The priority keeps other tests from delaying a run until what it has read ahead expires.
-	c.enter = slices.Concat([]string{"nice", "-n", "-15", "nsenter", "--target", strconv.Itoa(pid)}, namespaces, []string{"env", "--chdir=/mnt/work"})
+	enter := []string{"nice", "-n", strconv.Itoa(niceness), "nsenter", "--target", strconv.Itoa(pid)}
+	c.enter = slices.Concat(enter, namespaces, []string{"env", "--chdir=/mnt/work"})
 	return c
 }
 

@@ -2,11 +2,14 @@ package cost
 
 import (
 	"bufio"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"volant/e2e/harness"
@@ -53,9 +56,10 @@ func readTrace(t *testing.T, path string) (n calls) {
 func traceHost(t *testing.T, lab *harness.Lab) (stop func() counts) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "trace")
-	cmd := exec.Command("strace", "-f", "-o", file, "-e", "trace=%process,openat")
+	cmd := exec.Command("nice", "-n", strconv.Itoa(niceness), "strace", "-f", "-o", file, "-e", "trace=%process,openat")
 	pids := agentProcesses(t, lab)
 	for _, pid := range pids {
+		prioritize(t, pid)
 		cmd.Args = append(cmd.Args, "-p", pid)
 	}
 	messages, err := cmd.StderrPipe()
@@ -79,6 +83,22 @@ func traceHost(t *testing.T, lab *harness.Lab) (stop func() counts) {
 		_ = cmd.Wait() // it ends with the signal
 		n := readTrace(t, file)
 		return counts{"host: programs started": n.programs, "host: processes started": n.forks, "host: files opened": n.files}
+	}
+}
+
+// prioritize gives each thread of a process the priority of the controller. An agent that other
+// tests delay opens more files.
+func prioritize(t *testing.T, pid string) {
+	t.Helper()
+	threads, _ := filepath.Glob("/proc/" + pid + "/task/*") // the pattern is valid
+	for _, dir := range threads {
+		id, err := strconv.Atoi(filepath.Base(dir))
+		if err == nil {
+			err = syscall.Setpriority(syscall.PRIO_PROCESS, id, niceness)
+		}
+		if err != nil && !errors.Is(err, syscall.ESRCH) {
+			t.Fatalf("expected to set the priority of %s, got %v", dir, err)
+		}
 	}
 }
 
