@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the version of this source tree: the first heading of CHANGELOG.md. scripts/version.sh reads it.
-const Number = "0.5.0"
+const Number = "0.6.0"
 
 // archived is the time and hash of the commit in a source archive; git archive fills it in (see .gitattributes).
 const archived = "$Format:%cI %H$"
