@@ -16,7 +16,7 @@
 #   image               the archive of make image, run by podman as a server and as a controller (root)
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
-#   e2e-servers         the slow tests of several servers: upgrades from 0.2.0 and 0.3.0, and PostgreSQL stopped for OUTAGE (2m)
+#   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
 #   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 #   fleet-truth         In sync is true in random histories (SEED=n RUNS=n LENGTH=n)
 #   fleet-churn         runs and CPU time of a rollout while hosts are replaced (HOSTS=n)
