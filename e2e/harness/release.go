@@ -7,7 +7,43 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"volant/internal/testkit/testneed"
 )
+
+// The latest release, which is the only old program that tests build.
+const (
+	PreviousVersion = "0.5.0"
+	previousCommit  = "147045ea"
+)
+
+// PreviousRelease puts the test into the release tier, and returns a directory with volant,
+// volant-agent and volant-lab of the latest release. They report its version, which starts with
+// PreviousVersion. They are built once, into .cache/releases. Tests share the directory and must
+// not modify it.
+func PreviousRelease(t *testing.T) string {
+	t.Helper()
+	testneed.ReleaseTier(t)
+
+	return cachedBuild(t, PreviousVersion, buildPreviousRelease)
+}
+
+// buildPreviousRelease builds the release with its own Makefile, as its users do.
+func buildPreviousRelease(t *testing.T, root, bin string) {
+	t.Helper()
+	source, partial := t.TempDir(), bin+".partial"
+
+	// The make that runs the tests passes on its own flags and version.
+	env := []string{"GOFLAGS=", "MAKEFLAGS=", "VERSION="}
+	Must(t, nil, "git", "clone", "--quiet", "--shared", "--no-checkout", root, source)
+	Must(t, nil, "git", "-C", source, "checkout", "--quiet", previousCommit)
+	Must(t, env, "make", "-C", source, "native", "BIN="+partial)
+
+	// The directory appears only when all programs are complete.
+	if err := os.Rename(partial, bin); err != nil {
+		t.Fatal(err)
+	}
+}
 
 // Releases are the commits of the released versions, oldest first.
 var Releases = []struct{ Version, Commit string }{
@@ -19,12 +55,18 @@ var Releases = []struct{ Version, Commit string }{
 // directory and must not modify it.
 func BuildRelease(t *testing.T, commit string) string {
 	t.Helper()
+	return cachedBuild(t, commit, func(t *testing.T, root, bin string) { buildCommit(t, root, commit, bin) })
+}
+
+// cachedBuild returns a directory in .cache/releases, which build creates if it is missing.
+func cachedBuild(t *testing.T, name string, build func(t *testing.T, root, bin string)) string {
+	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
 		t.Fatalf("finding the repository: %v", err)
 	}
 	root := strings.TrimSpace(string(out))
-	bin := filepath.Join(root, ".cache", "releases", commit)
+	bin := filepath.Join(root, ".cache", "releases", name)
 	if err := os.MkdirAll(filepath.Dir(bin), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +80,7 @@ func BuildRelease(t *testing.T, commit string) string {
 		t.Fatalf("locking %s: %v", lock.Name(), err)
 	}
 	if !Exists(bin) {
-		buildCommit(t, root, commit, bin)
+		build(t, root, bin)
 	}
 	return bin
 }
