@@ -1,10 +1,14 @@
 version: "2"
 linters:
   default: none
-  enable: [errcheck, govet, staticcheck, unused, ineffassign, errorlint, copyloopvar, modernize, misspell, nolintlint, depguard, sloglint, usetesting, revive]
+  enable: [errcheck, govet, staticcheck, unused, ineffassign, errorlint, copyloopvar, modernize, misspell, nolintlint, depguard, forbidigo, sloglint, usetesting, revive]
   settings:
     errcheck:
       exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln]
+    forbidigo:
+      forbid:
+        - pattern: ^(unix|syscall)\.Flock$
+          msg: use internal/filelock
     nolintlint:
       require-explanation: true
     revive:
@@ -21,6 +25,10 @@ linters:
           deny:
             - pkg: os/exec
               desc: only the packages that this rule exempts in .golangci.yml start processes
+  exclusions:
+    rules:
+      - path: internal/filelock/
+        linters: [forbidigo]
 formatters:
   enable: [gofumpt, goimports]
   settings:

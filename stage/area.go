@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/internal/fileio"
+	"volant/internal/filelock"
 )
 
 // Area is the directory for the staging directories of one process. It has the process's
@@ -56,7 +55,7 @@ func (a *Area) open() error {
 		return fmt.Errorf("creating the staging area: %w", err)
 	}
 	fmt.Fprintf(lock, "%d %s\n", os.Getpid(), ProcessStart(os.Getpid()))
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := filelock.TryLock(lock); err != nil {
 		lock.Close()
 		return fmt.Errorf("locking the staging area: %w", err)
 	}
@@ -221,7 +220,7 @@ func sweep(parent string) {
 		}
 		lock, err := os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR, 0) // NFS locks only what is open for writing
 		if err == nil {
-			busy := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil
+			busy := filelock.TryLock(lock) != nil
 			if busy {
 				lock.Close()
 				continue

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"volant/internal/filelock"
 )
 
 // TestProbedWhileCreated: a run still gets its record if a server probes the lock during its creation.
@@ -17,7 +17,7 @@ func TestProbedWhileCreated(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "run"+Suffix)
 		probe, err := os.Create(path)
 		if err == nil {
-			err = unix.Flock(int(probe.Fd()), unix.LOCK_SH)
+			err = filelock.LockShared(probe)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -5,9 +5,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
+	"volant/internal/filelock"
 	"volant/internal/testkit/testneed"
 )
 
@@ -76,7 +76,7 @@ func cachedBuild(t *testing.T, name string, build func(t *testing.T, root, bin s
 		t.Fatal(err)
 	}
 	defer lock.Close() //nolint:errcheck // nothing was written
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+	if err := filelock.Lock(lock); err != nil {
 		t.Fatalf("locking %s: %v", lock.Name(), err)
 	}
 	if !Exists(bin) {

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
+
+	"volant/internal/filelock"
 )
 
 // Each host appends a line to the file "ran": the request, the number of hosts in the run, the host
@@ -93,12 +94,12 @@ func (s *sequence) runGit(args ...string) {
 
 // hold keeps runs of a job in their task, or lets them finish.
 func (s *sequence) hold(job int, hold bool) {
-	how := syscall.LOCK_UN
 	s.held[job] = hold
+	change := filelock.Unlock
 	if hold {
-		how = syscall.LOCK_EX
+		change = filelock.Lock
 	}
-	s.must(syscall.Flock(int(s.locks[job].Fd()), how))
+	s.must(change(s.locks[job]))
 }
 
 // execution is what the hosts have written for one request.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"sync"
 
-	"golang.org/x/sys/unix"
+	"volant/internal/filelock"
 )
 
 // busyFile is locked while sub-tasks run. A process that wants to stop an idle agent tries to lock it first.
@@ -36,9 +36,9 @@ func (b *busyFile) add(n int) {
 	switch {
 	case b.file == nil:
 	case was == 0: // an agent that was replaced may still run sub-tasks: both have a shared lock
-		_ = unix.Flock(int(b.file.Fd()), unix.LOCK_SH|unix.LOCK_NB)
+		_ = filelock.TryLockShared(b.file)
 	case b.running == 0:
-		_ = unix.Flock(int(b.file.Fd()), unix.LOCK_UN)
+		_ = filelock.Unlock(b.file)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/internal/filelock"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/frame"
@@ -281,10 +282,10 @@ func (j *Journal) lock() (unlock func()) {
 	if j.f == nil {
 		return func() {}
 	}
-	fd := int(j.f.Fd())
-	for unix.Flock(fd, unix.LOCK_EX) == unix.EINTR {
+	f := j.f
+	for errors.Is(filelock.Lock(f), unix.EINTR) {
 	}
-	return func() { _ = unix.Flock(fd, unix.LOCK_UN) }
+	return func() { _ = filelock.Unlock(f) }
 }
 
 // catchUp reads what the other process wrote. The file is locked.

@@ -9,9 +9,8 @@ import (
 	"os"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/access"
+	"volant/internal/filelock"
 )
 
 // DefaultLease is how long a controller is served after its last SSH login.
@@ -57,7 +56,7 @@ func (h Home) changeControllers(change func([]Controller) []Controller) error {
 		return fmt.Errorf("locking the controllers' keys: %w", err)
 	}
 	defer lock.Close() //nolint:errcheck // it is only locked
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+	if err := filelock.Lock(lock); err != nil {
 		return fmt.Errorf("locking the controllers' keys: %w", err)
 	}
 	list, err := h.readControllers()

@@ -13,6 +13,7 @@ import (
 
 	"volant/hostagent/limits"
 	"volant/internal/fileid"
+	"volant/internal/filelock"
 	"volant/stage"
 )
 
@@ -56,7 +57,7 @@ func (h Home) lock(ctx context.Context, name string, wait time.Duration) (*os.Fi
 	}
 	deadline := time.Now().Add(wait)
 	for {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err := filelock.TryLock(f)
 		if err == nil {
 			return f, nil
 		}
@@ -104,7 +105,7 @@ func (h Home) Serving() *Serving {
 		return nil
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
-	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+	if filelock.TryLock(f) == nil {
 		return nil // it released the lock and is exiting
 	}
 	return s

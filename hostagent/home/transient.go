@@ -12,6 +12,7 @@ import (
 
 	"volant/hostagent/proc"
 	"volant/internal/agenthome"
+	"volant/internal/filelock"
 )
 
 const (
@@ -41,7 +42,7 @@ func (h Home) Hold() (release func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("locking %s: %w", h, err)
 	}
-	if err = unix.Flock(int(lock.Fd()), unix.LOCK_SH); err == nil && first {
+	if err = filelock.LockShared(lock); err == nil && first {
 		err = os.Rename(lock.Name(), h.Path(usersFile))
 	}
 	if err != nil {
@@ -88,7 +89,7 @@ func (h Home) unused() bool {
 		return time.Since(st.ModTime()) > abandonedAfter
 	}
 	defer lock.Close() //nolint:errcheck // only locked; NFS cannot remove a directory with an open file
-	return unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil
+	return filelock.TryLock(lock) == nil
 }
 
 // transientWorkerDirs gives a transient agent's worker a directory of its own, in which staged

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/idle"
+	"volant/internal/filelock"
 )
 
 // cacheAge is how long workers use a cache in /var/tmp before they make a new one.
@@ -89,12 +90,12 @@ func (h Home) openCache() *os.File {
 	}
 	since := h.Path("since")
 	if st, err := os.Lstat(since); err != nil || time.Since(st.ModTime()) > cacheAge {
-		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+		if filelock.TryLock(lock) == nil {
 			_ = os.RemoveAll(h.Path("cache"))
 			_ = writeFile(since, nil)
 		}
 	}
-	if unix.Flock(int(lock.Fd()), unix.LOCK_SH) != nil {
+	if filelock.LockShared(lock) != nil {
 		_ = lock.Close()
 		return nil
 	}
@@ -131,7 +132,7 @@ func (h Home) inUse() bool {
 		if err != nil {
 			continue
 		}
-		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err = filelock.TryLock(f)
 		_ = f.Close()
 		if err != nil {
 			return true
@@ -150,7 +151,7 @@ func temporary() (WorkerDirs, error) {
 	if err != nil {
 		return WorkerDirs{}, fmt.Errorf("finding a directory for a worker's files: %w", err)
 	}
-	_ = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	_ = filelock.TryLock(lock)
 	sweepWorkers(filepath.Dir(tmp))
 	return Home(tmp).workerDirs(func() {
 		_ = os.RemoveAll(tmp)
@@ -176,7 +177,7 @@ func sweepWorkers(dir string) {
 		if err != nil {
 			continue
 		}
-		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+		if filelock.TryLock(lock) == nil {
 			_ = os.RemoveAll(path)
 		}
 		_ = lock.Close()

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/proc"
+	"volant/internal/filelock"
 )
 
 // agentHome is where the agent of a login user lives, below that user's home.
@@ -101,7 +102,7 @@ func RunsSubtask(home string) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }()
-	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil
+	return filelock.TryLock(f) != nil
 }
 
 // uninstall has an agent's own program end and remove it, as the agent's user. keepHome leaves

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -123,7 +123,7 @@ func TestOnlySubTasksDelayTheRevert(t *testing.T) {
 		g := f.lockOut()
 		file, err := os.Open(g.file(strings.Replace(name, "private", gate.Private(g.Recipient), 1)))
 		f.must(err)
-		f.must(unix.Flock(int(file.Fd()), unix.LOCK_SH))
+		f.must(filelock.LockShared(file))
 		f.sleeping = func() {
 			if f.elapsed == duration+drainWithin {
 				if f.addresses == "" || f.config != "bad" {

@@ -6,9 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/lockout/gate"
+	"volant/internal/filelock"
 )
 
 func TestRevertRestoresAccessAndThenWaitsForPackages(t *testing.T) {
@@ -16,7 +15,7 @@ func TestRevertRestoresAccessAndThenWaitsForPackages(t *testing.T) {
 	g := f.lockOut()
 	task, err := os.Open(g.file(gate.Private(g.Recipient)))
 	f.must(err)
-	f.must(unix.Flock(int(task.Fd()), unix.LOCK_SH))
+	f.must(filelock.LockShared(task))
 	f.must(os.WriteFile(filepath.Join(task.Name(), "packages-1"), nil, 0o600))
 
 	f.sleeping = func() {

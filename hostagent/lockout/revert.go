@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/lockout/gate"
 	"volant/internal/filelock"
 	"volant/wire"
@@ -112,7 +110,7 @@ func (g *guard) drain(ctx context.Context, within time.Duration) error {
 		return err
 	}
 	defer f.Close() //nolint:errcheck // only locked
-	for ; unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil; within -= pollEvery {
+	for ; filelock.TryLock(f) != nil; within -= pollEvery {
 		if within <= 0 || g.clock.sleep(ctx, pollEvery) != nil {
 			return errors.New("it did not stop, and may have changed the host during the revert")
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/filelock"
 )
 
 // Suffixes of the files of a run, after logName. All but the log, the journal and the content files
@@ -33,6 +35,9 @@ type directory struct {
 	fd  int
 	uid int
 }
+
+// Fd implements filelock.File.
+func (d *directory) Fd() uintptr { return uintptr(d.fd) }
 
 func (s *Store) openDir(create bool) (*directory, error) {
 	d, err := openDirectory(s.path, s.uid, create)
@@ -146,10 +151,10 @@ func (d *directory) remove(name string) error { return unix.Unlinkat(d.fd, name,
 
 // lock takes the store's lock, which is held only briefly.
 func (d *directory) lock() (unlock func()) {
-	for errors.Is(unix.Flock(d.fd, unix.LOCK_EX), unix.EINTR) {
+	for errors.Is(filelock.Lock(d), unix.EINTR) {
 		continue
 	}
-	return func() { _ = unix.Flock(d.fd, unix.LOCK_UN) }
+	return func() { _ = filelock.Unlock(d) }
 }
 
 // lockUndo waits until no other undo uses the store. Closing the file releases the lock.
@@ -158,7 +163,7 @@ func (d *directory) lockUndo(ctx context.Context) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	for errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) {
+	for errors.Is(filelock.TryLock(f), unix.EWOULDBLOCK) {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/undo/space"
 	"volant/internal/agenthome"
+	"volant/internal/filelock"
 )
 
 const (
@@ -92,12 +91,12 @@ func (d *directory) lockAsAnyUser() (unlock func(), err error) {
 	if d.uid == os.Geteuid() {
 		return d.lock(), nil
 	}
-	for end := time.Now().Add(lockWithin); unix.Flock(d.fd, unix.LOCK_EX|unix.LOCK_NB) != nil; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(lockWithin); filelock.TryLock(d) != nil; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			return nil, errors.New("the store is locked")
 		}
 	}
-	return func() { _ = unix.Flock(d.fd, unix.LOCK_UN) }, nil
+	return func() { _ = filelock.Unlock(d) }, nil
 }
 
 // drop adds what it removes to r, and replaces the counts of what stays.

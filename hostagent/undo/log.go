@@ -15,6 +15,7 @@ import (
 
 	"volant/hostagent/undo/system"
 	"volant/internal/agenthome"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -76,7 +77,7 @@ func (l *runLog) open(create bool) (err error) {
 	}
 	unlock := l.dir.lock()
 	if l.file, err = l.dir.open(l.name+logSuffix, flags); err == nil {
-		_ = unix.Flock(int(l.file.Fd()), unix.LOCK_SH) // the exclusive one needs the directory's lock
+		_ = filelock.LockShared(l.file) // the exclusive one needs the directory's lock
 	}
 	unlock()
 	if errors.Is(err, fs.ErrNotExist) { // the directory may have been removed, too
@@ -270,7 +271,7 @@ func (l *runLog) close() {
 	l.mu.Lock()
 	dirty := l.syncing != nil
 	if l.file != nil { // the next run may need the room before the disk is done
-		_ = unix.Flock(int(l.file.Fd()), unix.LOCK_UN)
+		_ = filelock.Unlock(l.file)
 	}
 	l.mu.Unlock()
 	failed := dirty && l.sync() != nil

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -147,8 +148,8 @@ func (d *directory) use(r *storedRun) (open, read bool) {
 		return false, false
 	}
 	defer f.Close() //nolint:errcheck // only locked
-	open = errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // a process that is being started may have a copy of f
+	open = errors.Is(filelock.TryLock(f), unix.EWOULDBLOCK)
+	_ = filelock.Unlock(f) // a process that is being started may have a copy of f
 	return open, beingRead(f)
 }
 

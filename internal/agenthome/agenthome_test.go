@@ -7,9 +7,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
+	"volant/internal/filelock"
 	"volant/internal/shellscript"
 )
 
@@ -101,7 +101,7 @@ func TestExistingHomeStaysWithItsHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lock.Close() })
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+	if err := filelock.Lock(lock); err != nil {
 		t.Fatal(err)
 	}
 	expect("the same machine ID while it is served", host{"b", idA, "x86_64", "nfs"}, false)

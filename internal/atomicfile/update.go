@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"volant/internal/filelock"
 )
 
 // updateWait bounds the wait for another update of a file in the same directory. After that the
@@ -43,7 +43,7 @@ func lock(dir string) (unlock func()) {
 		return func() {}
 	}
 	for end := time.Now().Add(updateWait); ; time.Sleep(5 * time.Millisecond) {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err := filelock.TryLock(f)
 		if !errors.Is(err, syscall.EWOULDBLOCK) || time.Now().After(end) {
 			return func() { _ = f.Close() } // which unlocks it
 		}

@@ -14,21 +14,28 @@ import (
 // probeTimeout is the longest that Hold waits for callers of Held.
 const probeTimeout = 5 * time.Second
 
+// File is an open file or directory, such as an *os.File. Errors of flock are returned unwrapped.
+type File interface{ Fd() uintptr }
+
 // Lock waits for an exclusive lock on f.
-func Lock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX) }
+func Lock(f File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX) }
 
 // TryLock takes an exclusive lock on f, or fails with unix.EWOULDBLOCK if there is any other lock.
-func TryLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
+func TryLock(f File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
 
 // LockShared waits for a shared lock on f.
-func LockShared(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_SH) }
+func LockShared(f File) error { return unix.Flock(int(f.Fd()), unix.LOCK_SH) }
+
+// TryLockShared takes a shared lock on f, or fails with unix.EWOULDBLOCK if there is an exclusive
+// lock.
+func TryLockShared(f File) error { return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) }
 
 // Unlock releases the lock on f. Closing f does so only once no child process shares the file.
-func Unlock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+func Unlock(f File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
 
 // Hold locks f until it is closed. It fails at once if another process holds the file, but
 // waits for those that only probe it.
-func Hold(f *os.File) error {
+func Hold(f File) error {
 	for end := time.Now().Add(probeTimeout); ; time.Sleep(time.Millisecond) {
 		err := TryLock(f)
 		if !errors.Is(err, unix.EWOULDBLOCK) || Held(f) || time.Now().After(end) {
@@ -51,8 +58,8 @@ func Dir(dir string, flags int) (unlock func(), err error) {
 }
 
 // Held reports whether a process holds the file. The caller must not hold it through f.
-func Held(f *os.File) bool {
-	if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil {
+func Held(f File) bool {
+	if TryLockShared(f) != nil {
 		return true
 	}
 	_ = Unlock(f)

@@ -21,6 +21,7 @@ import (
 
 	"volant/hostagent/proc"
 	"volant/hostagent/unitfile"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -122,7 +123,7 @@ func enter(ctx context.Context, dir string, t *wire.Task, store string, changesP
 		return nil, nil, fmt.Errorf("registering the task for --revert-on-lockout: %w", err)
 	}
 	// The guard locks only after it has closed the gate. Another user's lock must not refuse the sub-task.
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
+	_ = filelock.TryLockShared(f)
 	if unix.Access(filepath.Join(dir, Open), unix.F_OK) != nil {
 		_ = f.Close()
 		return nil, nil, ErrClosed

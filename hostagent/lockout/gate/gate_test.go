@@ -8,8 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -43,7 +42,7 @@ func armedDir(t *testing.T) (string, *wire.Task) {
 
 func TestLockOnTheGateFileDoesNotRefuseSubTasks(t *testing.T) {
 	dir, task := armedDir(t)
-	if err := unix.Flock(int(open(t, filepath.Join(dir, Open)).Fd()), unix.LOCK_EX); err != nil {
+	if err := filelock.Lock(open(t, filepath.Join(dir, Open))); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
@@ -96,11 +95,11 @@ func testClosing(t *testing.T, dir string, task *wire.Task, locked string) {
 	if !errors.Is(context.Cause(ctx), ErrClosed) {
 		t.Errorf("the sub-task ended with %v, want ErrClosed", context.Cause(ctx))
 	}
-	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+	if filelock.TryLock(f) == nil {
 		t.Error("expected the sub-task to hold the lock until it leaves")
 	}
 	leave()
-	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
+	if filelock.TryLock(f) != nil {
 		t.Error("expected the lock to be free after the sub-task has left")
 	}
 	if _, _, err := enter(t.Context(), dir, task, "", noPackages); !errors.Is(err, ErrClosed) {

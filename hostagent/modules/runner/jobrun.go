@@ -19,6 +19,7 @@ import (
 	"volant/hostagent/proc"
 	"volant/hostagent/subtask"
 	"volant/hostagent/undo/observe"
+	"volant/internal/filelock"
 	"volant/internal/py/value"
 	"volant/internal/source"
 	"volant/stage"
@@ -88,7 +89,7 @@ func lockJob(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := filelock.TryLock(f); err != nil {
 		f.Close()
 		return nil, err
 	}

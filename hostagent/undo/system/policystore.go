@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"volant/hostagent/undo/resource"
+	"volant/internal/filelock"
 )
 
 const storeRoot = "/var/lib/selinux"
@@ -120,7 +120,7 @@ func (s policyStore) write(ctx context.Context, wanted localPolicy) error {
 	}
 	defer lock.Close() //nolint:errcheck // only locked
 
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil { //nolint:gosec // a descriptor fits
+	if err := filelock.TryLock(lock); err != nil {
 		return fmt.Errorf("locking the policy store: %w", err)
 	}
 	now, err := s.read()
