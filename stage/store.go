@@ -211,22 +211,11 @@ func (s *Store) put(h Hash, size int64, r io.Reader) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(to), "new-")
-	if err != nil {
+	const mode = 0o700 // some modules are programs
+	return atomicfile.ReplaceWith(to, mode, func(f *os.File) error {
+		_, err := Receive(f, r, h, size)
 		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }()
-	_, err = Receive(f, r, h, size)
-	if err == nil {
-		err = f.Chmod(0o700) // some modules are programs
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), to)
+	})
 }
 
 func checkFile(path string, h Hash, size int64) error {

@@ -14,6 +14,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/limits"
 	"volant/hostagent/proc"
+	"volant/internal/atomicfile"
 	"volant/wire"
 )
 
@@ -120,16 +121,10 @@ func copySelf(h home.Home, name string) (string, error) {
 		return "", fmt.Errorf("installing: %w", err)
 	}
 	defer in.Close() //nolint:errcheck // nothing was written
-	out, err := os.CreateTemp(bin, ".new-")
-	if err != nil {
-		return "", fmt.Errorf("installing: %w", err)
-	}
-	defer func() { _ = os.Remove(out.Name()) }() // nothing is there once it was renamed
-	_, err = io.Copy(out, in)
-	err = errors.Join(err, out.Chmod(0o755), out.Close())
-	if err == nil {
-		err = os.Rename(out.Name(), to)
-	}
+	err = atomicfile.ReplaceWith(to, 0o755, func(f *os.File) error {
+		_, err := io.Copy(f, in)
+		return err
+	})
 	if err != nil {
 		return "", fmt.Errorf("installing: %w", err)
 	}

@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"volant/internal/atomicfile"
 )
 
 const proxyPort = 3142
@@ -105,16 +107,18 @@ func (p *packageProxy) keep(r *http.Request, clean, file string) (int, error) {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return http.StatusInternalServerError, err
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(file), ".part-*")
+	status := http.StatusInternalServerError
+	err = atomicfile.ReplaceWith(file, 0o644, func(f *os.File) error {
+		if _, err := io.Copy(f, resp.Body); err != nil {
+			status = http.StatusBadGateway
+			return fmt.Errorf("fetching %s: %w", req.URL, err)
+		}
+		return nil
+	})
 	if err != nil {
-		return http.StatusInternalServerError, err
+		return status, err
 	}
-	defer os.Remove(tmp.Name()) // gone already when it was renamed
-	_, err = io.Copy(tmp, resp.Body)
-	if err := errors.Join(err, tmp.Chmod(0o644), tmp.Close()); err != nil {
-		return http.StatusBadGateway, fmt.Errorf("fetching %s: %w", req.URL, err)
-	}
-	return 0, os.Rename(tmp.Name(), file)
+	return 0, nil
 }
 
 func (p *packageProxy) pass(w http.ResponseWriter, r *http.Request, clean string) {

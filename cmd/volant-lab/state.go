@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/internal/atomicfile"
 	"volant/internal/filelock"
 )
 
@@ -183,17 +184,10 @@ func lock(path string) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// writeFile writes content beside path, then renames it there.
+// writeFile replaces the file at path, and creates its directory.
 func writeFile(path, content string, mode os.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	tmp := fmt.Sprintf("%s.%d.tmp", path, os.Getpid())
-	if err := os.WriteFile(tmp, []byte(content), mode); err != nil {
-		return err
-	}
-	if err := os.Chmod(tmp, mode); err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
+	return atomicfile.Replace(path, []byte(content), mode)
 }

@@ -17,6 +17,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
+	"volant/internal/atomicfile"
 	"volant/internal/fileio"
 )
 
@@ -125,19 +126,7 @@ func (s pinStore) save(k linkKey, p *pin) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("writing a pinned key: %w", err)
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-") // 0600
-	if err != nil {
-		return fmt.Errorf("writing a pinned key: %w", err)
-	}
-	defer func() { _ = os.Remove(f.Name()) }() // nothing is there once it was renamed
-	_, err = f.Write(append(b, '\n'))
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
+	if err := atomicfile.Replace(path, append(b, '\n'), 0o600); err != nil {
 		return fmt.Errorf("writing a pinned key: %w", err)
 	}
 	return nil

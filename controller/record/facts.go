@@ -13,6 +13,7 @@ import (
 	"lukechampine.com/blake3"
 
 	"volant/controller/events"
+	"volant/internal/atomicfile"
 	"volant/internal/py/value"
 )
 
@@ -126,13 +127,7 @@ func (f *facts) write(host string, d *value.Dict) string {
 	if err != nil {
 		return ""
 	}
-	temporary, err := os.CreateTemp(f.dir, ".new-")
-	if err != nil {
-		return ""
-	}
-	_, err = temporary.Write(enc.EncodeAll(body, nil))
-	if cerr := temporary.Close(); err != nil || cerr != nil || os.Rename(temporary.Name(), path) != nil {
-		_ = os.Remove(temporary.Name())
+	if atomicfile.Replace(path, enc.EncodeAll(body, nil), 0o600) != nil {
 		return ""
 	}
 	return name

@@ -3,7 +3,6 @@ package union
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"volant/internal/atomicfile"
 	"volant/internal/fileid"
 	"volant/stage"
 )
@@ -148,13 +148,7 @@ func (c *cache) save() error {
 	if err := os.MkdirAll(filepath.Dir(c.path), 0o700); err != nil {
 		return fmt.Errorf("writing the union cache: %w", err)
 	}
-	f, err := os.CreateTemp(filepath.Dir(c.path), ".union-*")
-	if err != nil {
-		return fmt.Errorf("writing the union cache: %w", err)
-	}
-	defer os.Remove(f.Name()) // gone already when all went well
-	_, err = f.Write(b)
-	if err = errors.Join(err, f.Close(), os.Rename(f.Name(), c.path)); err != nil {
+	if err := atomicfile.Replace(c.path, b, 0o600); err != nil {
 		return fmt.Errorf("writing the union cache: %w", err)
 	}
 	c.dirty = false

@@ -1,6 +1,7 @@
 package atomicfile
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -27,4 +28,18 @@ func TestReplaceLeavesNoTemporaryFile(t *testing.T) {
 	if names, err := os.ReadDir(dir); err != nil || len(names) != 3 {
 		t.Errorf("left: %v, %v", names, err)
 	}
+}
+
+func TestReplaceWithKeepsTheOldFileIfWritingFails(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a")
+	put(t, path, "old", 0o644)
+	failure := errors.New("the source ended early")
+	err := ReplaceWith(path, 0o700, func(f *os.File) error {
+		_, err := f.WriteString("part")
+		return errors.Join(err, failure)
+	})
+	if !errors.Is(err, failure) {
+		t.Errorf("got the error %v, want %v", err, failure)
+	}
+	holds(t, path, "old", 0o644)
 }

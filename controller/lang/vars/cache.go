@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"volant/controller/usererr"
+	"volant/internal/atomicfile"
 	"volant/internal/py/value"
 )
 
@@ -137,23 +138,7 @@ func (c *JSONFiles) write(path string, facts *value.Dict) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(c.Dir, ".facts-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // already renamed unless something failed
-	if _, err := f.Write(b); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Chmod(0o644); err != nil { // whoever shares the cache reads it
-		f.Close()
-		return err
-	}
-	if err := f.Close(); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	return atomicfile.Replace(path, b, 0o644) // whoever shares the cache reads it
 }
 
 // Delete implements Cache.

@@ -75,18 +75,14 @@ func (a *Archive) unpack(ctx context.Context, e store.Record) error {
 		}
 		return nil
 	}
-	f, err := os.CreateTemp(string(a.own), ".import-")
-	if err != nil {
-		return err
+	mode := fs.FileMode(0o600)
+	if e.Stripped {
+		mode = record.StrippedMode
 	}
-	err = a.fetch(ctx, e, f, 0)
-	if err == nil && e.Stripped {
-		err = f.Chmod(record.StrippedMode)
-	}
-	if err = errors.Join(err, f.Close(), a.own.SetOrigin(e.ID, record.Origin{From: e.From, Started: e.Started})); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return os.Rename(f.Name(), path)
+	return atomicfile.ReplaceWith(path, mode, func(f *os.File) error {
+		err := a.fetch(ctx, e, f, 0)
+		return errors.Join(err, a.own.SetOrigin(e.ID, record.Origin{From: e.From, Started: e.Started}))
+	})
 }
 
 func (a *Archive) unpackFacts(name string, used time.Time, body []byte) error {

@@ -20,6 +20,7 @@ import (
 	"volant/hostagent/modules/services"
 	"volant/hostagent/proc"
 	"volant/hostagent/subtask"
+	"volant/internal/atomicfile"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -278,9 +279,5 @@ func writeStatus(path string, d *value.Dict) error {
 	if err != nil {
 		return err
 	}
-	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
+	return atomicfile.Replace(path, b, 0o600)
 }
