@@ -17,6 +17,7 @@ import (
 	"volant/bootstrap/enrol"
 	"volant/internal/py/shlex"
 	"volant/internal/shellscript"
+	"volant/internal/shorten"
 	"volant/internal/throttle"
 	"volant/wire"
 )
@@ -317,8 +318,5 @@ func clip(s string, n int) string {
 		}
 		return r
 	}, strings.ToValidUTF8(s, "?"))
-	if len(s) > n {
-		s = strings.ToValidUTF8(s[:n], "") + "..."
-	}
-	return s
+	return shorten.Text(s, n, "...")
 }

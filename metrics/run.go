@@ -9,6 +9,8 @@ import (
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
+
+	"volant/internal/shorten"
 )
 
 // Run says which run metrics are of. Every series has it in its labels, so that
@@ -50,7 +52,7 @@ func label(s string) string {
 	if len(s) <= longestLabel {
 		return s
 	}
-	return strings.ToValidUTF8(s[:longestLabel-12], "") + fmt.Sprintf("...%x", sha256.Sum256([]byte(s)))[:11]
+	return shorten.Text(s, longestLabel-12, fmt.Sprintf("...%x", sha256.Sum256([]byte(s)))[:11])
 }
 
 // RunStarted notes when the run began.

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"volant/internal/py/value"
+	"volant/internal/shorten"
 )
 
 // Limits of the messages about watching.
@@ -92,7 +93,7 @@ func (h Hint) Printable() Hint {
 // PrintableText cuts s to limit bytes, and replaces control characters and invalid UTF-8 by question marks.
 func PrintableText(s string, limit int) string {
 	if len(s) > limit {
-		s = s[:limit-len("...")] + "..."
+		s = shorten.Text(s, limit-len("..."), "...")
 	}
 	return strings.Map(func(r rune) rune {
 		if r == unicode.ReplacementChar || !unicode.IsGraphic(r) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"volant/internal/shorten"
 )
 
 // Machine describes the local machine and account, as far as ssh_config can refer to them.
@@ -134,4 +136,4 @@ func (t Tokens) token(c byte) (string, bool) {
 }
 
 // clip keeps messages short.
-func clip(s string) string { return s[:min(len(s), 100)] }
+func clip(s string) string { return shorten.Text(s, 100, "") }

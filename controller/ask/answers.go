@@ -9,6 +9,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/record"
 	"volant/internal/py/value"
+	"volant/internal/shorten"
 	"volant/internal/updates"
 )
 
@@ -45,11 +46,7 @@ func (a *Answers) Event(e events.Event) {
 	}
 	text := func(key string) string {
 		s, _ := v.Str(key)
-		s = record.Cell(s)
-		if len(s) > maxAnswer {
-			s = strings.ToValidUTF8(s[:maxAnswer], "") + "..."
-		}
-		return s
+		return shorten.Text(record.Cell(s), maxAnswer, "...")
 	}
 	if r.Status == events.OK {
 		out.Text, out.Matches, out.Error = text("answer"), v.Lookup("matches") == true, text("unknown")

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"volant/internal/lazyregexp"
+	"volant/internal/shorten"
 	"volant/internal/suggest"
 )
 
@@ -137,10 +138,7 @@ func split(text string) ([]word, error) {
 }
 
 func short(s string) string {
-	if len(s) > 40 {
-		s = strings.ToValidUTF8(s[:40], "") + "..."
-	}
-	return fmt.Sprintf("%q", s)
+	return fmt.Sprintf("%q", shorten.Text(s, 40, "..."))
 }
 
 // kinds are the words that a term begins with.

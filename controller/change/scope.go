@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/record"
+	"volant/internal/shorten"
 	"volant/metrics"
 	"volant/wire"
 )
@@ -131,7 +132,7 @@ func (t *Tracker) Scope(host string, task Task) *wire.UndoScope {
 	s.Programs = t.programs.Load()
 	s.Host, s.Handler, s.Private, s.NoDiff, s.Commit = host, task.Handler, task.Private, task.NoDiff, t.opt.Commit()
 	s.Task = t.opt.Record.Secrets.Hide(task.Name)
-	s.Task = strings.ToValidUTF8(s.Task[:min(len(s.Task), maxName)], "")
+	s.Task = strings.ToValidUTF8(shorten.Text(s.Task, maxName, ""), "")
 	s.Path = task.Path
 	if rest, ok := strings.CutPrefix(task.Path, t.opt.Dir); ok && rest != "" && rest[0] == filepath.Separator {
 		s.Path = rest[1:]

@@ -18,6 +18,7 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/fleet"
+	"volant/internal/shorten"
 	"volant/wire"
 	"volant/wire/becomecmd"
 	"volant/wire/hosttrial"
@@ -214,10 +215,7 @@ func (e *Examiner) tryShellBecome(ctx context.Context, c *bootstrap.Client, beco
 func (e *Examiner) Text(message string) string {
 	const maxText = 600
 	line := strings.Join(strings.Fields(e.Hide(message)), " ")
-	if len(line) > maxText {
-		return strings.ToValidUTF8(line[:maxText], "") + "..."
-	}
-	return line
+	return shorten.Text(line, maxText, "...")
 }
 
 // handshake returns nil if the owner of a key answers a QUIC handshake at address. It uses a new

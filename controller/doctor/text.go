@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/internal/plural"
+	"volant/internal/shorten"
 )
 
 // Bounds of the text, whatever the number of hosts.
@@ -61,10 +62,7 @@ func writeGroup(w io.Writer, g *Group) {
 // writeLine writes one line, whatever a host has put into args.
 func writeLine(w io.Writer, format string, args ...any) {
 	line := record.Cell(fmt.Sprintf(format, args...))
-	if len(line) > maxLine {
-		line = strings.ToValidUTF8(line[:maxLine], "") + "..."
-	}
-	fmt.Fprintln(w, line)
+	fmt.Fprintln(w, shorten.Text(line, maxLine, "..."))
 }
 
 func writeSummary(w io.Writer, groups []*Group) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/events"
+	"volant/internal/shorten"
 )
 
 // maxEarlyWarnings bounds the warnings that a report keeps to explain a run without hosts.
@@ -27,9 +28,7 @@ func (b *Builder) warning(l *Message) {
 	if replace {
 		b.out.warnings = b.out.warnings[:len(b.out.warnings)-1]
 	}
-	if text = strings.Join(strings.Fields(text), " "); len(text) > maxMessage/4 {
-		text = strings.ToValidUTF8(text[:maxMessage/4], "") + "..."
-	}
+	text = shorten.Text(strings.Join(strings.Fields(text), " "), maxMessage/4, "...")
 	for e := l.Error; e != nil; e = e.Cause {
 		if failure.plugin != "" && e.Line > 0 {
 			text += " (" + e.File + ":" + strconv.Itoa(e.Line) + ")"

@@ -11,6 +11,7 @@ import (
 
 	"volant/internal/masking"
 	"volant/internal/py/value"
+	"volant/internal/shorten"
 )
 
 const (
@@ -105,8 +106,8 @@ func clipTo(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
-	end := runeStart(text, limit)
-	return fmt.Sprintf("%s... (%d bytes more)", text[:end], len(text)-end)
+	head := shorten.Text(text, limit, "")
+	return fmt.Sprintf("%s... (%d bytes more)", head, len(text)-len(head))
 }
 
 // abridge is clipTo that also keeps the end, which says what the record itself lacks.
@@ -115,16 +116,8 @@ func abridge(text string, limit int) string {
 	if len(text) <= limit+tail {
 		return text
 	}
-	at := runeStart(text, len(text)-tail)
-	return clipTo(text[:at], limit) + " ...\n" + text[at:]
-}
-
-// runeStart moves an offset back to the start of a character.
-func runeStart(text string, at int) int {
-	for at > 0 && !utf8.RuneStart(text[at]) {
-		at--
-	}
-	return at
+	head := shorten.Text(text, len(text)-tail, "")
+	return clipTo(head, limit) + " ...\n" + text[len(head):]
 }
 
 // minSecretDigits is the number of digits from which a number with the name of a secret is treated as one,

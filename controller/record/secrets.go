@@ -9,6 +9,7 @@ import (
 	"volant/controller/events"
 	"volant/internal/lazyregexp"
 	"volant/internal/masking"
+	"volant/internal/shorten"
 )
 
 // Hidden is written in place of a secret.
@@ -79,8 +80,8 @@ func (s *Secrets) keptTo(text string, limit int) string {
 		return clipTo(s.Hide(text), limit)
 	}
 	head := s.Hide(text[:limit+more])
-	head = head[:max(0, min(limit, len(head)-more))]
-	return fmt.Sprintf("%s... (%d bytes more)", strings.ToValidUTF8(head, ""), len(text)-limit)
+	head = shorten.Text(head, max(0, min(limit, len(head)-more)), "")
+	return fmt.Sprintf("%s... (%d bytes more)", head, len(text)-limit)
 }
 
 // secretWords are what names of secrets end with, for patterns.

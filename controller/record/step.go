@@ -11,6 +11,7 @@ import (
 	"volant/internal/lazyregexp"
 	"volant/internal/masking"
 	"volant/internal/py/value"
+	"volant/internal/shorten"
 )
 
 // step is the task that runs at the moment. It collects what its next Outcomes line will
@@ -137,11 +138,7 @@ func (s *Secrets) args(text string) string {
 			text = ""
 		}
 	}
-	text = b.String() + text
-	if len(text) > maxArgs {
-		text = text[:maxArgs] + "..."
-	}
-	return text
+	return shorten.Text(b.String()+text, maxArgs, "...")
 }
 
 // item records the outcome of one item of a loop.

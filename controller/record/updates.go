@@ -3,6 +3,8 @@ package record
 import (
 	"slices"
 	"time"
+
+	"volant/internal/shorten"
 )
 
 const typeUpdates = "updates"
@@ -121,7 +123,7 @@ func updateText(text string) string {
 	if len(text) <= maxUpdateText {
 		return text
 	}
-	return text[:runeStart(text, maxUpdateText-len(ellipsis))] + ellipsis
+	return shorten.Text(text, maxUpdateText-len(ellipsis), ellipsis)
 }
 
 // updates adds a line to Report.Updates.

@@ -10,6 +10,7 @@ import (
 	"volant/actions"
 	"volant/controller/events"
 	"volant/controller/fleet"
+	"volant/internal/shorten"
 	"volant/internal/stopwatch"
 	"volant/wire"
 )
@@ -107,4 +108,4 @@ func (h *managedHost) whyNewWorker(b *wire.Become, reported string) string {
 	return reported
 }
 
-func clip(s string, n int) string { return strings.Clone(s[:min(len(s), n)]) }
+func clip(s string, n int) string { return strings.Clone(shorten.Text(s, n, "")) }

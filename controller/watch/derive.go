@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
+	"volant/internal/shorten"
 	"volant/wire"
 )
 
@@ -80,7 +81,7 @@ func (d *deriver) task(reason string) *resource {
 	if d.Task != "" && d.Task != d.short && d.Task != d.Module {
 		name += ": " + d.Task
 	}
-	r := d.add(wire.Resource{Kind: KindTask, Name: strings.ToValidUTF8(name[:min(len(name), 200)], "")})
+	r := d.add(wire.Resource{Kind: KindTask, Name: strings.ToValidUTF8(shorten.Text(name, 200, ""), "")})
 	r.Skip, r.Private = reason, false // no_log does not hide the names of tasks
 	return r
 }

@@ -5,6 +5,7 @@ import (
 	"os/user"
 	"strings"
 
+	"volant/internal/shorten"
 	"volant/wire/outbound"
 )
 
@@ -17,7 +18,7 @@ func Hello(release string) outbound.Hello {
 	if err != nil || name == "" {
 		name = "localhost"
 	}
-	h := outbound.Hello{Name: name[:min(len(name), maxName)], Release: release, User: "root", Streams: true}
+	h := outbound.Hello{Name: shorten.Text(name, maxName, ""), Release: release, User: "root", Streams: true}
 	if u, err := user.Current(); err == nil {
 		h.User = u.Username
 	}
@@ -25,7 +26,7 @@ func Hello(release string) outbound.Hello {
 	for line := range strings.Lines(string(text)) {
 		if v, ok := strings.CutPrefix(strings.TrimSpace(line), "PRETTY_NAME="); ok {
 			h.System = strings.Trim(v, `"'`)
-			h.System = h.System[:min(len(h.System), maxName)]
+			h.System = shorten.Text(h.System, maxName, "")
 		}
 	}
 	return h

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/internal/py/shlex"
+	"volant/internal/shorten"
 	"volant/wire"
 )
 
@@ -92,7 +93,7 @@ func (g *guard) isWorkingFile(name string) bool {
 func fitting(names []string) (list []string) {
 	size := 0
 	for _, name := range names {
-		name = name[:min(len(name), maxText)]
+		name = shorten.Text(name, maxText, "")
 		size += len(name) + 1
 		if size > maxNameBytes {
 			break

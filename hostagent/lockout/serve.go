@@ -15,6 +15,7 @@ import (
 	"volant/hostagent/lockout/gate"
 	"volant/hostagent/unitfile"
 	"volant/internal/filelock"
+	"volant/internal/shorten"
 	"volant/wire"
 )
 
@@ -234,7 +235,7 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 	}
 	g.Groups = g.groupsOf(ctx, g.UID)
 	g.AuditUID = auditUID()
-	g.Server = r.Server[:min(len(r.Server), maxText)]
+	g.Server = shorten.Text(r.Server, maxText, "")
 	g.Connection = parseConnection(r.Connection)
 	if r.Connection != "" {
 		g.SSHD = g.readSSHD(ctx, r)

@@ -13,6 +13,7 @@ import (
 
 	"volant/hostagent/become"
 	"volant/hostagent/undo/observe"
+	"volant/internal/shorten"
 	"volant/wire"
 	"volant/wire/becomecmd"
 	"volant/wire/hosttrial"
@@ -73,7 +74,7 @@ func tryRoot(ctx context.Context, exe string, b *wire.Become, t *hosttrial.Resul
 			t.BecomeError = cmp.Or(strings.TrimSpace(e.Stderr), strings.TrimSpace(e.Stdout), e.Msg)
 		}
 	}
-	t.BecomeError = t.BecomeError[:min(len(t.BecomeError), 2000)]
+	t.BecomeError = shorten.Text(t.BecomeError, 2000, "")
 }
 
 func becomeRoot(ctx context.Context, exe string, b *wire.Become) (*hosttrial.Root, error) {

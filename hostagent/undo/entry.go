@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/internal/mounts"
+	"volant/internal/shorten"
 	"volant/wire"
 )
 
@@ -132,12 +132,7 @@ func (e *entry) change() wire.Change {
 }
 
 // clip shortens a text to what the protocol allows.
-func clip(s string) string {
-	if len(s) <= wire.MaxText {
-		return s
-	}
-	return strings.ToValidUTF8(s[:wire.MaxText], "")
-}
+func clip(s string) string { return shorten.Text(s, wire.MaxText, "") }
 
 // trim removes elements beyond wire.MaxChanges, minor ones first, and returns how many.
 func trim[T any](list *[]T, minor func(T) bool) int {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"volant/internal/shorten"
 )
 
 // The bounds of a Report. An answer with a longer list is unknown, and a longer text is cut.
@@ -109,7 +111,7 @@ func clean(text string) string {
 		return ' '
 	}, text)
 	if len(text) > MaxText {
-		text = strings.ToValidUTF8(text[:MaxText-3], "") + "..."
+		text = shorten.Text(text, MaxText-3, "...")
 	}
 	return text
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"volant/internal/shorten"
 )
 
 // Where a reliable stream of bytes exists already, such as through the relay, QUIC inside it
@@ -131,7 +133,7 @@ func (m *mux) Packets() (received, sent uint64) {
 func (m *mux) Close(code Code, reason string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	reason = reason[:min(len(reason), muxReason)]
+	reason = shorten.Text(reason, muxReason, "")
 	m.send(frameClose, uint32(code), len(reason), []byte(reason))
 	m.end(closedHere(reason))
 	return nil

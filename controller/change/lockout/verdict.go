@@ -13,6 +13,7 @@ import (
 	"volant/controller/record"
 	"volant/internal/pathgroup"
 	"volant/internal/py/shlex"
+	"volant/internal/shorten"
 	"volant/wire"
 )
 
@@ -28,7 +29,7 @@ const (
 
 // shown makes a text from a host fit for a message.
 func shown(text string) string {
-	return record.Cell(strings.ToValidUTF8(text[:min(len(text), maxShown)], ""))
+	return record.Cell(strings.ToValidUTF8(shorten.Text(text, maxShown, ""), ""))
 }
 
 // collect reports the verdicts that the agent of a link has announced.

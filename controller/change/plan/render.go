@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/record"
 	"volant/internal/plural"
+	"volant/internal/shorten"
 )
 
 // actionFail is the action of the line that shows a Failure.
@@ -223,5 +224,5 @@ func shortened(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}
-	return fmt.Sprintf("%s... [%d more bytes]", strings.ToValidUTF8(text[:most], ""), len(text)-most)
+	return shorten.Text(text, most, fmt.Sprintf("... [%d more bytes]", len(text)-most))
 }

@@ -14,8 +14,8 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/record"
-	"volant/controller/server/model"
 	"volant/internal/hostrange"
+	"volant/internal/shorten"
 )
 
 // listAll prints all items of a collection with printList.
@@ -148,7 +148,7 @@ func errorLine(message string) string {
 	if strings.Contains(message, headline) {
 		return firstLine(message)
 	}
-	return model.Shorten(headline, 300)
+	return shorten.Text(headline, 300, "...")
 }
 
 // printList prints items as JSON, or as a table with a row for each.

@@ -9,15 +9,13 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/shorten"
 )
 
 func auditEntry(ctx context.Context, action, target, detail string) model.AuditEntry {
 	const longest = 1000
 	clip := func(s string) string {
-		if len(s) > longest {
-			s = s[:longest] + "..."
-		}
-		return record.Cell(strings.ToValidUTF8(s, "?"))
+		return record.Cell(strings.ToValidUTF8(shorten.Text(s, longest, "..."), "?"))
 	}
 	u := cmp.Or(From(ctx), &model.User{})
 	return model.AuditEntry{At: time.Now(), Who: u.Name, Token: u.Token, Address: addressIn(ctx), Action: clip(action), Target: clip(target), Detail: clip(detail)}

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"volant/controller/server/model"
+	"volant/internal/shorten"
 	"volant/internal/source"
 )
 
@@ -274,5 +275,5 @@ func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 func clip(s string) string {
 	const longest = 300
-	return strings.ToValidUTF8(s[:min(longest, len(s))], "")
+	return strings.ToValidUTF8(shorten.Text(s, longest, ""), "")
 }

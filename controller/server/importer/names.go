@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"volant/controller/server/model"
+	"volant/internal/shorten"
 )
 
 // maxNameLength leaves room for a numeric suffix.
@@ -64,7 +64,7 @@ func line(text string) string {
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
 	}), " ")
-	return model.Shorten(text, maxLineLength)
+	return shorten.Text(text, maxLineLength, "...")
 }
 
 // quoted returns a list of quoted names.

@@ -50,14 +50,6 @@ func Without(hosts, sorted []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { _, found := slices.BinarySearch(sorted, h); return found })
 }
 
-// Shorten cuts off a text after some bytes, and marks the cut with three dots.
-func Shorten(text string, most int) string {
-	if len(text) > most {
-		return strings.ToValidUTF8(text[:most], "") + "..."
-	}
-	return text
-}
-
 // UserError is an error that the user can correct. Pages and the API show its text as it is.
 type UserError string
 

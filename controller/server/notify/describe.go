@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/shorten"
 )
 
 // titles are those of notifications, by outcome.
@@ -107,7 +107,7 @@ func (n *Notifier) describeJob(project, job, outcome, title, why string, hosts [
 // line returns the first line of an untrusted text, without control characters.
 func line(s string) string {
 	s, _, _ = strings.Cut(strings.TrimSpace(s), "\n")
-	return record.Cell(model.Shorten(s, maxLine))
+	return record.Cell(shorten.Text(s, maxLine, "..."))
 }
 
 func some(hosts []string) string {

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/internal/shorten"
 	"volant/internal/source"
 )
 
@@ -47,7 +47,7 @@ func writeHeader(b *bytes.Buffer, name, value string) {
 // removed and others are encoded.
 func composeMail(w *pending, from string, to []string, now time.Time) []byte {
 	var b bytes.Buffer
-	subject := model.Shorten(record.Cell(w.content.Title), maxSubject)
+	subject := shorten.Text(record.Cell(w.content.Title), maxSubject, "...")
 	_, domain, _ := strings.Cut(from, "@")
 	for _, h := range [][2]string{
 		{"From", "Volant <" + from + ">"},

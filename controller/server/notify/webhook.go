@@ -15,6 +15,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/settings"
 	"volant/internal/masking"
+	"volant/internal/shorten"
 )
 
 // client follows no redirect: notifications go where the settings say, and nowhere else. Its
@@ -99,7 +100,7 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 	case resp.StatusCode < 400:
 		return fmt.Errorf("the webhook returned %s; redirects are not followed, so configure the final URL", resp.Status)
 	default:
-		return fmt.Errorf("the webhook returned %s: %s", record.Cell(hidden.Hide(resp.Status)), record.Cell(shortened(hidden.Hide(strings.ToValidUTF8(string(said), "?")))))
+		return fmt.Errorf("the webhook returned %s: %s", record.Cell(hidden.Hide(resp.Status)), record.Cell(shorten.Text(hidden.Hide(strings.ToValidUTF8(string(said), "?")), maxAnswer, "")))
 	}
 }
 
@@ -117,11 +118,4 @@ func partsOf(address string) []string {
 		out = append(out, values...)
 	}
 	return out
-}
-
-func shortened(text string) string {
-	if len(text) > maxAnswer {
-		text = strings.ToValidUTF8(text[:maxAnswer], "")
-	}
-	return text
 }

@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/lazyregexp"
+	"volant/internal/shorten"
 )
 
 // results has the outcome of each step that a sync has reached. An empty message means success.
@@ -33,9 +34,7 @@ func (r results) set(kind model.FailureKind, commit string, err error) {
 // printable removes credentials and control characters from the output of a program, and bounds it.
 func printable(text string) string {
 	text = userinfo.ReplaceAllString(text, "$1")
-	if len(text) > maxMessage {
-		text = text[:maxMessage] + "..."
-	}
+	text = shorten.Text(text, maxMessage, "...")
 	lines := strings.Split(strings.ToValidUTF8(text, ""), "\n")
 	for i, line := range lines {
 		lines[i] = record.Cell(strings.TrimSpace(line))

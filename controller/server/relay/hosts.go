@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/store"
+	"volant/internal/shorten"
 	"volant/internal/wait"
 	"volant/wire/outbound"
 )
@@ -189,7 +190,7 @@ func short(s string) string {
 		}
 		return r
 	}, s)
-	return s[:min(len(s), maxText)]
+	return shorten.Text(s, maxText, "")
 }
 
 // hostName converts the name that a host reports to an inventory name. Other characters have a meaning in

@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/datadir"
-	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/shorten"
 )
 
 const (
@@ -84,7 +84,7 @@ func Title(s *record.Summary) string {
 	return clipped(cmp.Or(name, strings.Join(append([]string{"volant", s.Command}, s.Args...), " ")), maxTitle)
 }
 
-func clipped(s string, most int) string { return model.Shorten(record.Cell(s), most) }
+func clipped(s string, most int) string { return shorten.Text(record.Cell(s), most, "...") }
 
 // keyOf shortens a name that is too long for an index, and keeps it unique.
 func keyOf(name string) string {

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/internal/shorten"
 )
 
 // form holds the errors and the results of a page's forms, by the name of the form.
@@ -97,7 +98,7 @@ func (p *accountPages) submitLogin(w http.ResponseWriter, r *http.Request) error
 }
 
 // clipped shortens user input that is shown again.
-func clipped(s string) string { return s[:min(len(s), 200)] }
+func clipped(s string) string { return shorten.Text(s, 200, "") }
 
 func (p *accountPages) logout(w http.ResponseWriter, r *http.Request) error {
 	p.Access.Log(r.Context(), "logout", "", "")

@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/internal/plural"
+	"volant/internal/shorten"
 	"volant/internal/thousands"
 )
 
@@ -178,7 +179,7 @@ func options(names []string, selected string) template.HTML {
 func first(n int, names []string) []string { return names[:min(n, len(names))] }
 
 // oneLine returns the beginning of a message.
-func oneLine(s string) string { return model.Shorten(record.Headline(s), 300) }
+func oneLine(s string) string { return shorten.Text(record.Headline(s), 300, "...") }
 
 // loginHint says how to let a job log in to hosts that refused it, "" for other messages.
 func loginHint(message string) string {

@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/updates"
 	"volant/internal/py/value"
+	"volant/internal/shorten"
 )
 
 // hostPage shows a host.
@@ -120,7 +121,7 @@ func factRows(prefix string, d *value.Dict, depth int) []factRow {
 			}
 			text = strings.Join(words, ", ")
 		}
-		out = append(out, factRow{record.Cell(name), record.Cell(model.Shorten(text, maxFact))})
+		out = append(out, factRow{record.Cell(name), record.Cell(shorten.Text(text, maxFact, "..."))})
 	}
 	return out
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runlog"
+	"volant/internal/shorten"
 )
 
 type runAndHost struct{ run, host string }
@@ -57,7 +57,7 @@ func (p *views) hostDiffs(ctx context.Context, key runAndHost) map[int]string {
 	diffs, paths := map[int]string{}, runlog.PathsOf(report)
 	for _, d := range details {
 		if d.Outcome == record.Changed && d.Diff != "" {
-			diffs[d.Task.Number] = model.Shorten(diffs[d.Task.Number]+paths.Diff(d.Diff), maxOwnDiff)
+			diffs[d.Task.Number] = shorten.Text(diffs[d.Task.Number]+paths.Diff(d.Diff), maxOwnDiff, "...")
 		}
 	}
 	p.diffs.Add(key, diffs)

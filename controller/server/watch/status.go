@@ -9,6 +9,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
+	"volant/internal/shorten"
 	"volant/wire"
 )
 
@@ -47,7 +48,7 @@ func (j *job) status(name string, now time.Time) *model.WatchStatus {
 	return s
 }
 
-func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxText)], "") }
+func clip(text string) string { return strings.ToValidUTF8(shorten.Text(text, maxText, ""), "") }
 
 // sameStatus compares two statuses, either of which may be nil, except for Updated.
 func sameStatus(a, b *model.WatchStatus) bool {
