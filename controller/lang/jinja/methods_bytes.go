@@ -7,6 +7,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"volant/internal/py/pycodec"
 	"volant/internal/py/value"
 )
 
@@ -23,28 +24,25 @@ func encode(_ *Context, recv any, a []any) (any, error) {
 	return Encode(value.Str(recv), enc, mode)
 }
 
-func codec(name string) string {
-	return strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(name))
-}
-
 // Encode is Python's str.encode. Undecodable bytes in s pass with
 // surrogateescape and fail with strict.
 func Encode(s, encoding, mode string) ([]byte, error) {
 	limit := rune(0)
-	switch codec(encoding) {
-	case "utf8", "u8", "utf", "cp65001":
+	codec := pycodec.Name(encoding)
+	switch codec {
+	case pycodec.UTF8:
 		if mode == "surrogateescape" || utf8.ValidString(s) {
 			return []byte(s), nil
 		}
 		limit = utf8.MaxRune
-	case "ascii", "usascii", "646":
+	case pycodec.ASCII:
 		limit = 0x7f
-	case "latin1", "iso88591", "l1", "latin", "cp819", "88591":
+	case pycodec.Latin1:
 		limit = 0xff
-	case "utf16", "u16", "utf16le", "utf16be":
-		big := strings.HasSuffix(codec(encoding), "be")
+	case pycodec.UTF16, pycodec.UTF16LE, pycodec.UTF16BE:
+		big := codec == pycodec.UTF16BE
 		var out []byte
-		if !strings.HasSuffix(codec(encoding), "e") {
+		if codec == pycodec.UTF16 {
 			out = append(out, 0xff, 0xfe)
 		}
 		for _, u := range utf16.Encode([]rune(s)) {
@@ -55,10 +53,10 @@ func Encode(s, encoding, mode string) ([]byte, error) {
 			}
 		}
 		return out, nil
-	case "utf32", "u32", "utf32le", "utf32be":
-		big := strings.HasSuffix(codec(encoding), "be")
+	case pycodec.UTF32, pycodec.UTF32LE, pycodec.UTF32BE:
+		big := codec == pycodec.UTF32BE
 		var out []byte
-		if !strings.HasSuffix(codec(encoding), "e") {
+		if codec == pycodec.UTF32 {
 			out = append(out, 0xff, 0xfe, 0, 0)
 		}
 		for _, r := range s {
@@ -116,21 +114,22 @@ func Encode(s, encoding, mode string) ([]byte, error) {
 
 // Decode is Python's bytes.decode.
 func Decode(b []byte, encoding, mode string) (string, error) {
-	switch codec(encoding) {
-	case "utf8", "u8", "utf":
+	codec := pycodec.Name(encoding)
+	switch codec {
+	case pycodec.UTF8:
 		if utf8.Valid(b) || mode == "surrogateescape" {
 			return string(b), nil
 		}
-	case "ascii", "usascii":
-	case "latin1", "iso88591", "l1", "latin":
+	case pycodec.ASCII:
+	case pycodec.Latin1:
 		var out strings.Builder
 		for _, c := range b {
 			out.WriteRune(rune(c))
 		}
 		return out.String(), nil
-	case "utf16", "utf16le", "utf16be":
-		big := strings.HasSuffix(codec(encoding), "be")
-		if codec(encoding) == "utf16" && len(b) >= 2 {
+	case pycodec.UTF16, pycodec.UTF16LE, pycodec.UTF16BE:
+		big := codec == pycodec.UTF16BE
+		if codec == pycodec.UTF16 && len(b) >= 2 {
 			if b[0] == 0xfe && b[1] == 0xff {
 				big, b = true, b[2:]
 			} else if b[0] == 0xff && b[1] == 0xfe {
@@ -148,7 +147,7 @@ func Decode(b []byte, encoding, mode string) (string, error) {
 	default:
 		return "", value.Raise("LookupError", "unknown encoding: %s", encoding)
 	}
-	ascii := strings.HasPrefix(codec(encoding), "a") || strings.HasPrefix(codec(encoding), "us")
+	ascii := codec == pycodec.ASCII
 	var out strings.Builder
 	for i := 0; i < len(b); {
 		r, w := utf8.DecodeRune(b[i:])

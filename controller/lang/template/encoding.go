@@ -13,38 +13,32 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 
 	"volant/controller/lang/jinja"
+	"volant/internal/py/pycodec"
 	"volant/internal/py/value"
 )
 
+// codecs has the implementation of each encoding that pycodec names; nil is UTF-8.
+var codecs = map[string]encoding.Encoding{
+	pycodec.UTF8:    nil,
+	pycodec.UTF8BOM: unicode.UTF8BOM,
+	pycodec.ASCII:   asciiCodec{},
+	pycodec.Latin1:  charmap.ISO8859_1,
+	pycodec.UTF16:   unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+	pycodec.UTF16LE: unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+	pycodec.UTF16BE: unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+	pycodec.UTF32:   utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
+	pycodec.UTF32LE: utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM),
+	pycodec.UTF32BE: utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM),
+	pycodec.CP437:   charmap.CodePage437,
+	pycodec.CP850:   charmap.CodePage850,
+}
+
 // codec finds an encoding by Python's name for it; nil is UTF-8.
 func codec(name string) (encoding.Encoding, error) {
-	n := strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", "-"), " ", "-"))
-	switch n {
-	case "", "utf-8", "utf8", "u8":
-		return nil, nil
-	case "ascii", "us-ascii", "646":
-		return asciiCodec{}, nil
-	case "latin-1", "latin1", "iso-8859-1", "iso8859-1", "8859", "cp819", "l1":
-		return charmap.ISO8859_1, nil
-	case "utf-16":
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), nil
-	case "utf-16le", "utf-16-le":
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), nil
-	case "utf-16be", "utf-16-be":
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), nil
-	case "utf-32":
-		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), nil
-	case "utf-32le", "utf-32-le":
-		return utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM), nil
-	case "utf-32be", "utf-32-be":
-		return utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM), nil
-	case "utf-8-sig", "utf8-sig":
-		return unicode.UTF8BOM, nil
-	case "cp437":
-		return charmap.CodePage437, nil
-	case "cp850":
-		return charmap.CodePage850, nil
+	if e, ok := codecs[pycodec.Name(name)]; ok || name == "" {
+		return e, nil
 	}
+	n := strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", "-"), " ", "-"))
 	if strings.HasPrefix(n, "cp125") {
 		n = "windows-" + n[2:]
 	}
