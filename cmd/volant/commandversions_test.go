@@ -16,15 +16,6 @@ one
 text
 -- secret --
 text
--- roles/r/meta/argument_specs.yml --
-argument_specs:
-  main: {version_added: "1.2", notes: [A note.], attributes: {check_mode: {support: full}}}
--- doc_fragments/shared.py --
-class ModuleDocFragment:
-    RETURN = "from_fragment: {description: Shared., type: str}"
--- library/m.py --
-DOCUMENTATION = "{module: m, short_description: M, description: M}"
-RETURN = "extends_documentation_fragment: shared"
 `
 
 // The texts were recorded from ansible-core 2.19.15 and 2.22.0.
@@ -52,10 +43,6 @@ func TestCommandsFollowTheVersion(t *testing.T) {
 		{"config dump -t base", "api_version(", "2.19"},
 		{"vault view --vault-password-file pw plain", "Failed to view 'plain': Input is not vault encrypted data.", "2.22"},
 		{"vault edit --vault-password-file pw secret", "returned non-zero exit status 1.", "2.22"},
-		{"doc -t role -r roles r", "ADDED IN: version 1.2", "2.22"},
-		{"doc -t role -r roles r", "* A note.", "2.22"},
-		{"doc -t role -r roles r", "ATTRIBUTES:", "2.19"},
-		{"doc --playbook-dir . m", "from_fragment", "2.19 2.22"},
 	} {
 		for _, version := range []string{"2.19", "2.22"} {
 			write("ansible.cfg", "[defaults]\nnocolor = yes\neditor = false\n[ssh_connection]\nretries = 2\n[galaxy]\nserver_list = one\n"+

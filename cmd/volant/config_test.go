@@ -34,7 +34,7 @@ func TestConfigBesideTheReference(t *testing.T) {
 	}
 	core := filepath.Dir(filepath.Dir(python))
 	env := map[string]string{"HOME": dir, "ANSIBLE_NOCOLOR": "1", "VOLANT_ANSIBLE_CORE": core, "ANSIBLE_BECOME_EXE": "dzdo", "XDG_CACHE_HOME": dir}
-	for _, line := range []string{"list -t all", "dump -t all", "init -t all", "init --format vars -t all", "validate -t all"} {
+	for _, line := range []string{"dump -t all", "dump -t become sudo nosuch su", "validate -t all"} {
 		t.Run(line, func(t *testing.T) {
 			args := strings.Fields(line)
 			want, refErr, refCode := reference(t, python, "ansible-config", dir, env, args)
@@ -52,6 +52,52 @@ func TestConfigBesideTheReference(t *testing.T) {
 				t.Errorf("(-want +got)\n%s", cmp.Diff(strings.Split(a, "\n"), strings.Split(b, "\n")))
 			}
 		})
+	}
+}
+
+func TestConfigRunsAnsibleConfig(t *testing.T) {
+	for line, want := range map[string]string{
+		"init --disabled":                    "\n;forks=5\n",
+		"init -f env -t become sudo":         "\nANSIBLE_SUDO_USER=root\n",
+		"list -f json -c other.cfg":          `"section": "galaxy_server.private"`,
+		"dump -t lookup -c other.cfg custom": "\ncolor(default) = red",
+		"dump -t lookup acme.tools.find":     "\ndepth(default) = 3",
+	} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			const class = "from ansible.plugins.lookup import LookupBase\nclass LookupModule(LookupBase): pass\n"
+			dir, env := privateCore(t, map[string]string{
+				"other.cfg":         "[defaults]\nlookup_plugins = lookups\nverbosity = 1\n[galaxy]\nserver_list = private\n",
+				"lookups/custom.py": class + `DOCUMENTATION = "{name: custom, options: {color: {default: red}}}"`,
+				".ansible/collections/ansible_collections/acme/tools/plugins/lookup/find.py": class +
+					`DOCUMENTATION = "{name: find, options: {depth: {default: 3}}}"`,
+			})
+			out, code := program(t, dir, "", append(env, "LC_ALL=C"), "ansible-config", strings.Fields(line)...)
+			if code != 0 || !strings.Contains(out, want) {
+				t.Errorf("want %q, got exit code %d:\n%.2000s", want, code, out)
+			}
+		})
+	}
+}
+
+func TestCommandsWithoutCore(t *testing.T) {
+	const missing = " requires ansible-core, which is not installed; run `volant setup`"
+	for _, c := range []struct {
+		line, want string
+		code       int
+	}{
+		{"config list", "\nDEFAULT_FORKS:\n", 0},
+		{"config list -t all -f json", `"name": "ANSIBLE_SUDO_USER"`, 0},
+		{"config dump -t become sudo", "become_user(default) = root", 0},
+		{"config init", "ansible-config" + missing, 1},
+		{"doc copy", "ansible-doc" + missing, 1},
+		{"galaxy role list", "ansible-galaxy" + missing, 1},
+	} {
+		dir := t.TempDir()
+		out, code := program(t, dir, "", []string{"PATH=" + dir}, "volant", strings.Fields(c.line)...)
+		if code != c.code || !strings.Contains(out, c.want) {
+			t.Errorf("%s: want %q and exit code %d, got %d:\n%.2000s", c.line, c.want, c.code, code, out)
+		}
 	}
 }
 

@@ -131,10 +131,4 @@ func TestConfigCommand(t *testing.T) {
 	if _, errs, code = runIn(t, nil, "config", "view"); code != 1 || errs != "[ERROR]: Invalid or no config file was supplied\n" {
 		t.Errorf("%d %q", code, errs)
 	}
-	t.Run("init", func(t *testing.T) {
-		referencePython(t) // has the descriptions, without which nothing is written
-		if out, _, code := runIn(t, nil, "config", "init", "--disabled"); code != 0 || !strings.Contains(out, "\n;forks=5\n") {
-			t.Errorf("%d %.200q", code, out)
-		}
-	})
 }

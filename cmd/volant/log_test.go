@@ -45,14 +45,13 @@ func TestLogOfCommands(t *testing.T) {
 			if err := os.Remove(filepath.Join(dir, "log")); err != nil && !os.IsNotExist(err) {
 				t.Fatal(err)
 			}
-			t.Chdir(dir)
-			words := strings.Fields(tt.command)
-			out, errs, code := runAt(t, dir, words[0], words[1:]...)
-			if strings.Contains(errs, "ansible-core") && code != 0 && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+			env := []string{"VOLANT_ANSIBLE_CORE=" + os.Getenv("VOLANT_ANSIBLE_CORE")}
+			out, code := program(t, dir, "", env, "volant", strings.Fields(tt.command)...)
+			if strings.Contains(out, "ansible-core") && code != 0 && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
 				t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 			}
 			if code != 0 || !strings.Contains(out, tt.shown) {
-				t.Errorf("%s: %d %q %q", tt.command, code, out, errs)
+				t.Errorf("%s: %d %q", tt.command, code, out)
 			}
 			log, err := os.ReadFile(filepath.Join(dir, "log"))
 			if err != nil && !os.IsNotExist(err) {

@@ -170,7 +170,7 @@ func start(argv []string) int {
 	if setupcmd.PassedOn[name] {
 		p.Name = name
 		p.UseLock(ctx, lockUses["galaxy"])
-		return p.Finish(ctx, setupcmd.PassOn(p, args))
+		return p.Finish(ctx, setupcmd.PassOn(ctx, p, args))
 	}
 	sub, ok := cli.Aliases[name]
 	if !ok {

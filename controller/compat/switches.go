@@ -175,18 +175,12 @@ const (
 	ConfigErrorsNameOrigin Switch = 22
 	// GalaxyServersLackAPIVersion: `volant config` knows no `api_version` for Galaxy servers.
 	GalaxyServersLackAPIVersion Switch = 20
-	// RoleDocsShowNotes: `volant doc` shows the version, notes and references of a role's entry points, and not their attributes.
-	RoleDocsShowNotes Switch = 20
-	// DocErrorsNameOption: `volant doc` shows where an option of a role lacks a description.
-	DocErrorsNameOption Switch = 20
 	// VaultChecksEditor: `volant vault edit` and `create` fail and keep the file if the editor fails.
 	VaultChecksEditor Switch = 21
 	// VaultErrorsNameAction: errors of `volant vault` start with the action and the file.
 	VaultErrorsNameAction Switch = 21
 	// ConfigDefaultsToAll: `volant config` includes the options of plugins unless `--type base` is given.
 	ConfigDefaultsToAll Switch = 22
-	// JinjaDocsHaveNoBlankItem: the description of a Jinja filter or test in `volant doc` has no empty paragraph.
-	JinjaDocsHaveNoBlankItem Switch = 22
 )
 
 // Secrets.

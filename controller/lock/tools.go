@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -135,10 +134,7 @@ func inherited() []string {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.Contains(redirecting, name)
 	})
-	if runtime.GOOS == "darwin" {
-		return append(environ, "LC_ALL=en_US.UTF-8")
-	}
-	return append(environ, "LC_ALL=C.UTF-8")
+	return append(environ, "LC_ALL="+union.UTF8Locale())
 }
 
 // run runs a program in the project's directory and returns its standard output.

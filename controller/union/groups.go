@@ -142,7 +142,7 @@ func (u *Union) NamespaceInstalled(namespace string) bool {
 	if namespace == "ansible" { // of ansible.builtin
 		return true
 	}
-	for _, p := range u.collectionPlaces() {
+	for _, p := range u.CollectionPlaces() {
 		if filepath.Base(p) != "ansible_collections" {
 			p = filepath.Join(p, "ansible_collections")
 		}

@@ -2,11 +2,16 @@ package union
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"runtime"
+	"strings"
 )
 
 // programs are the modules of ansible-core's commands that Volant leaves to it.
 var programs = map[string]string{
+	"ansible-config": "ansible.cli.config",
+	"ansible-doc":    "ansible.cli.doc",
 	"ansible-galaxy": "ansible.cli.galaxy",
 	"ansible-test":   "ansible_test._util.target.cli.ansible_test_cli_stub",
 }
@@ -31,15 +36,26 @@ func CoreOfProgram(program string) (*Core, error) {
 	return nil, fmt.Errorf("%s is not a program of ansible-core", program)
 }
 
-// Command is the command line of ansible-core's own ansible-galaxy or ansible-test, and what
-// its environment needs beside the user's.
+// UTF8Locale returns a locale that is installed and that ansible-core's programs accept.
+func UTF8Locale() string {
+	if runtime.GOOS == "darwin" {
+		return "en_US.UTF-8"
+	}
+	return "C.UTF-8"
+}
+
+// Command is the command line of one of ansible-core's own programs, and what its environment
+// needs beside the user's.
 func (c *Core) Command(name string, args ...string) (command, environ []string) {
 	python := c.Python
 	if python == "" {
-		python, environ = "python3", []string{"PYTHONPATH=" + filepath.Dir(c.Path)}
+		search := append([]string{filepath.Dir(c.Path)}, filepath.SplitList(os.Getenv("PYTHONPATH"))...)
+		python = "python3"
+		environ = []string{"PYTHONPATH=" + strings.Join(search, string(filepath.ListSeparator))}
 	}
+	// Without the path of a Python, script would name a file in the working directory.
 	script := filepath.Join(filepath.Dir(python), name)
-	if scriptPython(script) != "" {
+	if c.Python != "" && scriptPython(script) != "" {
 		return append([]string{python, script}, args...), environ
 	}
 	// The programs of a user's own packages are elsewhere, and some have none.

@@ -273,9 +273,9 @@ func (u *Union) collection(name string) (modules, runtime string) {
 	return filepath.Join(dir, "plugins", "modules"), filepath.Join(dir, "meta", "runtime.yml")
 }
 
-// collectionPlaces are the directories that collections are searched in, in
+// CollectionPlaces are the directories that collections are searched in, in
 // order.
-func (u *Union) collectionPlaces() []string {
+func (u *Union) CollectionPlaces() []string {
 	places := slices.Clone(u.opt.Collections)
 	if !u.opt.NoSysPath {
 		places = slices.Concat(places, u.opt.PythonPath, []string{filepath.Dir(u.opt.Core.Path)}, u.opt.Activated)
@@ -295,7 +295,7 @@ func (u *Union) CollectionDir(name string) string {
 	if !ok {
 		return ""
 	}
-	for _, p := range u.collectionPlaces() {
+	for _, p := range u.CollectionPlaces() {
 		if filepath.Base(p) != "ansible_collections" {
 			p = filepath.Join(p, "ansible_collections")
 		}

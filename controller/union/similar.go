@@ -28,7 +28,7 @@ func (u *Union) Candidates(name string, scope Scope) []string {
 		return moduleNames(collection+".", dir)
 	}
 	names := []string{"ansible.builtin." + parts[2], "ansible.legacy." + parts[2]}
-	for _, place := range u.collectionPlaces() {
+	for _, place := range u.CollectionPlaces() {
 		if filepath.Base(place) != "ansible_collections" {
 			place = filepath.Join(place, "ansible_collections")
 		}

@@ -291,7 +291,6 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 // mayFamily lists the families of commands that a family may import. Others import none.
 var mayFamily = map[string]string{
 	"agentcmd":    "servecmd",         // enrol writes to the server's database
-	"configcmd":   "doccmd",           // settings are described in the plugins' documentation
 	"lockcmd":     "setupcmd",         // both take --core
 	"playbookcmd": "runscmd setupcmd", // --resume and --on show runs; a run offers to install ansible-core
 	"runscmd":     "clientcmd",        // --on shows the runs of a server

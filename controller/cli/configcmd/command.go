@@ -15,7 +15,7 @@ var Command = &cli.Command{
 	Page: manual.Page{
 		Summary: "show the configuration, like ansible-config",
 		Text: []string{
-			"dump shows the value and origin of every setting. validate reports unknown keys in the configuration file, or unknown environment variables.",
+			"dump shows the value and origin of every setting. validate reports unknown keys in the configuration file, or unknown environment variables. list and init run the ansible-config of the ansible-core that Volant uses.",
 		},
 		Environment: append([]manual.Item{{Term: "PAGER", Text: "Pager for long output on a terminal."}}, cli.ConfigEnvironment...),
 		Files:       cli.ConfigFiles, Exit: cli.PlainExit,

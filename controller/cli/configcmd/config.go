@@ -2,6 +2,7 @@ package configcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,12 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/cli"
-	"volant/controller/cli/doccmd"
 	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/lang/yaml"
-	"volant/controller/plugindoc"
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
@@ -74,12 +73,7 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	j.Greet()
 	c, d := j.Config, j.Display
-	lib, err := doccmd.Library(j, "")
-	if err != nil {
-		d.Note("Cannot load the descriptions of ansible-core's settings: %s", err) // the settings can be shown without them
-	}
 	if c.IsSet("DEFAULT_LOCAL_TMP") {
 		_ = os.MkdirAll(c.String("DEFAULT_LOCAL_TMP"), 0o700) // as ansible-config does; nothing here needs it
 	}
@@ -89,26 +83,43 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 			common.Type = "all"
 		}
 	}
-	r := configReport{c: c, kind: common.Type, plugins: common.Args, lib: lib, warn: d.Note}
-	switch action {
-	case "view":
-		return r.view(ctx, p, d)
-	case "list":
-		defs, err := r.definitions()
-		if err != nil {
-			return err
+	r := configReport{c: c, kind: common.Type, names: common.Args, warn: d.Note}
+	core, coreErr := j.CoreProgram("ansible-config")
+	if coreErr == nil {
+		core.UseProject()
+	}
+	options := slices.Repeat([]string{"--verbose"}, common.Verbose)
+	switch {
+	case action == "init" && coreErr != nil:
+		return coreErr
+	case action == "init":
+		options = append(options, "--format="+opt.Init.Format)
+		if opt.Init.Disabled {
+			options = append(options, "--disabled")
 		}
-		text, err := defs.list(r.kind, opt.List.Format)
+		return core.Exec(ctx, coreArguments(action, r.kind, r.names, options...)...)
+	case action == "list" && coreErr == nil:
+		options = append(options, "--format="+opt.List.Format)
+		return core.Exec(ctx, coreArguments(action, r.kind, r.names, options...)...)
+	}
+
+	j.Greet()
+	if coreErr != nil && !errors.Is(coreErr, cli.ErrNoCore) { // Volant knows most settings itself
+		d.Note("Cannot load the descriptions of ansible-core's settings: %s", coreErr)
+	}
+	if action == "view" {
+		return r.view(ctx, p, d)
+	}
+	if r.plugins, err = r.loadPlugins(ctx, core); err != nil {
+		return err
+	}
+	switch action {
+	case "list":
+		text, err := r.list(opt.List.Format)
 		if err != nil {
 			return err
 		}
 		return p.Page(ctx, c, d, text)
-	case "init":
-		defs, err := r.definitions()
-		if err != nil {
-			return err
-		}
-		return p.Page(ctx, c, d, defs.init(opt.Init.Format, opt.Init.Disabled, c.String("ANSIBLE_HOME")))
 	case "validate":
 		return r.validate(p, d, opt.Validate.Format)
 	}
@@ -140,10 +151,20 @@ func useConfig(p *cli.Process, file string) error {
 // configReport makes the outputs of the config command.
 type configReport struct {
 	c       *config.Config
-	kind    string // base, all, or a kind of plugin
-	plugins []string
-	lib     *plugindoc.Library // nil without an ansible-core
+	kind    string              // base, all, or a kind of plugin
+	names   []string            // of the plugins on the command line
+	plugins map[string][]plugin // by kind
 	warn    func(format string, args ...any)
+}
+
+// coreArguments returns the command line of an action of ansible-config. It always has the type,
+// whose default depends on core_behavior and not on the installed version.
+func coreArguments(action, kind string, names []string, options ...string) []string {
+	args := append([]string{action, "--type=" + kind}, options...)
+	if len(names) == 0 {
+		return args
+	}
+	return slices.Concat(args, []string{"--"}, names)
 }
 
 func (r configReport) base() bool { return r.kind == "base" || r.kind == "all" }
@@ -204,13 +225,9 @@ func (r configReport) entries(changed bool) []configEntry {
 }
 
 // pluginEntries are the options of one plugin.
-func (r configReport) pluginEntries(kind, plugin string, changed bool) ([]configEntry, error) {
+func (r configReport) pluginEntries(p plugin, changed bool) ([]configEntry, error) {
 	var out []configEntry
-	settings, err := r.options(kind, plugin)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range settings {
+	for _, s := range p.options {
 		v, err := r.c.Value(s.Setting)
 		if err != nil {
 			return nil, err
@@ -237,41 +254,6 @@ func (r configReport) kinds() []string {
 		return configTypes[2:]
 	}
 	return []string{r.kind}
-}
-
-// names are the plugins of a kind that the command line names, or all. The name of a
-// deprecated one starts with an underscore.
-func (r configReport) names(kind string) []string {
-	known := config.PluginNames(kind)
-	if r.lib != nil {
-		known = r.lib.Configurable(kind)
-	}
-	if r.kind != kind || len(r.plugins) == 0 {
-		return known
-	}
-	var names []string
-	for _, n := range r.plugins {
-		short, ok := strings.TrimPrefix(n, "ansible.builtin."), false
-		if r.lib != nil {
-			short, ok = r.lib.Configured(kind, n)
-		} else {
-			ok = slices.Contains(known, short)
-		}
-		if ok {
-			names = append(names, short)
-		} else {
-			r.warn("Skipping %s as we could not find matching plugin", n)
-		}
-	}
-	return names
-}
-
-// niceName is how the name of a plugin is shown.
-func niceName(name string) string {
-	if short, old := strings.CutPrefix(name, "_"); old {
-		return short + " (DEPRECATED)"
-	}
-	return name
 }
 
 func (r configReport) dump(format string, changed bool, p *cli.Process) (string, error) {
@@ -309,15 +291,15 @@ func (r configReport) dump(format string, changed bool, p *cli.Process) (string,
 	for _, kind := range r.kinds() {
 		var own []string
 		ownList := &value.List{}
-		for _, name := range r.names(kind) {
-			entries, err := r.pluginEntries(kind, name, changed)
+		for _, plugin := range r.plugins[kind] {
+			entries, err := r.pluginEntries(plugin, changed)
 			if err != nil {
 				return "", err
 			}
 			if len(entries) == 0 {
 				continue
 			}
-			name = niceName(name)
+			name := plugin.name
 			own = append(own, "\n"+name+":\n"+strings.Repeat("_", len(name)))
 			items := &value.List{}
 			for _, e := range entries {
@@ -364,51 +346,6 @@ func (r configReport) view(ctx context.Context, p *cli.Process, d *events.Displa
 	return p.Page(ctx, r.c, d, string(data))
 }
 
-// describe is a setting as `volant config list` shows it.
-func describe(s config.Setting) *value.Dict {
-	d := value.NewDict(6)
-	d.Set("name", s.Name)
-	if s.Type != config.Any {
-		d.Set("type", string(s.Type))
-	}
-	switch v := s.Default.(type) {
-	case []string:
-		d.Set("default", value.Strings(v...))
-	case [][2]string:
-		m := value.NewDict(len(v))
-		for _, kv := range v {
-			m.Set(kv[0], kv[1])
-		}
-		d.Set("default", m)
-	default:
-		d.Set("default", v)
-	}
-	if len(s.Choices) > 0 {
-		d.Set("choices", value.Strings(s.Choices...))
-	}
-	names := func(list []string) *value.List {
-		l := &value.List{}
-		for _, n := range list {
-			l.Items = append(l.Items, value.DictOf("name", n))
-		}
-		return l
-	}
-	if len(s.Env) > 0 {
-		d.Set("env", names(s.Env))
-	}
-	if len(s.Vars) > 0 {
-		d.Set("vars", names(s.Vars))
-	}
-	if len(s.Ini) > 0 {
-		l := &value.List{}
-		for _, e := range s.Ini {
-			l.Items = append(l.Items, value.DictOf("key", e.Key, "section", e.Section))
-		}
-		d.Set("ini", l)
-	}
-	return d
-}
-
 // validate reports unknown settings in the configuration file and the environment.
 func (r configReport) validate(p *cli.Process, d *events.Display, format string) error {
 	keys, env := map[string]map[string]bool{}, map[string]bool{}
@@ -436,12 +373,8 @@ func (r configReport) validate(p *cli.Process, d *events.Display, format string)
 		}
 	}
 	for _, kind := range r.kinds() {
-		for _, name := range r.names(kind) {
-			options, err := r.options(kind, name)
-			if err != nil {
-				return err
-			}
-			for _, s := range options {
+		for _, plugin := range r.plugins[kind] {
+			for _, s := range plugin.options {
 				know(s.Setting)
 			}
 		}

@@ -1,93 +1,23 @@
 package configcmd
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"volant/controller/cli"
 	"volant/controller/config"
-	"volant/controller/lang/yaml"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
 
-// definitions are settings and options of plugins with all that is said of
-// them: what the config command lists, and makes a first configuration of.
-type definitions struct {
-	settings *value.Dict // by name; nil when they are not wanted
-	servers  *value.Dict // of galaxy, by name
-	kinds    []string    // of plugins, in order
-	plugins  map[string]*value.Dict
-}
-
-// definitions reads them from the installed ansible-core; without one they are
-// what Volant itself knows.
-func (r configReport) definitions() (*definitions, error) {
-	d := &definitions{plugins: map[string]*value.Dict{}, kinds: r.kinds()}
-	if r.base() {
-		var err error
-		if d.settings, err = r.baseDefinitions(); err != nil {
-			return nil, err
-		}
-		d.servers = value.NewDict(0)
-		shared := sharedDefinitions()
-		for _, s := range r.servers() {
-			d.servers.Set(s, serverDefinitions(s, r.c, shared))
-		}
-	}
-	for _, kind := range d.kinds {
-		all := value.NewDict(0)
-		d.plugins[kind] = all
-		for _, name := range r.names(kind) {
-			options, err := r.pluginDefinitions(kind, name)
-			if err != nil {
-				return nil, err
-			}
-			all.Set(niceName(name), options)
-		}
-	}
-	return d, nil
-}
-
-func (r configReport) pluginDefinitions(kind, name string) (*value.Dict, error) {
-	if r.lib == nil {
-		options := value.NewDict(0)
-		for _, s := range config.PluginOptions(kind, name) {
-			options.Set(s.Name, describe(s))
-		}
-		return options, nil
-	}
-	options, err := r.lib.Options(kind, name)
-	if options == nil {
-		options = value.NewDict(0)
-	}
-	return options, err
-}
-
-func (r configReport) baseDefinitions() (*value.Dict, error) {
-	out := value.NewDict(0)
-	if r.lib == nil {
-		for _, s := range r.settings() {
-			out.Set(s.Name, describe(s))
-		}
-		return out, nil
-	}
-	all, err := r.lib.Settings()
-	if err != nil {
-		return nil, err
-	}
-	for k, v := range all.All() {
-		name := value.Str(k)
-		if strings.HasPrefix(name, "_Z_") {
-			continue
-		}
-		if d, ok := v.(*value.Dict); ok {
-			if gone, ok := d.Lookup("deprecated").(*value.Dict); ok {
-				gone.Set("collection_name", "ansible.builtin")
-			}
-		}
-		out.Set(name, v)
-	}
-	out.Set("CONFIG_FILE", value.DictOf("default", nil, "type", "path"))
-	return out, nil
+// plugin is a plugin that can be configured.
+type plugin struct {
+	name    string // as it is shown
+	options []pluginOption
 }
 
 // pluginOption is an option of a plugin as the configuration reads it.
@@ -97,26 +27,118 @@ type pluginOption struct {
 	other    any // a default that is no text, number or list of texts
 }
 
-// options are the options of a plugin: as it documents them, or else those that
-// Volant knows.
-func (r configReport) options(kind, name string) ([]pluginOption, error) {
-	var out []pluginOption
-	if r.lib == nil {
-		for _, s := range config.PluginOptions(kind, name) {
-			out = append(out, pluginOption{Setting: s})
+// loadPlugins returns the plugins that the command line selects, by kind. Their options are those
+// that core lists. If core is nil, they are those that Volant implements.
+func (r configReport) loadPlugins(ctx context.Context, core *cli.CoreProgram) (map[string][]plugin, error) {
+	switch {
+	case r.kind == "base":
+		return nil, nil
+	case r.kind == "all" || len(r.names) == 0:
+		return r.findPlugins(ctx, core)
+	}
+	// Each name is looked up alone, since ansible-config lists a plugin of a collection under the
+	// name of its Python module.
+	var named []plugin
+	for _, name := range r.names {
+		short := strings.TrimPrefix(name, "ansible.builtin.")
+		found, err := r.findPlugins(ctx, core, short)
+		if err != nil {
+			return nil, err
 		}
-		return out, nil
-	}
-	defs, err := r.lib.Options(kind, name)
-	if err != nil || defs == nil {
-		return nil, err
-	}
-	for k, v := range defs.All() {
-		d, ok := v.(*value.Dict)
-		if !ok {
+		if len(found[r.kind]) == 0 {
+			r.warn("Skipping %s as we could not find matching plugin", name)
 			continue
 		}
-		o := pluginOption{Setting: config.Setting{Name: value.Str(k), Type: typeNamed(d)}, required: d.Bool("required")}
+		named = append(named, plugin{short, found[r.kind][0].options})
+	}
+	return map[string][]plugin{r.kind: named}, nil
+}
+
+// findPlugins returns the plugins with these names, or all.
+func (r configReport) findPlugins(ctx context.Context, core *cli.CoreProgram, names ...string) (map[string][]plugin, error) {
+	if core != nil {
+		all, err := corePlugins(ctx, core, r.kind, names)
+		if err != nil {
+			return nil, fmt.Errorf("reading the options of plugins: %w", err)
+		}
+		return all, nil
+	}
+	all := map[string][]plugin{}
+	for _, kind := range r.kinds() {
+		for _, name := range config.PluginNames(kind) {
+			if len(names) == 0 || slices.Contains(names, name) {
+				all[kind] = append(all[kind], nativePlugin(kind, name))
+			}
+		}
+	}
+	return all, nil
+}
+
+// fileName returns the name by which ansible-config dump orders a plugin. That of a deprecated one
+// starts with an underscore.
+func fileName(shown string) string {
+	if name, deprecated := strings.CutSuffix(shown, " (DEPRECATED)"); deprecated {
+		return "_" + name
+	}
+	return shown
+}
+
+func nativePlugin(kind, name string) plugin {
+	p := plugin{name: name}
+	for _, s := range config.PluginOptions(kind, name) {
+		p.options = append(p.options, pluginOption{Setting: s})
+	}
+	return p
+}
+
+func corePlugins(ctx context.Context, core *cli.CoreProgram, kind string, names []string) (map[string][]plugin, error) {
+	// Otherwise the user's settings could make ansible-config write messages in front of the JSON.
+	core.Env = append(core.Env, "ANSIBLE_VERBOSITY=0", "ANSIBLE_DEBUG=0")
+	text, err := core.Output(ctx, coreArguments("list", kind, names, "--format=json")...)
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := pyjson.Decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("decoding the output of ansible-config: %w", err)
+	}
+	byKind, ok := mappings(decoded)["PLUGINS"]
+	if !ok {
+		return nil, errors.New("the output of ansible-config lists no plugins")
+	}
+	all := map[string][]plugin{}
+	for kind, listed := range mappings(byKind) {
+		var plugins []plugin
+		for name, options := range mappings(listed) {
+			plugins = append(plugins, plugin{name, parseOptions(mappings(options))})
+		}
+		slices.SortFunc(plugins, func(a, b plugin) int {
+			return strings.Compare(fileName(a.name), fileName(b.name))
+		})
+		all[strings.ToLower(kind)] = plugins
+	}
+	return all, nil
+}
+
+// mappings returns those values of a JSON object that are objects.
+func mappings(object any) map[string]*value.Dict {
+	out := map[string]*value.Dict{}
+	if d, ok := object.(*value.Dict); ok {
+		for k, v := range d.All() {
+			if inner, ok := v.(*value.Dict); ok {
+				out[value.Str(k)] = inner
+			}
+		}
+	}
+	return out
+}
+
+// parseOptions converts the options of a plugin as ansible-config lists them.
+func parseOptions(definitions map[string]*value.Dict) []pluginOption {
+	var out []pluginOption
+	for _, name := range slices.Sorted(maps.Keys(definitions)) {
+		d := definitions[name]
+		o := pluginOption{Setting: config.Setting{Name: name, Type: typeNamed(d)}, required: d.Bool("required")}
 		for _, e := range items(d, "env") {
 			o.Env = append(o.Env, e("name"))
 		}
@@ -140,7 +162,7 @@ func (r configReport) options(kind, name string) ([]pluginOption, error) {
 		}
 		out = append(out, o)
 	}
-	return out, nil
+	return out
 }
 
 // items are the places an option can be set in, as functions of their keys.
@@ -172,34 +194,4 @@ func typeNamed(d *value.Dict) config.Type {
 		return config.Dict
 	}
 	return config.Type(t)
-}
-
-func (d *definitions) data(kind string) *value.Dict {
-	all := value.NewDict(0)
-	if d.settings != nil {
-		for k, v := range d.settings.All() {
-			all.Set(k, v)
-		}
-		all.Set("GALAXY_SERVERS", d.servers)
-	}
-	if len(d.kinds) > 0 {
-		byKind := value.NewDict(0)
-		for _, k := range d.kinds {
-			name := k
-			if kind == "all" {
-				name = strings.ToUpper(k)
-			}
-			byKind.Set(name, d.plugins[k])
-		}
-		all.Set("PLUGINS", byKind)
-	}
-	return all
-}
-
-// list is the output of config list.
-func (d *definitions) list(kind, format string) (string, error) {
-	if format == "json" {
-		return pyjson.Indented(d.data(kind), pyjson.Style{ASCII: true}), nil
-	}
-	return yaml.Dump(d.data(kind), dumpStyle())
 }

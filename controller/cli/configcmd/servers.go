@@ -6,7 +6,6 @@ import (
 
 	"volant/controller/compat"
 	"volant/controller/config"
-	"volant/internal/py/value"
 )
 
 // serverKey is a setting of a galaxy server.
@@ -63,43 +62,6 @@ func serverSettings(server string, c *config.Config) []config.Setting {
 			s.Default = c.Get("GALAXY_SERVER_TIMEOUT")
 		}
 		out = append(out, s)
-	}
-	return out
-}
-
-// sharedDefinitions are what the servers have in common, as one value each.
-func sharedDefinitions() map[string]*value.List {
-	return map[string]*value.List{
-		"api_version":    value.ListOf(int64(2), int64(3)),
-		"timeout":        value.ListOf(value.DictOf("name", "timeout")),
-		"validate_certs": value.ListOf(value.DictOf("name", "validate_certs")),
-	}
-}
-
-// serverDefinitions are those settings with what is said of them.
-func serverDefinitions(server string, c *config.Config, shared map[string]*value.List) *value.Dict {
-	out := value.NewDict(0)
-	for i, s := range serverSettings(server, c) {
-		k := serverKeys(c)[i]
-		d := value.DictOf(
-			"description", "The "+k.name+" of the "+server+" Galaxy server",
-			"ini", value.ListOf(value.DictOf("section", s.Ini[0].Section, "key", s.Ini[0].Key)),
-			"env", value.ListOf(value.DictOf("name", s.Env[0])),
-			"required", k.required, "type", k.kind,
-		)
-		switch k.name {
-		case "api_version":
-			d.Set("default", nil)
-			d.Set("choices", shared[k.name])
-		case "token":
-			d.Set("default", nil)
-		case "timeout":
-			d.Set("default", s.Default)
-			d.Set("cli", shared[k.name])
-		case "validate_certs":
-			d.Set("cli", shared[k.name])
-		}
-		out.Set(k.name, d)
 	}
 	return out
 }

@@ -11,9 +11,9 @@ import (
 var Command = &cli.Command{
 	Run: docMain,
 	Page: manual.Page{
-		Summary: "show module and plugin documentation, like ansible-doc",
+		Summary: "show module and plugin documentation with ansible-doc",
 		Text: []string{
-			"Reads documentation, including fragments, from the installed ansible-core, collections and library directories. Use --playbook-dir to find modules in a playbook's library/ directory.",
+			"Runs the ansible-doc of the ansible-core that Volant uses, which need not be on PATH. Its output and exit code are those of this command. Use --playbook-dir to find modules in a playbook's library/ directory.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.ConfigFiles, Exit: cli.PlainExit,
 		Examples: []manual.Item{
@@ -37,6 +37,7 @@ var Command = &cli.Command{
 				{Names: []string{"-e", "--entry-point"}, Metavar: "ENTRY_POINT", Group: 1},
 				{Names: []string{"-s", "--snippet"}, Kind: argparse.Flag, Group: 1},
 				{Names: []string{"-F", "--list_files"}, Kind: argparse.Flag, Group: 1},
+				{Names: []string{"--list-files"}, Kind: argparse.Flag, Group: 1, Exact: true, Unlisted: true},
 				{Names: []string{"-l", "--list"}, Kind: argparse.Flag, Group: 1},
 				{Names: []string{"--metadata-dump"}, Kind: argparse.Flag, Group: 1},
 				{Names: []string{"--no-fail-on-errors"}, Kind: argparse.Flag},

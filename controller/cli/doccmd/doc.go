@@ -1,22 +1,10 @@
 package doccmd
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
-	"volant/actions"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/plugindoc"
-	"volant/controller/usererr"
-	"volant/internal/lazyregexp"
-	"volant/internal/py/pyjson"
-	"volant/internal/py/value"
 )
 
 // docOptions are those of ansible-doc.
@@ -37,6 +25,8 @@ type docOptions struct {
 	Plugin         []string `arg:"" optional:"" help:"Modules or plugins."`
 }
 
+// docMain replaces this process with ansible-doc. It reads the command line itself, for the help,
+// the completion and the suggestions that all commands have.
 func docMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt docOptions
 	if err := cli.Parse(p, &opt, "Show documentation.", args); err != nil {
@@ -46,194 +36,45 @@ func docMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	j.Greet()
-	lib, err := Library(j, j.PlaybookDir(opt.PlaybookDir), opt.ModulePath...)
-	switch {
-	case err != nil:
+	var playbookDirs []string
+	if dir := j.PlaybookDir(opt.PlaybookDir); dir != "" {
+		playbookDirs = []string{dir}
+	}
+	program, err := j.CoreProgram("ansible-doc", playbookDirs...)
+	if err != nil {
 		return err
-	case lib == nil:
-		return cli.PlainError("No documentation is available because ansible-core is not installed. Run `volant setup` to install it.")
 	}
-	lib.Warn = func(text string) { j.Display.Note("%s", text) }
-	lib.Deprecated = func(collection, text, version, date string) {
-		j.Display.Deprecate(events.Deprecation{Msg: text, Collection: collection, Version: version, Date: date})
-	}
-	for _, m := range opt.ModulePath {
-		for _, d := range filepath.SplitList(m) {
-			lib.ModulePath = append(lib.ModulePath, j.Absolute(d))
-		}
-	}
-	d := &docReport{Session: j, lib: lib, opt: &opt, look: docLook(j, lib.Union.Core().Version)}
-	listing := opt.List || opt.ListFiles
-	switch {
-	case opt.MetadataDump:
-		return d.dump()
-	case !listing && len(opt.Plugin) == 0:
-		return cli.OptionsError("Missing name(s), incorrect options passed for detailed documentation.")
-	case opt.Type == "keyword":
-		return d.keywords(ctx, listing)
-	case opt.Type == "role" && listing:
-		return d.listRoles(ctx)
-	case opt.Type == "role":
-		return d.showRoles(ctx)
-	case listing:
-		return d.list(ctx)
-	}
-	return d.show(ctx)
+	program.UseProject()
+	return program.Exec(ctx, opt.arguments()...)
 }
 
-// Library is where documentation is found; nil where there is no
-// ansible-core at all. playbookDir may be empty.
-func Library(p *cli.Session, playbookDir string, modulePath ...string) (*plugindoc.Library, error) {
-	var dirs, collections []string
-	if playbookDir != "" {
-		dirs, collections = []string{playbookDir}, []string{filepath.Join(playbookDir, "collections")}
-	}
-	u, err := p.Modules(modulePath, dirs...)
-	if err != nil || u == nil {
-		return nil, err
-	}
-	paths := map[string][]string{"doc_fragments": p.Config.Strings("DOC_FRAGMENT_PLUGIN_PATH")}
-	for _, kind := range plugindoc.Types {
-		setting := strings.ToUpper(kind) + "_PLUGIN_PATH"
-		if kind != "become" {
-			setting = "DEFAULT_" + setting
-		}
-		paths[kind] = p.Config.Strings(setting)
-	}
-	return &plugindoc.Library{
-		Union: u, Behavior: p.Config.Behavior, Dirs: dirs, Collections: append(collections, p.Config.Strings("COLLECTIONS_PATHS")...), Paths: paths,
-		HasAction: func(name string) bool {
-			_, ok := actions.Lookup(name)
-			return ok
-		},
-	}, nil
-}
-
-// docReport makes the outputs of the doc command.
-type docReport struct {
-	*cli.Session
-	lib  *plugindoc.Library
-	opt  *docOptions
-	look *plugindoc.Look
-}
-
-// docLook is how documentation looks here.
-func docLook(p *cli.Session, version string) *plugindoc.Look {
-	return &plugindoc.Look{
-		NoColor: p.Config.Bool("ANSIBLE_NOCOLOR"), Columns: p.Display.Columns, Verbose: p.Display.Verbosity > 0,
-		Site: p.Config.String("DOCSITE_ROOT_URL"), Version: version, Behavior: p.Config.Behavior,
-		Paint: func(text, setting string) string {
-			color := setting
-			if strings.HasPrefix(setting, "COLOR_") {
-				color = p.Config.String(setting)
-			}
-			p.Display.Colors[setting] = color
-			return p.Display.Paint(text, setting)
-		},
-	}
-}
-
-// collectionPattern is the name of a collection.
-var collectionPattern = lazyregexp.New(`^[A-Za-z_]\w*\.[A-Za-z_]\w*$`)
-
-// json shows a document for a program.
-func (d *docReport) json(v *value.Dict) {
-	d.Display.Print(pyjson.Indented(v, pyjson.Style{ASCII: true}), "")
-}
-
-func (d *docReport) list(ctx context.Context) error {
-	for _, name := range d.opt.Plugin {
-		if !collectionPattern.MatchString(name) {
-			return cli.PlainError("Invalid collection name (must be of the form namespace.collection): %s", name)
-		}
-		if !slices.Contains([]string{"ansible.builtin", "ansible.legacy"}, name) && d.lib.Union.CollectionDir(name) == "" {
-			return usererr.New(usererr.Generic, value.Pos{}, "Cannot use supplied collection '%s'.", name).
-				Because(fmt.Errorf("unable to locate collection %s", name))
-		}
-	}
-	entries := d.lib.List(d.opt.Type, d.opt.Plugin, !d.opt.ListFiles)
-	if d.opt.JSON {
-		out := value.NewDict(len(entries))
-		for _, e := range entries {
-			out.Set(e.Name, map[bool]string{true: e.File, false: e.Summary}[d.opt.ListFiles])
-		}
-		d.json(out)
-		return nil
-	}
-	if len(entries) == 0 {
-		return nil
-	}
-	width := 0
-	for _, e := range entries {
-		width = max(width, len(e.Name))
-	}
-	limit := d.look.Columns - width - 5
-	var lines, gone []string
-	for _, e := range entries {
-		text := cmp.Or(e.File, "None")
-		if !d.opt.ListFiles {
-			if text = d.look.Markup(e.Summary); len([]rune(text)) > limit {
-				text = string([]rune(text)[:limit]) + "..."
+// arguments returns the command line of ansible-doc.
+func (o *docOptions) arguments() []string {
+	args := append(slices.Repeat([]string{"--verbose"}, o.Verbose), "--type="+o.Type)
+	addValues := func(name string, values ...string) {
+		for _, v := range values {
+			if v != "" {
+				args = append(args, name+"="+v)
 			}
 		}
-		name := e.Name
-		short, old := strings.CutPrefix(name, "ansible.builtin._")
-		if old {
-			name = "ansible.builtin." + short
-		}
-		line := fmt.Sprintf("%-*s %-*s", width, name, limit, text)
-		if old {
-			gone = append(gone, line)
-		} else {
-			lines = append(lines, line)
+	}
+	addValues("--module-path", o.ModulePath...)
+	addValues("--roles-path", o.RolesPath...)
+	addValues("--playbook-dir", o.PlaybookDir)
+	addValues("--entry-point", o.EntryPoint)
+	addFlag := func(name string, given bool) {
+		if given {
+			args = append(args, name)
 		}
 	}
-	if len(gone) > 0 {
-		lines = append(append(lines, "\nDEPRECATED:"), gone...)
+	addFlag("--json", o.JSON)
+	addFlag("--snippet", o.Snippet)
+	addFlag("--list", o.List)
+	addFlag("--list_files", o.ListFiles)
+	addFlag("--metadata-dump", o.MetadataDump)
+	addFlag("--no-fail-on-errors", o.NoFailOnErrors)
+	if len(o.Plugin) == 0 {
+		return args
 	}
-	return d.Page(ctx, d.Config, d.Display, strings.Join(lines, "\n"))
-}
-
-func (d *docReport) show(ctx context.Context) error {
-	all := value.NewDict(0)
-	var text []string
-	for _, name := range d.opt.Plugin {
-		doc, err := d.lib.Load(d.opt.Type, name)
-		switch {
-		case errors.Is(err, plugindoc.ErrNotFound):
-			d.Display.Note("%s", err)
-			continue
-		case err != nil:
-			return cli.PlainError("%s %s Missing documentation (or could not parse documentation): %s", d.opt.Type, name, err)
-		}
-		switch {
-		case d.opt.JSON:
-			all.Set(name, doc.Data())
-			continue
-		case d.opt.Snippet && !slices.Contains(plugindoc.SnippetTypes, d.opt.Type):
-			return cli.PlainError("Snippets are only available for the following plugin types: %s", strings.Join(plugindoc.SnippetTypes, ", "))
-		case d.opt.Snippet:
-			s, err := doc.Snippet(d.look, name)
-			if err != nil {
-				d.Display.Note("Unable to construct a snippet for '%s': %s", name, err)
-				continue
-			}
-			text = append(text, s)
-		default:
-			s, err := doc.Text(d.look)
-			if err != nil {
-				return cli.PlainError("Unable to retrieve documentation from '%s': %s", name, err)
-			}
-			text = append(text, s)
-		}
-	}
-	if d.opt.JSON {
-		d.json(all)
-		return nil
-	}
-	if len(text) == 0 {
-		return nil
-	}
-	return d.Page(ctx, d.Config, d.Display, strings.Join(text, ""))
+	return slices.Concat(args, []string{"--"}, o.Plugin)
 }
