@@ -53,7 +53,7 @@ func TestWatch(t *testing.T) {
 	client := harness.ServerLogin(t, &http.Client{Timeout: time.Minute}, b.server.URL+b.server.FirstLink(), "ana")
 	db, err := sql.Open("sqlite", harness.ServerSQLite(b.dir))
 	if err == nil {
-		err = client.Call(b.server.URL+"/api/v1/jobs/bench/j00/runs", "{}", nil)
+		err = client.Call(b.server.URL+"/api/v2/jobs/bench/j00/launch", "{}", nil)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -23,8 +23,10 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 	sent := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
-			_, _ = io.WriteString(w, `[{"project": "infra", "job": "site", "prompt_types": {"word": "text", "n": "number", "b": "bool", "l": "multiselect"}},
-				{"project": "infra", "job": "open", "launch": ["inventory", "ref", "skip_tags", "tags", "verbosity"]}]`)
+			_, _ = io.WriteString(w, map[string]string{
+				"/api/v2/jobs/infra/site": `{"prompts": [{"name": "word", "type": "text"}, {"name": "n", "type": "number"}, {"name": "b", "type": "bool"}, {"name": "l", "type": "multiselect"}]}`,
+				"/api/v2/jobs/infra/open": `{"launch": {"inventories": ["e"], "ref": true, "skip_tags": true, "tags": true, "verbosity": true}}`,
+			}[r.URL.Path])
 			return
 		}
 		b, _ := io.ReadAll(r.Body)
@@ -71,16 +73,16 @@ func TestEveryOptionWithOn(t *testing.T) {
 			"infra/site",
 			map[string]string{
 				"--limit": `"limit":"a=7"`, "--check": `"check":true`, "--extra-vars": `"answers":{"a":"7"}`, "--reason": `"reason":"a=7"`,
-				"--ignore-windows": `"anyway":true`, "--verbose": "", "--grouped": "",
+				"--ignore-windows": `"force":true`, "--verbose": "", "--grouped": "",
 			},
 			shared + "--ref --tags --skip-tags --start-at-task --step --syntax-check --list-tasks --list-tags --force-handlers --become --become-user --forks --diff --resume",
 		},
 		"adhoc": {
 			"infra/web",
 			map[string]string{
-				"--limit": `"limit":"a=7"`, "--check": `"check":true`, "--reason": `"reason":"a=7"`, "--ignore-windows": `"anyway":true`, "--verbose": "", "--grouped": "",
+				"--limit": `"limit":"a=7"`, "--check": `"check":true`, "--reason": `"reason":"a=7"`, "--ignore-windows": `"force":true`, "--verbose": "", "--grouped": "",
 				"--module-name": `"module":"a=7"`, "--args": `"args":"a=7"`, "--become": `"become":true`, "--become-user": `"become_user":"a=7"`,
-				"--diff": `"diff":true`, "--forks": `"forks":7`, "--task-timeout": `"timeout":7`, "--one-line": `"one_line":true`,
+				"--diff": `"diff":true`, "--forks": `"forks":7`, "--task-timeout": `"timeout_seconds":7`, "--one-line": `"one_line":true`,
 			},
 			shared + "--extra-vars --poll --background --tree --playbook-dir --args-file",
 		},
@@ -162,7 +164,7 @@ func TestValuesWithOn(t *testing.T) {
 		{line: "playbook|infra/site", env: "ANSIBLE_RUN_TAGS=all", cfg: "[defaults]\ninventory = hosts", want: `{}`},
 		{line: `playbook|infra/site|-e|@vars.yml|-e|{"n": 1.5}`, want: `{"answers":{"b":"True","n":"1.5","word":"yes please"}}`},
 		{line: `playbook|infra/site|-e|{word: !unsafe "{{ x }}"}`, want: `{"answers":{"word":"{{ x }}"}}`},
-		{line: "adhoc|infra/web", env: "ANSIBLE_MODULE_ARGS=id", want: `{"command":{"pattern":"web","module":"command","args":"id"}}`},
+		{line: "adhoc|infra/web", env: "ANSIBLE_MODULE_ARGS=id", want: `{"pattern":"web","module":"command","args":"id"}`},
 	} {
 		name, text, _ := strings.Cut(c.env, "=")
 		files["ansible.cfg"] = c.cfg

@@ -48,23 +48,23 @@ func SetPrompts(ctx context.Context, p *Session, c *client.Client, l *client.Lau
 			l.Prompts[name], typed[name] = jobs.ListAnswer(texts), jobs.Multiselect
 		}
 	}
-	if len(typed) == 0 {
+	if len(typed) == 0 || l.Job == "" { // the server explains why a run without a job has no rerun
 		return nil
 	}
 	job, err := c.Job(ctx, l.Project, l.Job)
-	if job == nil { // the launch reports an unknown job
+	if err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(typed)) {
-		switch kind, ok := job.PromptTypes[name]; {
+		switch kind := job.PromptType(name); {
 		case jobs.Kind(kind) == typed[name]:
 		case typed[name] == jobs.Multiselect:
 			return UsageError("-e %s is a list, but the job has no multiselect prompt with that name", name)
-		case ok:
+		case kind != "":
 			return UsageError("-e %s is a %s, but the job's prompt has the type %s; write it as %s=VALUE", name, typed[name], kind, name)
 		}
 	}
-	return err
+	return nil
 }
 
 // answerKind returns the type of prompt that takes a value of -e, or an item of a list.

@@ -280,3 +280,10 @@ func TestAPITokenGrantsNoAccess(t *testing.T) {
 	s.token.call(204, "DELETE /tokens/1", "")
 	s.token.call(401, "GET /account", "")
 }
+
+func TestAPIRequestsAdhocCommandWithLimit(t *testing.T) {
+	s := newAPISite(t)
+	s.token.call(422, "POST /projects/infra/adhoc", `{"pattern": "all", "module": "ping", "limit": " , "}`)
+	created := s.token.call(202, "POST /projects/infra/adhoc", `{"pattern": "all", "module": "ping", "limit": "web1", "refuse_warnings": true}`)
+	created.has(t, "options.limit", `"web1"`, "options.command.pattern", `"all"`)
+}

@@ -119,7 +119,7 @@ func testBasePath(t *testing.T, strips bool) {
 	if len(pages) < 15 {
 		t.Errorf("visited %v, want at least 15 paths", slices.Sorted(maps.Keys(pages)))
 	}
-	if _, doc := getBy(t, browser, address+"/openapi.json"); !strings.Contains(doc, `"servers":[{"url":"`+basePath+`"}]`) {
+	if _, doc := getBy(t, browser, address+"/api/v2/openapi.json"); !strings.Contains(doc, `"servers":[{"url":"`+basePath+`"}]`) {
 		t.Errorf("want the base path in the servers of the OpenAPI document")
 	}
 

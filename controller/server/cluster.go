@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 
 	"volant/controller/server/cluster"
 	"volant/controller/server/secrets"
@@ -67,12 +68,13 @@ func (s *Server) peerAddress(ctx context.Context) (string, error) {
 // serversByState counts servers for the metrics, and the runs of this one.
 func (s *Server) serversByState(ctx context.Context) (byState map[string]int, ownRuns int, err error) {
 	list, err := s.db.Servers(ctx)
+	label := strings.NewReplacer("evicted", "shut out").Replace // users' alerts select this value
 	byState = map[string]int{}
 	for _, state := range cluster.States {
-		byState[state] = 0
+		byState[label(state)] = 0
 	}
 	for _, o := range list {
-		byState[o.State]++
+		byState[label(o.State)]++
 	}
 	return byState, cluster.ByID(list, s.cluster.ID).Runs, err
 }

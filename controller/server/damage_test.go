@@ -59,11 +59,11 @@ func TestDamageIsNamed(t *testing.T) {
 		text   string
 	}{
 		{"/runs", http.StatusServiceUnavailable, "volant serve reindex"},
-		{"/api/v1/runs", http.StatusServiceUnavailable, "The database is damaged"},
+		{"/api/v2/runs", http.StatusServiceUnavailable, "The database is damaged"},
 		{"/healthz", http.StatusServiceUnavailable, "The database is damaged"},
 		{"/metrics", http.StatusOK, "volant_server_database_damaged 1"},
 		{"/runs/" + id, http.StatusInternalServerError, id + " is damaged at byte 0"},
-		{"/api/v1/runs/" + id, http.StatusInternalServerError, id + " is damaged at byte 0"},
+		{"/api/v2/runs/" + id, http.StatusInternalServerError, id + " is damaged at byte 0"},
 	} {
 		if status, body := getBy(t, ana, address+c.path); status != c.status || !strings.Contains(body, c.text) {
 			t.Errorf("%s: got %d, want %d and %q:\n%s", c.path, status, c.status, c.text, body)

@@ -52,6 +52,19 @@ func (s *Server) withRecovery(next http.Handler) http.Handler {
 	})
 }
 
+// refuseVersion1 answers all requests below /api/v1 except the upload of records. It precedes the
+// check of rights, which would tell a token with a narrow scope only that it is not allowed.
+func refuseVersion1(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/api/v1/") && kindOf(r.URL.Path) != "report" {
+			auth.Problem(w, http.StatusGone, "Version 1 of the API has been removed. Upgrade the volant client to the release of the server. "+
+				"Other programs must use /api/v2, which /api/v2/openapi.json describes.")
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 // forwarded sets the host of a request to the one that a trusted proxy forwards.
 func (s *Server) forwarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -92,7 +105,6 @@ func kindOf(urlPath string) string {
 		{"/manual/", "other"},
 		{"/healthz", "other"},
 		{"/metrics", "other"},
-		{"/openapi", "other"},
 	} {
 		if strings.HasPrefix(urlPath, k[0]) {
 			return k[1]

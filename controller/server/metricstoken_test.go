@@ -34,7 +34,7 @@ func TestMetricsTokenReadsAllProjectsAndNothingElse(t *testing.T) {
 	token := s.newToken("name=Prometheus&scope=metrics&days=0")
 	s.scrape(token, tokenAccepted, `volant_job="shop/deploy"`, `volant_job="`+hidden+`/public"`, `host="`+hidden+`-host"`)
 
-	routes := append(s.routes(), "GET /live", "GET /runs/"+s.running+"/live", "GET /api/v2/runs/"+s.running+"/events", "GET /healthz", "GET /openapi.json",
+	routes := append(s.routes(), "GET /live", "GET /runs/"+s.running+"/live", "GET /api/v2/runs/"+s.running+"/events", "GET /healthz", "GET /api/v2/openapi.json",
 		"GET /metrics/", "GET /metrics/runs", "POST /metrics", "GET /new", "GET /static/none")
 	for _, route := range routes {
 		_, path, _ := strings.Cut(route, " ")
@@ -52,7 +52,7 @@ func TestMetricsTokenReadsAllProjectsAndNothingElse(t *testing.T) {
 			}
 		}
 	}
-	if _, log := s.send("GET /api/v1/access/log", ""); strings.Contains(log, `"token":"Prometheus"`) {
+	if _, log := s.send("GET /api/v2/audit-log", ""); strings.Contains(log, `"token":"Prometheus"`) {
 		t.Errorf("expected no action of the token in the audit log, got %s", log)
 	}
 }

@@ -47,7 +47,7 @@ func (s *teamSite) wildcardValues() map[string]objects {
 var createsObject = regexp.MustCompile(`^POST /(api/v1/(records|facts)|hooks)/`)
 
 // needsRole matches the routes that refuse a member before they look for the object.
-var needsRole = regexp.MustCompile(`^\S+ (/api/v.)?/(access|users|teams|tokens|invitations|enrollments|enrolled-hosts|servers|notification-targets)/|^DELETE /api/v./runs/`)
+var needsRole = regexp.MustCompile(`^\S+ (/api/v2)?/(access|users|teams|tokens|invitations|enrollments|enrolled-hosts|servers|notification-targets)/|^DELETE /api/v2/runs/`)
 
 // TestHiddenAndAbsentObjectsAreNotFound calls every route once for each object that its path names,
 // with one of another team and with one that does not exist. The other objects are visible.

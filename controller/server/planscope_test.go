@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"encoding/json"
 	"net/http"
 	"regexp"
 	"slices"
@@ -9,28 +8,16 @@ import (
 	"testing"
 )
 
-// routesV2 returns the operations of /api/v2, with 99 for their wildcards.
-func (s *routeSite) routesV2() (all []string) {
-	var api struct{ Paths map[string]map[string]any }
-	check(s.t, json.Unmarshal([]byte(s.want(http.StatusOK, "GET /api/v2/openapi.json", "")), &api))
-	wildcard := regexp.MustCompile(`\{.*?\}`)
-	for path, methods := range api.Paths {
-		for method := range methods {
-			all = append(all, strings.ToUpper(method)+" "+wildcard.ReplaceAllString(path, "99"))
-		}
-	}
-	return all
-}
-
 func TestPlanTokenOnlyReadsAndRequestsChecksOnEveryRoute(t *testing.T) {
 	s := newRouteSite(t)
 	reader, anonymous := *s, *s
 	s.token, reader.token = s.newToken("name=plan&scope=plan"), s.newToken("name=read&scope=read")
 	anonymous.token = "none"
 	open := regexp.MustCompile(`^\w+ /(static|manual|login|first|invite|oidc|healthz|metrics|hooks)\b`)
-	allowed := []string{"POST /api/v1/jobs/99/99/runs", "POST /api/v2/jobs/99/99/launch", "POST /api/v1/requests/99/cancel", "POST /api/v2/requests/99/cancel"}
+	allowed := []string{"POST /api/v2/jobs/99/99/launch", "POST /api/v2/requests/99/cancel"}
 	unknown := []string{"POST /api/v2/jobs/99/99/launch/new", "PUT /api/v2/jobs/99/99/launch", "POST /api/v2/jobs/99/99%2Flaunch/rollback"}
-	for _, route := range slices.Concat(s.routes(), s.routesV2(), unknown) {
+	streams := []string{"GET /api/v2/events", "GET /api/v2/runs/99/events"}
+	for _, route := range slices.Concat(s.routes(), streams, unknown) {
 		body, want := "", http.StatusForbidden
 		switch {
 		case slices.Contains(allowed, route):
@@ -64,6 +51,8 @@ func TestPlanTokenRequestsOnlyStrictChecksWithoutOptions(t *testing.T) {
 	if !strings.Contains(own.text, `"strict_check":true`) || !strings.Contains(other.text, `"strict_check":false`) {
 		t.Errorf("expected strict_check only in the first request, got:\n%s\n%s", own.text, other.text)
 	}
+	planned := ci.call(202, launch, `{"plan": true, "answers": {"pin": "12345678"}}`)
+	planned.has(t, "options.plan", "true", "options.check", "true", "rules.strict_check", "true")
 	ci.call(403, "POST /requests/"+other.at("id")+"/cancel", "")
 	ci.call(204, "POST /requests/"+own.at("id")+"/cancel", "")
 }

@@ -69,7 +69,7 @@ func TestQueueMetricsAgreeOnTwoServersAndFollowAccess(t *testing.T) {
 	ben, db := ana.invite("ben", "member"), storetest.Connect(t, database)
 	request := func(user *routeSite, job string) {
 		testwait.Until(t, "a request of "+job, func() bool {
-			status, _ := user.send("POST /api/v1/jobs/"+job+"/runs", "{}", "Content-Type", "application/json")
+			status, _ := user.send("POST /api/v2/jobs/"+job+"/launch", "{}", "Content-Type", "application/json")
 			return status == http.StatusAccepted
 		})
 	}

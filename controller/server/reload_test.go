@@ -38,7 +38,7 @@ func TestReloadAppliesNewSettings(t *testing.T) {
 	shows("/servers", "0 of 3")
 	shows("/jobs", "server.yml</code>: session_lifetime<")
 	shows("/metrics", "volant_server_config_restart_required 1")
-	shows("/api/v1/access/log", "changed: projects, max_concurrent_runs; restart required: session_lifetime")
+	shows("/api/v2/audit-log", "changed: projects, max_concurrent_runs; restart required: session_lifetime")
 
 	for text, message := range map[string]string{
 		"projects: [": "server.yml:",

@@ -88,9 +88,10 @@ func TestTeamRights(t *testing.T) {
 		tokens[scope] = regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(want("otto", "POST /account/tokens", "days=7&name="+scope+"&scope="+scope, 201))
 	}
 
-	for _, list := range []string{"GET /jobs", "GET /ask", "GET /api/v1/jobs"} {
-		want("dev", list, "", 200, "staging", "!production", "!vault", "!open/", `!"open"`, "!/servers")
-		want("oscar", list, "", 200, "open", "!shop", "!vault")
+	// In the API, every job has a field named vault.
+	for list, noVault := range map[string]string{"GET /jobs": "!vault", "GET /ask": "!vault", "GET /api/v2/jobs": `!:"vault`} {
+		want("dev", list, "", 200, "staging", "!production", noVault, "!open/", `!"open"`, "!/servers")
+		want("oscar", list, "", 200, "open", "!shop", noVault)
 	}
 	want("ana", "GET /jobs", "", 200, "does not isolate the project shop", "gone&#34;, which does not exist")
 	want("ana", "GET /access", "", 200, "<option selected>viewer")
@@ -100,11 +101,11 @@ func TestTeamRights(t *testing.T) {
 	want("otto", "GET /jobs/shop/production", "", 200, `id="launch"`, "approve the run: lead.")
 	want("ana", "POST /pause", "hold=yes&reason=test", 200)
 
-	const production, command = "POST /api/v1/jobs/shop/production/runs", `{"command": {"pattern": "all", "module": "ping"}}`
+	const production, command = "POST /api/v2/jobs/shop/production/launch", `{"pattern": "all", "module": "ping"}`
 	for who, status := range map[string]int{"dev": 404, "oscar": 404, "lead": 403, "read": 403} {
 		want(who, production, "{}", status)
 		want(who, "POST /jobs/shop/production", "what=check", status)
-		want(who, "POST /api/v1/jobs/shop/adhoc/runs", command, status)
+		want(who, "POST /api/v2/projects/shop/adhoc", command, status)
 		want(who, "POST /api/v2/jobs/shop/production/convergence/resume", "{}", status)
 		want(who, "POST /jobs/shop/production/convergence/resume", "", status)
 	}
@@ -113,23 +114,25 @@ func TestTeamRights(t *testing.T) {
 	}
 	want("dev", "GET /jobs/shop/production", "", 404, "There is no job shop/production.")
 	digest := "{" + regexp.MustCompile(`"digest":"[^"]+"`).FindString(want("admin", production, "{}", 202, "Approval is required", ": lead.")) + "}"
-	want("admin", "POST /api/v1/jobs/shop/adhoc/runs", command, 202)
-	want("otto", "POST /api/v1/requests/2/cancel", "", 204)
+	want("admin", "POST /api/v2/projects/shop/adhoc", command, 202)
+	want("otto", "POST /api/v2/requests/2/cancel", "", 204)
 	for who, status := range map[string]int{"dev": 404, "oscar": 404, "otto": 403} {
-		want(who, "POST /api/v1/requests/1/approve", digest, status)
-		want(who, "POST /api/v1/requests/1/reject", "{}", status)
+		want(who, "POST /api/v2/requests/1/approve", digest, status)
+		want(who, "POST /api/v2/requests/1/reject", "{}", status)
 	}
-	want("oscar", "POST /api/v1/requests/1/cancel", "", 404)
-	want("lead", "POST /api/v1/requests/1/cancel", "", 403)
-	want("lead", "POST /api/v1/requests/1/approve", digest, 204)
+	want("oscar", "POST /api/v2/requests/1/cancel", "", 404)
+	want("lead", "POST /api/v2/requests/1/cancel", "", 403)
+	want("lead", "POST /api/v2/requests/1/approve", digest, 204)
 	want("otto", "POST /pause", "", 403)
 	if t.Failed() {
 		return
 	}
 
 	o.Settings.Replace(withOps("nobody"))
-	want("admin", "GET /api/v1/requests/1", "", 404)
+	want("admin", "GET /api/v2/requests/1", "", 404)
 	want("ana", "POST /pause", "", 200)
-	testwait.Poll(testwait.Timeout, func() bool { return strings.Contains(want("ana", "GET /api/v1/requests/1", "", 200), "broken") })
-	want("ana", "GET /api/v1/requests/1", "", 200, "not_admitted", "which otto does not have")
+	testwait.Poll(testwait.Timeout, func() bool {
+		return strings.Contains(want("ana", "GET /api/v2/requests/1", "", 200), `"status":"error"`)
+	})
+	want("ana", "GET /api/v2/requests/1", "", 200, "not_admitted", "which otto does not have")
 }

@@ -84,7 +84,7 @@ func (s *routeSite) routes() (all []string) {
 		}
 	}
 	var api struct{ Paths map[string]map[string]any }
-	if _, text := s.send("GET /openapi.json", ""); json.Unmarshal([]byte(text), &api) != nil || len(api.Paths) == 0 || len(all) == 0 {
+	if _, text := s.send("GET /api/v2/openapi.json", ""); json.Unmarshal([]byte(text), &api) != nil || len(api.Paths) == 0 || len(all) == 0 {
 		s.t.Fatalf("found %d pages and the API %.200s", len(all), text)
 	}
 	for path, methods := range api.Paths {
@@ -111,11 +111,16 @@ func TestTokenObtainsNoCredential(t *testing.T) {
 		"GET /account", "POST /logout", "POST /account/password", "POST /account/oidc", "POST /account/tokens", "POST /account/tokens/99/remove",
 		"POST /account/sessions/99/end", "POST /access/invitations", "POST /access/people/ana/password", "POST /access/people/ana/role",
 		"POST /access/people/ana/restored", "POST /access/people/ana/confirm",
+		"GET /api/v2/account/tokens", "POST /api/v2/account/tokens", "GET /api/v2/account/tokens/99", "DELETE /api/v2/account/tokens/99",
+		"GET /api/v2/account/sessions", "DELETE /api/v2/account/sessions", "GET /api/v2/account/sessions/99", "DELETE /api/v2/account/sessions/99",
+		"PUT /api/v2/account/password", "PATCH /api/v2/users/99", "POST /api/v2/users/99/confirm", "POST /api/v2/users/99/restore", "POST /api/v2/users/99/password-reset",
 		// Routes that do not exist, and other spellings.
-		"POST /new", "PUT /access/new", "POST /api/v1/access/tokens", "POST /%61ccess/invitations", "POST /access/people/ana/%70assword",
+		"POST /new", "PUT /access/new", "POST /api/v2/tokens", "POST /%61ccess/invitations", "POST /access/people/ana/%70assword",
 	}
 	const fields = "name=eve&role=administrator&scope=admin&days=0&old=three+blue+kettles&password=four+green+kettles&again=four+green+kettles"
-	for _, route := range append(s.routes(), refused...) {
+	const logOut = "DELETE /api/v2/account/current-token" // the other routes need the token
+	routes := slices.DeleteFunc(s.routes(), func(route string) bool { return route == logOut })
+	for _, route := range slices.Concat(routes, refused, []string{logOut}) {
 		status, text := s.send(route, fields, "Authorization", "Bearer "+s.token, "Content-Type", formType)
 		if got, want := status == http.StatusForbidden && strings.Contains(text, "cannot be done with a token"), slices.Contains(refused, route); got != want {
 			t.Errorf("%s: refused for tokens = %v (status %d), want %v; see rules in auth/guard.go", route, got, status, want)
@@ -126,27 +131,42 @@ func TestTokenObtainsNoCredential(t *testing.T) {
 	}
 }
 
+// TestVersion1NamesItsSuccessor expects the same advice for every caller, whatever its rights.
+func TestVersion1NamesItsSuccessor(t *testing.T) {
+	s := newRouteSite(t)
+	for _, token := range []string{s.token, s.newToken("name=plan&scope=plan"), s.newToken("name=read&scope=read"), "none"} {
+		for _, route := range []string{"GET /api/v1/jobs", "POST /api/v1/jobs/infra/site/runs", "GET /api/v1/runs/1/record?follow=true"} {
+			status, text := s.send(route, "", "Authorization", "Bearer "+token)
+			var problem struct{ Detail string }
+			check(t, json.Unmarshal([]byte(text), &problem))
+			if status != http.StatusGone || !strings.Contains(problem.Detail, "Upgrade the volant client") || !strings.Contains(problem.Detail, "/api/v2") {
+				t.Errorf("%s: expected status 410 and the advice to upgrade, got %d: %s", route, status, text)
+			}
+		}
+	}
+}
+
 func TestEnrollmentLinkEndsWithToken(t *testing.T) {
 	s := newRouteSite(t)
 	withToken := []string{"Authorization", "Bearer " + s.token, "Content-Type", "application/json"}
 	var link struct {
 		ID      int64
-		Expires time.Time
+		Expires time.Time `json:"expires_at"`
 	}
 	for range 2 {
-		status, text := s.send("POST /api/v1/access/callers", `{"hosts": 1, "days": 399}`, withToken...)
+		status, text := s.send("POST /api/v2/enrollments", `{"max_hosts": 1, "days": 399}`, withToken...)
 		if err := json.Unmarshal([]byte(text), &link); err != nil || status != http.StatusCreated || time.Until(link.Expires) > 8*24*time.Hour {
 			t.Fatalf("status %d, %s; want a link that expires with the token", status, text)
 		}
 	}
 	wantLinks := func(want int) {
 		t.Helper()
-		if _, text := s.send("GET /api/v1/access/enrollments", ""); strings.Count(text, `"token":"CI"`) != want {
+		if _, text := s.send("GET /api/v2/enrollments", ""); strings.Count(text, `"token":"CI"`) != want {
 			t.Errorf("links: %s, want %d", text, want)
 		}
 	}
 	wantLinks(2)
-	s.send(fmt.Sprint("DELETE /api/v1/access/enrollments/", link.ID), "", withToken...)
+	s.send(fmt.Sprint("DELETE /api/v2/enrollments/", link.ID), "", withToken...)
 	wantLinks(1)
 	s.send("POST /account/tokens/1/remove", "")
 	s.send("POST /account/tokens", "name=CI&scope=admin&days=7", "Content-Type", formType)
@@ -195,7 +215,7 @@ func TestBadBodyChangesNothing(t *testing.T) {
 	if status, _ := s.send("POST /pause", "hold=1&reason=upgrade", "Content-Type", formType); status != http.StatusSeeOther {
 		t.Fatalf("pausing: status %d", status)
 	}
-	_, before := s.send("GET /api/v1/access/log", "")
+	_, before := s.send("GET /api/v2/audit-log", "")
 	type body struct {
 		kind, text string
 		want       int
@@ -235,7 +255,7 @@ func TestBadBodyChangesNothing(t *testing.T) {
 			t.Errorf("%s with %q: status %d, want 400", route, text, status)
 		}
 	}
-	if _, after := s.send("GET /api/v1/access/log", ""); after != before {
+	if _, after := s.send("GET /api/v2/audit-log", ""); after != before {
 		t.Errorf("the audit log has changed to %s", after)
 	}
 }

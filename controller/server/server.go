@@ -184,7 +184,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	mux.HandleFunc("GET /healthz", s.serveHealth)
 	mux.HandleFunc("GET /metrics", s.serveMetrics)
-	s.handler = compressed(mounted(o.Settings.BasePath(), s.withMetrics(withSecurityHeaders(s.withRecovery(s.forwarded(s.access.Guard(mux)))))))
+	s.handler = compressed(mounted(o.Settings.BasePath(), s.withMetrics(withSecurityHeaders(s.withRecovery(s.forwarded(refuseVersion1(s.access.Guard(mux))))))))
 	return s, nil
 }
 

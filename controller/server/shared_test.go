@@ -73,9 +73,9 @@ func TestLoginsOnTwoServers(t *testing.T) {
 	t.Parallel()
 	p := newPair(t, storetest.URL(t))
 	token := p.token()
-	p.shows(p.b+"/api/v1/runs", http.StatusOK, "", "Authorization", token)
+	p.shows(p.b+"/api/v2/runs", http.StatusOK, "", "Authorization", token)
 	p.post(p.a+"/account/tokens/1/remove", nil)
-	if status, _ := get(t, p.b+"/api/v1/runs", "Authorization", token); status != http.StatusUnauthorized {
+	if status, _ := get(t, p.b+"/api/v2/runs", "Authorization", token); status != http.StatusUnauthorized {
 		t.Errorf("a token that was removed on the other server: status %d", status)
 	}
 	for i := range 11 {
@@ -98,9 +98,9 @@ func TestPagesOnTwoServers(t *testing.T) {
 	}
 	p.shows(p.b+"/", http.StatusOK, "infra/site.yml")
 	p.shows(p.b+"/runs/"+id+"/log", http.StatusOK, "Configure")
-	for _, path := range []string{"", "/text", "/tasks/1", "/hosts/web1"} {
-		p.shows(p.b+"/runs/"+id+path, http.StatusOK, "Configure")
-		p.shows(p.b+"/api/v1/runs/"+id+path, http.StatusOK, "")
+	for page, operation := range map[string]string{"": "", "/text": "/output", "/tasks/1": "/tasks/1/results", "/hosts/web1": "/hosts/web1/results"} {
+		p.shows(p.b+"/runs/"+id+page, http.StatusOK, "Configure")
+		p.shows(p.b+"/api/v2/runs/"+id+operation, http.StatusOK, "")
 	}
 	for _, path := range []string{"/search?q=%00%ffabc", "/search?q=CONFIG", "/runs?who=%00&host=%ff&q=%25", "/hosts?q=WEB", "/access", "/jobs", "/notices", "/static/of-another-release/volant.css"} {
 		p.shows(p.b+path, http.StatusOK, "")
@@ -111,7 +111,7 @@ func TestPagesOnTwoServers(t *testing.T) {
 
 	pg.Stop(t)
 	const banner = "The database is unavailable"
-	for path, status := range map[string]int{"/healthz": 503, "/runs": 503, "/jobs": 503, "/api/v1/runs": 503, "/runs/" + id: 200} {
+	for path, status := range map[string]int{"/healthz": 503, "/runs": 503, "/jobs": 503, "/api/v2/runs": 503, "/runs/" + id: 200} {
 		if body := p.shows(p.b+path, status, banner); strings.Contains(body, pg.Password) {
 			t.Errorf("%s shows the password", path)
 		}

@@ -53,11 +53,11 @@ func TestHostsHistoryHasARunThatWasStoppedInItsFirstTask(t *testing.T) {
 	check(t, run.Interrupt())
 	s.awaitIndex(run.ID(), true)
 	for path, want := range map[string]string{
-		"/api/v2/runs?host=a":     `"host_outcome":"incomplete"`,
-		"/api/v2/runs?host=b":     `"items":[]`,
-		"/api/v1/runs/ID/hosts/a": "",
-		"/hosts/a":                ">Incomplete<",
-		"/runs?host=a":            ">Incomplete<",
+		"/api/v2/runs?host=a":             `"host_outcome":"incomplete"`,
+		"/api/v2/runs?host=b":             `"items":[]`,
+		"/api/v2/runs/ID/hosts/a/results": "",
+		"/hosts/a":                        ">Incomplete<",
+		"/runs?host=a":                    ">Incomplete<",
 	} {
 		if got := s.want(200, "GET "+strings.Replace(path, "ID", run.ID(), 1), ""); !strings.Contains(got, want) {
 			t.Errorf("%s: expected %s, got %s", path, want, got)

@@ -26,7 +26,7 @@ func TestStreamsEndWithRights(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	paths := []string{"/api/v1/runs/ID/events", "/api/v2/runs/ID/events", "/api/v1/runs/ID/record?follow=true", "/api/v2/runs/ID/record?follow=true"}
+	paths := []string{"/api/v2/runs/ID/events", "/api/v2/runs/ID/record?follow=true"}
 	var completeRecords atomic.Int64
 	follow := func(token string) *atomic.Int64 {
 		open := new(atomic.Int64)

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -219,18 +220,24 @@ func (s *teamSite) fill() {
 	s.awaitIndex(live.ID, false)
 
 	until := time.Now().Add(time.Hour).Format(time.RFC3339)
-	testwait.Until(s.t, "the finding", func() bool {
-		sees := func(u *routeSite) bool { // each has a cached fleet of its own
-			return strings.Contains(u.want(http.StatusOK, "GET /api/v1/fleet", ""), `"job":"`+job+`","task":"any `)
-		}
-		return sees(owner) && sees(s.routeSite) && strings.Contains(owner.want(http.StatusOK, "GET /", ""), hidden+"-live")
-	})
-	owner.want(http.StatusCreated, "POST /api/v1/findings/marks", fmt.Sprintf(`{"state": "failing", "job": %q, "task": "any %s-task", "reason": "%[2]s-mark"}`, job, hidden))
+	finding := func(u *routeSite, query string) (path string) { // each user has a cached fleet of their own
+		var found struct{ Items []struct{ ID string } }
+		testwait.Until(s.t, "a finding with "+query, func() bool {
+			check(s.t, json.Unmarshal([]byte(u.want(http.StatusOK, "GET /api/v2/findings?"+query, "")), &found))
+			return len(found.Items) > 0
+		})
+		return "/api/v2/findings/" + found.Items[0].ID
+	}
+	failed := finding(owner, "status=failed&job="+job)
+	finding(s.routeSite, "status=failed&job="+job)
+	testwait.Until(s.t, "the live run", func() bool { return strings.Contains(owner.want(http.StatusOK, "GET /", ""), hidden+"-live") })
+	owner.want(http.StatusCreated, "POST "+failed+"/acknowledge", `{"reason": "`+hidden+`-mark"}`)
 	// The silence is also for the job of the guest, who sees it.
-	owner.want(http.StatusCreated, "POST /api/v1/findings/marks", fmt.Sprintf(`{"state": "silent", "hosts": ["offline"], "reason": "%s_silence", "until": %q}`, hidden, until))
-	s.want(http.StatusCreated, "POST /api/v1/findings/marks", `{"state": "silent", "reason": "`+hidden+`-admin"}`)
+	silence := fmt.Sprintf(`{"hosts": ["offline"], "reason": "%s_silence", "expires_at": %q}`, hidden, until)
+	owner.want(http.StatusCreated, "POST "+finding(owner, "status=unreachable&host=offline")+"/silence", silence)
+	s.want(http.StatusCreated, "POST "+finding(s.routeSite, "status=unreachable")+"/acknowledge", `{"reason": "`+hidden+`-admin"}`)
 	s.send("POST /pause", "hold=1&reason=test", "Content-Type", formType)
-	owner.want(http.StatusAccepted, "POST /api/v1/jobs/"+job+"/runs", `{"reason": "`+hidden+`-reason"}`)
+	owner.want(http.StatusAccepted, "POST /api/v2/jobs/"+job+"/launch", `{"reason": "`+hidden+`-reason"}`)
 	check(s.t, s.db.Update(s.t.Context(), func(tx *store.Tx) error {
 		q, err := tx.Request(s.t.Context(), 1)
 		if err != nil {
@@ -240,7 +247,7 @@ func (s *teamSite) fill() {
 		next.Options.PlanRequest, next.Options.Plan = 2, planned
 		return tx.UpdateRequest(s.t.Context(), q, &next)
 	}))
-	s.want(http.StatusCreated, "POST /api/v1/access/callers", `{"hosts": 1, "days": 1, "project": "`+hidden+`"}`)
+	s.want(http.StatusCreated, "POST /api/v2/enrollments", `{"max_hosts": 1, "days": 1, "project": "`+hidden+`"}`)
 	for _, statement := range []string{
 		`INSERT INTO notices (target, way, state, at, due, body, owner) VALUES ('ops', 'mail', 'sent', 9000000000000, 0, '{"title": "%s-notification"}', '%[1]s/%[1]s-job')`,
 		`INSERT INTO failures (project, job, kind, server, commit_id, message, since) VALUES ('%s', '%[1]s-job', 'push', '', '', '%[1]s-failure', 1)`,

@@ -120,32 +120,27 @@ func (s *teamSite) probes() (all []probe) {
 		}
 	}
 	add("GET /jobs/shop/deploy", "", "", []string{"again", "limit"})
-	for _, path := range []string{"/openapi.json", "/api/v2/openapi.json"} {
-		var api apiDocument
-		check(s.t, json.Unmarshal([]byte(s.want(http.StatusOK, "GET "+path, "")), &api))
-		for path, methods := range api.Paths {
-			for method, o := range methods {
-				pattern, kind, body := strings.ToUpper(method)+" "+path, "application/json", []byte(nil)
-				if ref := o.RequestBody.Content[kind].Schema.Ref; ref != "" {
-					values := map[string]any{}
-					for _, name := range api.Components.Schemas[filepath.Base(ref)].Required {
-						if values[name] = fields[name]; values[name] == nil {
-							s.t.Errorf("%s cannot be called: add a value for the field %s", pattern, name)
-						}
-					}
-					if values["state"] != nil { // a finding
-						values["job"], values["task"] = fields["job"], fields["task"]
-					}
-					body, _ = json.Marshal(values) // plain values
-				}
-				var parameters []string
-				for _, p := range o.Parameters {
-					if p.In == "query" {
-						parameters = append(parameters, p.Name)
+	var api apiDocument
+	check(s.t, json.Unmarshal([]byte(s.want(http.StatusOK, "GET /api/v2/openapi.json", "")), &api))
+	for path, methods := range api.Paths {
+		for method, o := range methods {
+			pattern, kind, body := strings.ToUpper(method)+" "+path, "application/json", []byte(nil)
+			if ref := o.RequestBody.Content[kind].Schema.Ref; ref != "" {
+				values := map[string]any{}
+				for _, name := range api.Components.Schemas[filepath.Base(ref)].Required {
+					if values[name] = fields[name]; values[name] == nil {
+						s.t.Errorf("%s cannot be called: add a value for the field %s", pattern, name)
 					}
 				}
-				add(pattern, kind, string(body), parameters)
+				body, _ = json.Marshal(values) // plain values
 			}
+			var parameters []string
+			for _, p := range o.Parameters {
+				if p.In == "query" {
+					parameters = append(parameters, p.Name)
+				}
+			}
+			add(pattern, kind, string(body), parameters)
 		}
 	}
 	return all
@@ -179,6 +174,14 @@ func (s *teamSite) state() (rows []string) {
 		rows = append(rows, storetest.Column[string](s.t, s.db, query+" ORDER BY 1")...)
 	}
 	return rows
+}
+
+// sharedHost returns all that the API tells a user about the host that the teams share.
+func (s *routeSite) sharedHost() (text string) {
+	for _, part := range []string{"", "/facts", "/packages"} {
+		text += s.want(http.StatusOK, "GET /api/v2/hosts/shared"+part, "")
+	}
+	return text
 }
 
 // TestOtherTeamsSeeNothing calls every route with the objects of a project. For users of another
@@ -216,6 +219,7 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 			t.Errorf("%s for the owner: status %d, want success: %.1000s", p.route, status, text)
 		}
 	}
+	seen.WriteString(s.want(http.StatusOK, "GET /api/v2/notifications", "")) // a member sees none
 	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder stop plan pipeline gate failures arrival update service") {
 		if !strings.Contains(seen.String(), hidden+"-"+marker) {
 			t.Errorf("the owner does not see %s-%s on any route", hidden, marker)
@@ -231,7 +235,7 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 		u := s.users[caller.user]
 		for _, p := range probes {
 			status, text := u.call(p.route, p.kind, p.body, caller.withToken)
-			if p.pattern != "" && strings.Contains(text, "validation failed") && !strings.Contains(p.route, "/search") && !regexp.MustCompile(`/api/v./(records|facts)/`).MatchString(p.route) {
+			if p.pattern != "" && strings.Contains(text, "validation failed") && !strings.Contains(p.route, "/search") && !regexp.MustCompile(`/api/v1/(records|facts)/`).MatchString(p.route) {
 				t.Errorf("%s cannot be called with %s: %s", p.route, p.body, text[strings.Index(text, "validation failed"):])
 			}
 			twin, twinStatus, twinText := p.twin(), status, text
@@ -257,17 +261,20 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 
 	t.Run("shared hosts", func(t *testing.T) {
 		for user, own := range map[string]string{"member": "shop", "guest": "public", "owner": hidden, "operator": "unassigned"} {
-			text := s.users[user].want(http.StatusOK, "GET /api/v1/hosts/shared", "")
+			text := s.users[user].sharedHost()
 			for _, part := range []string{"-fact", "-kernel", "-group", "-error", "-package"} {
 				if !strings.Contains(text, own+part) {
 					t.Errorf("%s does not see %s%s of the shared host: %s", user, own, part, text)
 				}
 			}
 		}
-		if text := s.users["member"].want(http.StatusOK, "GET /api/v1/fleet", ""); !strings.Contains(text, `{"hosts":4,`) || strings.Contains(text, `"silenced"`) {
-			t.Errorf("fleet of the other team: %s; want its 4 hosts and no silence", text)
+		if text := s.users["member"].want(http.StatusOK, "GET /api/v2/fleet", ""); !strings.HasPrefix(text, `{"hosts":{"total":4,`) {
+			t.Errorf("fleet of the other team: %s; want its 4 hosts", text)
 		}
-		s.users["owner"].want(http.StatusNoContent, "DELETE /api/v1/findings/marks/2", "")
+		if text := s.users["member"].want(http.StatusOK, "GET /api/v2/findings?silenced=true", ""); !strings.Contains(text, `"items":[]`) {
+			t.Errorf("silenced findings of the other team: %s; want none", text)
+		}
+		s.users["owner"].want(http.StatusNoContent, "DELETE /api/v2/marks/2", "")
 		if n := storetest.Value[int](t, s.db, "SELECT count(*) FROM marks"); n != 2 {
 			t.Errorf("%d marks after the end of the silence, want the other 2", n)
 		}
@@ -286,28 +293,26 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 			if status := s.report(token, claim); status != http.StatusOK {
 				t.Fatalf("reporting: status %d, want 200", status)
 			}
-			s.users["owner"].want(http.StatusNotFound, "GET /api/v1/runs/"+claim.ID, "")
-			if text := s.users["operator"].want(http.StatusOK, "GET /api/v1/runs/"+claim.ID, ""); strings.Contains(text, `"request"`) {
+			s.users["owner"].want(http.StatusNotFound, "GET /api/v2/runs/"+claim.ID, "")
+			if text := s.users["operator"].want(http.StatusOK, "GET /api/v2/runs/"+claim.ID, ""); strings.Contains(text, `"request_id"`) {
 				t.Errorf("a reported run has the request that it claims: %s", text)
 			}
 		}
 		for user, foreign := range map[string]string{"owner": "claim-", "operator": hidden + "-group"} {
-			if text := s.users[user].want(http.StatusOK, "GET /api/v1/hosts/shared", ""); strings.Contains(text, foreign) {
+			if text := s.users[user].sharedHost(); strings.Contains(text, foreign) {
 				t.Errorf("%s sees %s after a run claimed another job: %s", user, foreign, text)
 			}
 		}
 	})
 	t.Run("enrolled hosts", func(t *testing.T) {
 		files := map[string]string{"": datadir.Enrolled, "shop": datadir.EnrolledByProject + "/shop.yml", hidden: datadir.EnrolledByProject + "/" + hidden + ".yml"}
-		const route = "PUT /api/v1/access/callers/" + hidden + "-host/project"
+		const route = "PUT /api/v2/enrolled-hosts/" + hidden + "-host/project"
 		s.want(http.StatusUnprocessableEntity, route, `{"project": "none"}`)
 		for project := range files {
 			body := `{"project": "` + project + `"}`
 			switch project {
-			case "":
+			case "", "shop":
 				s.want(http.StatusNoContent, route, body)
-			case "shop":
-				s.want(http.StatusNoContent, "PUT /api/v2/enrolled-hosts/"+hidden+"-host/project", body)
 			default:
 				s.send("POST /access/callers/"+hidden+"-host/project", "project="+project, "Content-Type", formType)
 			}

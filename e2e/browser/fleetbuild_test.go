@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
-	"volant/controller/server/model"
+	"volant/controller/server/api"
+	"volant/controller/server/client"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/testwait"
@@ -93,14 +93,14 @@ func buildFleet(t *testing.T, dir string) *Fleet {
 	b.ana = harness.ServerLogin(t, &http.Client{}, b.url+served.FirstLink, "ana")
 	b.sync()
 
-	f.First = b.run(`{}`, record.StateChanged)
-	f.Converged = b.run(`{}`, record.StateOK)
-	f.CleanCheck = b.run(`{"check": true}`, record.StateOK)
+	f.First = b.run(`{}`, "changed")
+	f.Converged = b.run(`{}`, "succeeded")
+	f.CleanCheck = b.run(`{"check": true}`, "succeeded")
 	b.commit("Raise worker limits and install git-backup", map[string]string{"inventory/group_vars/all.yml": fmt.Sprintf(fleetVars, 4096, "git, git-backup")})
-	f.Failed = b.run(`{"reason": "Prepare for the sale"}`, record.StateSomeFailed)
+	f.Failed = b.run(`{"reason": "Prepare for the sale"}`, "failed")
 	web1 := regexp.MustCompile(`(?m)^web1 (.*)`).FindStringSubmatch(hosts)[1]
 	b.commit("Add web3", map[string]string{"inventory/hosts.ini": hosts + "web3 " + web1 + " ansible_port=2\n"}) // a closed port of web1
-	f.Unreachable = b.run(`{"limit": "web"}`, record.StateSomeUnreachable)
+	f.Unreachable = b.run(`{"limit": "web"}`, onlyUnreachable)
 
 	lab.MustExec("h1", "useradd -m kim; echo 'kim ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/kim; su - kim -c 'sudo sed -i s/4096/512/ /etc/nginx/nginx.conf'")
 	schedule := fleetJobs + "    schedules: [{name: drift, check: true, limit: web, zone: UTC, cron: %q}]\n"
@@ -121,11 +121,11 @@ func buildFleet(t *testing.T, dir string) *Fleet {
 
 	invitation := b.post("/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	ben := harness.ServerLogin(t, &http.Client{}, b.url+harness.ServerInvitation(invitation), "ben")
-	var pending struct{ Request int64 }
-	if err := ben.Call(b.url+"/api/v1/jobs/infra/deploy/runs", `{"answers": {"version": "2.4.1"}, "reason": "Release 2.4.1"}`, &pending); err != nil {
+	var pending struct{ ID int64 }
+	if err := ben.Call(b.url+"/api/v2/jobs/infra/deploy/launch", `{"answers": {"version": "2.4.1"}, "reason": "Release 2.4.1"}`, &pending); err != nil {
 		t.Fatal(err)
 	}
-	f.Pending = pending.Request
+	f.Pending = pending.ID
 	b.post("/access/invitations", url.Values{"name": {"cy"}, "role": {"viewer"}})
 	b.post("/account/tokens", url.Values{"name": {"Grafana"}, "scope": {"read"}})
 	b.post("/access/callers", url.Values{"hosts": {"20"}, "days": {"7"}, "groups": {"laptops"}})
@@ -189,37 +189,40 @@ func (b *fleetBuilder) call(path, body string, result any) {
 }
 
 // runs returns the finished runs, latest first.
-func (b *fleetBuilder) runs() (finished []model.Run) {
-	var list []model.Run
-	b.call("/api/v1/runs", "", &list)
-	for _, r := range list {
-		if r.State != record.StateRunning {
+func (b *fleetBuilder) runs() (finished []api.Run) {
+	var page api.Page[api.Run]
+	b.call("/api/v2/runs", "", &page)
+	for _, r := range page.Items {
+		if r.Status != "running" {
 			finished = append(finished, r)
 		}
 	}
 	return finished
 }
 
-// run runs infra/site, expects a state, and returns the ID of the run.
-func (b *fleetBuilder) run(options string, want record.State) string {
+// onlyUnreachable stands for the status of a run that failed only on unreachable hosts.
+const onlyUnreachable = "unreachable"
+
+// run runs infra/site, expects a status, and returns the ID of the run.
+func (b *fleetBuilder) run(options string, want api.RunStatus) string {
 	b.t.Helper()
-	var q struct {
-		Request    int64
-		State      model.RequestState
-		Run, Error string
-	}
-	b.call("/api/v1/jobs/infra/site/runs", options, &q)
+	var q client.Request
+	b.call("/api/v2/jobs/infra/site/launch", options, &q)
 	testwait.Within(b.t, 10*time.Minute, "the request to finish", func() bool {
-		b.call(fmt.Sprint("/api/v1/requests/", q.Request), "", &q)
-		return !q.State.Open()
+		b.call(fmt.Sprint("/api/v2/requests/", q.ID), "", &q)
+		return q.Ended()
 	})
 	if q.Run == "" {
 		b.t.Fatalf("expected a run, got %+v", q)
 	}
-	var last []model.Run
+	var last []api.Run
 	testwait.Until(b.t, "the run to be listed", func() bool { last = b.runs(); return len(last) > 0 && last[0].ID == q.Run })
-	if last[0].State != want {
-		b.t.Fatalf("expected the state %q, got %q:\n%s", want, last[0].State, harness.Tail(b.ana.Get(b.url+"/runs/"+q.Run+"/text").Body))
+	got := last[0].Status
+	if last[0].Unreachable {
+		got = onlyUnreachable
+	}
+	if got != want {
+		b.t.Fatalf("expected the status %q, got %q:\n%s", want, got, harness.Tail(b.ana.Get(b.url+"/runs/"+q.Run+"/text").Body))
 	}
 	return q.Run
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/record"
 	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testkit/gittest"
@@ -159,7 +158,7 @@ func (w *watchSite) settle() {
 func TestWatchAndRemediate(t *testing.T) {
 	harness.ReleaseTier(t)
 	axe, w := axeSource(t), newWatchSite(t)
-	w.b.run(`{}`, record.StateChanged)
+	w.b.run(`{}`, "changed")
 	w.Open("/hosts/h1#watching")
 	w.says("/etc/private/key")
 	w.says("watch: {root: true}")
@@ -168,7 +167,7 @@ func TestWatchAndRemediate(t *testing.T) {
 	w.Open("/#tab-attention")
 	w.script("window.loaded = true")
 	w.b.commit("Greet the world", map[string]string{"site.yml": fmt.Sprintf(watchedPlaybook, "world")})
-	w.b.run(`{}`, record.StateChanged)
+	w.b.run(`{}`, "changed")
 	for _, host := range []string{"h1", "h2"} {
 		w.sudo(host, "touch /etc/greeting")
 		w.sudo(host, `sh -c "cp -p /etc/greeting /etc/greeting.new; mv /etc/greeting.new /etc/greeting"`)
@@ -205,7 +204,7 @@ func TestWatchAndRemediate(t *testing.T) {
 
 	w.settle()
 	w.b.commit("Remediate sooner, and watch as root", map[string]string{"volant.yml": fmt.Sprintf(watchedJobs, "{root: true}", "5s")})
-	w.b.run(`{}`, record.StateOK)
+	w.b.run(`{}`, "succeeded")
 	for _, c := range handChanges {
 		for _, host := range []string{"h1", "h2"} {
 			changed := w.sudo(host, c.command)

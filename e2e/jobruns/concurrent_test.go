@@ -85,12 +85,12 @@ func TestConcurrentRunsOnDisjointHosts(t *testing.T) {
 		f.until(request, "")
 	}
 	awaitStarted(t, gates, "a-h1", "b-h2", "c-h2", "d-h1", "d-h2", "e-h2")
-	var runs []struct{ Limit string }
-	if err := f.people["ana"].Call(f.address+"/api/v1/runs", "", &runs); err != nil || len(runs) != 5 || runs[0].Limit != "h2" || runs[2].Limit != "moving" {
+	var runs struct{ Items []struct{ Limit string } }
+	if err := f.people["ana"].Call(f.address+"/api/v2/runs", "", &runs); err != nil || len(runs.Items) != 5 || runs.Items[0].Limit != "h2" || runs.Items[2].Limit != "moving" {
 		t.Errorf("got the runs %+v, %v; want 5, with the requested limits, and no record of a listing", runs, err)
 	}
-	var host struct{ Jobs []struct{ State string } }
-	if err := f.people["ana"].Call(f.address+"/api/v1/hosts/h1", "", &host); err != nil || len(host.Jobs) != 1 || host.Jobs[0].State != "ok" {
+	var host struct{ Jobs []struct{ Status string } }
+	if err := f.people["ana"].Call(f.address+"/api/v2/hosts/h1", "", &host); err != nil || len(host.Jobs) != 1 || host.Jobs[0].Status != "in_sync" {
 		t.Errorf("got the host %+v, %v; want it in sync", host, err)
 	}
 }

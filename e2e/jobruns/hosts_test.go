@@ -169,12 +169,12 @@ func TestRerunStaysInLimit(t *testing.T) {
 	}
 
 	// The job's limit applies to every requester.
-	if at, body := f.api("ana", "/api/v1/jobs/infra/fleet/runs", map[string]any{"hosts": []string{"db1", "web3"}}); at == "" {
+	if at, body := f.api("ana", "/api/v2/jobs/infra/fleet/launch", map[string]any{"hosts": []string{"db1", "web3"}}); at == "" {
 		t.Errorf("the API says:\n%s", body)
 	} else if run := f.until(at, "1 host"); run == "" {
 		t.Error("it did not run")
 	}
-	if at, body := f.api("ana", "/api/v1/runs/"+first+"/again", map[string]any{"on": "undone", "check": true}); at == "" {
+	if at, body := f.api("ana", "/api/v2/runs/"+first+"/rerun", map[string]any{"on": "failed_or_unreachable", "check": true}); at == "" {
 		t.Errorf("the API says:\n%s", body)
 	} else {
 		f.until(at, "1 host")
@@ -189,11 +189,11 @@ func (f *fixture) api(who, path string, body any) (at, text string) {
 		f.t.Fatal(err)
 	}
 	text = f.people[who].Send(http.MethodPost, f.address+path, http.Header{"Content-Type": {"application/json"}}, string(b)).Body
-	var asked struct{ Request int64 }
-	if json.Unmarshal([]byte(text), &asked) != nil || asked.Request == 0 {
+	var asked struct{ ID int64 }
+	if json.Unmarshal([]byte(text), &asked) != nil || asked.ID == 0 {
 		return "", text
 	}
-	return fmt.Sprintf("/requests/%d", asked.Request), text
+	return fmt.Sprintf("/requests/%d", asked.ID), text
 }
 
 // TestCancelListsStoppedHosts: after a run was cancelled, the terminal and the page say which hosts have

@@ -72,7 +72,7 @@ func (f *fixture) launch(job string, form url.Values) string {
 		f.t.Fatalf("expected a request for %v:\n%s", form, body)
 	}
 	run := f.until(at, "<h2>Results of")
-	f.await("/api/v1/runs", "the end of the run in the index", func(_, body string) bool {
+	f.await("/api/v2/runs", "the end of the run in the index", func(_, body string) bool {
 		return strings.Contains(body, run) && !strings.Contains(body, `"running"`)
 	})
 	return "/runs/" + run
@@ -83,8 +83,8 @@ func TestLaunchOptions(t *testing.T) {
 	f.write(launchFiles)
 	expectState := func(after, want string) {
 		t.Helper()
-		var host struct{ State string }
-		if _, body := f.get("ana", "/api/v1/hosts/web1"); json.Unmarshal([]byte(body), &host) != nil || host.State != want {
+		var host struct{ Status string }
+		if _, body := f.get("ana", "/api/v2/hosts/web1"); json.Unmarshal([]byte(body), &host) != nil || host.Status != want {
 			t.Errorf("after %s: expected web1 to be %s, got %s", after, want, body)
 		}
 	}
@@ -110,7 +110,7 @@ func TestLaunchOptions(t *testing.T) {
 	f.launch("tagged", url.Values{"what": {"run"}, "tags": {"app"}})
 	expectState("runs without the drifted task", "drifted")
 	f.launch("tagged", url.Values{"what": {"run"}})
-	expectState("a whole run", "ok")
+	expectState("a whole run", "in_sync")
 
 	_, body := f.post("ana", "/jobs/infra/guarded", url.Values{"what": {"run"}, "tags": {"app"}, "inventory": {"production"}})
 	expectTexts(t, "the request", body, "Requested tags", "Requested inventory", "inventory production")
@@ -144,10 +144,10 @@ func TestPromptsAndStats(t *testing.T) {
 	})
 	expectVariables(`[["api", "worker"], "undefined", "a\n{{ 1 + 1 }}", false]`)
 	page := f.says(run, "Custom stats", "&lt;b&gt;7&lt;/b&gt;", "[80,443]")
-	report := f.says("/api/v1"+run, `"hosts":{"web1":{"ports":[80,443]}}`, `"services":"[\"api\",\"worker\"]"`)
+	report := f.says("/api/v2"+run, `"hosts":{"web1":{"ports":[80,443]}}`, `"services":["api","worker"]`)
 	_, log := f.await("/access/log", "the stats in the audit log", func(_, body string) bool { return strings.Contains(body, "Run set stats: ") })
 	expectTexts(t, "the audit log", html.UnescapeString(log), `release="<b>7</b>" web1:ports="[80,443]"`, `zone="eu" services=`)
-	expectNoTexts(t, "the run", page+report+log+f.says(run+"/text", "echo"), "opensesame", "q7x9z", "hunter22", "unlisted")
+	expectNoTexts(t, "the run", page+report+log+f.says("/api/v2"+run+"/results", `"items"`)+f.says(run+"/text", "echo"), "opensesame", "q7x9z", "hunter22", "unlisted")
 
 	if out, err := f.remoteCommand()("playbook", "infra/asks", "-e", `{"services": [], "batch": 0}`).CombinedOutput(); err != nil {
 		t.Errorf("expected the run to succeed: %v\n%s", err, out)

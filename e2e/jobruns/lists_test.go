@@ -74,7 +74,7 @@ func TestAPIFiltersByJobAndRecordsCommits(t *testing.T) {
 		}
 	}
 	// The record describes the commit by itself, as that of a run from a terminal does.
-	if body := f.says("/api/v1/runs/"+run, `"subject":"Initial"`, `"author":"Ben"`, `"repository":"https://github.com/acme/infra"`); strings.Contains(body, "s3cret") {
+	if body := f.says("/api/v2/runs/"+run, `"commit_subject":"Initial"`, `"commit_author":"Ben"`, `"repository":"https://github.com/acme/infra"`); strings.Contains(body, "s3cret") {
 		t.Errorf("want no password in the record, got %s", body)
 	}
 }

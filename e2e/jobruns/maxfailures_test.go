@@ -30,7 +30,7 @@ func TestMaxFailuresCountsTheHostsOfAllBatches(t *testing.T) {
 	s.says("/api/v2"+at, `"status":"finished"`)
 	run := s.until(at, "failed")
 	s.says("/api/v2/runs/"+run+"/hosts", `"n9"`)
-	for _, path := range []string{"/api/v1/runs/" + run + "/hosts/n10", "/api/v1/runs/x/events"} {
+	for _, path := range []string{"/api/v2/runs/" + run + "/hosts/n10/results", "/api/v2/runs/x/events"} {
 		if status := s.people["ana"].Get(s.address + path).Status; status != http.StatusNotFound {
 			t.Errorf("expected 404 for %s, got %d", path, status)
 		}

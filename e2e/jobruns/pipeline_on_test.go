@@ -74,7 +74,7 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 	writeTree(t, root, map[string]string{"fixed": ""})
 	volant("pipeline resume "+id+" --reason fixed", 0)
 	f.says("/requests/"+id, "2 of 2 stages succeeded", `class="state ok">Succeeded`)
-	f.says("/api/v1/requests/"+id, `"state":"over"`, `"pipeline":"succeeded"`, `"run":"`)
+	f.says("/api/v2/requests/"+id, `"status":"finished"`, `"pipeline_status":"succeeded"`)
 
 	volant("playbook infra/sliced", 0, "Stage 2,", "Hosts: 2 ok, 0 changed", ": succeeded.")
 	id = volant("playbook infra/site", 0, "Plan: ", "Stage 2,", "TASK [Configure]", "Hosts: 0 ok, 2 changed")
@@ -149,8 +149,8 @@ func TestRolloutIsApprovedAndUndone(t *testing.T) {
 	}
 	s.says("/api/v2/pipelines/"+id, `"status":"partly_undone"`) // a command cannot be undone
 	s.expectFiles("after the undo", "old old")
-	if _, body := s.get("ana", "/api/v1/requests/"+id); strings.Contains(body, `Z","run":`) || !strings.Contains(body, `"error":"Undo requested by ana.`) {
-		t.Errorf("expected version 1 to report an error and no run, got %s", body)
+	if _, body := s.get("ana", "/api/v2/requests/"+id); strings.Contains(body, `"run_id":`) || !strings.Contains(body, `"error":"Undo requested by ana.`) {
+		t.Errorf("expected the request to have an error and no run, got %s", body)
 	}
 }
 

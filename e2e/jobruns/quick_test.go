@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/api"
 	"volant/e2e/harness"
 )
 
@@ -68,12 +69,12 @@ func TestRunsStartPromptly(t *testing.T) {
 		f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("first ", n)}})
 		at, _ := f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("second ", n)}})
 		f.until(at, "1 host")
-		_, body := f.get("ana", "/api/v1/runs?most=2")
-		var runs []struct{ Begun, Ended time.Time }
-		if err := json.Unmarshal([]byte(body), &runs); err != nil || len(runs) != 2 {
+		_, body := f.get("ana", "/api/v2/runs?limit=2")
+		var runs api.Page[api.Run]
+		if err := json.Unmarshal([]byte(body), &runs); err != nil || len(runs.Items) != 2 {
 			t.Fatalf("%v\n%s", err, body)
 		}
-		if wait := runs[0].Begun.Sub(runs[1].Ended); wait > 0 {
+		if wait := runs.Items[0].StartedAt.Sub(runs.Items[1].FinishedAt); wait > 0 {
 			best = min(best, wait)
 		}
 	}

@@ -101,7 +101,7 @@ func TestRefsAndReload(t *testing.T) {
 		t.Helper()
 		run := f.until(request, "1 host ok")
 		f.says("/runs/"+run+"/text", text)
-		f.says("/api/v1/runs/"+run, `"branch":"`+ref+`"`, commit)
+		f.says("/api/v2/runs/"+run, `"branch":"`+ref+`"`, commit)
 		return run
 	}
 
@@ -110,7 +110,7 @@ func TestRefsAndReload(t *testing.T) {
 	f.says("/jobs", "/jobs/infra/site")
 	second := commit("two")
 	g.Git("tag", "-f", "stable")
-	f.says("/api/v1/requests/1", `"state"`)
+	f.says("/api/v2/requests/1", `"status"`)
 	expectRun("/requests/1", "the role says two", "stable", second)
 
 	g.Git("checkout", "-q", "-b", "release/3")
@@ -121,7 +121,7 @@ func TestRefsAndReload(t *testing.T) {
 	}
 	run := expectRun(at, "the role says three", "release/3", third)
 	fourth := commit("four")
-	if err := f.people["ana"].Call(f.address+"/api/v1/runs/"+run+"/again", "{}", nil); err != nil {
+	if err := f.people["ana"].Call(f.address+"/api/v2/runs/"+run+"/rerun", "{}", nil); err != nil {
 		t.Fatal(err)
 	}
 	expectRun("/requests/3", "the role says four", "release/3", fourth)
@@ -130,7 +130,7 @@ func TestRefsAndReload(t *testing.T) {
 	f.during(at, "Take a while")
 	configure("")
 	f.await("/jobs", "the project to be gone", func(_, body string) bool { return !strings.Contains(body, "/jobs/infra/site") })
-	f.says("/api/v1/requests/"+path.Base(at), `"state":"running"`)
+	f.says("/api/v2/requests/"+path.Base(at), `"status":"running"`)
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 }

@@ -75,13 +75,13 @@ func TestRunsSurviveServerKill(t *testing.T) {
 	}
 	states := func() map[string]int {
 		t.Helper()
-		var runs []struct{ State string }
-		if err := client.Call(server.URL+"/api/v1/runs", "", &runs); err != nil {
+		var runs struct{ Items []struct{ Status string } }
+		if err := client.Call(server.URL+"/api/v2/runs?limit=500", "", &runs); err != nil {
 			t.Fatal(err)
 		}
 		out := map[string]int{}
-		for _, run := range runs {
-			out[run.State]++
+		for _, run := range runs.Items {
+			out[run.Status]++
 		}
 		return out
 	}
@@ -109,7 +109,7 @@ func TestRunsSurviveServerKill(t *testing.T) {
 		server = start()
 	}
 	var api struct{ Info struct{ Version string } }
-	if err := client.Call(server.URL+"/openapi.json", "", &api); err != nil || api.Info.Version != nextRelease {
+	if err := client.Call(server.URL+"/api/v2/openapi.json", "", &api); err != nil || api.Info.Version != nextRelease {
 		t.Errorf("after the upgrade the server is of release %q: %v", api.Info.Version, err)
 	}
 	if got := states(); got["running"] != manyJobs {

@@ -66,6 +66,10 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	commit("Break the jobs", map[string]string{"volant.yml": "jobs: ["})
 	f.post("ana", "/jobs/infra", url.Values{})
 	volant("playbook infra/site", 0, "Warning: ", "its last valid commit, "+good)
+	_, refusal := f.api("ana", "/api/v2/jobs/infra/site/launch", map[string]bool{"refuse_warnings": true})
+	expectTexts(t, "a launch that refuses warnings", refusal, `"status":412`, "its last valid commit, "+good)
+	_, second := f.get("ana", "/api/v2/requests/2")
+	expectTexts(t, "the refused request", second, `"status":404`)
 	g.Git("reset", "-q", "--hard", good)
 
 	bad := commit("Version 2", map[string]string{

@@ -30,29 +30,29 @@ func TestRequestOptions(t *testing.T) {
 		"volant.yml": "jobs:\n  quick: {playbook: quick.yml, inventory: hosts, prompts: {version: {}, zone: {default: north}, pin: {type: secret}}}\n",
 	})
 	call := func(path, body string) string {
-		_, text := f.api("ana", "/api/v1"+path, json.RawMessage(body))
+		_, text := f.api("ana", "/api/v2"+path, json.RawMessage(body))
 		return text
 	}
-	expectTexts(t, "an empty list", call("/jobs/infra/quick/runs", `{"hosts": []}`), `"status":422`)
-	expectTexts(t, "an unknown job", call("/jobs/infra/gone/runs", `{}`), `"status":404`)
+	expectTexts(t, "an empty list", call("/jobs/infra/quick/launch", `{"hosts": []}`), `"status":422`)
+	expectTexts(t, "an unknown job", call("/jobs/infra/gone/launch", `{}`), `"status":404`)
 	expectTexts(t, "an unknown request", call("/requests/9/cancel", `{}`), `"status":404`)
 
 	const values = `"answers":{"pin":"********","version":"1.2","zone":"north"}`
-	expectTexts(t, "the request", call("/jobs/infra/quick/runs", `{"hosts": ["all", "web", "db1"], "check": true, "answers": {"version": "1.2", "pin": "wardrobe"}}`), values)
+	expectTexts(t, "the request", call("/jobs/infra/quick/launch", `{"hosts": ["all", "web", "db1"], "check": true, "answers": {"version": "1.2", "pin": "wardrobe"}}`), values)
 	run := f.until("/requests/1", "1 host ok")
 	for path, texts := range map[string][]string{
 		"/runs/" + run:           {"<code>version</code>: 1.2", "<code>zone</code>: north"},
 		"/runs/" + run + "/text": {"ok: [db1]", "limit all,db1,web\""},
-		"/api/v1/runs/" + run:    {values, `"counts":{"ok":1,`},
+		"/api/v2/runs/" + run:    {values, `"host_counts":{"ok":1,`},
 		"/access/log":            {"version=&#34;1.2&#34;"},
 	} {
 		_, body := f.get("ana", path)
 		expectTexts(t, path, body, texts...)
 	}
 
-	expectTexts(t, "a rerun on no hosts", call("/runs/"+run+"/again", `{"hosts": [], "answers": {"pin": ""}}`), `"status":422`)
-	expectTexts(t, "a rerun without the secret", call("/runs/"+run+"/again", `{}`), "secret prompt pin")
-	expectTexts(t, "a rerun", call("/runs/"+run+"/again", `{"answers": {"pin": "wardrobe"}}`), values, `"check":true`)
+	expectTexts(t, "a rerun on no hosts", call("/runs/"+run+"/rerun", `{"hosts": [], "answers": {"pin": ""}}`), `"status":422`)
+	expectTexts(t, "a rerun without the secret", call("/runs/"+run+"/rerun", `{}`), "secret prompt pin")
+	expectTexts(t, "a rerun", call("/runs/"+run+"/rerun", `{"answers": {"pin": "wardrobe"}}`), values, `"check":true`)
 	f.until("/requests/2", "1 host ok")
 }
 
@@ -75,6 +75,6 @@ func TestApproverSeesTheSpec(t *testing.T) {
 	expectTexts(t, "a late approval", body, "The project has changed")
 	_, body = f.post("ben", at+"/reject", url.Values{"reason": {"outdated"}})
 	expectTexts(t, "the rejected request", body, ">Rejected<", "Rejected by ben. outdated")
-	_, body = f.get("ana", "/api/v1"+at)
-	expectTexts(t, "its JSON", body, `"state":"withdrawn"`, `"cause":"rejected"`)
+	_, body = f.get("ana", "/api/v2"+at)
+	expectTexts(t, "its JSON", body, `"status":"rejected"`, `"cause":"rejected"`)
 }

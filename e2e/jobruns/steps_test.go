@@ -203,9 +203,9 @@ func TestSlicesAreOneRunOfTheJob(t *testing.T) {
 	s.putFile(filepath.Join(s.project, "hosts"), "h1\nh2\n[all:vars]\nansible_connection=local\n")
 	s.reaches(s.launch("site", `{"check": true}`), "succeeded")
 	for name, gone := range map[string]bool{"h1": false, "h2": false, "h3": true} {
-		var host struct{ Jobs []struct{ Gone bool } }
-		if err := s.people["ana"].Call(s.address+"/api/v1/hosts/"+name, "", &host); err != nil || len(host.Jobs) != 1 || host.Jobs[0].Gone != gone {
-			t.Errorf("%s: got %+v, %v; want one job with gone=%t", name, host, err, gone)
+		var host struct{ Jobs []struct{ Removed bool } }
+		if err := s.people["ana"].Call(s.address+"/api/v2/hosts/"+name, "", &host); err != nil || len(host.Jobs) != 1 || host.Jobs[0].Removed != gone {
+			t.Errorf("%s: got %+v, %v; want one job with removed=%t", name, host, err, gone)
 		}
 	}
 }

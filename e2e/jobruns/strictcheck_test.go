@@ -42,7 +42,8 @@ func TestStrictCheck(t *testing.T) {
 	f.says("/jobs/infra/site", "Tasks that check runs do not evaluate", "play.yml:4:7")
 	at, _ := f.post("ana", "/jobs/infra/site", url.Values{"what": {"check"}})
 	run := f.until(at, "<h2>Not evaluated</h2>")
-	f.says("/api/v1/runs/"+run, `"not_evaluated":[{`, `"code":0`)
+	f.says("/api/v2/runs/"+run, `"exit_code":0`)
+	f.says("/api/v2/runs/"+run+"/results", `"outcome":"not_evaluated"`)
 	if _, text := f.get("ana", "/runs/"+run+"/text"); !strings.Contains(text, "Not evaluated") {
 		t.Errorf("want the skipped task reported in:\n%s", text)
 	}

@@ -118,7 +118,7 @@ func TestFinishedAfterAll(t *testing.T) {
 	id, release := a.AskHeld("site")
 	s.Add()
 	for _, n := range s.Nodes { // the retry has to wait
-		s.must(a.call("/api/v1/servers/"+n.id+"/drain", "{}", nil))
+		s.must(a.call("/api/v2/servers/"+n.id+"/drain", "{}", nil))
 	}
 	a.cut.Store(true)
 	q := s.Ends(id, "interrupted")

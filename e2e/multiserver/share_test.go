@@ -37,14 +37,16 @@ func TestServersShareAccess(t *testing.T) {
 		}
 	}
 	held, _ := a.AskHeld("site")
-	s.must(b.call("/api/v1/servers/"+a.id+"/undrain", "{}", nil))
+	s.must(b.call("/api/v2/servers/"+a.id+"/undrain", "{}", nil))
 	next := a.Ask("site")
-	var waiting struct{ Waits string }
-	s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting))
+	var waiting struct {
+		Waits string `json:"waiting_for"`
+	}
+	s.must(a.call(fmt.Sprint("/api/v2/requests/", next), "", &waiting))
 	if waiting.Waits != "Another run of this job is in progress." {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
-	s.must(a.call(fmt.Sprintf("/api/v1/requests/%d/cancel", held), "{}", nil))
+	s.must(a.call(fmt.Sprintf("/api/v2/requests/%d/cancel", held), "{}", nil))
 	if q := s.Ends(held, "interrupted"); q.Retry != 0 || q.text != "Canceled by ana." {
 		t.Errorf("cancelled through another server: %+v", q)
 	}

@@ -129,9 +129,9 @@ func (n *Node) tryAsk(job, body string) (int64, error) {
 	if !strings.Contains(job, "/") {
 		job = "infra/" + job
 	}
-	var answer struct{ Request int64 }
-	err := n.call("/api/v1/jobs/"+job+"/runs", body, &answer)
-	return answer.Request, err
+	var answer struct{ ID int64 }
+	err := n.call("/api/v2/jobs/"+job+"/launch", body, &answer)
+	return answer.ID, err
 }
 
 // Ask requests a job and returns the number of the request.

@@ -117,7 +117,7 @@ func testRemediation(t *testing.T, keys string) {
 		testwait.Until(t, "the check after the repair", func() bool {
 			return strings.Count(s.user.Get(s.url+"/api/v2/requests?status=finished").Body, "Check after request") > before
 		})
-		s.shows("/api/v1/hosts/h1", `"state":"intended"`)
+		s.shows("/api/v2/hosts/h1", `"status":"pending_changes"`)
 		if _, err := os.Stat(root + "/pending"); err == nil || read(t, motd) != "managed" || read(t, root+"/h1.app") != "v1" {
 			t.Fatalf("expected only the drift to be repaired, got %q and %q\n%s", read(t, motd), read(t, root+"/h1.app"), s.user.Get(s.url+"/api/v2/requests").Body)
 		}

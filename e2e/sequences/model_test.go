@@ -64,7 +64,7 @@ type options struct {
 	Hosts   []string          `json:"hosts,omitzero"`
 	Check   bool              `json:"check,omitempty"`
 	Answers map[string]string `json:"answers,omitempty"`
-	Anyway  bool              `json:"anyway,omitempty"`
+	Anyway  bool              `json:"force,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
 }
 

@@ -53,7 +53,7 @@ func (s *sequence) interfere(r *rand.Rand) {
 	if s.pause == 0 {
 		s.togglePause(r)
 	}
-	s.submit(q, "/api/v1/jobs/infra/"+jobNames[q.job]+"/runs", q.options)
+	s.submit(q, "/api/v2/jobs/infra/"+jobNames[q.job]+"/launch", q.options)
 	s.settle()
 	for _, user := range users {
 		if q.state == awaitingApproval && s.mayApprove(user, q) {
@@ -114,7 +114,7 @@ func (s *sequence) request(r *rand.Rand) {
 	if q.options.Anyway {
 		q.options.Reason = "an incident"
 	}
-	s.submit(q, "/api/v1/jobs/infra/"+jobNames[q.job]+"/runs", q.options)
+	s.submit(q, "/api/v2/jobs/infra/"+jobNames[q.job]+"/launch", q.options)
 }
 
 // rerun requests the hosts and prompt values of an earlier run, with the project as it is now.
@@ -126,7 +126,7 @@ func (s *sequence) rerun(r *rand.Rand) {
 	q := s.newRequest(before.job, pick(r, users...))
 	q.options = options{Limit: before.options.Limit, Hosts: before.options.Hosts, Answers: before.options.Answers, Check: oneIn(r, 4)}
 	s.note("rerun of request %d", before.id)
-	s.submit(q, "/api/v1/runs/"+before.run+"/again", map[string]bool{"check": q.options.Check})
+	s.submit(q, "/api/v2/runs/"+before.run+"/rerun", map[string]bool{"check": q.options.Check})
 }
 
 func (s *sequence) newRequest(job int, requester string) *request {
@@ -144,9 +144,9 @@ func (s *sequence) submit(q *request, path string, body any) {
 		s.t.Fatalf("expected the server to accept the request, got %s", response)
 	}
 	if accepted {
-		var created struct{ Request int64 }
+		var created struct{ ID int64 }
 		s.must(json.Unmarshal([]byte(response), &created))
-		q.id = created.Request
+		q.id = created.ID
 		s.requests = append(s.requests, q)
 	}
 }
@@ -253,7 +253,7 @@ func (s *sequence) deliverPush(webhook bool) {
 // awaitVersion waits until the server has done all that follows from the last commit.
 func (s *sequence) awaitVersion() {
 	testwait.Until(s.t, "the server to fetch the commit", func() bool {
-		return strings.Contains(s.get("/api/v1/jobs"), fmt.Sprintf(`"version %d"`, s.version()))
+		return strings.Contains(s.get("/api/v2/jobs"), fmt.Sprintf(`"version %d"`, s.version()))
 	})
 	s.administer(owner, "/jobs/infra", nil) // a sync waits for the one in progress
 }

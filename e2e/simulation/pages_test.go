@@ -97,7 +97,7 @@ func (w *world) compareHost(name string, want model.HostStatus) {
 	for _, h := range w.holds {
 		if h.gate != 0 && slices.Contains(h.hosts, name) {
 			cause := fmt.Sprintf("Rollout %d failed a gate", h.gate)
-			w.require(len(page.Jobs) == 1 && page.Jobs[0].Task == cause, "the page of %s to say %q, got %+v", name, cause, page.Jobs[0])
+			w.require(len(page.Jobs) == 1 && len(page.Jobs[0].Findings) > 0 && page.Jobs[0].Findings[0].Task == cause, "the page of %s to say %q, got %+v", name, cause, page.Jobs[0])
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // approval is what the page of a request shows besides its plan.
 type approval struct {
-	Parameters []struct{ Label, Value string } // 0.4.0 and earlier releases have none
+	Parameters []struct{ Label, Value string }
 	Answers    map[string]json.RawMessage
 	Approver   string `json:"approved_by"`
 	Run        string `json:"run_id"`
@@ -46,7 +46,7 @@ type approval struct {
 // overview lists who asks for what, and on which hosts.
 func (q *request) overview() *details {
 	d, review := &details{}, &q.Review
-	d.add("Requested by", q.initiator(), localTime(q.Requested))
+	d.add("Requested by", q.Initiator, localTime(q.Requested))
 	d.add("Reason", q.Reason)
 	d.add("Approved by", q.Approver)
 	d.add("Run", q.Run)

@@ -17,7 +17,7 @@ import (
 func TestListSaysThatHostsWereLeftOut(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"items": [{"id": 2, "status": "succeeded", "held_hosts": ["db1"]}, {"id": 1, "status": "succeeded"}]}`)
+		_, _ = io.WriteString(w, `{"items": [{"id": 2, "status": "succeeded", "substatus": "hosts_left_out", "held_hosts": ["db1"]}, {"id": 1, "status": "succeeded"}]}`)
 	}))
 	defer s.Close()
 	c := &client.Client{Server: record.Server{TokenFile: filepath.Join(t.TempDir(), "token")}}

@@ -18,26 +18,23 @@ type request struct {
 	Project, Job, Status, Reason, Error, Digest string
 
 	approval
-	RunStatus   string                `json:"run_status"`
-	UndoResult  string                `json:"undo_result"`
-	NoHosts     bool                  `json:"no_hosts_matched"`
-	NoTask      bool                  `json:"no_task_ran"`
-	Unreachable bool                  `json:"only_unreachable"`
-	Initiator   string                `json:"initiator"` // older servers send none
-	Requester   struct{ Name string } `json:"requested_by"`
-	Requested   time.Time             `json:"requested_at"`
-	MayApprove  bool                  `json:"may_approve"`
-	WaitingFor  string                `json:"waiting_for"`
-	PlanRun     string                `json:"plan_run_id"`
-	Pipeline    string                `json:"pipeline_status"`
-	Substatus   string                `json:"pipeline_substatus"`
+	RunStatus   string    `json:"run_status"`
+	UndoResult  string    `json:"undo_result"`
+	NoHosts     bool      `json:"no_hosts_matched"`
+	NoTask      bool      `json:"no_task_ran"`
+	Unreachable bool      `json:"only_unreachable"`
+	Initiator   string    `json:"initiator"`
+	Requested   time.Time `json:"requested_at"`
+	MayApprove  bool      `json:"may_approve"`
+	WaitingFor  string    `json:"waiting_for"`
+	PlanRun     string    `json:"plan_run_id"`
+	Pipeline    string    `json:"pipeline_status"`
+	Substatus   string    `json:"pipeline_substatus"`
 	Options     struct {
 		Check bool
 		Undo  *struct{}
 	}
 }
-
-func (q *request) initiator() string { return cmp.Or(q.Initiator, q.Requester.Name) }
 
 func (q *request) jobWithMode() string {
 	return withMode(withUndo(q.Project+"/"+q.Job, q.Options.Undo != nil), q.Options.Check)
@@ -132,7 +129,7 @@ func (r *remote) listRequests(ctx context.Context, opt *itemOptions) error {
 
 func (r *remote) printRequests(items []json.RawMessage) error {
 	return printList(r, items, "ID\tJOB\tSTATUS\tREQUESTED\tBY\tREASON", func(q request) []string {
-		return []string{fmt.Sprint(q.ID), q.jobWithMode(), q.outcome(), localTime(q.Requested), q.initiator(), q.Reason}
+		return []string{fmt.Sprint(q.ID), q.jobWithMode(), q.outcome(), localTime(q.Requested), q.Initiator, q.Reason}
 	})
 }
 

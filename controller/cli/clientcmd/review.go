@@ -109,27 +109,14 @@ type shownPlan struct {
 		AnyArguments int `json:"any_arguments_task_count"`
 	}
 
-	Resources, Failures, Entries []struct {
+	Resources, Failures []struct {
 		Action, Kind, Name, Attributes, Message string
 		Notes, Details, Hosts                   []string
-		Task                                    struct{ Name, Module string }
-
-		Class, Arguments, Item, Reason, Diff string // of an entry
-		Delegate                             string `json:"delegate_to"`
+		Task                                    struct{ Name string }
 	}
 }
 
 func (p *shownPlan) write(w io.Writer) {
-	if len(p.Resources) == 0 { // a 0.3.0 server has only entries
-		for _, e := range p.Entries {
-			e.Action, e.Kind, e.Name, e.Notes = e.Class, e.Task.Module, e.Arguments, []string{e.Item, e.Reason}
-			if e.Delegate != "" {
-				e.Notes = append(e.Notes, "delegated to "+e.Delegate)
-			}
-			e.Details = strings.FieldsFunc(e.Diff, func(r rune) bool { return r == '\n' })
-			p.Resources = append(p.Resources, e)
-		}
-	}
 	heading := plural.Count(len(p.Resources), "resource")
 	if s := p.Summary; s.Hosts > 0 {
 		heading += fmt.Sprintf(", on %d of %s", s.Changed+s.Uncertain, plural.Count(s.Hosts, "host"))

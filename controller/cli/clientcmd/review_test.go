@@ -41,18 +41,6 @@ func newProcess(t *testing.T, c *cli.Command, out io.Writer) *cli.Process {
 
 const plannedRequest = `{"id":7,"status":"awaiting_approval","digest":"d","plan_run_id":"r"}`
 
-func TestReviewShowsTheEntriesOfAnOlderServer(t *testing.T) {
-	got := answer(t, map[string]string{
-		"requests/7": plannedRequest,
-		"requests/7/plan": `{"entries":[{"class":"change","task":{"name":"T","module":"copy"},"hosts":["h1"],"delegate_to":"h2",` +
-			`"arguments":"dest=/a","diff":"-x\n+y\n"}]}`,
-	}, RequestsCommand, "show", "7")
-	const want = "plan: 1 resource\n  change  copy  dest=/a  delegated to h2\n    task: T\n    hosts: h1\n    | -x\n    | +y\ndigest: d\n"
-	if !strings.HasSuffix(got, want) {
-		t.Errorf("expected:\n%s\ngot:\n%s", want, got)
-	}
-}
-
 func TestReviewOfAnOversizedPlanFailsWithoutADigest(t *testing.T) {
 	got, err := tryAnswer(t, map[string]string{
 		"requests/7": plannedRequest, "requests/7/plan": `{"resources":[{"name":"` + strings.Repeat("x", 8<<20) + `"}]}`,

@@ -8,7 +8,7 @@ import (
 func TestStatusAgreesWithThePages(t *testing.T) {
 	got := answer(t, map[string]string{
 		"account": "{}", "pause": "{}", "holds?limit=500": "{}",
-		"queue?limit=500": `{"items":[{"requested_by":{"name":"convergence"},"initiator":"a rollout"},{"requested_by":{"name":"ana"}},
+		"queue?limit=500": `{"items":[{"requested_by":{"name":"convergence"},"initiator":"a rollout"},{"requested_by":{"name":"ana"},"initiator":"ana"},
 			{"run_status":"failed","only_unreachable":true}]}`,
 		"fleet": `{"failed_jobs":[{"pipeline":{"id":3,"project":"p","job":"a","kind":"rollout","status":"rolled_back"}},
 			{"request":{"id":4,"project":"p","job":"b","status":"error"}},{"job":"p/c","run":{"id":"r","status":"failed","error":"syntax"}}]}`,

@@ -26,21 +26,27 @@ func (p *runner) launchOptions(ctx context.Context, c *client.Client, l *client.
 	case len(opt.Inventory) == 1:
 		l.Inventory = opt.Inventory[0]
 	}
-	options := [][2]string{{"--ref", "ref"}, {"--tags", "tags"}, {"--skip-tags", "skip_tags"}, {"--inventory", "inventory"}}
-	options = slices.DeleteFunc(options, func(o [2]string) bool { return !p.Gave(o[0]) })
-	if len(options) == 0 && opt.Verbose == 0 {
+	if !slices.ContainsFunc([]string{"--ref", "--tags", "--skip-tags", "--inventory"}, p.Gave) && opt.Verbose == 0 {
 		return nil
 	}
 	job, err := c.Job(ctx, l.Project, l.Job)
-	if job == nil { // the launch reports an unknown job
+	if err != nil {
 		return err
 	}
-	for _, o := range options {
-		if !slices.Contains(job.Launch, o[1]) {
-			return cli.UsageError("%s cannot be used with --on for this job: the job does not list %s under launch, or the server is too old", o[0], o[1])
+	for _, o := range []struct {
+		flag, name string
+		allowed    bool
+	}{
+		{"--ref", "ref", job.Launch.Ref},
+		{"--tags", "tags", job.Launch.Tags},
+		{"--skip-tags", "skip_tags", job.Launch.SkipTags},
+		{"--inventory", "inventory", len(job.Launch.Inventories) > 0},
+	} {
+		if p.Gave(o.flag) && !o.allowed {
+			return cli.UsageError("%s cannot be used with --on for this job: the job does not list %s under launch", o.flag, o.name)
 		}
 	}
-	if slices.Contains(job.Launch, "verbosity") {
+	if job.Launch.Verbosity {
 		l.Verbosity = min(opt.Verbose, maxLaunchVerbosity)
 	}
 	return nil

@@ -28,11 +28,11 @@ func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Re
 	if err != nil {
 		return err
 	}
-	if o := r.Spec.Options; o.Plan != nil && o.Parent == nil {
-		p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(o.Plan.Run))
+	if r.PlanRun != "" && r.Parent == 0 {
+		p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(r.PlanRun))
 	}
 	mayAddOutput := p.grouped || p.addsSummary()
-	if commit := r.Spec.Content.Commit; commit != "" && r.Spec.Options.Parent == nil && mayAddOutput {
+	if commit := r.Content.Commit; commit != "" && r.Parent == 0 && mayAddOutput {
 		p.printStatus("Commit: %.12s", record.Cell(commit))
 	}
 	if r.Pipeline != "" {

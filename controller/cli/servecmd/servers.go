@@ -63,8 +63,6 @@ func (c *serversCommand) list(ctx context.Context) error {
 	for _, s := range list {
 		if !c.db.Shared() && !datadir.InUse(c.dataDir) { // it sends no heartbeats
 			s.State = "down"
-		} else if s.State == "shut out" { // the value of /api/v1
-			s.State = "evicted"
 		}
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%d/%d\t%d\t%s\t%s\n", s.Name, s.ID, s.State, s.Runs, s.Slots, s.Hosts, s.Release, cmp.Or(s.KeyID, "-"))
 	}
@@ -93,7 +91,7 @@ func (c *serversCommand) audit(ctx context.Context, action string, s model.Serve
 
 func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string) (model.Server, error) {
 	s, err := c.target(ctx)
-	if err == nil && !drain && s.State == "shut out" {
+	if err == nil && !drain && s.Evicted {
 		err = fmt.Errorf("%s was evicted; it can rejoin only with a new data directory", s.Name)
 	}
 	if err == nil {

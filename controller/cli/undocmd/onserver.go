@@ -79,53 +79,30 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 
 // requestConfirmed is requestUndo for the hosts that the user confirms.
 func requestConfirmed(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u *client.Undo) (outcome, error) {
-	preview, err := confirmOnServer(ctx, j, opt, runs, *u)
-	if err != nil {
+	if err := confirmOnServer(ctx, j, opt, runs, *u); err != nil {
 		return outcome{}, err
 	}
 
 	confirmed := *u
 	confirmed.Exact = true
 	confirmed.AllowMixed = opt.AllowMixed
-	result, err := requestUndo(ctx, j, opt, runs, &confirmed)
-	if u.Exact || !errors.Is(err, client.ErrNoExact) {
-		return result, err
-	}
-
-	// An older server can only be told the names of the hosts.
-	confirmed = *u
-	confirmed.Hosts = slices.Clone(opt.AllowMixed)
-	for _, host := range preview {
-		if host.Exact() {
-			confirmed.Hosts = append(confirmed.Hosts, host.Host)
-		}
-	}
-	if len(confirmed.Hosts) == 0 {
-		return result, err
-	}
-
-	j.Display.Note("The server is too old to examine the hosts again. It undoes those that you confirmed, even if they changed after the preview.")
-	result, err = requestUndo(ctx, j, opt, runs, &confirmed)
-	if err == nil && len(confirmed.Hosts) < len(preview) {
-		err = &cli.Exit{Code: codeNotUndone}
-	}
-	return result, err
+	return requestUndo(ctx, j, opt, runs, &confirmed)
 }
 
 // confirmOnServer requests a preview, and asks whether to carry it out.
-func confirmOnServer(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u client.Undo) ([]*record.Undone, error) {
+func confirmOnServer(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u client.Undo) error {
 	u.Check = true
 	preview, err := requestUndo(ctx, j, opt, runs, &u)
 	if len(preview.hosts) == 0 || ctx.Err() != nil {
-		return nil, cmp.Or(ctx.Err(), err, errors.New("the preview has no results, so the undo was not requested"))
+		return cmp.Or(ctx.Err(), err, errors.New("the preview has no results, so the undo was not requested"))
 	}
 	s, later, err := runs.later(ctx, opt.Run, preview.hosts)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	say(j, opt, "  Run: %s", describe(s))
 	sayOrigin(j, opt, s)
-	return preview.hosts, ask(ctx, j, opt, opt.Run, preview.hosts, later)
+	return ask(ctx, j, opt, opt.Run, preview.hosts, later)
 }
 
 // requestUndo waits for an undo on a server. The error says how it ended, and may come with results.

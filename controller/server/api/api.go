@@ -1,6 +1,5 @@
-// Package api serves /api/v2 (the files v2*.go) and the released /api/v1, which also receives
-// records. Both translate the results of the same methods. Their OpenAPI documents are generated
-// from the types of the operations.
+// Package api serves /api/v2, and the upload of records, which controllers send to /api/v1. The
+// OpenAPI document is generated from the types of the operations.
 //
 // Package auth identifies the caller before a handler runs. The handlers call the same services as
 // the pages of package ui (see dispatch.Services), so both are subject to the same rights and
@@ -52,55 +51,25 @@ type Options struct {
 	CountAlerts func(result string, n int)
 }
 
-// API serves the HTTP API.
-type API struct {
-	Options
-	huma huma.API
-}
-
 // security describes the authentication of every operation. The middleware of package auth enforces it.
 var security = []map[string][]string{{"token": {}}, {"session": {}}}
 
-func (a *API) config(description string) huma.Config {
-	config := huma.DefaultConfig("Volant", a.Release)
-	config.Info.Description = description
+func (v *v2) config() huma.Config {
+	config := huma.DefaultConfig("Volant", v.Release)
+	config.Info.Description = "All operations of the web interface. Errors are application/problem+json (RFC 9457)."
+	config.OpenAPIPath, config.SchemasPath = prefixV2+"/openapi", ""
+	config.RejectUnknownQueryParameters = true
 	config.CreateHooks = nil // no $schema in answers
 	config.DocsPath = ""     // its page loads scripts from elsewhere
 	config.Security = security
-	if a.BasePath != "" {
-		config.Servers = []*huma.Server{{URL: a.BasePath}}
+	if v.BasePath != "" {
+		config.Servers = []*huma.Server{{URL: v.BasePath}}
 	}
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token":   {Type: "http", Scheme: "bearer", Description: "An API token."},
 		"session": {Type: "apiKey", In: "cookie", Name: "volant", Description: "A browser session."},
 	}
 	return config
-}
-
-// Register adds the API to a mux.
-func Register(mux humago.Mux, o Options) *API {
-	hideInputInErrors()
-	a := &API{Options: o}
-	a.registerV2(mux)
-	config := a.config("Recorded runs, hosts and findings. Errors are application/problem+json.")
-	config.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
-	a.huma = humago.New(mux, config)
-	a.huma.UseMiddleware(checkBody)
-	a.fleet()
-	a.findings()
-	a.notices()
-	a.runs()
-	a.hosts()
-	a.records()
-	a.access()
-	a.callers()
-	a.jobs()
-	a.requests()
-	a.servers()
-	mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
-		auth.Problem(w, http.StatusNotFound, "Unknown operation. See /openapi.json for the available operations.")
-	})
-	return a
 }
 
 // hideInputInErrors keeps huma's errors, which are configured globally, from echoing the input, which may be secret.
@@ -118,8 +87,8 @@ var hideInputInErrors = sync.OnceFunc(func() {
 })
 
 // failed returns the response for an internal error.
-func (a *API) failed(err error) huma.StatusError {
-	if _, down := a.History.Down(); down || errors.Is(err, store.ErrUnavailable) {
+func (v *v2) failed(err error) huma.StatusError {
+	if _, down := v.History.Down(); down || errors.Is(err, store.ErrUnavailable) {
 		return huma.Error503ServiceUnavailable("The database is unavailable. Try again later.")
 	}
 	if missing, ok := errors.AsType[model.NotFoundError](err); ok {
@@ -128,27 +97,18 @@ func (a *API) failed(err error) huma.StatusError {
 	if errors.Is(err, fs.ErrNotExist) {
 		return huma.Error404NotFound("No such run.")
 	}
-	a.Log.Error("API request failed", "error", err)
+	v.Log.Error("API request failed", "error", err)
 	if status, message := damage.Explain(err); message != "" {
 		return huma.NewError(status, message)
 	}
 	return huma.Error500InternalServerError("Internal server error. See the server log for details.")
 }
 
-// version is one of the two versions of the API.
-type version interface {
-	registry() huma.API
-	// problem is the response for an error of an operation.
-	problem(o huma.Operation, err error) error
-}
-
-func (a *API) registry() huma.API { return a.huma }
-
-func (a *API) problem(_ huma.Operation, err error) error { return a.requestError(err) }
+type answer[T any] struct{ Body T }
 
 // handle registers an operation and translates its errors.
-func handle[I, O any](v version, o huma.Operation, do func(context.Context, *I) (*O, error)) {
-	huma.Register(v.registry(), o, func(ctx context.Context, in *I) (*O, error) {
+func handle[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (*O, error)) {
+	huma.Register(v.ops, o, func(ctx context.Context, in *I) (*O, error) {
 		out, err := do(ctx, in)
 		if err != nil {
 			return nil, v.problem(o, err)
@@ -158,7 +118,7 @@ func handle[I, O any](v version, o huma.Operation, do func(context.Context, *I) 
 }
 
 // respond registers an operation that answers with a value.
-func respond[I, O any](v version, o huma.Operation, do func(context.Context, *I) (O, error)) {
+func respond[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (O, error)) {
 	handle(v, o, func(ctx context.Context, in *I) (*answer[O], error) {
 		out, err := do(ctx, in)
 		return &answer[O]{out}, err
@@ -166,21 +126,9 @@ func respond[I, O any](v version, o huma.Operation, do func(context.Context, *I)
 }
 
 // act registers an operation that answers 204.
-func act[I any](v version, o huma.Operation, do func(context.Context, *I) error) {
+func act[I any](v *v2, o huma.Operation, do func(context.Context, *I) error) {
 	o.DefaultStatus = http.StatusNoContent
 	handle(v, o, func(ctx context.Context, in *I) (*struct{}, error) { return nil, do(ctx, in) })
-}
-
-// change describes an operation that is not a GET.
-func change(method, id, path, summary string, status int) huma.Operation {
-	o := operation(id, path, summary)
-	o.Method, o.DefaultStatus = method, status
-	return o
-}
-
-// operation describes a reading operation.
-func operation(id, path, summary string) huma.Operation {
-	return huma.Operation{OperationID: id, Method: http.MethodGet, Path: "/api/v1" + path, Summary: summary}
 }
 
 // maxJSON is the size limit of a request body, unless the operation sets a higher one.

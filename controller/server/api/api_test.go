@@ -24,6 +24,7 @@ import (
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
+	"volant/wire"
 )
 
 // collecting is a mux that records its routes.
@@ -42,7 +43,6 @@ type service struct {
 	*httptest.Server
 	t       *testing.T
 	mux     *collecting
-	api     *api.API
 	history *runindex.History
 	watcher *live.Watcher
 	records string
@@ -70,7 +70,7 @@ func newService(t *testing.T) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.api = api.Register(s.mux, api.Options{Access: people, History: s.history, Live: s.watcher, Receiver: receiver, Log: log, Release: "1.2.3"})
+	api.Register(s.mux, api.Options{Access: people, History: s.history, Live: s.watcher, Receiver: receiver, Log: log, Release: "1.2.3"})
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 		s.mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &model.User{Name: name, Role: model.Administrator})))
@@ -94,6 +94,9 @@ func (s *service) get(path string, want int, v any) {
 	if resp.StatusCode != want {
 		s.t.Errorf("%s: status %d, want %d: %s", path, resp.StatusCode, want, body)
 	}
+	if got := resp.Header.Get(model.ReleaseHeader); got != wire.Number {
+		s.t.Errorf("%s: release %q, want %s", path, got, wire.Number)
+	}
 	if err := json.Unmarshal(body, v); err != nil {
 		s.t.Errorf("%s: %v: %s", path, err, body)
 	}
@@ -107,7 +110,7 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 			Summary string
 		}
 	}
-	s.get("/openapi.json", http.StatusOK, &described)
+	s.get("/api/v2/openapi.json", http.StatusOK, &described)
 	var got []string
 	for path, methods := range described.Paths {
 		for method, op := range methods {
@@ -117,14 +120,14 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 			}
 		}
 	}
-	want := slices.DeleteFunc(slices.Clone(s.mux.patterns), func(p string) bool { return !strings.Contains(p, "/api/v1/") })
+	want := slices.DeleteFunc(slices.Clone(s.mux.patterns), func(p string) bool { return p == "/api/" || strings.Contains(p, "/openapi") })
 	slices.Sort(got)
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" || len(got) < 10 {
 		t.Errorf("served and described: %s", diff)
 	}
 	var problem struct{ Detail string }
-	s.get("/api/v1/nothing", http.StatusNotFound, &problem)
+	s.get("/api/v2/nothing", http.StatusNotFound, &problem)
 	if !strings.Contains(problem.Detail, "openapi.json") {
 		t.Errorf("an unknown operation: %+v", problem)
 	}
@@ -150,23 +153,24 @@ func TestReadOperationsDescribeRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		"/fleet": `"failing":1`, "/fleet?group=web": `"hosts":2`, "/runs?state=bad": id, "/runs/" + id: `"message":"no space"`, "/runs/" + id + "/tasks/2": `"outcome":"failed"`,
-		"/runs/" + id + "/hosts/a%2Fb": `"outcome":"changed"`, "/hosts?state=failing": "web2", "/hosts/web1": `"kernel":"6.12"`, "/search?q=space": id, "/changes": "Install", "/access/people": "[]", "/access/tokens": "[]", "/access/log": "[]",
+		"/runs?failed=true": id, "/runs/" + id: `"failed":1`, "/runs/" + id + "/results": `"message":"no space"`, "/runs/" + id + "/tasks/2/results": `"outcome":"failed"`,
+		"/runs/" + id + "/hosts/a%2Fb/results": `"outcome":"changed"`, "/hosts?status=failed": "web2", "/hosts?group=web": "web1", "/hosts/web1": `"kernel":"6.12"`,
+		"/search?q=space": id, "/changes": "Install", "/users": "[]", "/tokens": "[]", "/audit-log": "[]",
 	} {
 		var body json.RawMessage
-		s.get("/api/v1"+path, http.StatusOK, &body)
+		s.get("/api/v2"+path, http.StatusOK, &body)
 		if !strings.Contains(string(body), want) {
 			t.Errorf("%s does not have %s: %s", path, want, body)
 		}
 	}
 	for path, want := range map[string]int{
-		"/runs/20200101-000000-abcd": 404, "/hosts/db1": 404, "/runs/" + id + "/tasks/9": 404, "/runs?since=soon": 422, "/runs?most=0": 422, "/search": 422,
+		"/runs/20200101-000000-abcd": 404, "/hosts/db1": 404, "/runs/" + id + "/tasks/9/results": 404, "/runs?since=soon": 422, "/runs?limit=0": 422, "/search": 422,
 	} {
 		var problem struct {
 			Status int
 			Errors []map[string]any
 		}
-		s.get("/api/v1"+path, want, &problem)
+		s.get("/api/v2"+path, want, &problem)
 		for _, e := range problem.Errors {
 			if _, ok := e["value"]; ok {
 				t.Errorf("%s: an error repeats what was sent: %v", path, e)
@@ -185,7 +189,7 @@ func TestRemovingRecordIsAudited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, s.URL+"/api/v1/runs/"+id, nil)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, s.URL+"/api/v2/runs/"+id, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,9 +203,11 @@ func TestRemovingRecordIsAudited(t *testing.T) {
 			t.Errorf("status %d, want %d", resp.StatusCode, want)
 		}
 	}
-	var log []struct{ Action, Target string }
-	s.get("/api/v1/access/log", http.StatusOK, &log)
-	if len(log) != 1 || log[0].Target != id {
+	var log struct {
+		Items []struct{ Action, Target string }
+	}
+	s.get("/api/v2/audit-log", http.StatusOK, &log)
+	if len(log.Items) != 1 || log.Items[0].Target != id {
 		t.Errorf("the log: %+v", log)
 	}
 }

@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
-	"volant/controller/server/runindex"
+	"volant/controller/server/api"
 	"volant/internal/testkit/sample"
 )
 
@@ -26,12 +25,12 @@ func TestFindingCanBeMarkedAndUnmarked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var fleet runindex.Fleet
-	s.get("/api/v1/fleet", http.StatusOK, &fleet)
-	if len(fleet.Findings) != 1 {
-		t.Fatalf("%+v", fleet)
+	var open, silenced api.Page[api.Finding]
+	s.get("/api/v2/findings", http.StatusOK, &open)
+	if len(open.Items) != 1 {
+		t.Fatalf("%+v", open)
 	}
-	send := func(method, path, body string, want int) (m model.Mark) {
+	send := func(method, path, body string, want int) (m api.Mark) {
 		t.Helper()
 		r, err := http.NewRequest(method, s.URL+path, strings.NewReader(body))
 		if err != nil {
@@ -50,17 +49,18 @@ func TestFindingCanBeMarkedAndUnmarked(t *testing.T) {
 		_ = json.NewDecoder(resp.Body).Decode(&m) // not every answer has one
 		return m
 	}
-	about := fmt.Sprintf(`{"state": "failing", "job": %q, "task": "Install"`, fleet.Findings[0].Job)
-	if m := send(http.MethodPost, "/api/v1/findings/marks", about+`}`, http.StatusCreated); m.User != "ana" || m.ID == 0 {
+	finding := "/api/v2/findings/" + open.Items[0].ID
+	if m := send(http.MethodPost, finding+"/acknowledge", `{}`, http.StatusCreated); m.CreatedBy != "ana" || m.ID == 0 {
 		t.Errorf("taken: %+v", m)
 	}
 	until := time.Now().Add(time.Hour).Format(time.RFC3339)
-	send(http.MethodPost, "/api/v1/findings/marks", about+`, "until": "`+until+`"}`, http.StatusUnprocessableEntity) // no reason
-	m := send(http.MethodPost, "/api/v1/findings/marks", about+`, "hosts": ["web1"], "reason": "known", "until": "`+until+`"}`, http.StatusCreated)
-	s.get("/api/v1/fleet", http.StatusOK, &fleet)
-	if len(fleet.Findings) != 1 || len(fleet.Findings[0].Hosts) != 1 || len(fleet.Silenced) != 1 || fleet.Silenced[0].Mark.Reason != "known" {
-		t.Errorf("silenced on one host: %+v, %+v", fleet.Findings, fleet.Silenced)
+	send(http.MethodPost, finding+"/silence", `{"expires_at": "`+until+`"}`, http.StatusUnprocessableEntity) // no reason
+	m := send(http.MethodPost, finding+"/silence", `{"hosts": ["web1"], "reason": "known", "expires_at": "`+until+`"}`, http.StatusCreated)
+	s.get("/api/v2/findings", http.StatusOK, &open)
+	s.get("/api/v2/findings?silenced=true", http.StatusOK, &silenced)
+	if len(open.Items) != 1 || len(open.Items[0].Hosts) != 1 || len(silenced.Items) != 1 || silenced.Items[0].Mark.Reason != "known" {
+		t.Errorf("silenced on one host: %+v, %+v", open, silenced)
 	}
-	send(http.MethodDelete, fmt.Sprintf("/api/v1/findings/marks/%d", m.ID), "", http.StatusNoContent)
-	send(http.MethodDelete, fmt.Sprintf("/api/v1/findings/marks/%d", m.ID), "", http.StatusNotFound)
+	send(http.MethodDelete, fmt.Sprintf("/api/v2/marks/%d", m.ID), "", http.StatusNoContent)
+	send(http.MethodDelete, fmt.Sprintf("/api/v2/marks/%d", m.ID), "", http.StatusNotFound)
 }

@@ -10,12 +10,12 @@ import (
 func TestLaunchRefusesUnknownOptions(t *testing.T) {
 	s := newService(t)
 	for _, c := range []struct{ path, body string }{
-		{"/jobs/infra/site/runs", `{"forks": 2}`},
-		{"/jobs/infra/site/runs?check=true", `{}`},
-		{"/jobs/infra/adhoc/runs", `{"command": {"pattern": "web", "user": "joe"}}`},
-		{"/runs/20260102-030405-abcd/again", `{"limit": "web"}`},
+		{"/jobs/infra/site/launch", `{"forks": 2}`},
+		{"/jobs/infra/site/launch?check=true", `{}`},
+		{"/projects/infra/adhoc", `{"pattern": "web", "user": "joe"}`},
+		{"/runs/20260102-030405-abcd/rerun", `{"limit": "web"}`},
 	} {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL+"/api/v1"+c.path, strings.NewReader(c.body))
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL+"/api/v2"+c.path, strings.NewReader(c.body))
 		if err != nil {
 			t.Fatal(err)
 		}

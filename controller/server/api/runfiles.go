@@ -22,24 +22,24 @@ import (
 )
 
 // report calls view with the report of a run. That of a run in progress is valid only during the call.
-func (a *API) report(ctx context.Context, id string, view func(*record.Report)) error {
-	if going := a.Live.Find(ctx, id); going != nil {
+func (v *v2) report(ctx context.Context, id string, view func(*record.Report)) error {
+	if going := v.Live.Find(ctx, id); going != nil {
 		going.View(func(r *record.Report, _ uint64) { view(r) })
 		return nil
 	}
-	r, err := a.History.Report(ctx, id)
+	r, err := v.History.Report(ctx, id)
 	if err == nil {
 		view(r)
 	}
 	return err
 }
 
-func (a *API) runRecord(ctx context.Context, in *struct {
+func (v *v2) runRecord(ctx context.Context, in *struct {
 	RunInput
 	Follow bool `query:"follow" doc:"Stream the output until the run finishes"`
 },
 ) (*huma.StreamResponse, error) {
-	dir, _, err := a.History.Summary(ctx, in.Run)
+	dir, _, err := v.History.Summary(ctx, in.Run)
 	if err != nil {
 		return nil, err
 	}
@@ -47,32 +47,32 @@ func (a *API) runRecord(ctx context.Context, in *struct {
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "application/zstd")
 		ctx.SetHeader("Content-Disposition", fmt.Sprintf("attachment; filename=%q", in.Run+record.Suffix))
-		a.copyFile(ctx, in.Run, path, in.Follow)
+		v.copyFile(ctx, in.Run, path, in.Follow)
 	}}, nil
 }
 
-func (a *API) runText(ctx context.Context, in *RunInput) (*huma.StreamResponse, error) {
-	dir, _, err := a.History.Summary(ctx, in.Run)
+func (v *v2) runText(ctx context.Context, in *RunInput) (*huma.StreamResponse, error) {
+	dir, _, err := v.History.Summary(ctx, in.Run)
 	if err != nil {
 		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
 		if err := dir.WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
-			a.Log.Warn("Sending the output of a run failed", "run", in.Run, "error", err)
+			v.Log.Warn("Sending the output of a run failed", "run", in.Run, "error", err)
 			_, _ = fmt.Fprintln(ctx.BodyWriter(), damage.Unreadable(err))
 		}
 	}}, nil
 }
 
-func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
+func (v *v2) deleteRun(ctx context.Context, in *RunInput) error {
 	if err := requireRole(ctx, model.Administrator); err != nil {
 		return err
 	}
-	if _, _, err := a.History.Summary(ctx, in.Run); err != nil && !record.IsDamaged(err) {
+	if _, _, err := v.History.Summary(ctx, in.Run); err != nil && !record.IsDamaged(err) {
 		return err
 	}
-	err := a.History.Forget(ctx, in.Run)
+	err := v.History.Forget(ctx, in.Run)
 	if errors.Is(err, runindex.ErrPlanNeeded) {
 		return huma.Error409Conflict("An open request needs the plan of this run. Cancel the request first.")
 	}
@@ -82,7 +82,7 @@ func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
 	if err != nil {
 		return err
 	}
-	a.Access.Log(ctx, "record removed", in.Run, "")
+	v.Access.Log(ctx, "record removed", in.Run, "")
 	return nil
 }
 
@@ -92,7 +92,7 @@ func binary(kind, what string) map[string]*huma.Response {
 }
 
 // copyFile sends a record. With follow, it also sends what is appended until the run ends.
-func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
+func (v *v2) copyFile(ctx huma.Context, id, path string, follow bool) {
 	f, err := os.Open(path)
 	if err != nil {
 		ctx.SetStatus(http.StatusNotFound)
@@ -100,7 +100,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 	}
 	defer f.Close() //nolint:errcheck // only read
 	_, w := humago.Unwrap(ctx)
-	out, revoked := http.NewResponseController(w), a.revoked(ctx.Context(), id)
+	out, revoked := http.NewResponseController(w), v.revoked(ctx.Context(), id)
 	_ = out.SetWriteDeadline(time.Time{}) // a run may be long
 	for follow {
 		going := record.Going(path) // before the rest is read: it is complete then
@@ -108,7 +108,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 			break // the client disconnected
 		}
 		if !going {
-			a.Live.AwaitIndex(ctx.Context(), id) // the client's next command must see the results
+			v.Live.AwaitIndex(ctx.Context(), id) // the client's next command must see the results
 			break
 		}
 		if !wait.Sleep(ctx.Context(), followInterval) || revoked() {
@@ -125,7 +125,7 @@ const followInterval = 100 * time.Millisecond
 const recheckEvery = time.Second
 
 // revoked returns a function that reports whether the caller of a stream has lost access to its run.
-func (a *API) revoked(ctx context.Context, id string) func() bool {
+func (v *v2) revoked(ctx context.Context, id string) func() bool {
 	checked := time.Now()
 	return func() bool {
 		if time.Since(checked) < recheckEvery {
@@ -133,24 +133,24 @@ func (a *API) revoked(ctx context.Context, id string) func() bool {
 		}
 		checked = time.Now()
 		ctx, ok := auth.Recheck(ctx)
-		if !ok || model.PermissionsFrom(ctx).SeesAll() || a.Live.Find(ctx, id) != nil {
+		if !ok || model.PermissionsFrom(ctx).SeesAll() || v.Live.Find(ctx, id) != nil {
 			return !ok
 		}
-		_, err := a.History.Record(ctx, id)
+		_, err := v.History.Record(ctx, id)
 		return errors.Is(err, fs.ErrNotExist)
 	}
 }
 
 // follow sends an event whenever a run changes. It reports whether the run has ended.
-func (a *API) follow(ctx context.Context, id string, send sse.Sender, event func(*record.Report) any) bool {
-	run, revoked := a.Live.Find(ctx, id), a.revoked(ctx, id)
+func (v *v2) follow(ctx context.Context, id string, send sse.Sender) bool {
+	run, revoked := v.Live.Find(ctx, id), v.revoked(ctx, id)
 	for known := uint64(0); run != nil; {
 		version, over, err := run.Wait(ctx, known)
 		if err != nil || revoked() {
 			return false
 		}
-		var data any
-		run.View(func(r *record.Report, _ uint64) { data = event(r) })
+		var data Progress
+		run.View(func(r *record.Report, _ uint64) { data = progressOf(r) })
 		known = version
 		if send.Data(data) != nil {
 			return false

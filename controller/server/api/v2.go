@@ -14,29 +14,44 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/wire"
 )
 
 const prefixV2 = "/api/v2"
 
 // v2 is /api/v2. Its request and response types are the exported types of the files v2_*.go.
 type v2 struct {
-	*API
+	Options
 	ops huma.API
 }
 
-func (a *API) registerV2(mux humago.Mux) {
-	config := a.config("All operations of the web interface. Errors are application/problem+json (RFC 9457).")
-	config.OpenAPIPath, config.SchemasPath = prefixV2+"/openapi", ""
-	config.RejectUnknownQueryParameters = true
-	v := &v2{a, humago.New(mux, config)}
+// Register adds the API to a mux.
+func Register(mux humago.Mux, o Options) {
+	hideInputInErrors()
+	mux = releaseMux{mux}
+	v := &v2{Options: o}
+	v.ops = humago.New(mux, v.config())
 	v.ops.UseMiddleware(checkBody, checkInput)
 	for _, add := range []func(){
 		v.fleet, v.history, v.hosts, v.findings, v.runs, v.results, v.projects, v.jobs, v.launches, v.requests, v.pipelines, v.undo, v.revisions, v.watches, v.remediations,
-		v.operations, v.users, v.credentials, v.enrollments, v.alerts, v.convergence, v.packageUpdates,
+		v.operations, v.users, v.credentials, v.enrollments, v.alerts, v.convergence, v.packageUpdates, v.records,
 	} {
 		add()
 	}
-	mux.HandleFunc(prefixV2+"/", unmatched(v.ops.OpenAPI()).ServeHTTP)
+	mux.HandleFunc("/api/", unmatched(v.ops.OpenAPI()).ServeHTTP)
+}
+
+// releaseMux names the release in the responses of its handlers. A client can then tell a missing
+// object from an operation that an older server lacks.
+type releaseMux struct{ humago.Mux }
+
+// HandleFunc implements humago.Mux.
+func (m releaseMux) HandleFunc(pattern string, handler func(http.ResponseWriter, *http.Request)) {
+	m.Mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(model.ReleaseHeader, wire.Number)
+		handler(w, r)
+	})
 }
 
 // unmatched answers the requests that no operation takes: 405 for a known path, otherwise 404.
@@ -78,8 +93,7 @@ func create[I, O any](v *v2, status int, o huma.Operation, do func(context.Conte
 	})
 }
 
-func (v *v2) registry() huma.API { return v.ops }
-
+// problem returns the response for an error of an operation.
 func (v *v2) problem(o huma.Operation, err error) error {
 	if errors.Is(err, fs.ErrNotExist) && !strings.Contains(o.Path, "{run}") { // the missing file is not a record
 		err = errors.New(err.Error())
@@ -87,10 +101,21 @@ func (v *v2) problem(o huma.Operation, err error) error {
 	if invalid, ok := errors.AsType[auth.InputError](err); ok {
 		return huma.NewError(invalid.Status(), invalid.Error())
 	}
-	if errors.As(err, new(model.ConflictError)) {
+	switch {
+	case errors.As(err, new(model.ConflictError)):
 		return huma.Error409Conflict(err.Error())
+	case errors.As(err, new(huma.StatusError)):
+		return err
+	case errors.As(err, new(projects.NotReadyError)):
+		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(err.Error()), http.Header{"Retry-After": {"5"}})
+	case errors.As(err, new(model.NotFoundError)):
+		return huma.Error404NotFound(err.Error())
+	case errors.As(err, new(model.ForbiddenError)):
+		return huma.Error403Forbidden(err.Error())
+	case errors.As(err, new(model.UserError)):
+		return huma.Error422UnprocessableEntity(err.Error())
 	}
-	return v.requestError(err)
+	return v.failed(err)
 }
 
 // requireRole fails unless the caller has a server-wide role.

@@ -125,13 +125,17 @@ type InGroup struct {
 
 func (v *v2) fleet() {
 	respond(v, op("GET /fleet", "get-fleet", "Get the status of all hosts"), func(ctx context.Context, in *InGroup) (*Fleet, error) {
-		f, err := v.fleetStatus(ctx, in.Group)
+		f, err := v.History.Fleet(ctx, in.Group)
+		if err != nil {
+			return nil, err
+		}
+		failures, err := v.Services.Projects.Failures(ctx)
 		if err != nil {
 			return nil, err
 		}
 		jobs := each(f.Jobs, func(j *runindex.JobLine) FleetJob { return FleetJob{j.Name, j.Run, j.At, HostCounts(j.Counts)} })
-		failed, err := failedJobs(ctx, v, f.Failures)
-		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, f.Failures, failed}, err
+		failed, err := failedJobs(ctx, v, failures)
+		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, failures, failed}, err
 	})
 	listByKey(v, op("GET /groups", "list-groups", "List inventory groups"), func(g Group) string { return g.Name },
 		func(ctx context.Context, _ *Paging) ([]Group, error) {
@@ -144,7 +148,10 @@ func (v *v2) fleet() {
 		Since time.Time `query:"since" doc:"Default: 24 hours ago"`
 	},
 	) ([]Change, error) {
-		list, _, err := v.recentChanges(ctx, in.Since, in.Group, math.MaxInt32)
+		if in.Since.IsZero() {
+			in.Since = time.Now().Add(-24 * time.Hour)
+		}
+		list, _, err := v.History.Index.RecentChanges(ctx, in.Since, in.Group, math.MaxInt32)
 		return each(list, func(c model.Change) Change { return Change(c) }), err
 	})
 	respond(v, op("GET /search", "search", "Search jobs, hosts, runs, tasks, messages, packages and commits"), v.search)

@@ -98,3 +98,11 @@ func (v *v2) hosts() {
 		return h.Packages, nil
 	})
 }
+
+func (v *v2) host(ctx context.Context, name string) (*runindex.Host, error) {
+	h, err := v.History.Host(ctx, name)
+	if h == nil && err == nil {
+		err = model.NotFoundError("No such host.")
+	}
+	return h, err
+}

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/danielgtaylor/huma/v2"
+
 	"volant/controller/ask"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -36,6 +38,13 @@ type Launch struct {
 	SkipTags  List[string] `json:"skip_tags,omitempty"`
 	Verbosity int          `json:"verbosity,omitempty" minimum:"0" maximum:"4"`
 	Inventory string       `json:"inventory,omitempty" minLength:"1" doc:"One of the job's launch.inventories"`
+	Plan      bool         `json:"plan,omitempty" doc:"Make a plan to look at, as volant plan does. It implies check"`
+	Cautious
+}
+
+// Cautious lets a requester read the warnings of a request before it exists.
+type Cautious struct {
+	RefuseWarnings bool `json:"refuse_warnings,omitempty" doc:"If the request would have warnings, answer 412 with them and request nothing"`
 }
 
 // Rerun is the input of rerun.
@@ -62,6 +71,8 @@ type Command struct {
 type Adhoc struct {
 	Command
 	Submission
+	Limit string `json:"limit,omitempty" pattern:"[^\\s,:]" patternDescription:"a host pattern that is not empty" doc:"A host pattern, as for --limit"`
+	Cautious
 }
 
 // Question is the input of ask-hosts.
@@ -123,20 +134,15 @@ func (v *v2) launches() {
 	submit(v, "POST /jobs/{project}/{job}/launch", "launch-job", "Request a run of a job", func(ctx context.Context, in *JobBody[Launch]) (*model.Request, error) {
 		b, o := in.Body, in.Body.options()
 		o.Limit, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory = b.Limit, b.Ref, b.Tags, b.SkipTags, b.Verbosity, b.Inventory
-		return v.Services.Requests.Submit(ctx, in.Project, in.Job, o, b.Reason)
+		o.Check, o.PlanOnly = o.Check || b.Plan, b.Plan
+		return v.launch(ctx, in.Project, in.Job, o, b.Reason, b.Cautious)
 	})
 	submit(v, "POST /projects/{id}/adhoc", "run-adhoc-command", "Request an ad hoc command", func(ctx context.Context, in *IDBody[string, Adhoc]) (*model.Request, error) {
 		o := in.Body.options()
-		o.Command = new(model.Command(in.Body.Command))
-		return v.Services.Requests.Submit(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason)
+		o.Command, o.Limit = new(model.Command(in.Body.Command)), in.Body.Limit
+		return v.launch(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason, in.Body.Cautious)
 	})
-	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", func(ctx context.Context, in *RunBody[Rerun]) (*model.Request, error) {
-		b, which := in.Body, requests.Which(in.Body.On)
-		if b.On == "failed_or_unreachable" {
-			which = requests.Undone
-		}
-		return v.rerun(ctx, in.Run, againInput{On: which, Hosts: b.Hosts, Check: b.Check, Reason: b.Reason, Anyway: b.Force}, b.options().Values)
-	})
+	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", v.rerun)
 	submit(v, "POST /findings/{id}/remediate", "remediate-finding", "Request a run of a finding's job on its hosts", v.remediate)
 	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Run a read-only query on the hosts of a job"), func(ctx context.Context, in *JobBody[Question]) (*Answers, error) {
 		r, err := v.Services.Remote.AskHosts(ctx, in.Project, in.Job, in.Body.Question)
@@ -145,6 +151,45 @@ func (v *v2) launches() {
 		}
 		return &Answers{r.Question, r.Asked, r.Matching, each(r.Answers, replyOf)}, nil
 	})
+}
+
+// launch requests a run, unless it would have warnings that the requester refuses.
+func (v *v2) launch(ctx context.Context, project, job string, o model.Options, reason string, c Cautious) (*model.Request, error) {
+	if c.RefuseWarnings {
+		draft, err := v.Services.Requests.Draft(ctx, project, job, o, reason)
+		if err != nil {
+			return nil, err
+		}
+		warnings, err := v.Services.Requests.Rollbacks().Warnings(ctx, draft)
+		if len(warnings) > 0 {
+			return nil, huma.Error412PreconditionFailed(strings.Join(warnings, " "))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("finding the warnings of a request: %w", err)
+		}
+	}
+	return v.Services.Requests.Submit(ctx, project, job, o, reason)
+}
+
+func (v *v2) rerun(ctx context.Context, in *RunBody[Rerun]) (*model.Request, error) {
+	b, which := in.Body, requests.Which(in.Body.On)
+	if b.On == "failed_or_unreachable" {
+		which = requests.Undone
+	}
+	before, o, err := v.Services.Requests.Rerun(ctx, in.Run, which, b.Hosts)
+	if err != nil {
+		return nil, err
+	}
+	o.Values, o.Force = b.options().Values, b.Force
+	for _, name := range o.SecretAnswers {
+		if o.Values[name] == nil && o.Undo == nil {
+			return nil, model.UserError("The value of the secret prompt " + name + " is not stored. Send it again under answers, or with -e in a terminal.")
+		}
+	}
+	if b.Check != nil {
+		o.Check = *b.Check
+	}
+	return v.Services.Requests.Submit(ctx, before.Project, before.Job, o, b.Reason)
 }
 
 func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*model.Request, error) {

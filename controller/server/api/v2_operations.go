@@ -94,7 +94,7 @@ func (v *v2) operations() {
 }
 
 func (v *v2) serverOf(s model.Server) Server {
-	return Server{s.ID, s.Name, strings.Replace(s.State, "shut out", "evicted", 1), s.Release, s.KeyID, s.Runs, s.Slots, s.Hosts, s.Started, s.Seen, s.ID == v.Services.Cluster.ID}
+	return Server{s.ID, s.Name, s.State, s.Release, s.KeyID, s.Runs, s.Slots, s.Hosts, s.Started, s.Seen, s.ID == v.Services.Cluster.ID}
 }
 
 func (v *v2) servers() {
@@ -104,7 +104,10 @@ func (v *v2) servers() {
 	}}.register(v, "/servers", "server")
 	for action, summary := range map[string]string{"drain": "Drain a server: it finishes its runs and starts no new ones", "undrain": "Undrain a server, so that it starts runs again"} {
 		respond(v, op("POST /servers/{id}/"+action, action+"-server", summary), func(ctx context.Context, in *ByID[string]) (Server, error) {
-			s, err := v.drainServer(ctx, in.ID, action == "drain")
+			s, err := v.Services.Requests.Drain(ctx, in.ID, action == "drain")
+			if unknown, ok := errors.AsType[model.UserError](err); ok {
+				err = model.NotFoundError(unknown)
+			}
 			return v.serverOf(s), err
 		})
 	}

@@ -100,6 +100,7 @@ type PlannedWave struct {
 // ChosenOptions are the choices of the requester.
 type ChosenOptions struct {
 	Check     bool         `json:"check"`
+	Plan      bool         `json:"plan,omitempty" doc:"The check run makes a plan that no run is held to"`
 	Force     bool         `json:"force"`
 	Limit     string       `json:"limit,omitempty"`
 	Hosts     List[string] `json:"hosts,omitempty"`
@@ -132,7 +133,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		RequestedAt: q.Requested, StartedAt: q.Started, ApprovedBy: q.Approver, Run: q.Run, Server: q.Server, Retry: q.Retry,
 		MayApprove: q.State == model.RequestAwaitingApproval && v.Services.Requests.MayDecide(ctx, q),
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
-		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
+		Options: ChosenOptions{o.Check, o.PlanOnly, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
 		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step, Alerts: o.Alerts,
 		Rollback: o.Rollback, LaterInventory: o.LaterInventory, Initiator: q.Initiator(),
@@ -285,4 +286,15 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 		return page, err
 	}
 	return page, v.addOutcomes(ctx, page.Items)
+}
+
+// requestOfRun returns the request that a record names, or nil. The record may be from another
+// server or outlive its request. It is also shown without a database.
+func (v *v2) requestOfRun(ctx context.Context, id int64, run string, started time.Time) *model.Request {
+	if id != 0 && v.Services != nil {
+		if q, err := v.Services.Requests.Request(ctx, id); err == nil && q.HasRun(run, started) {
+			return q
+		}
+	}
+	return nil
 }

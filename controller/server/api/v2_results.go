@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 )
 
@@ -196,4 +197,31 @@ func (v *v2) compare(ctx context.Context, in *struct {
 	return pageInOrder(in.Paging, each(record.Compare(both[0], both[1]), func(d *record.Difference) Difference {
 		return Difference{d.Task, d.Path, outcomes[record.State(d.Now)], outcomes[record.State(d.Then)], d.Hosts}
 	}))
+}
+
+func (v *v2) taskDetails(ctx context.Context, run string, number int) (*record.Report, []*record.Detail, error) {
+	dir, err := v.History.Record(ctx, run)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, list, err := dir.TaskDetails(run, number)
+	if err == nil && number > len(r.Tasks) {
+		err = model.NotFoundError("The run has no such task.")
+	}
+	return r, list, err
+}
+
+func (v *v2) hostDetails(ctx context.Context, run, host string) (*record.Report, []*record.Detail, error) {
+	dir, err := v.History.Record(ctx, run)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, details, err := dir.HostDetails(run, host)
+	if err != nil || len(details) > 0 {
+		return r, details, err
+	}
+	if !slices.ContainsFunc(runindex.StoppedHostsOf(r).AddTo(r.Recaps()), func(h *record.HostRecap) bool { return h.Host == host }) {
+		err = model.NotFoundError("The run has no such host.")
+	}
+	return r, details, err
 }

@@ -17,6 +17,17 @@ import (
 	"volant/controller/server/runindex"
 )
 
+// RunInput names a run.
+type RunInput struct {
+	Run string `path:"run" maxLength:"200" doc:"The name of the run"`
+}
+
+// RunBody is the input of an operation on a run that takes a body.
+type RunBody[B any] struct {
+	RunInput
+	Body B
+}
+
 // Run is a run as lists show it.
 type Run struct {
 	ID          string              `json:"id"`
@@ -64,6 +75,7 @@ type RunDetail struct {
 	Request    int64                      `json:"request_id,omitempty"`
 	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
+	Repository string                     `json:"repository,omitempty" doc:"The address of the git repository, without credentials"`
 	Current    *CurrentTask               `json:"current_task,omitempty" doc:"Of a run in progress"`
 }
 
@@ -149,25 +161,18 @@ func (v *v2) runs() {
 	events := op("GET /runs/{run}/events", "follow-run", "Follow a run with server-sent events")
 	events.Middlewares = huma.Middlewares{v.requireRun}
 	sse.Register(v.ops, events, map[string]any{"progress": Progress{}, "finished": Finished{}}, func(ctx context.Context, in *RunInput, send sse.Sender) {
-		if v.follow(ctx, in.Run, send, func(r *record.Report) any {
-			p := progressOf(r)
-			counts := model.SummaryCounts{Counts: p.Counts}
-			if p.State != record.StateRunning {
-				counts = runindex.RunOf(r).ExportedCounts()
-			}
-			return Progress{runStatusOf(p.State, r.Hosts != nil && r.Check), p.Task, p.Number, counts}
-		}) {
+		if v.follow(ctx, in.Run, send) {
 			_ = send.Data(Finished{in.Run}) // the client may have disconnected
 		}
 	})
 }
 
 // requireRun answers for an unknown run before a stream starts.
-func (a *API) requireRun(ctx huma.Context, next func(huma.Context)) {
-	if a.Live.Find(ctx.Context(), ctx.Param("run")) == nil {
-		if _, _, err := a.History.Summary(ctx.Context(), ctx.Param("run")); err != nil {
+func (v *v2) requireRun(ctx huma.Context, next func(huma.Context)) {
+	if v.Live.Find(ctx.Context(), ctx.Param("run")) == nil {
+		if _, _, err := v.History.Summary(ctx.Context(), ctx.Param("run")); err != nil {
 			_, w := humago.Unwrap(ctx)
-			problem := a.failed(err)
+			problem := v.failed(err)
 			auth.Problem(w, problem.GetStatus(), problem.Error())
 			return
 		}
@@ -229,6 +234,20 @@ func runDetailOf(r *record.Report) *RunDetail {
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
 		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock, Current: currentTaskOf(r),
-		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
+		Repository: cmp.Or(r.Source, &record.Source{}).Repository,
+		Spent:      map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}
+}
+
+func progressOf(r *record.Report) Progress {
+	p := Progress{Status: runStatusOf(r.State, r.Hosts != nil && r.Check), Number: len(r.Tasks)}
+	if p.Number > 0 {
+		p.Task = r.Tasks[p.Number-1].Name
+	}
+	if r.State == record.StateRunning {
+		p.Hosts.Counts = record.Count(r.Recaps())
+	} else {
+		p.Hosts = runindex.RunOf(r).ExportedCounts()
+	}
+	return p
 }

@@ -48,18 +48,13 @@ const granted model.Role = "granted"
 var rules = []rule{
 	{"/api/v1/records", model.Viewer, model.Operator, tokensReport},
 	{"/api/v1/facts", model.Viewer, model.Operator, tokensReport},
-	{"/api/v1/access/callers", model.Administrator, model.Administrator, tokensWrite}, // the link ends with the token
-	{"/api/v1/access/enrollments", model.Administrator, model.Administrator, tokensWrite},
-	{"/api/v1/access", model.Administrator, model.Administrator, tokensRead},
-	{"/api/v1/servers", model.Viewer, model.Administrator, tokensWrite},
-	{"/api/v1", model.Member, granted, tokensWrite},
 	{"/api/v2/account/password", model.Member, model.Member, tokensNever},
 	{"/api/v2/account/sessions", model.Member, model.Member, tokensNever},
 	{"/api/v2/account/tokens", model.Member, model.Member, tokensNever},
 	{"/api/v2/account/current-token", model.Member, model.Member, tokensWrite},
 	{"/api/v2/account", model.Member, model.Member, tokensRead},
 	{"/api/v2/enrolled-hosts", model.Administrator, model.Administrator, tokensWrite},
-	{"/api/v2/enrollments", model.Administrator, model.Administrator, tokensWrite},
+	{"/api/v2/enrollments", model.Administrator, model.Administrator, tokensWrite}, // the link ends with the token
 	{"/api/v2/users/*/remove", model.Administrator, model.Administrator, tokensWrite},
 	{"/api/v2/users", model.Administrator, model.Administrator, tokensRead},
 	{"/api/v2/tokens/*", model.Administrator, model.Administrator, tokensWrite},
@@ -184,7 +179,7 @@ func identifies(scope model.Scope, method string, path []string) bool {
 }
 
 // planRoutes are those to which the scope plan may post. Package requests checks what they ask for.
-var planRoutes = []string{"/api/v1/jobs/*/*/runs", "/api/v2/jobs/*/*/launch", "/api/v1/requests/*/cancel", "/api/v2/requests/*/cancel"}
+var planRoutes = []string{"/api/v2/jobs/*/*/launch", "/api/v2/requests/*/cancel"}
 
 // inPlanScope reports whether a token with the scope plan may use a route.
 func inPlanScope(method string, path []string) bool {

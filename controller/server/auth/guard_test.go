@@ -38,15 +38,15 @@ func TestPathsRequireTheirRoles(t *testing.T) {
 	}{
 		{"GET", "/", login, yes, yes, yes, yes, yes, no, yes},
 		{"GET", "/runs", login, yes, yes, yes, yes, yes, no, yes},
-		{"GET", "/api/v1/runs", 401, yes, yes, yes, yes, yes, no, yes},
-		{"POST", "/api/v1/jobs", 401, no, yes, yes, yes, no, no, yes},
-		{"DELETE", "/api/v1/jobs/1", 401, no, yes, yes, yes, no, no, yes},
+		{"GET", "/api/v2/runs", 401, yes, yes, yes, yes, yes, no, yes},
+		{"POST", "/api/v2/jobs", 401, no, yes, yes, yes, no, no, yes},
+		{"DELETE", "/api/v2/jobs/1", 401, no, yes, yes, yes, no, no, yes},
 		{"POST", "/api/v1/records/20260101-000000-abcd", 401, no, yes, yes, yes, no, yes, yes},
 		{"POST", "/api/v1/facts/ab", 401, no, yes, yes, yes, no, yes, yes},
-		{"POST", "/api/v1/recordsX", 401, no, yes, yes, yes, no, no, yes},
-		{"GET", "/api/v1/access/people", 401, no, no, yes, yes, no, no, no},
-		{"GET", "/api/v1/access/log", 401, no, no, yes, yes, no, no, no},
-		{"GET", "/api/v1/%61ccess/log", 401, no, no, yes, yes, no, no, no},
+		{"POST", "/api/v1/recordsX", 401, no, yes, yes, no, no, no, no},
+		{"GET", "/api/v2/users", 401, no, no, yes, yes, no, no, no},
+		{"GET", "/api/v2/audit-log", 401, no, no, yes, yes, no, no, no},
+		{"GET", "/api/v2/%61udit-log", 401, no, no, yes, yes, no, no, no},
 		{"GET", "/account", login, yes, yes, yes, no, no, no, no},
 		{"GET", "/access", login, no, no, yes, yes, no, no, no},
 		{"GET", "/%61ccess", login, no, no, yes, yes, no, no, no},
@@ -77,15 +77,15 @@ func TestPathsRequireTheirRoles(t *testing.T) {
 
 	// A new role applies at once, also to tokens.
 	admin.post("/access/people/ops/role", "role", "viewer", "reason", "holidays").want(t, http.StatusSeeOther)
-	operator.do("POST", "/api/v1/jobs", nil).want(t, no)
-	nobody.bearer(weak, "POST", "/api/v1/jobs").want(t, no, "has the role viewer")
+	operator.do("POST", "/api/v2/jobs", nil).want(t, no)
+	nobody.bearer(weak, "POST", "/api/v2/jobs").want(t, no, "has the role viewer")
 	nobody.bearer(reports, "POST", "/api/v1/records/x").want(t, no)
 }
 
 func TestRefusalTellsAMemberAboutTeams(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	member := s.add(s.first(), "max", model.Member)
-	member.do("POST", "/api/v1/jobs", nil).want(t, http.StatusForbidden, "a right of one of your teams")
+	member.do("POST", "/api/v2/jobs", nil).want(t, http.StatusForbidden, "a right of one of your teams")
 }
 
 func TestProgramsAreToldWhy(t *testing.T) {
@@ -101,7 +101,7 @@ func TestProgramsAreToldWhy(t *testing.T) {
 	}
 	typo := "volant_" + strings.Repeat("A", 33)
 	for header, why := range map[string]string{"": "Log in, or send a token", "Bearer " + typo: "Invalid token", "Basic YTpi": "Invalid token", "Bearer": "Invalid token"} {
-		got := s.browser().do("GET", "/api/v1/runs", nil, "Authorization", header, "Accept", "application/json").want(t, http.StatusUnauthorized, why)
+		got := s.browser().do("GET", "/api/v2/runs", nil, "Authorization", header, "Accept", "application/json").want(t, http.StatusUnauthorized, why)
 		var said struct {
 			Title, Detail string
 			Status        int

@@ -58,13 +58,13 @@ func TestChosenNameGrantsNoGroup(t *testing.T) {
 	s.wantMember("ben", false)
 	ben.get("/account").want(t, http.StatusOK, "You are not in approvers")
 	token := ben.post("/account/tokens", "name", "CI", "scope", "admin", "days", "30").secret(t)
-	ben.get("/api/v1/me").want(t, http.StatusOK, "unconfirmed")
-	ben.bearer(token, "GET", "/api/v1/me").want(t, http.StatusOK, "unconfirmed")
+	ben.get("/api/v2/me").want(t, http.StatusOK, "unconfirmed")
+	ben.bearer(token, "GET", "/api/v2/me").want(t, http.StatusOK, "unconfirmed")
 	ben.post("/access/people/ben/confirm").want(t, http.StatusForbidden)
 	ana.get("/access").want(t, http.StatusOK, "name needs confirmation")
 	ana.get("/access/people/ben").want(t, http.StatusOK, "<b>approvers</b>")
 	ana.post("/access/people/ben/confirm").want(t, http.StatusSeeOther)
-	if got := ben.get("/api/v1/me").Body; strings.Contains(got, "unconfirmed") {
+	if got := ben.get("/api/v2/me").Body; strings.Contains(got, "unconfirmed") {
 		t.Errorf("the session after the confirmation is %q", got)
 	}
 	p.as(ben, "1", "Ben", nil).want(t, http.StatusSeeOther)

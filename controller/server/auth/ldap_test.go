@@ -72,7 +72,7 @@ func (s *site) ldapUser(name string) ldapUser {
 // wantRole checks the session and the token. "" means that both are refused.
 func (u ldapUser) wantRole(role string) {
 	u.s.t.Helper()
-	for kind, a := range map[string]answer{"session": u.session.get("/api/v1/who"), "token": u.useToken()} {
+	for kind, a := range map[string]answer{"session": u.session.get("/api/v2/who"), "token": u.useToken()} {
 		if role == "" && a.StatusCode != http.StatusUnauthorized || role != "" && !strings.HasPrefix(a.Body, u.name+" "+role) {
 			u.s.t.Errorf("the %s of %s: want the role %q, got %d %s", kind, u.name, role, a.StatusCode, a.Body)
 		}
@@ -80,7 +80,7 @@ func (u ldapUser) wantRole(role string) {
 }
 
 func (u ldapUser) useToken() answer {
-	return u.s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+u.token)
+	return u.s.browser().do(http.MethodGet, "/api/v2/who", nil, "Authorization", "Bearer "+u.token)
 }
 
 // refresh expects an error with the text, or none for "".
@@ -115,7 +115,7 @@ func TestLDAPConnectsOnlyWithValidSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := ldapSite(t, d, c.change)
 			if c.works {
-				s.ldapLogin("ben").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
+				s.ldapLogin("ben").get("/api/v2/who").want(t, http.StatusOK, "ben operator")
 			} else {
 				s.refused("ben", ldapPassword, unavailable)
 			}
@@ -148,7 +148,7 @@ func TestLDAPLoginFollowsDirectory(t *testing.T) {
 	admin := s.first()
 
 	b := s.ldapLogin("BEN")
-	s.ldapLogin(" ben").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
+	s.ldapLogin(" ben").get("/api/v2/who").want(t, http.StatusOK, "ben operator")
 	s.ldapLogin("cy").get("/account").want(t, http.StatusOK, "member", "cn=shop")
 	admin.get("/access").want(t, http.StatusOK, "LDAP")
 	s.wantLogged("account made", "ben", "operator, by LDAP")
@@ -165,15 +165,15 @@ func TestLDAPLoginFollowsDirectory(t *testing.T) {
 
 	// The account follows the entry, not the name.
 	d.Set(ben, "uid", "benjamin")
-	s.ldapLogin("benjamin").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
+	s.ldapLogin("benjamin").get("/api/v2/who").want(t, http.StatusOK, "ben operator")
 	successor := d.AddUser("successor", ldapPassword)
 	d.Set(successor, "uid", "ben")
 	d.AddGroup("staff", successor)
 	s.refused("ben", ldapPassword, "belongs to another account")
 	admin.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
 	s.refused("benjamin", ldapPassword, "removed your access")
-	s.ldapLogin("ben").get("/api/v1/who").want(t, http.StatusOK, "ben viewer")
-	b.get("/api/v1/who").want(t, http.StatusUnauthorized)
+	s.ldapLogin("ben").get("/api/v2/who").want(t, http.StatusOK, "ben viewer")
+	b.get("/api/v2/who").want(t, http.StatusUnauthorized)
 
 	for range 10 {
 		s.browser().post("/login", "name", "cy", "password", "wrong")
@@ -199,8 +199,8 @@ func TestLDAPRefreshUpdatesRights(t *testing.T) {
 	}
 	want := func(name string, status int, texts ...string) {
 		t.Helper()
-		sessions[name].get("/api/v1/who").want(t, status, texts...)
-		s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+tokens[name]).want(t, status, texts...)
+		sessions[name].get("/api/v2/who").want(t, status, texts...)
+		s.browser().do(http.MethodGet, "/api/v2/who", nil, "Authorization", "Bearer "+tokens[name]).want(t, status, texts...)
 	}
 
 	d.Stop()
@@ -312,9 +312,9 @@ func TestRemovingLDAPRevokesItsUsers(t *testing.T) {
 	server := httptest.NewServer(s.handler)
 	defer server.Close()
 	s.url, admin.url, b.url = server.URL, server.URL, server.URL
-	admin.get("/api/v1/who").want(t, http.StatusNotFound)
-	b.get("/api/v1/who").want(t, http.StatusUnauthorized)
-	s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+token).want(t, http.StatusUnauthorized)
+	admin.get("/api/v2/who").want(t, http.StatusNotFound)
+	b.get("/api/v2/who").want(t, http.StatusUnauthorized)
+	s.browser().do(http.MethodGet, "/api/v2/who", nil, "Authorization", "Bearer "+token).want(t, http.StatusUnauthorized)
 	s.wantLogged("role changed", "ben", "LDAP is not configured")
 }
 

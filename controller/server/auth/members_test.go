@@ -18,7 +18,7 @@ func TestProviderUserInTeamIsMember(t *testing.T) {
 	s.first()
 	ben := s.browser()
 	p.as(ben, "1", "ben", map[string]any{"groups": []string{"shop"}}) // not the team of that name
-	ben.get("/api/v1/me").want(t, http.StatusUnauthorized)
+	ben.get("/api/v2/me").want(t, http.StatusUnauthorized)
 	var many []string
 	for i := range 600 {
 		many = append(many, fmt.Sprint("other", i))
@@ -26,9 +26,9 @@ func TestProviderUserInTeamIsMember(t *testing.T) {
 	p.as(ben, "1", "ben", map[string]any{"groups": append(many, "shop-people")}).want(t, http.StatusSeeOther)
 	ben.get("/account").want(t, http.StatusOK, "Teams: shop", "view, run", `value="admin"`)
 	token := ben.post("/account/tokens", "name", "CI", "scope", "admin", "days", "30").secret(t)
-	ben.bearer(token, "GET", "/api/v1/me").want(t, http.StatusOK, "member")
+	ben.bearer(token, "GET", "/api/v2/me").want(t, http.StatusOK, "member")
 
 	p.as(s.browser(), "1", "ben", map[string]any{"groups": []string{"other"}})
-	ben.bearer(token, "GET", "/api/v1/me").want(t, http.StatusUnauthorized)
-	ben.get("/api/v1/me").want(t, http.StatusUnauthorized)
+	ben.bearer(token, "GET", "/api/v2/me").want(t, http.StatusUnauthorized)
+	ben.get("/api/v2/me").want(t, http.StatusUnauthorized)
 }

@@ -150,11 +150,11 @@ func TestOIDCRolesFollowGroups(t *testing.T) {
 	as("1", "benjamin", "all")
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
 	ben.get("/account").want(t, http.StatusOK, "ben</h1>", "viewer")
-	ben.bearer(token, "POST", "/api/v1/jobs").want(t, http.StatusForbidden)
+	ben.bearer(token, "POST", "/api/v2/jobs").want(t, http.StatusForbidden)
 	as("1", "ben", "other")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "none of your groups has a role")
 	ben.get("/account").want(t, http.StatusSeeOther, "/login")
-	ben.bearer(token, "GET", "/api/v1/jobs").want(t, http.StatusUnauthorized, "was deleted")
+	ben.bearer(token, "GET", "/api/v2/jobs").want(t, http.StatusUnauthorized, "was deleted")
 
 	as("2", "eve")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "Keycloak authenticated you as eve")

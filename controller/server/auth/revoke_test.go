@@ -63,9 +63,9 @@ func TestCredentialsEndWithRole(t *testing.T) {
 				s.browser().post(link, "password", password, "again", password).want(t, http.StatusNotFound)
 			}
 			s.wantEnrollment(enrollment, false)
-			b.bearer(unlimited, "GET", "/api/v1/runs").want(t, http.StatusUnauthorized)
-			b.bearer(token, "GET", "/api/v1/runs").want(t, c.read)
-			b.bearer(token, "GET", "/api/v1/access/people").want(t, c.manage)
+			b.bearer(unlimited, "GET", "/api/v2/runs").want(t, http.StatusUnauthorized)
+			b.bearer(token, "GET", "/api/v2/runs").want(t, c.read)
+			b.bearer(token, "GET", "/api/v2/users").want(t, c.manage)
 			login(c.name, "leads").get("/access").want(t, http.StatusOK)
 		}
 	}

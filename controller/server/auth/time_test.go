@@ -164,7 +164,7 @@ func TestCredentialsExpire(t *testing.T) {
 			t.Fatal(err)
 		}
 		program := func(token string) *http.Request {
-			r := httptest.NewRequestWithContext(from(t, "192.0.2.9"), http.MethodGet, "/api/v1/runs", nil)
+			r := httptest.NewRequestWithContext(from(t, "192.0.2.9"), http.MethodGet, "/api/v2/runs", nil)
 			r.Header.Set("Authorization", "Bearer "+token)
 			return r
 		}

@@ -173,13 +173,13 @@ func TestRemovedUserLosesAccess(t *testing.T) {
 	if got := admin.get("/access").want(t, http.StatusOK, key, "laptop7", "cora"); strings.Contains(got.Body, "reboot") {
 		t.Error("a key that is none is listed")
 	}
-	if got := ben.bearer(token, http.MethodGet, "/api/v1/runs"); got.Body != "ben administrator CI" {
+	if got := ben.bearer(token, http.MethodGet, "/api/v2/runs"); got.Body != "ben administrator CI" {
 		t.Errorf("the token gives %q", got.Body)
 	}
 
 	admin.post("/access/people/ben/remove", "reason", "left the team").want(t, http.StatusSeeOther, "/access/people/ben")
 	ben.get("/runs").want(t, http.StatusSeeOther, "/login")
-	ben.bearer(token, http.MethodGet, "/api/v1/runs").want(t, http.StatusUnauthorized, "deleted")
+	ben.bearer(token, http.MethodGet, "/api/v2/runs").want(t, http.StatusUnauthorized, "deleted")
 	s.browser().get(link).want(t, http.StatusNotFound)
 	ben.post("/login", "name", "ben", "password", password).want(t, http.StatusUnprocessableEntity)
 	admin.get("/access/people/ben").want(t, http.StatusOK, "removed", "volant agent keys --revoke "+strings.ReplaceAll(key, "+", "&#43;"), "also used by cora")
@@ -251,10 +251,10 @@ func TestOnlyOwnerOrAdministratorRemovesToken(t *testing.T) {
 			response := c.user.post(fmt.Sprintf("/account/tokens/%d/remove", id))
 			if c.removes {
 				response.want(t, http.StatusSeeOther)
-				owner.bearer(secret, http.MethodGet, "/api/v1/runs").want(t, http.StatusUnauthorized)
+				owner.bearer(secret, http.MethodGet, "/api/v2/runs").want(t, http.StatusUnauthorized)
 			} else {
 				response.want(t, http.StatusNotFound, "no such token")
-				owner.bearer(secret, http.MethodGet, "/api/v1/runs").want(t, http.StatusOK)
+				owner.bearer(secret, http.MethodGet, "/api/v2/runs").want(t, http.StatusOK)
 			}
 		})
 	}

@@ -1,5 +1,4 @@
-// Package client calls the API of a server for the command line. It sends a field that a
-// released server lacks only if the user asks for it; such a server refuses the request.
+// Package client calls /api/v2 of a server for the command line.
 //
 // A [Client] requests runs and undos, follows their records, and acts on requests and pipelines. It
 // reaches package api only over HTTP, and imports no package of the server but model.
@@ -16,18 +15,19 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
+	"slices"
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/usererr"
+	"volant/wire"
 )
 
 const (
 	timeout     = 30 * time.Second // of one call
 	maxResponse = 8 << 20
 	maxLine     = 256 << 20
-	v1          = "/api/v1"
 	v2          = "/api/v2/"
 )
 
@@ -55,8 +55,9 @@ type Launch struct {
 	Plan    bool              `json:"plan,omitempty"`
 	Prompts map[string]string `json:"answers,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
-	Anyway  bool              `json:"anyway,omitempty"`
-	Command *Command          `json:"command,omitempty"`
+	Anyway  bool              `json:"force,omitempty"`
+
+	*Command // only for the job adhoc
 
 	Ref       string   `json:"ref,omitempty"`
 	Tags      []string `json:"tags,omitempty"`
@@ -76,39 +77,43 @@ type Command struct {
 	BecomeUser string `json:"become_user,omitempty"`
 	Diff       bool   `json:"diff,omitempty"`
 	Forks      int    `json:"forks,omitempty"`
-	Timeout    int    `json:"timeout,omitempty"`
+	Timeout    int    `json:"timeout_seconds,omitempty"`
 	OneLine    bool   `json:"one_line,omitempty"`
 }
 
 // Request is the state of a launch.
 type Request struct {
-	ID    int64  `json:"request"`
-	State string `json:"state"`
-	Run   string `json:"run"` // empty until it has started
-	Error string `json:"error"`
-	Waits string `json:"waits"` // why it has not started
+	ID int64 `json:"id"`
+	RequestState
 
-	Warnings []string `json:"warnings"` // of a new request
-
-	Pipeline string `json:"pipeline"` // its status, once a pipeline has started
-	Spec     struct {
-		Content struct{ Commit string }
-		Options struct {
-			Plan   *struct{ Run string }
-			Parent *struct{}
-		}
-	} `json:"spec"`
+	Warnings []string `json:"warnings"`
 }
 
-// Ended reports whether the request is in a final state.
+// RequestState is the part of a request that changes until it starts.
+type RequestState struct {
+	Status   string                  `json:"status"`
+	Run      string                  `json:"run_id"` // empty until it has started
+	Error    string                  `json:"error"`
+	Waits    string                  `json:"waiting_for"`     // why it has not started
+	Pipeline string                  `json:"pipeline_status"` // once a pipeline has started
+	Parent   int64                   `json:"pipeline_id"`     // the pipeline of which it is a stage
+	PlanRun  string                  `json:"plan_run_id"`
+	Content  struct{ Commit string } `json:"content"`
+}
+
+// Ended reports whether the request is known to be in a final state.
 func (r *Request) Ended() bool {
-	return r.State == "over" || r.State == "withdrawn" || r.State == "broken"
+	return !slices.Contains([]string{"", "awaiting_approval", "queued", "running"}, r.Status)
 }
 
-// Launch requests a run.
+// Launch requests a run of a job, or an ad hoc command.
 func (c *Client) Launch(ctx context.Context, l *Launch) (*Request, error) {
+	path := JobPath(l.Project, l.Job) + "/launch"
+	if l.Command != nil {
+		path = "projects/" + url.PathEscape(l.Project) + "/adhoc"
+	}
 	r := &Request{}
-	return r, c.call(ctx, http.MethodPost, "/jobs/"+url.PathEscape(l.Project)+"/"+url.PathEscape(l.Job)+"/runs", l, r)
+	return r, c.Do(ctx, http.MethodPost, path, l, r)
 }
 
 // WarningError has the warnings because of which the server has requested nothing.
@@ -117,31 +122,26 @@ type WarningError string
 func (e WarningError) Error() string { return string(e) }
 
 // LaunchUnlessWarned is Launch, but returns a WarningError in place of a request with warnings.
-// Servers of 0.4.0 and older have no warnings.
 func (c *Client) LaunchUnlessWarned(ctx context.Context, l *Launch) (*Request, error) {
 	guarded := *l
 	guarded.RefuseWarnings = true
-	r, err := c.Launch(ctx, &guarded)
-	if err != nil && strings.Contains(err.Error(), "body.refuse_warnings: unexpected property") {
-		return c.Launch(ctx, l)
-	}
-	return r, err
+	return c.Launch(ctx, &guarded)
 }
 
 // Request returns the current state of a request.
 func (c *Client) Request(ctx context.Context, id int64) (*Request, error) {
 	r := &Request{}
-	return r, c.call(ctx, http.MethodGet, fmt.Sprintf("/requests/%d", id), nil, r)
+	return r, c.Get(ctx, fmt.Sprintf("requests/%d", id), r)
 }
 
 // Cancel cancels a request, and interrupts its run.
 func (c *Client) Cancel(ctx context.Context, id int64) error {
-	return c.call(ctx, http.MethodPost, fmt.Sprintf("/requests/%d/cancel", id), nil, nil)
+	return c.Do(ctx, http.MethodPost, fmt.Sprintf("requests/%d/cancel", id), nil, nil)
 }
 
 // Approve approves a request, provided that it has this digest.
 func (c *Client) Approve(ctx context.Context, id int64, digest string) error {
-	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%srequests/%d/approve", v2, id), map[string]string{"digest": digest}, nil)
+	return c.Do(ctx, http.MethodPost, fmt.Sprintf("requests/%d/approve", id), map[string]string{"digest": digest}, nil)
 }
 
 // Reject rejects a request. The reason may be empty.
@@ -150,13 +150,13 @@ func (c *Client) Reject(ctx context.Context, id int64, reason string) error {
 	if reason != "" {
 		body = map[string]string{"reason": reason}
 	}
-	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%srequests/%d/reject", v2, id), body, nil)
+	return c.Do(ctx, http.MethodPost, fmt.Sprintf("requests/%d/reject", id), body, nil)
 }
 
 // LaunchUpdate requests a job for the hosts that need an update, and decodes the request into out.
 // fields are those of the operation launch-update.
 func (c *Client) LaunchUpdate(ctx context.Context, project, job string, fields map[string]any, out any) error {
-	return c.callPath(ctx, http.MethodPost, v2+JobPath(project, job)+"/updates/launch", fields, out)
+	return c.Do(ctx, http.MethodPost, JobPath(project, job)+"/updates/launch", fields, out)
 }
 
 // Get decodes what is at a path below /api/v2/ into out.
@@ -186,29 +186,32 @@ func (c *Client) Copy(ctx context.Context, path string, w io.Writer) error {
 	return lines.Err()
 }
 
-// Job describes a job. Older servers report neither prompt types nor launch options.
+// Job is what a requester may choose for a job.
 type Job struct {
-	Project     string            `json:"project"`
-	Name        string            `json:"job"`
-	PromptTypes map[string]string `json:"prompt_types"`
-	Launch      []string          `json:"launch"`
+	Prompts []struct{ Name, Type string } `json:"prompts"`
+	Launch  struct {
+		Ref         bool     `json:"ref"`
+		Tags        bool     `json:"tags"`
+		SkipTags    bool     `json:"skip_tags"`
+		Verbosity   bool     `json:"verbosity"`
+		Inventories []string `json:"inventories"`
+	} `json:"launch"`
 }
 
-// Job returns a job, or nil if the server does not list it.
-func (c *Client) Job(ctx context.Context, project, name string) (*Job, error) {
-	var jobs []Job
-	err := c.call(ctx, http.MethodGet, "/jobs", nil, &jobs)
-	for _, j := range jobs {
-		if j.Project == project && j.Name == name {
-			return &j, err
+// PromptType returns the type of a prompt, or "" if the job has none with that name.
+func (j *Job) PromptType(name string) string {
+	for _, p := range j.Prompts {
+		if p.Name == name {
+			return p.Type
 		}
 	}
-	return nil, err
+	return ""
 }
 
-// call is callPath for version 1 of the API, which released servers have.
-func (c *Client) call(ctx context.Context, method, path string, body, out any) error {
-	return c.callPath(ctx, method, v1+path, body, out)
+// Job returns a job.
+func (c *Client) Job(ctx context.Context, project, name string) (*Job, error) {
+	j := &Job{}
+	return j, c.Get(ctx, JobPath(project, name), j)
 }
 
 // callPath sends a request and decodes the response into out, unless that is nil.
@@ -254,7 +257,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 		req.AddCookie(cookie)
 	}
 	sender := withoutRedirects
-	if c.TokenFile != "" { // released commands follow redirects
+	if c.TokenFile != "" { // only the token of a login is bound to one URL
 		sender = http.DefaultClient
 	}
 	resp, err := sender.Do(req)
@@ -271,7 +274,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	}
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&problem) // without it, the status is reported
 	why := problem.Detail
-	if resp.StatusCode == http.StatusPreconditionFailed && why != "" && strings.HasSuffix(path, "/runs") {
+	if resp.StatusCode == http.StatusPreconditionFailed && why != "" {
 		return nil, WarningError(record.Printable(why))
 	}
 	for _, e := range problem.Errors {
@@ -285,15 +288,28 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	case unauthorized || why == "":
 		why = c.Refusal(resp, why)
 	}
-	err = &usererr.Error{Msg: "The server rejected the request: " + record.Printable(why)}
+	message := "The server rejected the request: " + record.Printable(why)
+	if problem.Detail != "" && mayLackOperation(resp) { // without a detail, a proxy has answered
+		message += "\nThe server is older than this client, and may lack this operation or option. Upgrade the server to " + wire.Number + ", or use a client of its release."
+	}
+	err = &usererr.Error{Msg: message}
 	if resp.StatusCode >= http.StatusInternalServerError {
 		return nil, unavailableError{err}
 	}
 	return nil, err
 }
 
+// mayLackOperation reports whether an older server has refused a path, a method or a field.
+func mayLackOperation(resp *http.Response) bool {
+	unknown := []int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusUnprocessableEntity}
+	return slices.Contains(unknown, resp.StatusCode) && wire.OlderRelease(resp.Header.Get(model.ReleaseHeader), wire.Number)
+}
+
 const (
-	pollEvery = 100 * time.Millisecond
+	// Polling slows down from minPoll to maxPoll, because a request can await approval for days,
+	// and the server prepares its review for each response.
+	minPoll = 100 * time.Millisecond
+	maxPoll = time.Second
 	// reportAfter is how long a request waits before the reason is reported.
 	reportAfter = 500 * time.Millisecond
 )
@@ -313,12 +329,12 @@ func (c *Client) Await(ctx context.Context, r *Request, waiting func(text string
 			reported = reason
 			waiting(fmt.Sprintf("Waiting: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID))
 		}
-		time.Sleep(pollEvery) // the API does not announce changes of a request
+		time.Sleep(min(max(time.Since(since)/20, minPoll), maxPoll)) // the API does not announce changes of a request
 		now, err := retryUnavailable(ctx, func() (*Request, error) { return c.Request(ctx, r.ID) })
 		if err != nil {
 			return "", fmt.Errorf("request %d may still run, but cannot be followed: %w", r.ID, err)
 		}
-		r.State, r.Run, r.Error, r.Waits, r.Pipeline, r.Spec = now.State, now.Run, now.Error, now.Waits, now.Pipeline, now.Spec // Ctrl-C reads the ID
+		r.RequestState = now.RequestState // Ctrl-C reads the ID
 	}
 	return r.Run, nil
 }

@@ -52,7 +52,7 @@ func (c *Client) Follow(ctx context.Context, run string, file *os.File) error {
 // copyRecord implements Follow. hasEnd reports whether the copy has the record's last line.
 func (c *Client) copyRecord(ctx context.Context, run string, file io.Writer, hasEnd func() bool) error {
 	open := func() (io.ReadCloser, error) {
-		resp, err := c.send(ctx, http.MethodGet, v1+"/runs/"+url.PathEscape(run)+"/record?follow=true", nil)
+		resp, err := c.send(ctx, http.MethodGet, v2+"runs/"+url.PathEscape(run)+"/record?follow=true", nil)
 		if err != nil {
 			return nil, err
 		}
@@ -68,8 +68,8 @@ func (c *Client) copyRecord(ctx context.Context, run string, file io.Writer, has
 		n, err := copyAfter(file, stream, copied)
 		_ = stream.Close() // only read
 
-		// A server of 0.4.0 ends the stream without an error when it stops. A record without an
-		// end is therefore complete only if another request adds nothing.
+		// A proxy that speaks HTTP/1.0 to the server cannot tell a broken stream from a complete
+		// one. A record without an end is therefore complete only if another request adds nothing.
 		addedNothing := repeated && n == 0
 		if err == nil && (addedNothing || hasEnd()) {
 			return nil

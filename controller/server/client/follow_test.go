@@ -67,7 +67,7 @@ func TestFollowFailsIfTheRestIsRefusedOrLost(t *testing.T) {
 
 func TestAwaitContinuesAfterARestart(t *testing.T) {
 	t.Parallel()
-	c := clientOf(t, response{status: 503}, response{200, `{"run": "7"}`, false})
+	c := clientOf(t, response{status: 503}, response{200, `{"run_id": "7"}`, false})
 	if id, err := c.Await(t.Context(), &Request{ID: 1}, func(string) {}); err != nil || id != "7" {
 		t.Errorf("expected run 7, got %q, %v", id, err)
 	}

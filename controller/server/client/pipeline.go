@@ -13,8 +13,6 @@ import (
 	"volant/controller/server/model"
 )
 
-const pipelines = v2 + "pipelines"
-
 // Pipeline is a rollout, a job's steps or its slices. Lists have no stages and no actions.
 type Pipeline struct {
 	ID        int64               `json:"id"`
@@ -87,8 +85,7 @@ type Stage struct {
 
 // ShownStatus returns the status that pages show, in the spelling of the API.
 func (p *Pipeline) ShownStatus() string {
-	derived := (&model.Pipeline{State: p.Status, Held: p.Held}).Substatus() // older servers send none
-	return cmp.Or(p.Substatus, string(derived), string(p.Status))
+	return cmp.Or(p.Substatus, string(p.Status))
 }
 
 // Summary describes the state of the pipeline in one line, which is safe for a terminal.
@@ -156,7 +153,7 @@ func stateAndMessage(state, message string) string {
 
 // Pipeline decodes a pipeline into out.
 func (c *Client) Pipeline(ctx context.Context, id int64, out any) error {
-	return c.callPath(ctx, http.MethodGet, fmt.Sprintf("%s/%d", pipelines, id), nil, out)
+	return c.Get(ctx, fmt.Sprintf("pipelines/%d", id), out)
 }
 
 // Act takes an action on a pipeline. Unless stage is 0, the pipeline must be at that stage.
@@ -166,5 +163,5 @@ func (c *Client) Act(ctx context.Context, id int64, action, reason string, stage
 		Stage  int    `json:"stage,omitempty"`
 		Exact  bool   `json:"exact,omitempty"`
 	}{reason, stage, exact}
-	return explainNoExact(c.callPath(ctx, http.MethodPost, fmt.Sprintf("%s/%d/%s", pipelines, id, url.PathEscape(action)), body, nil))
+	return c.Do(ctx, http.MethodPost, fmt.Sprintf("pipelines/%d/%s", id, url.PathEscape(action)), body, nil)
 }

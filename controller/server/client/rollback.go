@@ -24,12 +24,11 @@ func JobPath(project, job string) string {
 // RollBack requests a rollback, and returns what the server will do.
 func (c *Client) RollBack(ctx context.Context, project, job string, r *Rollback) (*Request, *model.Rollback, error) {
 	var created struct {
-		ID       int64          `json:"id"`
+		Request
 		Rollback model.Rollback `json:"rollback"`
-		Warnings []string       `json:"warnings"`
 	}
-	if err := c.callPath(ctx, http.MethodPost, v2+JobPath(project, job)+"/rollback", r, &created); err != nil {
+	if err := c.Do(ctx, http.MethodPost, JobPath(project, job)+"/rollback", r, &created); err != nil {
 		return nil, nil, err
 	}
-	return &Request{ID: created.ID, Warnings: created.Warnings}, &created.Rollback, nil
+	return &created.Request, &created.Rollback, nil
 }

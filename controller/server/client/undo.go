@@ -2,15 +2,10 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 )
-
-// ErrNoExact says that a server of 0.4.0 or earlier has refused Undo.Exact.
-var ErrNoExact = errors.New("the server is too old to leave mixed hosts alone; upgrade it, or name the exact hosts with volant undo --limit")
 
 // Undo is a request to undo a run.
 type Undo struct {
@@ -36,7 +31,7 @@ func (c *Client) ChangingRunsSince(ctx context.Context, since time.Time) (ids []
 		} `json:"items"`
 	}
 	query := url.Values{"since": {since.UTC().Format(time.RFC3339)}, "check": {"false"}, "limit": {"500"}}
-	if err := c.callPath(ctx, http.MethodGet, "/api/v2/runs?"+query.Encode(), nil, &page); err != nil {
+	if err := c.Get(ctx, "runs?"+query.Encode(), &page); err != nil {
 		return nil, err
 	}
 	for _, run := range page.Items {
@@ -49,20 +44,6 @@ func (c *Client) ChangingRunsSince(ctx context.Context, since time.Time) (ids []
 
 // Undo requests the undo of a run.
 func (c *Client) Undo(ctx context.Context, run string, u *Undo) (*Request, error) {
-	var created struct {
-		ID       int64    `json:"id"`
-		Warnings []string `json:"warnings"`
-	}
-	if err := c.callPath(ctx, http.MethodPost, "/api/v2/runs/"+url.PathEscape(run)+"/undo", u, &created); err != nil {
-		return nil, explainNoExact(err)
-	}
-	return &Request{ID: created.ID, Warnings: created.Warnings}, nil
-}
-
-// explainNoExact replaces the error of a server that does not know the field exact.
-func explainNoExact(err error) error {
-	if err != nil && strings.Contains(err.Error(), "body.exact: unexpected property") {
-		return ErrNoExact
-	}
-	return err
+	r := &Request{}
+	return r, c.Do(ctx, http.MethodPost, "runs/"+url.PathEscape(run)+"/undo", u, r)
 }

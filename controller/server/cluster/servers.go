@@ -12,7 +12,7 @@ import (
 )
 
 // States are all values of Server.State.
-var States = []string{"up", "draining", "drained", "down", "shut out"}
+var States = []string{"up", "draining", "drained", "down", "evicted"}
 
 // ByID finds a server in a list. It returns the zero value if there is none.
 func ByID(list []model.Server, id string) model.Server {

@@ -61,7 +61,11 @@ func summary(j *jobs.Job) string {
 	add("diff", j.Diff)
 	add("vars", j.Vars)
 	add("prompts", j.PromptNames())
-	add("launch", j.Launch.Names())
+	allowed := map[string]bool{
+		"ref": j.Launch.Ref, "tags": j.Launch.Tags, "skip_tags": j.Launch.SkipTags, "verbosity": j.Launch.Verbosity, "inventory": len(j.Launch.Inventories) > 0,
+	}
+	maps.DeleteFunc(allowed, func(_ string, allows bool) bool { return !allows })
+	add("launch", slices.Sorted(maps.Keys(allowed)))
 	add("key", j.SSHKey)
 	add("vault", j.Vault)
 	add("secrets", j.Secrets)

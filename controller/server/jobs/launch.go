@@ -85,14 +85,3 @@ func entries(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 		}
 	}
 }
-
-// Names returns the names of the allowed options.
-func (l *Launch) Names() (names []string) {
-	for name, allowed := range map[string]bool{"ref": l.Ref, "tags": l.Tags, "skip_tags": l.SkipTags, "verbosity": l.Verbosity, "inventory": len(l.Inventories) > 0} {
-		if allowed {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}

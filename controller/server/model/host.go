@@ -9,7 +9,7 @@ import (
 // HostStatus is the status of a host according to the last run of a job on it.
 type HostStatus string
 
-// The statuses. Their values are stored, and are part of /api/v1.
+// The statuses. Their values are stored.
 const (
 	HostInSync      HostStatus = "ok"
 	HostUnknown     HostStatus = "unknown"  // check mode could not evaluate it
@@ -38,14 +38,14 @@ func (s HostStatus) Label() string {
 
 // States counts hosts by their most severe status.
 type States struct {
-	Hosts       int `json:"hosts"`
-	InSync      int `json:"ok"`
-	Drifted     int `json:"drifted"`
-	Pending     int `json:"intended"`
-	New         int `json:"new"`
-	Failed      int `json:"failing"`
-	Unreachable int `json:"silent"`
-	Unknown     int `json:"unknown"`
+	Hosts       int
+	InSync      int
+	Drifted     int
+	Pending     int
+	New         int
+	Failed      int
+	Unreachable int
+	Unknown     int
 }
 
 // Of returns the counter of a status.
@@ -76,10 +76,10 @@ type FoundPackage struct {
 
 // FindingKey identifies a finding and some of its hosts.
 type FindingKey struct {
-	State HostStatus `json:"state" enum:"drifted,intended,new,failing,silent,unknown" doc:"The status of the hosts"`
-	Job   string     `json:"job,omitempty" doc:"The job that found it; none for unreachable hosts"`
-	Task  string     `json:"task,omitempty" doc:"The task that found it; none for unreachable hosts"`
-	Hosts []string   `json:"hosts,omitempty" doc:"Only these hosts; default: all that the finding has now"`
+	State HostStatus // the status of the hosts
+	Job   string     // the job that found it; none for unreachable hosts
+	Task  string     // the task that found it; none for unreachable hosts
+	Hosts []string   // only these hosts; default: all that the finding has now
 }
 
 // String names the finding in one line.
@@ -98,12 +98,12 @@ func (k FindingKey) Matches(status HostStatus, job, task string) bool {
 
 // Mark acknowledges a finding or silences it, for the hosts that it had at that time.
 type Mark struct {
-	ID     int64      `json:"id"`
-	User   string     `json:"who"`
-	Reason string     `json:"reason,omitempty"`
-	At     time.Time  `json:"at"`
-	Until  time.Time  `json:"until,omitzero"` // the end of a silence; zero for an acknowledgment
-	Key    FindingKey `json:"-"`
+	ID     int64
+	User   string
+	Reason string
+	At     time.Time
+	Until  time.Time // the end of a silence; zero for an acknowledgment
+	Key    FindingKey
 }
 
 // Entry returns the audit log's entry for the mark.

@@ -9,42 +9,41 @@ import (
 
 // Run is a recorded run as lists show it.
 type Run struct {
-	ID        string       `json:"run"`
-	Job       string       `json:"job,omitempty"`
-	Title     string       `json:"title"`
-	State     record.State `json:"state"`
-	Code      int          `json:"code"`
-	Started   time.Time    `json:"begun"`
-	Finished  time.Time    `json:"ended,omitzero"`
-	User      string       `json:"who"`
-	Machine   string       `json:"machine"`
-	Directory string       `json:"directory"`
-	Sender    string       `json:"from,omitempty"` // of a record from another machine
-	Commit    string       `json:"commit,omitempty"`
-	Branch    string       `json:"branch,omitempty"`
-	Dirty     bool         `json:"dirty,omitempty"`
-	Check     bool         `json:"check"`
-	Limit     string       `json:"limit,omitempty"`
-	Tasks     int          `json:"tasks"`
-	Error     string       `json:"error,omitempty"`
+	ID        string
+	Job       string
+	Title     string
+	State     record.State
+	Code      int
+	Started   time.Time
+	Finished  time.Time
+	User      string
+	Machine   string
+	Directory string
+	Sender    string // of a record from another machine
+	Commit    string
+	Branch    string
+	Dirty     bool
+	Check     bool
+	Limit     string
+	Tasks     int
+	Error     string
 	record.Counts
-	// The fields without JSON are not part of /api/v1.
-	Subject, Author string `json:"-"` // of Commit
-	Repository      string `json:"-"` // see record.Source
-	CommitURL       string `json:"-"` // set by projects.Manager.DescribeRuns
-	Reason          string `json:"-"` // of its request
-	OwnedBy         Owner  `json:"-"`
-	Undo            bool   `json:"-"` // it undoes another run
+	Subject, Author string // of Commit
+	Repository      string // see record.Source
+	CommitURL       string // set by projects.Manager.DescribeRuns
+	Reason          string // of its request
+	OwnedBy         Owner
+	Undo            bool // it undoes another run
 	// UndoResult is what pages show in place of State, unless it is "". See record.UndoResult.
-	UndoResult string `json:"-"`
+	UndoResult string
 	// Parent is set by store.Reader.SetParents.
-	Parent *Parent `json:"-"`
+	Parent *Parent
 	// Host is the outcome on the host that the query named.
-	Host record.State `json:"host,omitempty"`
+	Host record.State
 	// HostStopped says that the run ended before the last task of that host.
-	HostStopped bool `json:"-"`
+	HostStopped bool
 	// Stopped counts the hosts that neither failed nor finished. See Summary.
-	Stopped StoppedCounts `json:"-"`
+	Stopped StoppedCounts
 }
 
 // StoppedCounts counts the hosts that neither failed nor finished in a run.
@@ -118,7 +117,6 @@ type RunQuery struct {
 	User   string
 	State  string // a state, "bad" for all that need attention, or "changed"
 	Commit string // or a prefix
-	Text   string // in the title
 	Check  string // "yes" or "no"
 	Since  time.Time
 	Until  time.Time
@@ -143,32 +141,32 @@ type RunQuery struct {
 
 // Change is a task that changed hosts, summed over runs.
 type Change struct {
-	Task   string    `json:"task"`
-	Job    string    `json:"job,omitempty"`
-	Run    string    `json:"run"` // the latest
-	Number int       `json:"task_number"`
-	At     time.Time `json:"at"`
-	Hosts  int       `json:"hosts"`
-	Runs   int       `json:"runs"`
+	Task   string
+	Job    string
+	Run    string // the latest
+	Number int
+	At     time.Time
+	Hosts  int
+	Runs   int
 }
 
 // FoundFinding is a finding whose task name or message matches a search.
 type FoundFinding struct {
-	State   record.State `json:"state"`
-	Task    string       `json:"task"`
-	Message string       `json:"message,omitempty"`
-	Run     string       `json:"run"`
-	Number  int          `json:"task_number"`
-	At      time.Time    `json:"at"`
-	Hosts   int          `json:"hosts"`
-	Check   bool         `json:"-"` // the run was in check mode
+	State   record.State
+	Task    string
+	Message string
+	Run     string
+	Number  int
+	At      time.Time
+	Hosts   int
+	Check   bool // the run was in check mode
 }
 
 // FoundTask is a task of a job whose name matches a search.
 type FoundTask struct {
-	Task string `json:"task"`
-	Job  string `json:"job"`
-	Run  string `json:"run"` // the job's latest
+	Task string
+	Job  string
+	Run  string // the job's latest
 }
 
 // Commit is a git commit as it is shown. All but Hash may be unknown.

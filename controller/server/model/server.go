@@ -4,23 +4,23 @@ import "time"
 
 // Server is one of the servers that share a database.
 type Server struct {
-	ID       string    `json:"id"`
-	Name     string    `json:"name"`
-	State    string    `json:"state" enum:"up,draining,drained,down,shut out"`
-	Release  string    `json:"release"`
-	KeyID    string    `json:"seal_key,omitempty" doc:"Equal on servers that have the same encryption key"`
-	Runs     int       `json:"runs" doc:"The number of runs in progress on the server"`
-	Slots    int       `json:"runs_at_once"`
-	Hosts    int       `json:"hosts" doc:"The number of hosts in these runs, estimated from earlier runs"`
-	Started  time.Time `json:"started" doc:"When the server last joined"`
-	Seen     time.Time `json:"last_seen"`
-	Draining bool      `json:"draining" doc:"Whether the server is drained and starts no runs"`
+	ID       string
+	Name     string
+	State    string
+	Release  string
+	KeyID    string // equal on servers that have the same encryption key
+	Runs     int    // the number of runs in progress on the server
+	Slots    int
+	Hosts    int       // the number of hosts in these runs, estimated from earlier runs
+	Started  time.Time // when the server last joined
+	Seen     time.Time
+	Draining bool // whether the server is drained and starts no runs
 
-	Place   string        `json:"-"` // boot ID and directory, which tell a copy from a restart
-	Lease   int64         `json:"-"` // its fencing number
-	Expired int64         `json:"-"` // the highest fencing number that has expired
-	Evicted bool          `json:"-"`
-	Silence time.Duration `json:"-"` // since its last heartbeat, by the database's clock
+	Place   string // boot ID and directory, which tell a copy from a restart
+	Lease   int64  // its fencing number
+	Expired int64  // the highest fencing number that has expired
+	Evicted bool
+	Silence time.Duration // since its last heartbeat, by the database's clock
 }
 
 const (
@@ -46,7 +46,7 @@ func (s Server) TakesRuns() bool { return s.Up() && s.Responsive() && !s.Drainin
 func (s Server) CurrentState() string {
 	switch {
 	case s.Evicted:
-		return "shut out"
+		return "evicted"
 	case !s.Up():
 		return "down"
 	case s.Draining && s.Runs > 0:
@@ -62,3 +62,6 @@ type ReloadStatus struct {
 	Error   string // why the file is not in effect; "" if it is
 	Restart string // the changed keys that require a restart, separated by commas
 }
+
+// ReleaseHeader is the header of the API's responses that has the server's release number.
+const ReleaseHeader = "Volant-Release"

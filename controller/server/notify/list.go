@@ -12,20 +12,20 @@ import (
 
 // Delivery is a notification for one target and channel, with its attempts.
 type Delivery struct {
-	ID           int64               `json:"id"`
-	Target       string              `json:"target"`
-	Channel      string              `json:"way" doc:"mail or webhook"`
-	State        model.DeliveryState `json:"state"`
-	At           time.Time           `json:"at"`
-	Next         time.Time           `json:"next,omitzero" doc:"The time of the next attempt"`
-	Notification Notification        `json:"notice"`
-	Attempts     []Attempt           `json:"tries"`
+	ID           int64
+	Target       string
+	Channel      string // mail or webhook
+	State        model.DeliveryState
+	At           time.Time
+	Next         time.Time // the time of the next attempt
+	Notification Notification
+	Attempts     []Attempt
 }
 
 // Attempt is one attempt to send a notification.
 type Attempt struct {
-	At    time.Time `json:"at"`
-	Error string    `json:"error,omitempty" doc:"The error of the last attempt"`
+	At    time.Time
+	Error string
 }
 
 // List returns the deliveries before the one with the given ID, newest first. 0 starts at the newest.

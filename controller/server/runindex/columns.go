@@ -9,8 +9,8 @@ import (
 
 // Column is a group of hosts in a grid.
 type Column struct {
-	Name  string   `json:"name"`
-	Hosts []string `json:"hosts"`
+	Name  string
+	Hosts []string
 }
 
 // maxColumns is how many groups are named.

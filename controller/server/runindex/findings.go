@@ -17,21 +17,21 @@ import (
 
 // Finding is something that needs attention, with the hosts on which it is the same.
 type Finding struct {
-	State   model.HostStatus `json:"state"`
-	Job     string           `json:"job"`
-	Task    string           `json:"task,omitempty"`
-	Message string           `json:"message,omitempty"` // or the diff
-	Varied  bool             `json:"varied,omitempty"`  // some hosts have another diff
-	Run     string           `json:"run"`
-	Number  int              `json:"task_number,omitempty"` // in the run
-	Since   time.Time        `json:"since"`
-	Hosts   []string         `json:"hosts"`
+	State   model.HostStatus
+	Job     string
+	Task    string
+	Message string // or the diff
+	Varied  bool   // some hosts have another diff
+	Run     string
+	Number  int // in the run
+	Since   time.Time
+	Hosts   []string
 	// By has up to maxCauses of the users and commands that caused the drift.
-	By   []*events.Cause `json:"changed_by,omitempty"`
-	Mark *model.Mark     `json:"mark,omitempty"`
+	By   []*events.Cause
+	Mark *model.Mark
 	// Incidental marks a handler, or a task that check mode cannot evaluate.
-	Incidental bool        `json:"-"`
-	Owner      model.Owner `json:"-"` // of Job
+	Incidental bool
+	Owner      model.Owner // of Job
 
 	listed bool // it is among the first findings of some host
 }
@@ -40,10 +40,10 @@ const maxCauses = 3
 
 // Omitted counts the findings of a job that a list leaves out.
 type Omitted struct {
-	State model.HostStatus `json:"state"`
-	Job   string           `json:"job"`
-	Run   string           `json:"run" doc:"The run that has all findings"`
-	Tasks int              `json:"tasks"`
+	State model.HostStatus
+	Job   string
+	Run   string // the run that has all findings
+	Tasks int
 }
 
 // scope says which findings a list has.

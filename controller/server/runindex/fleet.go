@@ -21,14 +21,14 @@ import (
 type Fleet struct {
 	model.States
 	// Yesterday has the counts at the end of the day before, or is nil.
-	Yesterday *model.States `json:"yesterday,omitempty"`
-	Checked   time.Time     `json:"checked,omitzero"` // when the latest run started
-	Findings  []*Finding    `json:"looks"`
-	Omitted   []Omitted     `json:"more,omitempty"`
-	Silenced  []*Finding    `json:"silenced,omitempty"`
+	Yesterday *model.States
+	Checked   time.Time // when the latest run started
+	Findings  []*Finding
+	Omitted   []Omitted
+	Silenced  []*Finding
 	// Columns has each host in one of its groups.
-	Columns []*Column  `json:"columns"`
-	Jobs    []*JobLine `json:"jobs"`
+	Columns []*Column
+	Jobs    []*JobLine
 
 	hosts     map[int64]string
 	byHost    map[int64]model.HostStatus
@@ -44,13 +44,13 @@ var fleetScope = scope{drifted: 20, other: 5}
 
 // JobLine is the status of a job on all hosts.
 type JobLine struct {
-	Name string    `json:"job"`
-	Run  string    `json:"run"`
-	At   time.Time `json:"at"`
+	Name string
+	Run  string
+	At   time.Time
 	// States has a string for each column, with a letter for each of its hosts. A blank means
 	// that the job does not run there. Only JobsWithStates sets it.
-	States []string     `json:"states"`
-	Counts model.States `json:"-"`
+	States []string
+	Counts model.States
 }
 
 // Letters of JobLine.States that records do not have.

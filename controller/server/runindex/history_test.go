@@ -190,7 +190,7 @@ func TestRunsCanBeFiltered(t *testing.T) {
 		{"state", model.RunQuery{State: "bad"}, []string{bad}},
 		{"commit", model.RunQuery{Commit: "3f2a"}, []string{bad}},
 		{"before", model.RunQuery{Before: bad}, []string{good}},
-		{"text", model.RunQuery{Text: "100%"}, nil},
+		{"text", model.RunQuery{Search: "100%"}, nil},
 		{"job", model.RunQuery{Job: "infra/site.yml", Limit: 1}, []string{bad}},
 		{"until", model.RunQuery{Until: time.Now().Add(-24 * time.Hour)}, nil},
 	} {
@@ -233,7 +233,7 @@ func TestHostHasFactsAndStatus(t *testing.T) {
 	if diff := cmp.Diff([]model.Package{{Name: "nginx", Version: "1.26.3"}, {Name: "openssl", Version: "3.0.16-1"}}, h.Packages); diff != "" {
 		t.Errorf("packages: %s", diff)
 	}
-	if j := h.Jobs[0]; j.Message != "No space left on device" || j.Run != id || j.Number != 3 {
+	if j := h.Jobs[0]; j.Findings[0].Message != "No space left on device" || j.Run != id || j.Findings[0].Number != 3 {
 		t.Errorf("job: %+v", j)
 	}
 	if none, err := f.Host(t.Context(), "db2"); none != nil || err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/events"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/py/value"
@@ -15,46 +14,40 @@ import (
 
 // HostLine is a host as lists show it.
 type HostLine struct {
-	Name   string           `json:"host"`
-	State  model.HostStatus `json:"state"`
-	Seen   time.Time        `json:"last_seen,omitzero"`
-	System string           `json:"system,omitempty"`
-	Kernel string           `json:"kernel,omitempty"`
-	Groups []string         `json:"groups"`
+	Name   string
+	State  model.HostStatus
+	Seen   time.Time
+	System string
+	Kernel string
+	Groups []string
 	// Departed is set if the host has left all its jobs. Its state is unknown, and Fleet does not
 	// count it.
-	Departed bool `json:"departed,omitempty"`
+	Departed bool
 }
 
 // Host is all that is known about a host.
 type Host struct {
 	HostLine
-	FirstSeen time.Time       `json:"first_seen"`
-	Jobs      []*HostJob      `json:"jobs"`
-	Facts     *value.Dict     `json:"-"`
-	Packages  []model.Package `json:"packages,omitempty"`
+	FirstSeen time.Time
+	Jobs      []*HostJob
+	Facts     *value.Dict
+	Packages  []model.Package
 
-	Convergences []model.Convergence `json:"-"`
+	Convergences []model.Convergence
 }
 
 // HostJob is the last result of a job on a host.
 type HostJob struct {
-	Job      string           `json:"job"`
-	State    model.HostStatus `json:"state"`
-	Since    time.Time        `json:"since"`
-	At       time.Time        `json:"at"`
-	Run      string           `json:"run"`
-	Removed  bool             `json:"gone,omitempty"` // the job no longer includes the host
-	Findings []*Finding       `json:"findings,omitempty"`
-	Omitted  []Omitted        `json:"more,omitempty"`
+	Job      string
+	State    model.HostStatus
+	Since    time.Time
+	At       time.Time
+	Run      string
+	Removed  bool // the job no longer includes the host
+	Findings []*Finding
+	Omitted  []Omitted
 
-	JobRemoved bool `json:"-"` // its project no longer has the job; Removed is set too
-
-	// These repeat the first finding.
-	Task    string        `json:"task,omitempty"`
-	Message string        `json:"message,omitempty"`
-	Number  int           `json:"task_number,omitempty"`
-	By      *events.Cause `json:"changed_by,omitempty"`
+	JobRemoved bool // its project no longer has the job; Removed is set too
 }
 
 // severity orders the results of a host. Those of removed jobs come last.
@@ -90,10 +83,6 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 			j.Removed, j.JobRemoved = true, true
 		}
 		j.Findings, j.Omitted = collect([]store.HostJob{r}, rows[r.Run], map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})
-		if len(j.Findings) > 0 {
-			first := j.Findings[0]
-			j.Task, j.Message, j.Number, j.By = first.Task, first.Message, first.Number, cmp.Or(first.By...)
-		}
 		host.Jobs = append(host.Jobs, j)
 	}
 	status, departed, err := h.applyConvergence(ctx, host)

@@ -150,7 +150,7 @@ func TestPartlyUndoneHostsSayWhy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := host.Jobs[0].Task, "Run "+run+" was partly undone: "+reason; got != want {
+		if got, want := host.Jobs[0].Findings[0].Task, "Run "+run+" was partly undone: "+reason; got != want {
 			t.Errorf("%s: expected %q, got %q", name, want, got)
 		}
 	}

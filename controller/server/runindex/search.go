@@ -13,13 +13,13 @@ import (
 
 // Found is the result of a search.
 type Found struct {
-	Hosts    []string             `json:"hosts"`
-	Runs     []*model.Run         `json:"runs"` // by id, commit or job
-	Findings []model.FoundFinding `json:"findings"`
-	Tasks    []model.FoundTask    `json:"tasks"`
-	Packages []model.FoundPackage `json:"packages"`
+	Hosts    []string
+	Runs     []*model.Run // by id, commit or job
+	Findings []model.FoundFinding
+	Tasks    []model.FoundTask
+	Packages []model.FoundPackage
 	// Truncated has the keys of the lists that have further matches.
-	Truncated map[string]bool `json:"truncated,omitempty"`
+	Truncated map[string]bool
 }
 
 const (

@@ -16,7 +16,7 @@ var basePathForm = lazyregexp.New(`^(/[\w~-][\w.~-]*)+/?$`)
 // which a proxy has removed the base path could not be told from one that still has it.
 var ownPaths = []string{
 	"access", "account", "api", "ask", "findings", "first", "healthz", "hooks", "hosts", "invite", "jobs", "live", "login", "logout",
-	"metrics", "notices", "oidc", "openapi.json", "pause", "pipelines", "projects", "requests", "runs", "runs.csv", "schemas", "search", "servers", "static",
+	"metrics", "notices", "oidc", "pause", "pipelines", "projects", "requests", "runs", "runs.csv", "search", "servers", "static",
 	"updates", "updates.csv",
 }
 

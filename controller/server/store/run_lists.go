@@ -82,7 +82,6 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	}
 	f.addIf(runInGroup, q.Group)
 	f.addIf("r.who = ?", q.User)
-	f.addIf(r.matches("r.title", "?"), containing(q.Text))
 	f.addIf(r.matches("r.title || ' ' || r.commit_subject || ' ' || "+runReason, "?"), containing(q.Search))
 	f.addIf("r.id < ?", q.Before)
 	switch q.State {

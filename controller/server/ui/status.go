@@ -218,8 +218,6 @@ func serverLabel(s model.Server) statusLabel {
 		return statusLabel{"ok", "Up"}
 	case "down":
 		return statusLabel{"lost", "Down"}
-	case "shut out":
-		return statusLabel{"none", "Evicted"}
 	default:
 		return statusLabel{"none", capitalized(s.State)}
 	}

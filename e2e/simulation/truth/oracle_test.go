@@ -307,7 +307,11 @@ func (w *world) why(job, host string) (text string) {
 	}
 	for _, j := range page.Jobs {
 		if j.Job == project+"/"+job {
-			text += fmt.Sprintf("status %s %q; ", j.State, j.Task)
+			text += fmt.Sprintf("status %s", j.State)
+			if len(j.Findings) > 0 {
+				text += fmt.Sprintf(" %q", j.Findings[0].Task)
+			}
+			text += "; "
 		}
 	}
 	for _, c := range page.Convergences {
