@@ -76,6 +76,8 @@ system-needs: test-needs
 	@scripts/site.sh tools
 	@scripts/reference.sh $(CACHE)/newest latest
 	@scripts/reference.sh $(CACHE)/core-2.16 2.16
+	@scripts/reference.sh $(CACHE)/cloud "" 'moto[ec2]==5.2.7' boto3==1.45.12 flask==3.1.3 flask-cors==6.1.0
+	@scripts/collections.sh $(CACHE)/cloud $(CACHE)/cloud/collections amazon/aws
 
 race: native test-needs ## the tests of make test FULL=1 under the race detector (PKG=./wire/... for some)
 	@scripts/packages.sh browser

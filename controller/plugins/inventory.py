@@ -55,7 +55,8 @@ class Sources:
         failed = []
         try:
             plugin.parse(target, loader, source, cache=frame['cache'])
-            if hasattr(plugin, 'update_cache_if_changed'):
+            # A plugin has no cache unless it derives from Cacheable and its cache option is on.
+            with contextlib.suppress(AttributeError):
                 plugin.update_cache_if_changed()
         except Gone:
             raise

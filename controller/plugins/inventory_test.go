@@ -15,7 +15,7 @@ import (
 
 const source = `
 from ansible.errors import AnsibleParserError
-from ansible.plugins.inventory import BaseInventoryPlugin, Constructable
+from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 DOCUMENTATION = '''
 name: mine
 short_description: x
@@ -25,7 +25,7 @@ options:
   fail: {description: x, type: bool}
 extends_documentation_fragment: [constructed]
 '''
-class InventoryModule(BaseInventoryPlugin, Constructable):
+class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
     NAME = 'mine'
     def verify_file(self, path):
         return super().verify_file(path) and path.endswith('mine.yml')

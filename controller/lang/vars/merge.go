@@ -81,6 +81,6 @@ type place struct {
 // name is reserved.
 func (s *Store) WarnReserved(name string, pos value.Pos) {
 	if reserved[name] && s.opt.Sink != nil {
-		s.opt.Sink.Warning(&usererr.Error{Msg: "Found variable using reserved name '" + name + "'.", Pos: pos})
+		s.opt.Sink.Warning(&usererr.Error{Msg: "Found variable using reserved name '" + name + "'.", Pos: pos, Excerpt: name})
 	}
 }
