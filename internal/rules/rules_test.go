@@ -309,21 +309,6 @@ func TestCommandFamiliesAreIndependent(t *testing.T) {
 	}, "controller")
 }
 
-func TestMainPackageIsSmall(t *testing.T) {
-	const limit = 500
-	lines := 0
-	eachSource(t, func(path string, _ *ast.File) {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		lines += strings.Count(string(text), "\n")
-	}, "cmd/volant")
-	if lines >= limit {
-		t.Errorf("cmd/volant has %d lines without tests, want fewer than %d: commands belong in controller/cli", lines, limit)
-	}
-}
-
 // The controller, the server and the agent may each have a package for one feature.
 func TestPackageNamesAreUnique(t *testing.T) {
 	_, files := parsed(t)

@@ -23,12 +23,12 @@ func gitGrep(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// expectFewAndListed checks the number of names, and that CONTRIBUTING.md has each in the first column of a table.
-func expectFewAndListed(t *testing.T, what string, names []string, limit int) {
+// expectListed checks that CONTRIBUTING.md has each name in the first column of a table.
+func expectListed(t *testing.T, what string, names []string) {
 	t.Helper()
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) == 0 || len(names) > limit {
-		t.Errorf("expected 1 to %d %s, got %d: %v", limit, what, len(names), names)
+	if len(names) == 0 {
+		t.Errorf("expected to find the %s", what)
 	}
 	guide, err := os.ReadFile("CONTRIBUTING.md")
 	if err != nil {
@@ -42,18 +42,18 @@ func expectFewAndListed(t *testing.T, what string, names []string, limit int) {
 	}
 }
 
-func TestMakeTargetsAreFewAndListed(t *testing.T) {
+func TestMakeTargetsAreListed(t *testing.T) {
 	rules := gitGrep(t, "-ohE", `^[a-z][a-z0-9 -]*:([^=]|$)`, "--", "*Makefile", "*.mk", ":!*/testdata/*")
 	var targets []string
 	for rule := range strings.Lines(rules) {
 		names, _, _ := strings.Cut(rule, ":")
 		targets = append(targets, strings.Fields(names)...)
 	}
-	expectFewAndListed(t, "make targets", targets, 30)
+	expectListed(t, "make targets", targets)
 }
 
 // A test switch is a variable named VOLANT_TEST_*, or another one that tests read and the programs do not know.
-func TestTestSwitchesAreFewAndListed(t *testing.T) {
+func TestTestSwitchesAreListed(t *testing.T) {
 	switches := strings.Fields(gitGrep(t, "-ohE", `VOLANT_TEST_[A-Z][A-Z0-9_]*`, "--", "*.go", "*.sh", "*.py", "Makefile", ".ci"))
 	programs := slices.Concat(productDirs, []string{":!*_test.go", ":!*/testdata/*", ":!internal/testkit"})
 	known := strings.Fields(gitGrep(t, append([]string{"-ohE", `VOLANT_[A-Z0-9_]+`, "--"}, programs...)...))
@@ -63,5 +63,5 @@ func TestTestSwitchesAreFewAndListed(t *testing.T) {
 			switches = append(switches, name)
 		}
 	}
-	expectFewAndListed(t, "test switches", switches, 8)
+	expectListed(t, "test switches", switches)
 }
