@@ -24,7 +24,7 @@ PKG ?= ./...
 # Only the command line sets this, since some systems have a NAME in the environment.
 NAME :=
 
-.PHONY: build native every-agent demo test test-system test-release check test-needs system-needs race lint lint-tools fuzz simulation
+.PHONY: build native every-agent demo test test-system test-release explore check test-needs system-needs race lint lint-tools fuzz
 .PHONY: golden cost-baseline docs install uninstall dist image conformance cover needs reference clean bench help
 
 # programs ARCH...: volant with the agents of these architectures inside, volant-agent and volant-lab.
@@ -56,11 +56,14 @@ test: ## the quick tests, in under 10 minutes, and all that cover your changes; 
 	@$(MAKE) --no-print-directory --jobs=2 native test-needs
 	@scripts/isolate.sh scripts/test.sh default $(if $(FULL),conformance)
 
-test-system: system-needs native ## OpenSSH, sudo, systemd hosts, rollouts, released programs, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
+test-system: system-needs native ## OpenSSH, sudo, systemd hosts, rollouts, a cloud inventory, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
 	@scripts/isolate.sh scripts/test.sh hosts newest postgres portable race
 
-test-release: system-needs lint-tools ## all checks; takes hours and resumes where it stopped (root; STEPS="diff" selects steps)
+test-release: system-needs lint-tools ## the gate of a release: all fixed suites and seeds; resumes where it stopped (root; STEPS="diff" selects steps)
 	@scripts/test-release.sh $(STEPS)
+
+explore: system-needs ## long runs with new seeds, and fuzzing; a seed that fails joins test-release (root; STEPS="madeup" selects steps)
+	@scripts/explore.sh $(STEPS)
 
 check: ## one slow check, such as a step of test-release (NAME=diff); without NAME it lists them
 	@scripts/check.sh $(NAME)
@@ -92,12 +95,8 @@ lint-tools: reference ## only install the linters, in .cache/tools
 	@scripts/packages.sh lint
 	@scripts/lint.sh tools
 
-fuzz: reference ## every fuzz target, and templates against ansible-core, for T each (make fuzz T=10m)
+fuzz: ## every fuzz target, for T each (make fuzz T=10m)
 	@scripts/fuzz.sh $(T)
-
-simulation: ## random histories of one to three servers with simulated runs and clocks, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
-	@set -o pipefail; CGO_ENABLED=0 scripts/isolate.sh $(GO) test -trimpath -buildvcs=false -vet=off ./e2e/simulation -count=1 -timeout 0 -failfast -v \
-		-simulation.seed $(or $(SEED),25) -simulation.count $(or $(RUNS),200) -simulation.steps $(or $(LENGTH),40) | grep -vE '^ *(=== |--- PASS)'
 
 golden: ## regenerate the golden files; review the diff
 	$(GO) test ./controller/lang/compile -update

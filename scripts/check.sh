@@ -1,14 +1,17 @@
 #!/usr/bin/env bash
 # make check NAME=name [VARIABLE=value...] runs one of the checks that are too slow for CI:
+#   cross               go vet for macOS, and a build of the 32-bit agent
 #   test-slow           the Go tests of the release tier (root)
 #   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root)
 #   journeys            each journey on each profile of volant-lab (root; VM=true CIS_ROLE=dir)
 #   package-versions    plans and rollouts with apt and dnf (root; PROFILES=default,redhat)
 #   modules             native and Python modules compared: every case, and more random ones than make test (root)
+#   arguments           random arguments and file modules, compared with ansible-core (SEED=n)
+#   templates           generated templates, compared with ansible-core (SEED=n RUNS=n)
 #   diff                results, output and host state compared with ansible-core on two systemd hosts (root, an hour at first; ONLY=^copy)
 #   conformance-newest  make conformance with the newest ansible-core (root)
 #   collections         integration targets of community.general, ansible.posix and community.crypto (root; COLLECTIONS="DIR..." TARGETS="a b")
-#   fast-paths          generated plays with fast paths and undo on and off (root; SEED=n PLAYS=n)
+#   fast-paths          generated plays with fast paths and undo on and off (root; SEED=n RUNS=n, with 20 plays each)
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
@@ -17,6 +20,7 @@
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
+#   simulation          random histories of one to three servers with simulated runs and clocks, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 #   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 #   fleet-truth         In sync is true in random histories (SEED=n RUNS=n LENGTH=n)
 #   fleet-churn         runs and CPU time of a rollout while hosts are replaced (HOSTS=n)
@@ -36,9 +40,13 @@ bin=VOLANT_BIN=$PWD/bin core=VOLANT_ANSIBLE_CORE=$cache/reference collections=VO
 
 prepare() { make --no-print-directory "$@"; }
 isolated_test() { scripts/isolate.sh env "$bin" "$@"; }
-go_test=(go test -trimpath -count=1 -v)
+go_test=(go test -vet=off -trimpath -count=1 -v)
 
 case ${1-} in
+cross)
+  prepare reference
+  scripts/cross.sh
+  ;;
 test-slow)
   prepare system-needs build
   scripts/packages.sh release
@@ -64,6 +72,16 @@ modules)
   prepare system-needs
   scripts/isolate.sh scripts/modules.sh "$cache/reference" "$cache/newest" "$cache/collections"
   ;;
+arguments)
+  prepare reference
+  isolated_test "$core" VOLANT_TEST_FUZZ=60 "${go_test[@]}" -timeout 30m -run '^(TestReference|TestFuzz)$' ./internal/argspec ./hostagent/modules \
+    -random.seed "$seed"
+  ;;
+templates)
+  prepare reference
+  isolated_test "$core" "${go_test[@]}" -timeout 0 -run TestGenerated ./controller/lang/template/difftest \
+    -difftest.seed "$seed" -difftest.count "${RUNS:-100000}"
+  ;;
 diff)
   prepare build reference
   mkdir -p "$cache/diff"
@@ -78,7 +96,7 @@ collections)
 fast-paths)
   prepare native test-needs
   isolated_test "$core" "$collections" "${go_test[@]}" -timeout 0 ./e2e/diff -run TestFastPathsChangeNothing \
-    -fastpaths.seed "$seed" -fastpaths.plays "${PLAYS:-2000}"
+    -fastpaths.seed "$seed" -fastpaths.plays $((20 * ${RUNS:-100}))
   ;;
 cores)
   prepare build reference
@@ -114,6 +132,10 @@ chaos-servers)
 e2e-servers)
   prepare build
   env "$bin" go test ./e2e/multiserver -count=1 -timeout 0 -v -args -servers.outage "${OUTAGE:-2m}"
+  ;;
+simulation)
+  isolated_test "${go_test[@]}" -timeout 0 -failfast ./e2e/simulation \
+    -simulation.seed "${SEED:-25}" -simulation.count "${RUNS:-200}" -simulation.steps "${LENGTH:-40}" | grep -vE '^ *(=== |--- PASS)'
   ;;
 sequences)
   prepare native

@@ -33,7 +33,11 @@ for commit in $go_since $python_since $style_since; do
   git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "lint: this clone lacks commit $commit: run git fetch --unshallow" >&2; exit 1; }
 done
 failed=()
-check() { "${@:2}" || failed+=("$1"); }
+check() {
+  local start=$SECONDS
+  "${@:2}" || failed+=("$1")
+  echo "lint: $1 took $((SECONDS - start)) s"
+}
 files() { git ls-files -z --cached --others --exclude-standard "$@"; }
 formatted() { files '*.go' | xargs -0 gofmt -l | awk '{ print $0 ": not formatted with gofmt" } END { exit NR > 0 }'; }
 shell() { files '*.sh' .ci/run ':!*/testdata/*' | xargs -0 shellcheck --severity=warning; }
@@ -42,14 +46,6 @@ new_python() {
   { git diff -z --name-only --find-renames --diff-filter=A $python_since -- '*.py'; git ls-files -z --others --exclude-standard '*.py'; } |
     { grep -zvE "${except:-^$}" || true; } | xargs -0 -r "$tools/python/bin/$1" "${@:2}"
 }
-# vet_macos: volant and the packages that it links, for darwin/arm64. The overlay hides the tests, which need Linux.
-# The compiled code is not used, so it is not optimized.
-vet_macos() (
-  export GOOS=darwin GOARCH=arm64
-  files '*_test.go' | .cache/reference/bin/python -c 'import json, sys
-json.dump({"Replace": dict.fromkeys(sys.stdin.read().split("\0")[:-1], "")}, sys.stdout)' >.cache/no-tests.json
-  go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -gcflags="all=$unoptimized" -overlay .cache/no-tests.json
-)
 
 check gofmt formatted
 check shellcheck shell
@@ -59,8 +55,6 @@ check style go run ./internal/rules/style $style_since
 check ruff new_python ruff check --quiet
 except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
 check "go vet" go vet ./...
-check "go vet for macOS" vet_macos
-check "32-bit agent" env GOARCH=arm GOARM=6 go build -o /dev/null ./cmd/volant-agent
 check golangci-lint env GOGC=300 "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
 if [ ${#failed[@]} -gt 0 ]; then
   echo "lint: failed: ${failed[*]}" >&2

@@ -4,6 +4,7 @@
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests of the system tier
+#   promises     those of them that scripts/promises.txt lists
 #   postgres     the suites of the store and the server on PostgreSQL
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
@@ -51,11 +52,12 @@ go_test() {
   first_try "$1" -count=1 "${@:2}" || repeat_failed "$@"
 }
 
-# tier SUITE TIER FLAG... [PACKAGE...]: runs the tests that declare TIER, those of the given packages first.
-# None of them may skip.
-tier() {
+# without_skips SUITE "QUERY" FLAG... [PACKAGE...]: runs the tests that a query of testreport
+# selects, those of the given packages first. None of them may skip.
+without_skips() {
   local selected
-  read -ra selected < <("$results/testreport" select scripts/skips.txt "$2")
+  # shellcheck disable=SC2086 # a list of words
+  read -ra selected < <("$results/testreport" $2)
   [ ${#selected[@]} -gt 0 ] && go_test "$1" "${selected[@]:0:2}" "${@:3}" "${selected[@]:2}" || return
   no_skips "$1"
 }
@@ -158,9 +160,11 @@ suite() {
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
   hosts)
-    VOLANT_SYSTEMD_LAB=1 tier hosts system -parallel 4 ./e2e/{undo,journeys,undo/truth,week,browser,undo/property,image} ./hostagent/modules \
+    VOLANT_SYSTEMD_LAB=1 without_skips hosts "select scripts/skips.txt system" -parallel 4 \
+      ./e2e/{undo,journeys,undo/truth,week,browser,undo/property,image} ./hostagent/modules \
       ./e2e/{multiserver,rollouts,lock} ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
+  promises) VOLANT_SYSTEMD_LAB=1 without_skips promises "promises scripts/skips.txt scripts/promises.txt" -parallel 4 ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
     VOLANT_TEST_POSTGRES=1 GOGC=400 go_test postgres ./controller/server{/dispatch,,/auth} \
@@ -169,7 +173,7 @@ suite() {
   portable) portable ;;
   race) race ;;
   # One package at a time: the dead mount of one test would block the tests of others.
-  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h tier release release -p 1 ;;
+  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h without_skips release "select scripts/skips.txt release" -p 1 ;;
   vm) TIMEOUT=3h go_test vm ./e2e/vm -vm && no_skips vm ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac

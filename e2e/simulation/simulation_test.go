@@ -29,7 +29,7 @@ func TestHistoriesFollowTheManual(t *testing.T) {
 	if *histories >= enoughHistories {
 		required = situations
 	}
-	RunSeeds(t, Seeds{First: *firstSeed, Count: *histories, Required: required, Command: "make simulation"}, runHistory)
+	RunSeeds(t, Seeds{First: *firstSeed, Count: *histories, Required: required, Command: "make check NAME=simulation"}, runHistory)
 }
 
 // runHistory returns the situations that a history has reached.

@@ -91,37 +91,51 @@ func TestAnEditIsTestedUntilItPasses(t *testing.T) {
 	c.expect(true, "first output", "cat .cache/results/*.flaky")
 }
 
-func TestReleaseStepKeepsItsResultUntilAnInputChanges(t *testing.T) {
+// newGate returns a checkout with one seeded check, which prints its variables and runs .cache/step.
+func newGate(t *testing.T, step string) checkout {
 	if os.Getuid() != 0 {
 		t.Skip("needs root")
 	}
 	t.Parallel()
-	c := newCheckout(t, map[string]string{
-		"Makefile":            "simulation:\n\t@sh .cache/step\n",
-		".cache/step":         "echo 'flaky: a TestA'",
+	return newCheckout(t, map[string]string{
+		"Makefile":            "check:\n\t@echo $(NAME) $(SEED) $(RUNS) >>.cache/calls; sh .cache/step\n",
+		".cache/step":         step,
+		"scripts/seeds.txt":   "# comment\nsimulation 1 20\n",
 		"scripts/packages.sh": "",
 		"scripts/isolate.sh":  `"$@"`,
 	})
+}
+
+func TestReleaseStepIsRepeatedUntilItPassesWithTheSameFiles(t *testing.T) {
+	c := newGate(t, "echo 'flaky: a TestA'")
 	const release = "scripts/test-release.sh simulation"
-	const start = `== make simulation SEED=\d+\n`
-	previous := c.expect(false, start, release)
+	c.expect(false, `simulation +failed +\d+\n0 of`, release)
 
 	c.write(".cache/step", "true")
-	c.expect(true, previous, release) // the seed stays until the step passes
-
-	for _, unrelated := range []string{"README.md", "docs/undo.md", "wire/wire_test.go"} {
-		c.write(unrelated, "text")
-	}
-	c.Git("add", ".")
-	c.Git("commit", "-m", "unrelated")
+	c.expect(true, `(?s)^== simulation\n.*simulation +passed +\d+\n1 of`, release)
 	c.expect(true, `(?s)^\nstep .*simulation +passed`, release)
 
-	for _, input := range []string{"wire/wire.go", "wire/testdata/a.md", "e2e/simulation/a_test.go"} {
-		c.write(input, "text")
-		if c.expect(true, start, release) == previous {
-			t.Errorf("expected a new seed after a change of %s, got %s", input, previous)
-		}
+	c.write("wire/wire.go", "text")
+	c.expect(true, `^== simulation\n`, release)
+	c.expect(true, `^(simulation 1 20\n){3}$`, "cat .cache/calls")
+}
+
+func TestSeedThatFailsInExploreJoinsTheGate(t *testing.T) {
+	c := newGate(t, "true")
+	c.expect(true, `simulation SEED=\d+: passed`, "scripts/explore.sh simulation")
+
+	for _, output := range []string{
+		"no such file", // not the fault of a seed
+		"--- FAIL: TestA (1s)\n    --- PASS: TestA/701 (1s)\n    --- FAIL: TestA/702_variant (1s)",
+		"--- FAIL: TestA (1s)",
+	} {
+		c.write(".cache/step", "echo '"+output+"'; false")
+		c.expect(false, "SEED=700: failed", "SEED=700 scripts/explore.sh simulation")
 	}
+
+	c.write(".cache/step", "true")
+	c.expect(true, "simulation +passed", "rm .cache/calls && SEED=9 RUNS=9 scripts/test-release.sh simulation")
+	c.expect(true, "^simulation 1 20\nsimulation 702 1\nsimulation 700\n$", "cat .cache/calls")
 }
 
 func TestWorkflowRunsEveryJob(t *testing.T) {

@@ -1,14 +1,15 @@
 // Command testreport reads the output of `go test -json` for scripts/test.sh and .ci/run.
 //
-//	testreport follow FILE          print progress and failures from standard input; save the results in FILE
-//	testreport repeat FILE FLAG...  run each failed test of FILE alone, and mark it if it is flaky
-//	testreport groups SLOW          read changed files from standard input; group the packages
-//	testreport summary FILE...      print the skips by reason and the totals
-//	testreport check SKIPS FILE...  as summary, and fail on a skip that neither a test's tier nor SKIPS explains
-//	testreport select SKIPS TIER    print the go test arguments that run the tests of TIER
-//	testreport list SKIPS           print the tier or kind, the package and the name of each test outside the default tier
+//	testreport follow FILE                   print progress and failures from standard input; save the results in FILE
+//	testreport repeat FILE FLAG...           run each failed test of FILE alone, and mark it if it is flaky
+//	testreport groups SLOW                   read changed files from standard input; group the packages
+//	testreport summary FILE...               print the skips by reason and the totals
+//	testreport check SKIPS PROMISES FILE...  as summary; fail on an unexplained skip, or if a test in PROMISES has not passed
+//	testreport promises SKIPS PROMISES       print the go test arguments that run the tests in PROMISES
+//	testreport select SKIPS TIER             print the go test arguments that run the tests of TIER
+//	testreport list SKIPS                    print the tier or kind, the package and the name of each test outside the default tier
 //
-// The last three read the tiers from the source files below the working directory.
+// The last four read the tiers from the source files below the working directory.
 package main
 
 import (
@@ -18,7 +19,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 )
 
 func main() {
@@ -43,24 +43,24 @@ func run(args []string, in io.Reader, out io.Writer) error {
 			return err
 		}
 		return summarize(out, results)
-	case len(args) > 2 && args[0] == "check":
+	case len(args) > 3 && args[0] == "check":
+		return check(out, args[1], args[2], args[3:])
+	case len(args) == 3 && args[0] == "promises":
 		skips, err := readSkips(args[1])
 		if err != nil {
 			return err
 		}
-		results, err := load(args[2:])
+		promises, err := readPromises(args[2], skips)
 		if err != nil {
 			return err
 		}
-		return errors.Join(summarize(out, results), skips.check(results))
+		return printArguments(out, promises)
 	case len(args) == 3 && args[0] == "select":
 		skips, err := readSkips(args[1])
 		if err != nil {
 			return err
 		}
-		selected, err := skips.arguments(args[2])
-		fmt.Fprintln(out, strings.Join(selected, " "))
-		return err
+		return printArguments(out, skips.tier(args[2]))
 	case len(args) == 2 && args[0] == "list":
 		skips, err := readSkips(args[1])
 		for _, name := range slices.Sorted(maps.Keys(skips)) {
@@ -68,5 +68,21 @@ func run(args []string, in io.Reader, out io.Writer) error {
 		}
 		return err
 	}
-	return errors.New("usage: testreport follow FILE | repeat FILE FLAG... | groups SLOW | summary FILE... | check SKIPS FILE... | select SKIPS TIER | list SKIPS")
+	return errors.New("usage: testreport follow FILE | repeat FILE FLAG... | groups SLOW | summary FILE... | check SKIPS PROMISES FILE... | promises SKIPS PROMISES | select SKIPS TIER | list SKIPS")
+}
+
+func check(out io.Writer, skipsFile, promisesFile string, files []string) error {
+	skips, err := readSkips(skipsFile)
+	if err != nil {
+		return err
+	}
+	promises, err := readPromises(promisesFile, skips)
+	if err != nil {
+		return err
+	}
+	results, err := load(files)
+	if err != nil {
+		return err
+	}
+	return errors.Join(summarize(out, results), skips.check(results), checkPromises(promises, results))
 }

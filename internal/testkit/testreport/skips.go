@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"regexp"
@@ -38,23 +39,34 @@ func readSkips(path string) (skipList, error) {
 	return skips, nil
 }
 
-// arguments returns the arguments of go test that run the tests of a kind.
-func (s skipList) arguments(kind string) ([]string, error) {
-	packages, patterns := map[string]bool{}, map[string]bool{}
-	for name, k := range s {
-		if k == kind {
-			pkg, test, _ := strings.Cut(name, " ")
-			packages["./"+pkg] = true
-			patterns["^"+strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")+"$"] = true
+// tier returns the tests of a tier as "package test".
+func (s skipList) tier(kind string) (tests []string) {
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		if s[name] == kind {
+			tests = append(tests, name)
 		}
 	}
-	if len(packages) == 0 {
-		return nil, fmt.Errorf("no test is in the tier %q", kind)
-	}
-	return append([]string{"-run", strings.Join(slices.Sorted(maps.Keys(patterns)), "|")}, slices.Sorted(maps.Keys(packages))...), nil
+	return tests
 }
 
-// check compares the results of make test and make test-system with the list.
+// printArguments prints the arguments of go test that run the tests. The packages keep their order.
+func printArguments(out io.Writer, tests []string) error {
+	if len(tests) == 0 {
+		return errors.New("no test is in the tier")
+	}
+	var packages, patterns []string
+	for _, name := range tests {
+		pkg, test, _ := strings.Cut(name, " ")
+		if !slices.Contains(packages, "./"+pkg) {
+			packages = append(packages, "./"+pkg)
+		}
+		patterns = append(patterns, "^"+strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")+"$")
+	}
+	fmt.Fprintln(out, "-run", strings.Join(patterns, "|"), strings.Join(packages, " "))
+	return nil
+}
+
+// check compares the results of CI with the list.
 func (s skipList) check(results []result) error {
 	var problems []error
 	tests := outcomes(results)
@@ -63,7 +75,7 @@ func (s skipList) check(results []result) error {
 			continue
 		}
 		parent, _, _ := strings.Cut(r.Test, "/")
-		if kind := cmp.Or(s[r.name()], s[r.Package+" "+parent]); kind == "" || kind == "system" && tests[r.name()].Action == "skip" {
+		if cmp.Or(s[r.name()], s[r.Package+" "+parent]) == "" {
 			problems = append(problems, fmt.Errorf("unexpected skip of %s: %s", r.name(), r.Reason))
 		}
 	}

@@ -65,7 +65,7 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 		return file, printed
 	}
 	list := func(content string) string { return write(t, filepath.Join(t.TempDir(), "skips.txt"), content) }
-	none := list("# comment\n")
+	none, promise := list("# comment\n"), list("sample TestHosts/systemd # comment\n")
 
 	selected, err := report(nil, "select", none, "system")
 	if want := "-run ^TestHosts$ ./sample\n"; err != nil || selected != want {
@@ -91,15 +91,21 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 		{[]string{"summary", plain}, true, "skipped (1): needs systemd hosts\n    sample TestHosts/systemd\n4 passed, 0 failed, 1 skipped\n"},
 		{[]string{"summary", crashed, plain}, false, "failed: sample"},
 		{[]string{"summary", exited}, false, "failed: sample \nFAIL\tsample: exited before its tests finished\n"},
-		{[]string{"check", none, hosts, plain, skipped}, false, "unexpected skip of sample TestCrashes: no cause"},
+		{[]string{"check", none, none, hosts, plain, skipped}, false, "unexpected skip of sample TestCrashes: no cause"},
 		{[]string{"summary", write(t, filepath.Join(dir, "empty.json"), "[]")}, false, "0 passed"},
-		{[]string{"check", none, hosts, plain}, true, "5 passed, 0 failed, 0 skipped\n"},
-		{[]string{"check", none, plain}, false, "unexpected skip of sample TestHosts/systemd: needs systemd hosts"},
-		{[]string{"check", list("other sample TestHosts/systemd # comment"), plain}, true, "1 skipped"},
-		{[]string{"check", list("target sample TestHosts"), plain}, true, "1 skipped"},
-		{[]string{"check", list("target sample TestRemoved"), plain, hosts}, false, "there is no such test"},
-		{[]string{"check", list("\nlater sample TestHosts"), plain}, false, "skips.txt:2: expected"},
-		{[]string{"check", list("system sample TestHosts"), plain}, false, "needs no line"},
+		{[]string{"check", none, none, hosts, plain}, true, "5 passed, 0 failed, 0 skipped\n"},
+		{[]string{"check", none, none, plain}, true, "1 skipped"},
+		{[]string{"check", none, promise, hosts, plain}, true, "0 skipped"},
+		{[]string{"check", none, promise, plain}, false, "has not passed: sample TestHosts/systemd"},
+		{[]string{"check", none, list("sample TestHosts/renamed"), hosts, plain}, false, "has not passed: sample TestHosts/renamed"},
+		{[]string{"promises", none, promise}, true, "-run ^TestHosts$/^systemd$ ./sample\n"},
+		{[]string{"promises", none, list("sample TestRenamed")}, false, "skips.txt:1: sample has no test TestRenamed"},
+		{[]string{"promises", none, none}, false, "no test is in the tier"},
+		{[]string{"check", list("other sample TestHosts/systemd # comment"), none, plain}, true, "1 skipped"},
+		{[]string{"check", list("target sample TestHosts"), none, plain}, true, "1 skipped"},
+		{[]string{"check", list("target sample TestRemoved"), none, plain, hosts}, false, "there is no such test"},
+		{[]string{"check", list("\nlater sample TestHosts"), none, plain}, false, "skips.txt:2: expected"},
+		{[]string{"check", list("system sample TestHosts"), none, plain}, false, "needs no line"},
 		{[]string{"select", none, "release"}, false, "no test is in the tier"},
 	} {
 		if got, err := report(nil, c.args...); (err == nil) != c.ok || !strings.Contains(got, c.want) {

@@ -8,11 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 )
 
 var (
-	runFor = flag.Duration("difftest.time", 0, "how long TestGenerated makes up templates; 0 means 400 of them")
+	count  = flag.Int("difftest.count", 400, "how many templates TestGenerated generates")
 	seed   = flag.Uint64("difftest.seed", 1, "where the generator starts")
 	record = flag.String("difftest.record", "", "append what differs to this file")
 )
@@ -56,9 +55,8 @@ func TestGenerated(t *testing.T) {
 		}
 		defer out.Close()
 	}
-	start := time.Now()
 	n, explained, unanswered := 0, 0, 0
-	for *runFor == 0 && n < 400 || *runFor > 0 && time.Since(start) < *runFor {
+	for n < *count {
 		n++
 		text := g.Next()
 		want, err := ref.Render(text)
