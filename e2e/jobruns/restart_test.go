@@ -11,33 +11,12 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testprogram"
 	"volant/internal/testkit/testwait"
 )
 
 // manyJobs is how many runs are in progress when the server is killed.
 const manyJobs = 20
-
-// nextRelease is the version of the build that replaces the first.
-const nextRelease = "99.1.2"
-
-// builds makes a copy of the program, and another build of it.
-func builds(t *testing.T) (program, next string) {
-	t.Helper()
-	dir := t.TempDir()
-	program, next = filepath.Join(dir, "volant"), filepath.Join(dir, "volant.new")
-	b, err := os.ReadFile(filepath.Join(os.Getenv("VOLANT_BIN"), "volant"))
-	if err == nil {
-		err = os.WriteFile(program, b, 0o700) //nolint:gosec // it is run
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command("go", "build", "-ldflags", "-s -w -X main.version="+nextRelease, "-o", next, "volant/cmd/volant")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("another build: %v\n%s", err, out)
-	}
-	return program, next
-}
 
 // TestRunsSurviveServerKill kills, restarts and upgrades the server during many runs. No run is interrupted or
 // starts twice, and every record is complete.
@@ -60,7 +39,10 @@ func TestRunsSurviveServerKill(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	program, next := builds(t)
+	installed := t.TempDir()
+	program, next := filepath.Join(installed, "volant"), filepath.Join(installed, "volant.new")
+	harness.Must(t, nil, "cp", testprogram.Path(t, "volant"), program)
+	nextRelease := testprogram.CopyAsLater(t, program, next)
 	start := func() *harness.Server {
 		cmd := exec.Command(program, "serve", "--dir", dir, "--listen", "127.0.0.1:0")
 		cmd.Env = harness.ServerEnviron(dir)

@@ -1,7 +1,6 @@
 package journeys
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -9,8 +8,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"testing"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testprogram"
 	"volant/internal/testkit/testwait"
 )
 
@@ -130,29 +131,24 @@ func reboot(h *host) {
 	h.wantAgent()
 }
 
-const newerRelease = "99.0.0"
+// newerRelease is the number that testprogram.CopyAsLater gives a program.
+const newerRelease = "9.9.9"
 
-// buildNewerRelease links this tree's programs as a later release. e2e/upgrade tests the programs
-// of earlier releases.
-func buildNewerRelease(dir string) error {
-	ldflags := fmt.Sprintf("-s -w -X volant/wire.Build=%s -X main.version=%[1]s", newerRelease)
-	cmd := exec.CommandContext(context.Background(), "go", "build", "-ldflags", ldflags, "-o", dir+"/",
-		"volant/cmd/volant", "volant/cmd/volant-agent")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("building a later release: %w\n%s", err, out)
-	}
+// buildNewerRelease returns a directory with this tree's programs as a later release. The
+// controller of make installs the agent that is packed in it, so the test needs a plain build,
+// which installs the agent beside it.
+func buildNewerRelease(t *testing.T) string {
+	t.Helper()
+	dir, plain := t.TempDir(), filepath.Join(t.TempDir(), "volant")
+	harness.Must(t, []string{"CGO_ENABLED=0"}, "go", "build", "-o", plain, "volant/cmd/volant")
+	testprogram.CopyAsLater(t, plain, filepath.Join(dir, "volant"))
+	testprogram.CopyAsLater(t, testprogram.Path(t, "volant-agent"), filepath.Join(dir, "volant-agent"))
 
-	return nil
+	return dir
 }
 
 func upgradeAgent(h *host) {
-	dir, err := h.newerBuild()
-	if err != nil {
-		h.T.Fatal(err)
-	}
-
-	out, code := h.Run(h.limit, filepath.Join(dir, "volant"), "agent", "upgrade", "-i", h.inventory, h.name)
+	out, code := h.Run(h.limit, filepath.Join(h.newerBin, "volant"), "agent", "upgrade", "-i", h.inventory, h.name)
 	h.Want(out, code, 0, newerRelease)
 
 	h.wantOfAgent("$agent/exe version | grep -cF "+newerRelease, "1")

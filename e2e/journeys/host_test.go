@@ -17,11 +17,11 @@ import (
 type host struct {
 	*harness.Lab
 	setup
-	name       string
-	inventory  string
-	expected   outcome                // of the current journey
-	limit      time.Duration          // for a command on an idle machine
-	newerBuild func() (string, error) // returns the directory of a later release
+	name      string
+	inventory string
+	expected  outcome       // of the current journey
+	limit     time.Duration // for a command on an idle machine
+	newerBin  string        // the directory of a later release
 
 	// For an outbound agent:
 	server     *harness.Server

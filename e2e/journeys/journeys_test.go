@@ -114,13 +114,12 @@ func TestJourneys(t *testing.T) {
 	results := &report{cells: map[cell]string{}}
 	t.Cleanup(func() { t.Log("\n" + results.table(setups)) })
 
-	newerDir := t.TempDir()
-	newerBuild := sync.OnceValues(func() (string, error) { return newerDir, buildNewerRelease(newerDir) })
+	newerBin := buildNewerRelease(t)
 	for _, s := range setups {
 		t.Run(s.system+" "+s.agent(), func(t *testing.T) {
 			t.Parallel()
 			h := startHost(t, s)
-			h.newerBuild = newerBuild
+			h.newerBin = newerBin
 			runJourneys(t, h, results)
 		})
 	}

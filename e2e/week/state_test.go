@@ -85,9 +85,6 @@ func (w *team) served(host string) string {
 	return strings.TrimSpace(string(body))
 }
 
-// isReleased reports whether the server is that of 0.3.0, which has no revisions.
-func (w *team) isReleased() bool { return w.bin != w.lab.Bin }
-
 // reported returns the state according to the API.
 func (w *team) reported() state {
 	type item struct {
@@ -134,9 +131,6 @@ func (w *team) reported() state {
 		if h.Connected {
 			s.Enrolled = append(s.Enrolled, h.Name)
 		}
-	}
-	if w.isReleased() {
-		return s
 	}
 	type revision struct {
 		Status  string
@@ -197,9 +191,7 @@ func (w *team) wrongMetrics() string {
 	for _, status := range w.want.Pipelines {
 		want[fmt.Sprintf("pipelines{state=%q}", status)]++
 	}
-	if !w.isReleased() {
-		want["pending_approvals"] = strings.Count(fmt.Sprint(w.want.Requests), "awaiting_approval")
-	}
+	want["pending_approvals"] = strings.Count(fmt.Sprint(w.want.Requests), "awaiting_approval")
 	var lines []string
 	for name, n := range want {
 		lines = append(lines, fmt.Sprintf("\nvolant_server_%s %d\n", name, n))
@@ -269,7 +261,7 @@ func (w *team) verifyRuns() {
 		if !r.Check && r.Status != "changed" || strings.Contains(got, licenseKey) {
 			w.t.Errorf("expected a run that changed its hosts and shows no secret, got %s", got)
 		}
-		if w.checkedInPages[r.ID] || w.isReleased() {
+		if w.checkedInPages[r.ID] {
 			continue
 		}
 		w.checkedInPages[r.ID] = true

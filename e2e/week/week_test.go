@@ -15,6 +15,7 @@ import (
 	"volant/controller/lock"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testprogram"
 	"volant/internal/testkit/testwait"
 )
 
@@ -43,7 +44,7 @@ const (
 // story has what later steps need to know about earlier ones.
 type story struct {
 	*team
-	motdRun string  // of 0.3.0, with undo data
+	motdRun string  // from before the upgrade, with undo data
 	open    request // awaits approval at the upgrade
 	lock    string  // its digest
 }
@@ -52,14 +53,27 @@ type story struct {
 // metrics, the pages, the hosts' files and their service must match a model of all steps so far.
 func TestWeekOfATeam(t *testing.T) {
 	harness.SystemTier(t)
+	earlier := t.TempDir()
+	testprogram.CopyAsEarlier(t, testprogram.Path(t, "volant"), filepath.Join(earlier, "volant"))
+	tellStory(t, earlier)
+}
+
+// TestWeekFromThePreviousRelease starts the same week with the real previous release.
+func TestWeekFromThePreviousRelease(t *testing.T) {
+	tellStory(t, harness.PreviousRelease(t))
+}
+
+// tellStory starts with the programs in the directory earlier, and upgrades to this build.
+func tellStory(t *testing.T, earlier string) {
 	testneed.Programs(t, "curl")
 	s := &story{team: newTeam(t)}
-	s.step("the team uses 0.3.0", s.useReleased)
+	s.bin = earlier
+	s.step("the team uses an earlier release", s.useReleased)
 	s.step("the server is upgraded", s.upgrade)
 	s.step("the hosts are still watched", s.editAndRevert)
 	s.step("the open approval is completed", s.completeApproval)
 	s.step("the project is locked", s.lockProject)
-	s.step("a run of 0.3.0 is undone", func() { s.undoMotd("h1") })
+	s.step("a run from before the upgrade is undone", func() { s.undoMotd("h1") })
 	s.step("a host enrolls and converges", s.enroll)
 	s.step("a good rollout", func() { s.goodRollout("Double the workers", 8) })
 	s.step("a bad rollout is undone", s.badRollout)
@@ -69,7 +83,7 @@ func TestWeekOfATeam(t *testing.T) {
 	})
 	s.step("the bad commit is reverted", s.revert)
 	s.step("a backup is restored on an empty machine", s.restore)
-	s.step("the restored server repairs the enrolled host and undoes a run of 0.3.0", func() {
+	s.step("the restored server repairs the enrolled host and undoes a run from before the upgrade", func() {
 		s.editAndRepair("h3")
 		s.undoMotd("h2")
 	})
@@ -116,7 +130,6 @@ func (s *story) rollOut(planned ...string) (int64, func(code int, texts ...strin
 }
 
 func (s *story) useReleased() {
-	s.bin = harness.BuildRelease(s.t, "f896a2db")
 	s.want = state{
 		Config: map[string]string{}, Requests: map[int64]string{}, Pipelines: map[int64]string{}, Revisions: map[string]string{},
 		Motd: map[string]string{"h1": "Tuesday", "h2": "Tuesday"}, Status: map[string]string{}, Watched: []string{"h1", "h2"},
@@ -143,6 +156,7 @@ func (s *story) useReleased() {
 	s.awaitEnd(first.ID)
 	s.want.Requests[first.ID], s.want.Pipelines[first.ID] = approved, "succeeded"
 	s.configured(2, "1.0.0", "h1", "h2")
+	s.released(firstName, "h1 h2")
 
 	runMotd := func() {
 		q := s.awaitEnd(api[request](s.team, "jobs/shop/motd/launch", "{}").ID)
@@ -172,7 +186,6 @@ func (s *story) upgrade() {
 		return q.PlanRun != "" && q.PlanRun != s.open.PlanRun && q.PlanNotice != ""
 	})
 	s.expectPage("/runs/"+s.open.PlanRun+"/plan", "/etc/shop.conf")
-	s.released(firstName, "h1 h2")
 }
 
 // editAndRevert starts no check itself. No run has changed the hosts since the upgrade.
@@ -197,7 +210,7 @@ func (s *story) completeApproval() {
 		s.t.Errorf("expected the approver to see that the last check would change hosts, got %q", got)
 	}
 	if r := s.sendApproval(s.open); r.Status != http.StatusConflict {
-		s.t.Fatalf("expected an approval of the plan of 0.3.0 to be refused, got status %d: %s", r.Status, r.Body)
+		s.t.Fatalf("expected an approval of the earlier plan to be refused, got status %d: %s", r.Status, r.Body)
 	}
 	s.awaitEnd(s.approve("+workers=4"))
 	s.want.Requests[s.open.ID], s.want.Pipelines[s.open.ID] = approved, "succeeded"
