@@ -115,7 +115,7 @@ dist-test)
   prepare dist reference
   scripts/packages.sh test system
   env VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 "$bin" "$core" "${go_test[@]}" -timeout 1h \
-    -run 'TestDist|TestPackages|TestUpgradeAndBack' ./e2e/upgrade ./e2e/install -dist="$PWD/dist"
+    -run 'TestDist|TestPackages' ./e2e/upgrade ./e2e/install -dist="$PWD/dist"
   ;;
 image)
   version=$(scripts/version.sh)

@@ -24,6 +24,11 @@ type ServerClient struct {
 	t    *testing.T
 }
 
+// NewServerClient returns a client that has not logged in.
+func NewServerClient(t *testing.T, client *http.Client) *ServerClient {
+	return &ServerClient{HTTP: client, t: t}
+}
+
 // ServerResponse is a response that was read to its end.
 type ServerResponse struct {
 	Status int
@@ -47,7 +52,7 @@ func ServerLogin(t *testing.T, client *http.Client, link, name string) *ServerCl
 	if client.Jar, err = cookiejar.New(nil); err != nil {
 		t.Fatal(err)
 	}
-	c := &ServerClient{HTTP: client, t: t}
+	c := NewServerClient(t, client)
 	r := c.PostForm(link, url.Values{"name": {name}, "password": {ServerPassword}, "again": {ServerPassword}})
 	if r.Status >= http.StatusBadRequest {
 		t.Fatalf("creating the user %s: %v", name, r.Err())

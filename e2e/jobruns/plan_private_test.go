@@ -2,6 +2,7 @@ package jobruns_test
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
@@ -125,4 +126,27 @@ func expectNotStored(t *testing.T, text, dir, run string) {
 		}
 		return nil
 	})
+}
+
+// requestJob requests a job as ana, and returns the path of the request.
+func (f *fixture) requestJob(job, body string) string {
+	f.t.Helper()
+	var q struct{ ID int64 }
+	err := f.people["ana"].Call(f.address+"/api/v2/jobs/infra/"+job+"/launch", body, &q)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return fmt.Sprint("/requests/", q.ID)
+}
+
+// approvalForm waits until a request has a plan and the texts, and returns the form that ben is offered.
+func (f *fixture) approvalForm(at string, texts ...string) url.Values {
+	f.t.Helper()
+	f.says("/api/v2"+at, append(texts, `"plan_run_id"`)...)
+	_, page := f.get("ben", at)
+	form, offered := harness.ServerApprovalForm(page)
+	if !offered {
+		f.t.Fatalf("expected an approval form:\n%s", page)
+	}
+	return form
 }

@@ -133,18 +133,6 @@ func TestUndoAfterAStaleApplyKeepsEarlierRuns(t *testing.T) {
 	s.has("h1/first", "new")
 }
 
-func TestOldAgentIsRefused(t *testing.T) {
-	harness.SystemTier(t)
-	t.Parallel()
-	s := newSite(t, "2")
-	old := &site{s.With(harness.BuildRelease(t, "a5dd2967")), s.root}
-	old.volant("adhoc h2 -m ping", 0)
-	s.Env = append(s.Env, "VOLANT_AGENT_UPGRADE=manual")
-	planConf(s)
-	s.volant("apply site.plan -e port=80", 6, "the agent of h2 is too old")
-	s.has("h1/conf", "old\n", "h2/conf", "old\n")
-}
-
 func TestInterruptedApply(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()

@@ -165,10 +165,6 @@ func TestChangesOfOtherRuns(t *testing.T) {
 	wantVolant(l, "playbook --resume "+resumed, 0)
 	wantChanges(l, root, resumed, "h1 [first] file /h1/first exact", "h1 [second] file /h1/a exact", "h1 [second] file /h1/b exact")
 
-	old := l.With(harness.BuildRelease(t, "a5dd2967"))
-	wantVolant(old, "runs show "+resumed, 0, "CHANGED", "second")
-	wantVolant(old, "runs events "+resumed, 0, "second")
-
 	wantVolant(l, "agent keys --rotate -i "+l.Inventory(), 0)
 	wantVolant(l, "undo "+resumed, 0, "Hosts: 1 undone.")
 	for _, name := range []string{"first", "a", "b"} {

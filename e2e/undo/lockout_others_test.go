@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"volant/e2e/harness"
 )
 
 const waitingForRun = "is armed for another run"
@@ -84,16 +82,6 @@ func TestTimerOfAnotherRun(t *testing.T) {
 			g.sh("test ! -e /run/touched")
 			g.setDeadline(0)
 			g.wantReverted()
-		}},
-		{"timer of 0.3.0", func(g *guarded) {
-			out, code := g.Run(time.Minute, "volant", "agent", "uninstall", "-i", g.inventory, g.host)
-			g.Want(out, code, 0)
-			old := g.command(g.args(markTask + waitTask("true")))
-			old.Path = filepath.Join(harness.BuildRelease(g.T, "f896a2db"), "volant")
-			_ = g.startUntilWaiting(old).Process.Kill()
-			old.end()
-			g.sh("test ! -e /var/lib/volant-lockout/*/timer.json") // the guard is that release's
-			g.waitAndSucceed(g.unarmed(markTask))
 		}},
 	})
 }

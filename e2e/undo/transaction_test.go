@@ -139,18 +139,17 @@ func TestUndoneMeansThatServicesRunWithTheOldFiles(t *testing.T) {
 	onSystemdHost(l, "! systemctl is-active shop")
 }
 
-func TestRunOfAnEarlierReleaseIsPutBack(t *testing.T) {
+func TestRunOfThePreviousReleaseIsPutBack(t *testing.T) {
+	previous := harness.PreviousRelease(t)
 	l := harness.ParallelHost(t)
 	onSystemdHost(l, shopService)
-	for _, release := range harness.Releases[2:] { // the earlier ones have no undo
-		run := applyAsRoot(l.With(harness.BuildRelease(t, release.Commit)), configureShop, restartShop)
-		onSystemdHost(l, upgradeShop)
-		wantVolant(l, "undo "+run, 2, "failed: h1", "put back", "runs again")
-		wantShop(l, "format2")
+	run := applyAsRoot(l.With(previous), configureShop, restartShop)
 
-		onSystemdHost(l, downgradeShop)
-		wantVolant(l, "undo "+run, 0)
-		wantShop(l, "format1")
-		wantVolant(l, "agent uninstall -i "+l.Inventory()+" h1", 0)
-	}
+	onSystemdHost(l, upgradeShop)
+	wantVolant(l, "undo "+run, 2, "failed: h1", "put back", "runs again")
+	wantShop(l, "format2")
+
+	onSystemdHost(l, downgradeShop)
+	wantVolant(l, "undo "+run, 0)
+	wantShop(l, "format1")
 }

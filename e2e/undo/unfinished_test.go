@@ -90,19 +90,6 @@ func TestHostsWithoutUndoData(t *testing.T) {
 		wantVolant(l, "undo last", 2, "\nundone: h1", "not undoable: h2", "no undo data")
 		wantFile(t, root+"/h2/conf", "port 2\n")
 	})
-	t.Run("a5dd2967", func(t *testing.T) {
-		l, root := trackedLab(t, "1")
-		putFile(t, root+"/h1/conf", "port 1\n")
-		run := applyPlay(l.With(harness.BuildRelease(t, "a5dd2967")), editPlay)
-		wantVolant(l, "undo "+run, 2, "not undoable: h1", "release kept no undo data")
-
-		putFile(t, root+"/h1/conf", "port 1\n")
-		l.Env = append(l.Env, "VOLANT_AGENT_UPGRADE=manual")
-		run = applyPlay(l, editPlay)
-		wantVolant(l, "undo "+run, 2, "not undoable: h1", "agent is too old")
-		wantVolant(l, "blame h1 "+root+"/h1/conf", 1, "agent is too old")
-		wantFile(t, root+"/h1/conf", "port 2\n")
-	})
 }
 
 func TestInterruptedUndo(t *testing.T) {

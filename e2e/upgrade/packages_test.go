@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"flag"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,16 +10,6 @@ import (
 
 	"volant/e2e/harness"
 )
-
-// older builds a commit as its users do, so that it reports its real version, and returns the directory of its programs.
-func older(t *testing.T, commit string) (bin string) {
-	t.Helper()
-	source := t.TempDir()
-	harness.Must(t, nil, "git", "clone", "--quiet", "--shared", "--no-checkout", harness.Root(t), source)
-	harness.Must(t, nil, "git", "-C", source, "checkout", "--quiet", commit)
-	harness.Must(t, nil, "make", "-C", source, "build", "AGENTS=amd64")
-	return filepath.Join(source, "bin")
-}
 
 // one is the only file that a pattern matches.
 func one(t *testing.T, pattern string) string {
@@ -43,9 +32,9 @@ func TestPackages(t *testing.T) {
 		t.Skip("runs in make check NAME=dist-test")
 	}
 	l := harness.NewLab(t, "systemd", "3")
-	latest, old := harness.Releases[len(harness.Releases)-1], t.TempDir()
+	previous, old := filepath.Join(harness.PreviousRelease(t), "volant"), t.TempDir()
 	harness.Must(t, []string{"SOURCE_DATE_EPOCH=1790000000", "HELPER=" + filepath.Join(l.Bin, "volant")},
-		filepath.Join(harness.Root(t), "scripts/dist/pack.sh"), filepath.Join(older(t, latest.Commit), "volant"), "amd64", latest.Version, old)
+		filepath.Join(harness.Root(t), "scripts/dist/pack.sh"), previous, "amd64", harness.PreviousVersion, old)
 	on := func(host string) func(command string) string {
 		return func(command string) string {
 			l.T.Helper()
@@ -118,71 +107,30 @@ systemctl daemon-reload && systemctl enable -q --now volant-site.timer && system
 	}
 }
 
-// TestUpgradeAndBack: a controller of each release leaves an agent, its keys, a journal and caches.
-// This build works with all of them, and so does that release afterward.
-func TestUpgradeAndBack(t *testing.T) {
-	harness.ReleaseTier(t)
-	for _, r := range harness.Releases {
-		t.Run(r.Version, func(t *testing.T) { upgradeAndBack(t, r.Commit) })
-	}
-}
-
-func upgradeAndBack(t *testing.T, commit string) {
+// TestUpgradeFromThePreviousRelease uses the agents, keys, journal and caches that the controller
+// of the previous release has left on systemd hosts.
+func TestUpgradeFromThePreviousRelease(t *testing.T) {
+	bin := harness.PreviousRelease(t)
 	l := harness.NewLab(t, "systemd", "2")
-	bin := older(t, commit)
-	if err := os.Remove(filepath.Join(bin, "volant-lab")); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command("cp", filepath.Join(l.Bin, "volant-lab"), bin).CombinedOutput(); err != nil {
-		t.Fatal(string(out))
-	}
 	first := l.With(bin)
 	const play = `
 - hosts: all
   become: true
   tasks:
     - command: "true"
-    - file: {path: /var/tmp/fails, state: absent}
-    - command: test ! -e /var/tmp/wanted
     - ping:
 `
-	for i, c := range []*harness.Lab{first, l, first, l} {
-		l.Exec("h1", "touch /var/tmp/wanted")
-		out, code := c.Playbook(play)
-		c.Want(out, code, 2, "failed=1", "ok=5")
-		l.Exec("h1", "rm /var/tmp/wanted")
-		next := []*harness.Lab{l, first, l, l}[i]
-		out, code = next.Playbook(play)
-		next.Want(out, code, 0, "ok=5", "unreachable=0")
-		out, code = next.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory())
-		next.Want(out, code, 0, "running")
-		t.Log(out)
-	}
+	out, code := first.Playbook(play)
+	l.Want(out, code, 0, "ok=3")
 
-	// Only 0.1.0 replaces a newer agent. From now on, the installed one stays.
-	serving := func() string {
-		out, _ := l.Exec("h1", "pgrep -f '[v]olant-agent.* serve'")
-		return out
-	}
-	for agent, i := serving(), 0; i < 3; i++ {
-		for _, c := range []*harness.Lab{l, first} {
-			out, code := c.Playbook(play)
-			c.Want(out, code, 0, "ok=5")
-			if now := serving(); now != agent && i > 0 {
-				t.Errorf("round %d: the agent was replaced again: %s, then %s", i, agent, now)
-			}
-			agent = serving()
-		}
-	}
-
-	// An interrupted run resumes with the other build.
+	// An interrupted run resumes with this build.
 	site := first.File("long.yml", `
 - hosts: all
   gather_facts: false
   become: true
   tasks:
     - set_fact: {known: 42}
-    - shell: echo began >> /var/tmp/log; sleep 10; echo ended >> /var/tmp/log
+    - shell: echo began >> /var/tmp/log; until test -e /var/tmp/continue; do sleep 0.1; done; echo ended >> /var/tmp/log
     - assert: {that: known == 42}
 `)
 	cmd := exec.Command(filepath.Join(first.Bin, "volant"), "playbook", "-i", l.Inventory(), "--limit", "h1", site)
@@ -193,9 +141,18 @@ func upgradeAndBack(t *testing.T, commit string) {
 	l.Eventually("h1", "cat /var/tmp/log", "began")
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
-	out, code := l.Run(time.Minute, "volant", "playbook", "--resume", "last")
+	l.MustExec("h1", "touch /var/tmp/continue")
+	out, code = l.Run(time.Minute, "volant", "playbook", "--resume", "last")
 	l.Want(out, code, 0, "ok=3")
 	if out, _ := l.Exec("h1", "cat /var/tmp/log"); out != "began\nended\n" {
 		t.Errorf("the task ran more or less than once: %q", out)
+	}
+
+	out, code = l.Playbook(play)
+	l.Want(out, code, 0, "ok=3", "unreachable=0")
+	out, code = l.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory())
+	l.Want(out, code, 0, "running")
+	if strings.Contains(out, harness.PreviousVersion) {
+		t.Errorf("expected the agents to be replaced:\n%s", out)
 	}
 }

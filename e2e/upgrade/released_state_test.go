@@ -16,8 +16,8 @@ import (
 // releasedCommits are the released commits, each with the directory of its fixtures and the number
 // of tasks that its killed run had completed.
 var releasedCommits = []struct{ commit, fixtures, tasksDone string }{
-	{"4848190", "testdata/released", "2"},
-	{"a5dd2967", "testdata/released-a5dd2967", "4"},
+	{"4848190", "testdata/0.1.0", "2"},
+	{"a5dd2967", "testdata/0.2.0", "4"},
 }
 
 // helpWithActions returns the long help of a command and of each action that it lists.
@@ -104,6 +104,12 @@ func checkReleasedState(l *harness.Lab, fixtures, tasksDone string) {
 	l.Want(out, code, 0, want...)
 	out, code = l.RunEnv(env, time.Minute, "volant", "adhoc", "-i", "h1,", "-m", "debug", "-a", "msg={{ ansible_facts.colour }}", "all")
 	l.Want(out, code, 0, `"msg": "blue"`)
+
+	if harness.Exists(filepath.Join(state, "state", "records")) { // 0.1.0 wrote none
+		first := strings.TrimSuffix(journals[0].Name(), ".run")
+		out, code = l.RunEnv(env, time.Minute, "volant", "undo", first, "--directory", l.Home, "-i", "h1,h2")
+		l.Want(out, code, 2, "not undoable: h1", "release kept no undo data")
+	}
 }
 
 func readReleased(t *testing.T, path ...string) string {
