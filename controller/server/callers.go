@@ -59,7 +59,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	}
 	s.relay = relay.New(relay.Options{Identity: id, Hosts: hosts, Address: s.Settings.Relay.Address, Web: web.Handler(), Log: s.Log, Access: access})
 	if s.db.Shared() {
-		s.relay.Peers = &relay.Peers{Addresses: s.cluster.Relays, AllRenew: s.cluster.RelaysRenew, Token: hex.EncodeToString(s.cluster.Sealer.Derive("relay peers"))}
+		s.relay.Peers = &relay.Peers{Addresses: s.cluster.Relays, Token: hex.EncodeToString(s.cluster.Sealer.Derive("relay peers"))}
 	}
 	return nil
 }

@@ -35,6 +35,35 @@ func OpenDatabase(ctx context.Context, dir string, set *settings.Settings, envir
 	return store.Connect(ctx, set.Database, password)
 }
 
+// lockData locks the data directory. If an older server is using its SQLite database, the error
+// names that server.
+func lockData(ctx context.Context, dir string, set *settings.Settings) (*os.File, error) {
+	lock, err := datadir.Lock(dir)
+	if errors.Is(err, datadir.ErrInUse) && set.Database == "" {
+		if older, outdated := store.Outdated(ctx, filepath.Join(dir, datadir.Database)); outdated {
+			return nil, store.OtherReleaseError(older)
+		}
+	}
+	return lock, err
+}
+
+// openBesideServer is OpenDatabase without the lock of the data directory. It takes that lock only
+// to migrate SQLite, so that the schema never changes under an older server.
+func openBesideServer(ctx context.Context, dir string, set *settings.Settings, environ []string) (*store.DB, error) {
+	if set.Database != "" {
+		return OpenDatabase(ctx, dir, set, environ)
+	}
+
+	if _, outdated := store.Outdated(ctx, filepath.Join(dir, datadir.Database)); outdated {
+		lock, err := lockData(ctx, dir, set)
+		if err != nil {
+			return nil, err
+		}
+		defer lock.Close() //nolint:errcheck // only locked
+	}
+	return OpenDatabase(ctx, dir, set, environ)
+}
+
 // openData locks the data directory and opens the database. It refuses to start as a new server
 // when data is missing.
 func (s *Server) openData(ctx context.Context) (err error) {
@@ -42,7 +71,7 @@ func (s *Server) openData(ctx context.Context) (err error) {
 	if err := datadir.Check(s.Dir, sqlite); err != nil {
 		return err
 	}
-	if s.lock, err = datadir.Lock(s.Dir); err != nil {
+	if s.lock, err = lockData(ctx, s.Dir, s.Settings); err != nil {
 		return err
 	}
 	datadir.CleanWorkDirs(s.Dir)
@@ -89,7 +118,7 @@ func OpenExistingDatabase(ctx context.Context, dir string, set *settings.Setting
 	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
 		return nil, fmt.Errorf("%s contains no server data; start the server first, or use %s to specify another directory: %w", dir, flag, err)
 	}
-	db, err := OpenDatabase(ctx, dir, set, environ)
+	db, err := openBesideServer(ctx, dir, set, environ)
 	if err != nil {
 		return nil, err
 	}

@@ -102,7 +102,6 @@ func TestExpiredMonitoringTokensStayVisible(t *testing.T) {
 	s.scrape(current, "volant_server_alert_webhooks_refused_total 1\n")
 }
 
-// Earlier releases see the scope metrics as this one sees a scope of the future.
 func TestUnknownScopeHasNoRights(t *testing.T) {
 	s := newTeamSite(t)
 	token := s.newToken("name=future&scope=admin")

@@ -27,7 +27,7 @@ func Reindex(ctx context.Context, dir string, environ []string, repaired func(*b
 		return err
 	}
 	lost := datadir.LostDatabase(dir)
-	lock, err := datadir.Lock(dir)
+	lock, err := lockData(ctx, dir, set)
 	if err != nil {
 		return err
 	}

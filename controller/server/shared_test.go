@@ -102,7 +102,7 @@ func TestPagesOnTwoServers(t *testing.T) {
 		p.shows(p.b+"/runs/"+id+page, http.StatusOK, "Configure")
 		p.shows(p.b+"/api/v2/runs/"+id+operation, http.StatusOK, "")
 	}
-	for _, path := range []string{"/search?q=%00%ffabc", "/search?q=CONFIG", "/runs?who=%00&host=%ff&q=%25", "/hosts?q=WEB", "/access", "/jobs", "/notices", "/static/of-another-release/volant.css"} {
+	for _, path := range []string{"/search?q=%00%ffabc", "/search?q=CONFIG", "/runs?who=%00&host=%ff&q=%25", "/hosts?q=WEB", "/access", "/jobs", "/notices"} {
 		p.shows(p.b+path, http.StatusOK, "")
 	}
 	if log := pg.Log(); strings.Contains(log, "ERROR") {

@@ -93,7 +93,7 @@ func ID(db *store.DB, dir string) (string, error) {
 }
 
 // Join registers the server. After a quick restart it has the lease that it had, so that its
-// runs go on.
+// runs go on. It returns store.ErrOtherRelease while a server of another release is running.
 func (m *Member) Join(ctx context.Context) (err error) {
 	if !m.DB.Shared() {
 		if err := m.register(ctx, 0); err != nil { // pages work on a full disk, too
@@ -109,6 +109,9 @@ func (m *Member) Join(ctx context.Context) (err error) {
 		return err
 	}
 	if err := m.refuseCopy(ctx); err != nil {
+		return err
+	}
+	if err := m.DB.AwaitOtherReleases(ctx, m.row(0)); err != nil {
 		return err
 	}
 	if m.file, err = os.OpenFile(filepath.Join(m.Dir, datadir.Lease), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
@@ -139,6 +142,12 @@ var (
 	ErrCopy    = errors.New("another server is running with a copy of this data directory; give each server its own, containing only server.yml, seal.key and the secrets")
 )
 
+// endsServer reports whether an error of a heartbeat means that this server must not go on.
+func endsServer(err error) bool {
+	replaced := errors.Is(err, store.ErrOtherRelease) || errors.Is(err, store.ErrNewerSchema)
+	return replaced || errors.Is(err, ErrShutOut) || errors.Is(err, ErrCopy)
+}
+
 func (m *Member) place() string { return stage.BootID() + " " + m.Dir }
 
 // refuseCopy fails if a server with this id sends heartbeats from another place.
@@ -161,11 +170,16 @@ func (m *Member) self(ctx context.Context) (model.Server, error) {
 	return ByID(list, m.ID), err
 }
 
+// row describes this server with a lease number.
+func (m *Member) row(number int64) model.Server {
+	return model.Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.config().Slots, Lease: number}
+}
+
 // register writes the server's row. It keeps the lease with the number keep if that is still
 // valid.
 func (m *Member) register(ctx context.Context, keep int64) error {
 	asked := lease.Now()
-	self := model.Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.config().Slots, Lease: keep}
+	self := m.row(keep)
 	var number int64
 	err := m.DB.UpdateUnlocked(ctx, func(tx *store.Tx) (err error) {
 		number, err = tx.RegisterServer(ctx, self)

@@ -67,7 +67,7 @@ func TestOnlyExpiryRaisesLeaseNumber(t *testing.T) {
 	if m.number() <= first.number() {
 		t.Error("an expired lease was renewed")
 	}
-	storetest.Exec(t, m.DB, "UPDATE servers SET place = 'elsewhere'")
+	storetest.Exec(t, m.DB, "UPDATE servers SET location = 'elsewhere'")
 	if err := m.renew(t.Context()); !errors.Is(err, ErrCopy) {
 		t.Errorf("beside a copy: %v", err)
 	}

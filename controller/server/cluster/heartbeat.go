@@ -29,7 +29,7 @@ func (m *Member) heartbeats(ctx context.Context) error {
 	var others detector
 	for failing := false; ; {
 		err := panics.Catch(func() error { return m.beat(ctx, &others) })
-		if errors.Is(err, ErrShutOut) || errors.Is(err, ErrCopy) {
+		if endsServer(err) {
 			return err
 		}
 		if err != nil && ctx.Err() == nil {
@@ -78,7 +78,7 @@ func (m *Member) beat(ctx context.Context, others *detector) error {
 // stop themselves.
 func (m *Member) renew(ctx context.Context) error {
 	asked, number := lease.Now(), m.number()
-	held, err := m.DB.RenewServerLease(ctx, m.ID, m.place(), number)
+	held, err := m.DB.RenewServerLease(ctx, m.row(number))
 	if err != nil {
 		return err
 	}

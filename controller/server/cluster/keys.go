@@ -45,10 +45,6 @@ type announcement struct {
 	Vouchers map[string]session.Voucher `json:"vouchers"`
 	// Projects are those that it can run, or nil if that is unknown.
 	Projects map[string]bool `json:"projects"`
-	// Listeners is set by releases that run the listeners of watched jobs.
-	Listeners bool `json:"listeners,omitempty"`
-	// Leases is set by releases that renew the leases of ephemeral hosts.
-	Leases bool `json:"leases,omitempty"`
 }
 
 func userName(u *osuser.User) string {
@@ -120,7 +116,7 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 
 // ownAnnouncement signs a voucher for each key that another server has for the same user.
 func (m *Member) ownAnnouncement(others map[string]announcement) (own announcement, failed error) {
-	own = announcement{Name: m.Name, Listeners: true, Leases: true, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
+	own = announcement{Name: m.Name, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
 	expires := time.Now().Truncate(day).Add(voucherLife) // the announcement changes once a day
 	for dir, u := range m.config().StateDirs {
 		key, err := ControllerKey(dir, u)
@@ -204,14 +200,6 @@ func (m *Member) LacksProject(id, project string) bool {
 	defer m.mu.Unlock()
 	projects := m.cards[id].Projects
 	return projects != nil && !projects[project]
-}
-
-// LacksListeners reports whether another server is known to have a release that cannot listen for watched jobs.
-func (m *Member) LacksListeners(id string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	c, ok := m.cards[id]
-	return ok && !c.Listeners
 }
 
 // readFile reads a small file that a project's user may have replaced by something else.

@@ -70,15 +70,3 @@ func (m *Member) Relays() (out []string) {
 	}
 	return out
 }
-
-// RelaysRenew reports whether all of Relays renew the leases of ephemeral hosts.
-func (m *Member) RelaysRenew() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, s := range m.servers {
-		if c := m.cards[s.ID]; c.Relay != "" && s.HasLease() && !c.Leases {
-			return false
-		}
-	}
-	return true
-}

@@ -98,8 +98,6 @@ type Facts struct {
 	Others map[string]Other
 	// Busy names the job that a run would wait for, as the subject of a sentence, by host.
 	Busy map[string]string
-	// AtOnce starts batches without collecting hosts.
-	AtOnce bool
 }
 
 // Batch is the hosts of a new request.
@@ -425,7 +423,7 @@ func (d *decider) addBatch(due []model.Convergence, isNew bool) {
 		return cmp.Or(cmp.Compare(a.Misses, b.Misses), a.Since.Compare(b.Since))
 	})
 	first := slices.MinFunc(due, func(a, b model.Convergence) int { return a.Since.Compare(b.Since) })
-	if at := first.Since.Add(CollectFor); d.Now.Before(at) && len(due) < MaxBatch && !d.AtOnce {
+	if at := first.Since.Add(CollectFor); d.Now.Before(at) && len(due) < MaxBatch {
 		d.wakeAt(at)
 		return
 	}

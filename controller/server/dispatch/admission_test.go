@@ -1,13 +1,13 @@
 package dispatch
 
 import (
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
 
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
+	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
 
@@ -94,7 +94,7 @@ func TestSecretsAreNotStoredOrShown(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := inDirectory(t, site("vars: {db: {password: wardrobe}}, prompts: {pin: {type: secret}, version: {}, zone: {default: 7}}"))
 		q := e.stateOf(t, ask(ana, t, e, model.Options{Answers: map[string]string{"pin": "wardrobe", "version": "1.2"}}).ID)
-		stored := storetest.Value[string](t, e.DB, "SELECT spec || options || sealed FROM requests")
+		stored := storetest.Value[string](t, e.DB, "SELECT spec || sealed FROM requests")
 		if want := `pin="********" version="1.2" zone="7"`; requests.AuditDetail(q) != want || strings.Contains(stored, "wardrobe") {
 			t.Errorf("expected %s and no stored secret, got %s and %s", want, requests.AuditDetail(q), stored)
 		}
@@ -112,7 +112,7 @@ func TestSecretsAreNotStoredOrShown(t *testing.T) {
 	})
 }
 
-func TestRequestsOfTheEarlierRelease(t *testing.T) {
+func TestMigratedRequestsRunUnderTheCurrentRules(t *testing.T) {
 	for name, c := range map[string]struct {
 		keys, state, who, approver string
 		edit                       bool
@@ -125,13 +125,24 @@ func TestRequestsOfTheEarlierRelease(t *testing.T) {
 		"awaiting":           {"approve: leads", "asked", "ana", "", false, model.RequestRunning},
 		"approved":           {"approve: leads", "waiting", "ana", "ben", false, model.RequestRunning},
 		"approved then edit": {"approve: leads", "waiting", "ana", "ben", true, model.RequestFailed},
+		"approved by self":   {"approve: leads", "waiting", "ben", "ben", false, model.RequestFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
 				e, _, _ := inDirectory(t, site(c.keys))
 				storetest.Exec(t, e.DB, "INSERT INTO people (name, role, password, made, removed) VALUES ('push', 'operator', '', 0, 1)")
-				storetest.Exec(t, e.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, approved) VALUES ('infra', 'site', $1, '{"hosts":["web1"]}', $2, '', 1, $3)`,
-					c.state, c.who, c.approver)
+
+				// The migration leaves a request of 0.2.0 without definition and content.
+				migrated := &model.Request{State: model.RequestState(c.state), Approver: c.approver, Requested: e.Now(), AwaitingSince: e.Now(), Attempt: 1}
+				migrated.RunSpec = model.RunSpec{
+					Project: "infra", Job: "site", Options: model.Options{Hosts: []string{"web1"}}, Requester: model.Requester{Kind: model.ByUser, Name: c.who},
+				}
+				if c.who == "schedule" {
+					migrated.Requester = model.Trigger(model.BySchedule)
+				}
+				must(t, e.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), migrated) }))
+				must(t, e.Requests.CompleteSpecs(t.Context()))
+
 				must(t, e.Requests.SetPause(as(t, "carla"), true, "upgrade"))
 				steps(t, e)
 				if c.state == "asked" {
@@ -150,15 +161,30 @@ func TestRequestsOfTheEarlierRelease(t *testing.T) {
 	}
 }
 
-func TestOtherReleasesRunNoMoreThanRequested(t *testing.T) {
+func TestAnswersSealedByEarlierReleasesOpen(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, _, _ := inDirectory(t, site(""))
+		q := &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: "site", Definition: &model.Definition{}, Options: model.Options{Hosts: []string{"web1"}}}}
+		for label, opens := range map[string]bool{
+			`answers ["infra" "site" "" "" ""] ["web1"]`:    true, // 0.2.0 and this release
+			`answers ["infra" "site" "all" "" ""] ["web1"]`: true, // 0.3.0 to 0.5.0
+			`answers ["infra" "site" "all" "" ""] ["web2"]`: false,
+			`answers ["infra" "site" "web" "" ""] ["web1"]`: false,
+		} {
+			var err error
+			q.Sealed, err = e.Requests.Sealer.Seal(label, map[string]string{"token": "hunter22"})
+			must(t, err)
+			if got := e.Requests.Unseal(q); (got["token"] == "hunter22") != opens {
+				t.Errorf("%s: expected the answers to open: %t, got %v", label, opens, got)
+			}
+		}
+	})
+}
+
+func TestSpecWithAnUnknownOptionDoesNotRun(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := inDirectory(t, site(""))
 		q := ask(ana, t, e, model.Options{Hosts: []string{"web"}, Check: true})
-		var old model.Options
-		must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests"), &old))
-		if old.Limit != "all" || len(old.Hosts) != 1 || !old.Check {
-			t.Errorf("expected options with which a5dd2967 matches no group, got %+v", old)
-		}
 		storetest.Exec(t, e.DB, `UPDATE requests SET spec = replace(spec, '"options":{', '"options":{"future":["motd"],')`)
 		steps(t, e)
 		if why, err := e.Requests.Waits(ana, e.expect(t, q.ID, model.RequestQueued, "")); err != nil || !strings.Contains(why, "newer release") {

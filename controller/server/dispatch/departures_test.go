@@ -62,9 +62,6 @@ func TestDepartedCanaryIsReplaced(t *testing.T) {
 			r.wave("web1")
 			g.removed = []string{"web1"}
 			r.wait(10 * time.Minute)
-			if !r.stateOf(t, id).Options.TracksHosts {
-				t.Error("expected an option that keeps 0.4.0 from driving the rollout")
-			}
 			for _, hosts := range []string{"web2", "web3 web4"} {
 				r.wave(hosts)
 				r.wait(10 * time.Minute)
@@ -72,9 +69,6 @@ func TestDepartedCanaryIsReplaced(t *testing.T) {
 			r.is(id, model.PipelineSucceeded, "These hosts have left: web1.")
 			g.expectJudged(t, "web2", "web3 web4")
 			r.expectRelease(keys, id)
-			if r.stateOf(t, id).Options.TracksHosts {
-				t.Error("expected a release that 0.4.0 can read")
-			}
 		}
 	})
 }

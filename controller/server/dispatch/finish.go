@@ -273,18 +273,13 @@ func (dq *Queue) auditStats(ctx context.Context, q *model.Request) {
 	}
 }
 
-// expire closes a request that has awaited approval for too long. The timeout of one that an
-// earlier release stored begins now.
+// expire closes a request that has awaited approval for too long.
 func (dq *Queue) expire(ctx context.Context, q *model.Request) error {
 	if q.State != model.RequestAwaitingApproval || q.Unsupported {
 		return nil
 	}
 
 	c := dq.Requests.Conditions(q)
-	if q.AwaitingSince.IsZero() {
-		return dq.Requests.Apply(ctx, q, queue.Bind, func(next *model.Request) { next.AwaitingSince = c.Now })
-	}
-
 	at := queue.Expires(q, c)
 	if c.Now.Before(at) {
 		return nil

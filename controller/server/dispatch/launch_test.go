@@ -1,14 +1,12 @@
 package dispatch
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
-	"volant/controller/server/runspec"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )
@@ -81,27 +79,6 @@ func TestLaunchOptionIsCheckedAtTheStart(t *testing.T) {
 		e.edit(t, "volant.yml", strings.Replace(launchJob, "verbosity, ", "", 1))
 		steps(t, e)
 		e.expect(t, q.ID, model.RequestFailed, "does not allow the launch option verbosity")
-	})
-}
-
-func TestEarlierReleaseRefusesUnknownFields(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, "jobs: {site: {playbook: site.yml, launch: tags, prompts: {n: {type: number, default: 1}}}}")
-		for _, c := range []struct {
-			o       model.Options
-			refused bool
-		}{
-			{model.Options{Limit: "web", Answers: map[string]string{"n": "2"}}, false},
-			{model.Options{Limit: "web", Tags: []string{"a"}}, true},
-			{model.Options{Limit: "web", Answers: map[string]string{"n": ""}}, true},
-		} {
-			q := ask(ana, t, e, c.o)
-			var old model.Options
-			must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"), &old))
-			if _, err := runspec.Within("", old.Limit); (err != nil) != c.refused || e.stateOf(t, q.ID).Options.Limit != "web" { // 0.2.0 has the same check
-				t.Errorf("%+v: expected refused to be %t, got the limit %q", c.o, c.refused, old.Limit)
-			}
-		}
 	})
 }
 

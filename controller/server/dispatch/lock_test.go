@@ -57,9 +57,6 @@ func TestOnlyUnneededEnvironmentsArePruned(t *testing.T) {
 		push("rejected", "2.19.4")
 		push("undoable", "2.19.5")
 		finished := ask(ana, t, e, model.Options{})
-		if legacy := storetest.Value[string](t, e.DB, "SELECT options FROM requests"); !strings.Contains(legacy, "@this-run-needs") {
-			t.Errorf("expected a limit that keeps 0.2.0 from running the request, got %s", legacy)
-		}
 		storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over', begun = asked")
 		push("requested", "2.19.6")
 		ask(ana, t, e, model.Options{})

@@ -44,7 +44,7 @@ func TestRolloutKeepsItsCommitAndIsNotOvertaken(t *testing.T) {
 		}
 		servers, err := e.DB.Servers(ana)
 		if state := storetest.Value[string](t, e.DB, "SELECT state FROM requests WHERE id = 1"); state != "pipeline" || err != nil || (len(servers) > 0 && servers[0].Runs != 0) {
-			t.Errorf("expected a request that takes no slot and that a5dd2967 ignores, got %q, %+v, %v", state, servers, err)
+			t.Errorf("expected a request that takes no slot, got %q, %+v, %v", state, servers, err)
 		}
 
 		push(keys + ", push: main")

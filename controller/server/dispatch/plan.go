@@ -15,7 +15,6 @@ import (
 	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
-	"volant/wire"
 )
 
 // requestPlan adds the request that plans q, and fixes the spec of q.
@@ -149,14 +148,6 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 		}
 	}
 
-	reserved := false
-	if event == queue.Bind {
-		reserved, err = dq.hasOlderServer(ctx, p.Inputs.Release)
-		if err != nil {
-			return err
-		}
-	}
-
 	err = dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		if now, err := tx.Request(ctx, q.ID); now == nil || !now.NeedsPlan() || now.Options.PlanRequest != q.Options.PlanRequest {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
@@ -166,9 +157,6 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			next.Error = message
 			if p != nil {
 				next.Options.Plan = new(p.Ref)
-			}
-			if reserved {
-				next.Options.PlanRelease = p.Inputs.Release
 			}
 			if event == queue.EmptyPlan { // the check is all that it has to show
 				next.Run = check.Run
@@ -233,24 +221,4 @@ func replan(retry *model.Request, now time.Time) {
 		retry.Approver = ""
 		retry.AwaitingSince = now
 	}
-}
-
-// forOtherRelease reports whether a request is left to another server, which has the release of its plan.
-func (dq *Queue) forOtherRelease(ctx context.Context, q *model.Request, servers []model.Server) bool {
-	release, ok := dq.Requests.PlanRelease(ctx, q)
-	if !ok || release == dq.Version {
-		return false
-	}
-
-	return slices.ContainsFunc(servers, func(s model.Server) bool {
-		return s.Release == release && dq.isActivePeer(s) && !dq.Cluster.LacksProject(s.ID, q.Project)
-	})
-}
-
-// hasOlderServer reports whether another server is up that could not apply a plan of a release.
-func (dq *Queue) hasOlderServer(ctx context.Context, release string) (bool, error) {
-	servers, err := dq.DB.Servers(ctx)
-	return slices.ContainsFunc(servers, func(s model.Server) bool {
-		return s.Up() && !dq.Cluster.Is(s.ID) && wire.OlderRelease(s.Release, release)
-	}), err
 }

@@ -93,22 +93,6 @@ func TestEachReleaseReplacesAPlanOnce(t *testing.T) {
 	})
 }
 
-func TestEarlierReleaseLeavesAReplacedPlanAlone(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
-		r, _, id := rollingOut(t, "plan: true, approve: leads")
-		r.Version = "0.5.0"
-		r.planBy("0.4.0", "web1")
-		r.planBy("0.5.0", "web1")
-		must(t, r.Requests.Approve(as(t, "ben"), id, r.stateOf(t, id).Digest()))
-		r.Version = "0.4.0"
-		r.settle()
-		wait, err := r.Requests.Waits(t.Context(), r.expect(t, id, model.RequestQueued, ""))
-		if err != nil || !strings.Contains(wait, "newer release") {
-			t.Errorf("expected the request to wait for a newer server, got %q, %v", wait, err)
-		}
-	})
-}
-
 func TestUpgradeHaltsARolloutBeforeItsNextWave(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], on_failure: undo}")

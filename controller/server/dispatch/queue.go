@@ -124,20 +124,8 @@ func (dq *Queue) advance(ctx context.Context, q *model.Request) (exited bool, er
 		return dq.supervise(ctx, q)
 	}
 
-	if requests.Unbound(q) {
-		dq.inBackground(ctx, q, taskBind, dq.bind)
-	}
 	err = errors.Join(dq.cancelNeedlessRetry(ctx, q), dq.expire(ctx, q))
 	dq.listForApprover(ctx, q)
 	dq.watchForVoid(ctx, q)
 	return false, err
-}
-
-// bind is the task that gives a request of 0.2.0 its spec.
-func (dq *Queue) bind(ctx context.Context, q *model.Request) error {
-	err := dq.Requests.Bind(ctx, q)
-	if err == nil && requests.Unbound(q) {
-		return errLater
-	}
-	return err
 }

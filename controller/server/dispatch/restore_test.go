@@ -118,7 +118,7 @@ func TestDatabaseErrorsLetNoAutomaticRequestPass(t *testing.T) {
 		e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 		e.runs(t, model.Options{}, "cc")
 		rejected := `{"final": 100, "events": [{"request": 50, "revision": "bad", "verdict": "rejected", "gate": true}]}`
-		storetest.Exec(t, e.DB, "INSERT INTO revisions (project, job, body) VALUES ('infra', 'site', $1)", rejected)
+		storetest.Exec(t, e.DB, "INSERT INTO revisions (project, job, journal) VALUES ('infra', 'site', $1)", rejected)
 		q, err := e.Requests.NewRequest(model.RunSpec{Project: "infra", Job: "site", Requester: model.Trigger(model.BySchedule)}, nil)
 		must(t, err, e.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }))
 

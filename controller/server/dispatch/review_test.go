@@ -14,7 +14,7 @@ func TestRequestsExpire(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 		recent, old := ask(ana, t, e, model.Options{}), ask(ana, t, e, model.Options{})
-		storetest.Exec(t, e.DB, "UPDATE requests SET awaiting_since = 0, asked = 1 WHERE id = $1", old.ID) // as an earlier release stores it
+		storetest.Exec(t, e.DB, "UPDATE requests SET awaiting_since = awaiting_since + 3600000, asked = 1 WHERE id = $1", old.ID) // as after a migration or a new plan
 		*now = now.Add(7*24*time.Hour - time.Second)
 		steps(t, e)
 		e.expect(t, recent.ID, model.RequestAwaitingApproval, "")

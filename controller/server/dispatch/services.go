@@ -62,6 +62,10 @@ func NewServices(env *core.Env) (s *Services, err error) {
 
 // Run runs the loops of the services until ctx is canceled. Runs continue after that.
 func (s *Services) Run(ctx context.Context) error {
+	if err := s.Requests.CompleteSpecs(ctx); err != nil && ctx.Err() == nil {
+		s.Log.Error("Converting the requests of an earlier release failed", "error", err)
+	}
+
 	s.Work.Go(func() { s.Loop(ctx, "Processing the queue of runs", s.Queue.pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Releasing holds", s.Holds.Pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Advancing a pipeline", s.Rollouts.Pass) })

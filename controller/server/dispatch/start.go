@@ -30,7 +30,7 @@ type prepared struct {
 // prepare is the task that admits a queued request again and builds its command. If it returns neither a
 // result nor an error, it has closed the request or requested its plan. After an error, the request stays queued.
 func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.Server) (*prepared, error) {
-	if dq.forOtherCopy(q, servers) || dq.forOtherRelease(ctx, q, servers) || dq.forOtherRevisions(ctx, q, servers) {
+	if dq.forOtherCopy(q, servers) || dq.forOtherRevisions(ctx, q, servers) {
 		return nil, errLater
 	}
 
@@ -86,12 +86,6 @@ func (dq *Queue) confirm(ctx context.Context, q *model.Request) error {
 		return store.ErrRequestChanged
 	}
 
-	if err := dq.Requests.Bind(ctx, q); err != nil { // its project may just have been fetched
-		return err
-	}
-	if err := dq.Requests.RecoverPush(ctx, q); err != nil {
-		return err
-	}
 	return dq.Reconciler.ConfirmStart(ctx, q)
 }
 
@@ -154,11 +148,6 @@ func (dq *Queue) notStarted(ctx context.Context, q *model.Request, event queue.E
 func (dq *Queue) launch(ctx context.Context, run *prepared, running []*model.Request) error {
 	q := run.request
 	fence, err := dq.claim(ctx, q, run.spec, running, run.step)
-	if err == nil && q.Options.RollsBack() { // servers of 0.4.0 learn of the rejection only from the journal
-		if err := dq.History.StoreJobRevisions(ctx, q.Project, q.Job); err != nil {
-			dq.Log.Warn("Storing the revisions of a job failed", "project", q.Project, "job", q.Job, "error", err)
-		}
-	}
 	if err != nil || run.process.Cmd == nil {
 		return err
 	}

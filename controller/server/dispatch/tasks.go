@@ -19,8 +19,7 @@ import (
 type taskKind int
 
 const (
-	taskBind taskKind = iota
-	taskPlan
+	taskPlan taskKind = iota
 	taskList
 	taskReach
 	taskPrepare

@@ -84,9 +84,6 @@ func TestUndoHasTheCommitOfItsRunAndTheCurrentRules(t *testing.T) {
 		if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, first) || args != "undo "+run+" --run-handlers --purge --inventory web1,web2, --limit web2" {
 			t.Errorf("expected an undo in the checkout of %s, got %q in %s", first, args, dir)
 		}
-		if legacy := storetest.Value[string](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"); !strings.Contains(legacy, `"limit":"@this-run-needs`) {
-			t.Errorf("expected options that a5dd2967 refuses, got %s", legacy)
-		}
 		e.expectHeld(t, "before the start")
 		steps(t, e)
 		e.expect(t, q.ID, model.RequestRunning, "")

@@ -13,11 +13,9 @@ const (
 	ScopeAdmin  Scope = "admin"  // has the role of its user
 
 	// ScopeMetrics only reads the metrics of all projects, while its user is an administrator.
-	// 0.2.0 and 0.3.0 give a token with an unknown scope no role.
 	ScopeMetrics Scope = "metrics"
 
 	// ScopePlan reads the API, and requests plans and strict check runs of the configured ref.
-	// 0.4.0 does not know it, and so refuses the token.
 	ScopePlan Scope = "plan"
 )
 

@@ -30,8 +30,8 @@ type Enrollment struct {
 	Proof     bool          // the admit command decides about each host
 }
 
-// ChecksNames reports whether the link has an option that release 0.3.0 lacks. Hosts of other
-// links can get names that have variables.
+// ChecksNames reports whether the link has an option that makes the relay check the names of its
+// hosts. Hosts of other links can get names that have variables.
 func (e *Enrollment) ChecksNames() bool {
 	return len(e.Jobs) > 0 || len(e.Names) > 0 || e.Replaces != "" || e.Ephemeral > 0 || e.Proof
 }

@@ -32,17 +32,15 @@ func (o Options) Planned() bool { return o.PlanFor != 0 || o.PlanRequest != 0 ||
 
 // WithoutPlan returns the spec as it was before its plan was requested.
 func (s RunSpec) WithoutPlan() RunSpec {
-	s.Options.PlanRequest, s.Options.Plan, s.Options.PlanRelease, s.Options.ReplacedPlan = 0, nil, "", ""
+	s.Options.PlanRequest, s.Options.Plan, s.Options.ReplacedPlan = 0, nil, ""
 	return s
 }
 
 // Requestable returns the options without those that only the server sets, or that do not apply.
 func (o Options) Requestable() Options {
 	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step, o.Remediation = 0, 0, nil, nil, nil, nil
-	o.PlanRelease, o.ReplacedPlan, o.Converge = "", "", nil
-	o.ExactUndo = false
+	o.ReplacedPlan, o.Converge = "", nil
 	o.Rollback = nil
-	o.TracksHosts = false
 	o.StrictCheck = false
 	o.LaterInventory = nil
 	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil

@@ -49,7 +49,8 @@ const (
 type Request struct {
 	ID int64
 	RunSpec
-	// Unsupported is set if a newer release wrote a spec that this one cannot fully read.
+	// Unsupported is set if the stored spec cannot be read completely, as after a downgrade.
+	// Such a request never runs.
 	Unsupported bool
 	// Sealed holds secret prompt values and ad hoc arguments, encrypted, while the request is open.
 	Sealed string

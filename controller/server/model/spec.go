@@ -20,7 +20,7 @@ type RunSpec struct {
 	Project string  `json:"project"`
 	Job     string  `json:"job"`
 	Content Content `json:"content"`
-	// Definition is nil in a request that 0.2.0 wrote, until it is bound to the project.
+	// Definition is nil in a request that 0.2.0 stored, unless it was pending at the upgrade.
 	Definition *Definition `json:"definition,omitempty"`
 	Rules      Rules       `json:"rules"`
 	Options    Options     `json:"options"`
@@ -147,8 +147,7 @@ type Options struct {
 
 	PlanRequest int64 `json:"plan_request,omitempty" doc:"The request that makes its plan. Only the server sets it"`
 	PlanOnly    bool  `json:"plan_only,omitempty" doc:"The check run makes a plan that no run is held to"`
-	// Only the server sets these, and only after or during an upgrade.
-	PlanRelease  string `json:"plan_release,omitempty" doc:"Servers of earlier releases do not make or apply its plan"`
+	// Only the server sets it, after an upgrade.
 	ReplacedPlan string `json:"replaced_plan,omitempty" doc:"The earlier release whose plan was discarded"`
 
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
@@ -176,12 +175,6 @@ type Options struct {
 	// ListVariables makes a listing of hosts also report the inventory, with these variables.
 	ListVariables []string `json:"-"`
 
-	// ExactUndo keeps servers of 0.4.0 from driving the pipeline: they refuse an unknown option.
-	ExactUndo bool `json:"exact_undo,omitempty" doc:"The pipeline is being undone, without its mixed hosts"`
-	// TracksHosts does the same for a pipeline whose hosts 0.4.0 would count wrongly.
-	TracksHosts bool `json:"tracks_hosts,omitempty" doc:"The open pipeline has departed hosts, or is undoing a release"`
-
-	// StrictCheck is unknown to 0.4.0, which therefore does not start the run without the rule.
 	StrictCheck bool `json:"strict_check,omitempty" doc:"A token with the scope plan requested it, so strict_check applies"`
 }
 

@@ -52,8 +52,8 @@ func TestProjectFailureIsNotifiedOnce(t *testing.T) {
 func TestRejectedPushIsAFailureUntilTheJobRuns(t *testing.T) {
 	f := newFixture(t)
 	reject := func() {
-		storetest.Exec(t, f.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, cause, error)
-			VALUES ('infra', 'site', 'broken', '{}', 'push', '', 1000, 'not_admitted', 'A prompt has no value.')`)
+		storetest.Exec(t, f.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, cause, error)
+			VALUES ('infra', 'site', 'broken', $1, 'push', '', 1000, 'not_admitted', 'A prompt has no value.')`, specOf(model.ByPush, "{}"))
 	}
 	reject()
 	f.expect("push", "infra/site: push rejected|A prompt has no value.")

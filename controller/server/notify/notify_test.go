@@ -109,7 +109,14 @@ func (f *fixture) run(ends map[string]sample.Outcome, options string) {
 func (f *fixture) put(state, run, options, text string) {
 	f.t.Helper()
 	f.request++
-	storetest.Exec(f.t, f.DB, "INSERT INTO requests (project, job, state, options, who, reason, asked, begun, run, error) VALUES ('infra', 'site', $1, $2, 'schedule', '', 0, $3, $4, $5)", state, options, f.request, run, text)
+	cause := map[string]model.Cause{"broken": model.CauseStartFailed, "withdrawn": model.CauseCanceled}[state]
+	storetest.Exec(f.t, f.DB, "INSERT INTO requests (project, job, state, spec, who, reason, asked, begun, run, error, cause) VALUES ('infra', 'site', $1, $2, 'schedule', '', 0, $3, $4, $5, $6)",
+		state, specOf(model.BySchedule, options), f.request, run, text, string(cause))
+}
+
+// specOf returns the stored spec of a trigger's request. options are JSON.
+func specOf(by model.RequesterKind, options string) string {
+	return fmt.Sprintf(`{"project": "infra", "job": "site", "requester": {"kind": %q, "name": %[1]q}, "options": %s}`, by, options)
 }
 
 var (

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 const repair = `{"hosts": ["web1"], "remediation": {"run": "earlier"}}`
@@ -50,7 +51,8 @@ func TestSeveralServersNotifyARepairOnce(t *testing.T) {
 	f := newFixture(t, "repair")
 	f.Settings.Notify["ops"].Webhook.Template = "json"
 	const commit = "0123456789abcdef0123456789abcdef01234567"
-	f.run(edited, `{"commit": "`+commit+`", `+repair[1:])
+	f.run(edited, repair)
+	storetest.Exec(t, f.DB, `UPDATE requests SET spec = replace(spec, '"options":', '"content": {"commit": "`+commit+`"}, "options":')`)
 	var all sync.WaitGroup
 	for range 4 {
 		n, err := New(f.Config)

@@ -31,7 +31,7 @@ func TestWatchedDriftIsReportedOnce(t *testing.T) {
 			f.run(c.ends, `{"check": true}`)
 		} else {
 			f.run(c.ends, `{"check": true, "hosts": ["web1", "web2"]}`)
-			storetest.Exec(t, f.DB, "UPDATE requests SET who = 'watch' WHERE id = $1", f.request)
+			storetest.Exec(t, f.DB, "UPDATE requests SET who = 'watch', spec = replace(spec, 'schedule', 'watch') WHERE id = $1", f.request)
 		}
 		if got := strings.Join(f.look(), "; "); got != c.want {
 			t.Errorf("check %d: got the notification %q, want %q", i+1, got, c.want)

@@ -160,7 +160,7 @@ func (w *workspace) prune(ctx context.Context, newest string) {
 	})
 	slices.SortFunc(unused, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	for _, st := range unused[min(keptCheckouts, len(unused)):] {
-		if time.Since(st.ModTime()) > 24*time.Hour { // a run that 0.2.0 started may still use it
+		if time.Since(st.ModTime()) > 24*time.Hour { // a run whose request names no commit may still use it
 			_ = w.remove(filepath.Join(top, st.Name()))
 		}
 	}

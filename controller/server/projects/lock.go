@@ -14,7 +14,6 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/internal/wait"
-	"volant/wire"
 )
 
 // A project with a volant.lock has an environment in place of an installation of its requirements.
@@ -28,8 +27,6 @@ const (
 	// rebuildAfter is how long commands report a failed build before they cause another one.
 	rebuildAfter    = time.Minute
 	checkBuildEvery = 500 * time.Millisecond
-	// firstLockRelease precedes all builds that know locks.
-	firstLockRelease = "0.4.0-0"
 )
 
 func (w *workspace) environments() string { return filepath.Join(w.directory(), "environments") }
@@ -153,21 +150,6 @@ func (m *Manager) Provides(p *Project, earlier model.Content) bool {
 	}
 	_, err := m.RunEnviron(p.WithBranches(earlier.Branches))
 	return err == nil
-}
-
-// ignoredLock returns an error if another server may run the project without its lock. Such a
-// server leaves alone the requests of this one, but nothing keeps it from starting its own.
-func (s *state) ignoredLock(ctx context.Context) error {
-	if !s.DB.Shared() || !s.locked(s.get()) {
-		return nil
-	}
-	servers, _ := s.DB.Servers(ctx) // recording the result fails too
-	for _, other := range servers {
-		if other.Up() && !other.Draining && wire.OlderRelease(other.Release, firstLockRelease) {
-			return fmt.Errorf("the server %s runs Volant %s, which ignores %s; upgrade or drain it", other.Name, other.Release, lock.Name)
-		}
-	}
-	return nil
 }
 
 // PruneEnvironments removes the environments of a project that were not used recently. It keeps those

@@ -13,7 +13,6 @@ import (
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/locktest"
-	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
 )
 
@@ -134,22 +133,5 @@ func TestEnvironmentOfAnEarlierCommitIsBuiltInTheBackground(t *testing.T) {
 	_, err = m.SpecEnviron(t.Context(), model.RunSpec{Content: content}, p)
 	if login, _ := os.ReadFile(filepath.Join(environmentOf(m, digest), "login")); err != nil || !strings.Contains(string(login), token) {
 		t.Errorf("expected a build with the project's token, got %q, %v", login, err)
-	}
-}
-
-func TestServerThatIgnoresLocksIsReported(t *testing.T) {
-	t.Setenv("VOLANT_TEST_POSTGRES", "1")
-	g := gittest.New(t)
-	commit, _ := commitLock(t, g, "2.19.1")
-	m := newManager(t, infra(t, settings.Project{Git: g.Dir, Branch: "main"}, ""))
-	m.Program, m.Server = locktest.Builder(t), "a"
-	storetest.Exec(t, m.DB, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
-		VALUES ('a', 'a', '', '0.4.0-devel', '', 1, 0, 0, 1), ('b', 'b', '', '0.3.0', '', 1, 0, 0, 1)`)
-	for _, c := range []struct{ change, failures string }{
-		{"release = '0.3.0'", "requirements"}, {"release = '0.4.0-20261229000000-0123456789ab'", ""}, {"release = '0.3.0', draining = TRUE", ""},
-	} {
-		storetest.Exec(t, m.DB, "UPDATE servers SET seen = extract(epoch FROM now()) * 1000 + 60000, "+c.change+" WHERE id = 'b'")
-		must(t, m.Sync(t.Context(), "infra"))
-		expect(t, m, commit, c.failures)
 	}
 }

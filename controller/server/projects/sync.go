@@ -140,9 +140,6 @@ func (s *state) sync(ctx context.Context) error {
 	case s.Git != "":
 		commit, err = s.syncGit(ctx, r)
 	}
-	if f, reached := r[model.FailureRequirements]; reached && f.Message == "" {
-		r.set(model.FailureRequirements, f.Commit, s.ignoredLock(ctx))
-	}
 	var failures []model.Failure
 	if err = cmp.Or(ctx.Err(), err); err == nil {
 		failures, err = s.record(ctx, commit, r)

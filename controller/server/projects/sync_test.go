@@ -215,7 +215,7 @@ func TestServersShareFailures(t *testing.T) {
 	a := newManager(t, infra(t, settings.Project{Git: g.Dir, Branch: "main"}, ""))
 	b := restored(t, a)
 	a.Server, b.Server = "a", "b"
-	storetest.Exec(t, a.DB, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
+	storetest.Exec(t, a.DB, `INSERT INTO servers (id, name, location, release, key_id, slots, started, seen, lease)
 		VALUES ('a', '', '', '', '', 1, 0, 0, 1), ('b', '', '', '', '', 1, 0, 0, 1)`)
 	must(t, a.Sync(t.Context(), "infra"))
 	g.Commit("jobs: [")

@@ -11,7 +11,7 @@ import (
 const DefaultApprovalTimeout = 7 * 24 * time.Hour
 
 // Expires returns when a request that awaits approval expires. The shorter of the timeouts of its
-// spec and of c.Rules applies. The timeout of a request of 0.2.0 has yet to begin.
+// spec and of c.Rules applies.
 func Expires(q *model.Request, c Conditions) time.Time {
 	var shortest time.Duration
 	for _, r := range c.rulesOf(q) {
@@ -19,5 +19,5 @@ func Expires(q *model.Request, c Conditions) time.Time {
 			shortest = timeout
 		}
 	}
-	return cmp.Or(q.AwaitingSince, c.Now).Add(cmp.Or(shortest, DefaultApprovalTimeout))
+	return q.AwaitingSince.Add(cmp.Or(shortest, DefaultApprovalTimeout))
 }

@@ -12,13 +12,13 @@ func SameRun(a, b model.RunSpec) bool {
 }
 
 // Follows reports whether a request runs the project as it is at the start. A schedule does, so
-// that a correction made during a pause takes effect. So do the check after a hint or a remediation,
-// the retry of a push, which may come after a later push, and a request of 0.2.0, which names no
-// content. An approval always fixes the content, and so do a plan and a pipeline.
+// that a correction made during a pause takes effect. So do the check after a hint or a
+// remediation, and the retry of a push, which may come after a later push. An approval always fixes
+// the content, and so do a plan and a pipeline.
 func Follows(q *model.Request) bool {
 	return q.Approver == "" && !q.Options.Planned() && q.Options.Parent == nil && !q.Options.IsComparison() && q.Options.Converge == nil &&
 		(q.Requester.Kind == model.BySchedule || q.Requester.Kind == model.ByWatch || q.Requester.Kind == model.ByRemediation && q.Options.Check ||
-			q.Requester.Kind == model.ByPush && q.Attempt > 1 || q.Definition == nil)
+			q.Requester.Kind == model.ByPush && q.Attempt > 1)
 }
 
 // Revise checks the spec that a request's options yield at the start, and says why the request

@@ -20,7 +20,7 @@ type Event string
 
 // The events.
 const (
-	Bind      Event = "bind"      // a request of 0.2.0 gets its spec or its approval timeout
+	Bind      Event = "bind"      // the server completes its spec, as with a plan
 	Approve   Event = "approve"   // by an approver
 	Reject    Event = "reject"    // by an approver
 	Expire    Event = "expire"    // nobody has approved it in time

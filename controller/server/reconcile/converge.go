@@ -17,7 +17,6 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/panics"
@@ -133,9 +132,6 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 	if err != nil {
 		return d, err
 	}
-	if err := rc.addOlderServer(ctx, &f); err != nil {
-		return d, err
-	}
 
 	d, added, err := rc.requestsOf(before, f, s)
 	if err != nil {
@@ -145,18 +141,11 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 		rc.relist(name, f.Now)
 	}
 
-	// The older server reverts what it does not understand, and each write wakes the other.
 	m := e.memory
-	if f.AtOnce && len(added) == 0 && f.Now.Sub(m.stored).Abs() < surveyInterval {
-		m.decided = new(otherOf(project, j, d.State, f.History, s))
-		return d, nil
-	}
-
 	if err := rc.storeConvergence(ctx, before, d, added); err != nil {
 		m.decided = nil
 		return d, err
 	}
-	m.stored = f.Now
 	m.decided = new(otherOf(project, j, d.State, f.History, s))
 	return d, rc.reportBlocked(ctx, e, f, d.State)
 }
@@ -238,53 +227,6 @@ func (rc *Service) requestsOf(before converge.State, f converge.Facts, s survey)
 	return d, added, nil
 }
 
-// olderServerWait says why a job does not converge while a server of 0.4.0 has outdated jobs.
-const olderServerWait = "A server of 0.4.0 or older cannot read volant.yml, and would undo this server's decisions. Upgrade or stop it."
-
-// addOlderServer adds to the facts that a server of 0.4.0 decides about the job too.
-func (rc *Service) addOlderServer(ctx context.Context, f *converge.Facts) error {
-	beside, err := rc.besideOlderServer(ctx, f.Project)
-	if !beside {
-		return err
-	}
-
-	isDirectory := rc.Settings.Current().Projects[f.Project].Git == ""
-	shareWithOlderServer(f, rc.Projects.Get(f.Project).Jobs, isDirectory)
-	return err
-}
-
-// shareWithOlderServer adapts the facts to a server of 0.4.0, given all jobs of the project. One
-// job with newer keys keeps that server from reading the file. In a git project, it then knows that
-// it is behind and decides nothing. In a directory, it continues with the jobs that it has read
-// last, and deletes the rows of all others.
-func shareWithOlderServer(f *converge.Facts, all []*jobs.Job, isDirectory bool) {
-	switch {
-	case !slices.ContainsFunc(all, hasNewerKeys):
-		f.AtOnce = true
-	case isDirectory:
-		f.AtOnce = true
-		f.Wait = cmp.Or(f.Wait, olderServerWait)
-	}
-}
-
-// hasNewerKeys reports whether a job has keys or values that 0.4.0 refuses.
-func hasNewerKeys(j *jobs.Job) bool {
-	rollsBack := j.Rollout != nil && j.Rollout.OnFailure == "rollback"
-	return len(j.Converge.Follow) > 0 || len(j.After) > 0 || rollsBack
-}
-
-// besideOlderServer reports whether a server that knows nothing of inputs is up, and has a project.
-func (rc *Service) besideOlderServer(ctx context.Context, project string) (bool, error) {
-	if !rc.DB.Shared() {
-		return false, nil
-	}
-
-	servers, err := rc.DB.Servers(ctx)
-	return slices.ContainsFunc(servers, func(s model.Server) bool {
-		return s.Up() && runindex.PredatesInputs(s.Release) && !rc.Cluster.LacksProject(s.ID, project)
-	}), err
-}
-
 // cannotReadJob reports whether this server has neither a job that it can run nor the certainty
 // that the job does not exist. jobErr is the error of looking it up.
 func (rc *Service) cannotReadJob(project string, jobErr error) bool {
@@ -334,7 +276,7 @@ func (rc *Service) decides(ctx context.Context, project string, configured bool)
 // defersTo reports whether self leaves the convergence of a project to another server that has the
 // project. configured says whether the settings of self have it too.
 func defersTo(self, other model.Server, configured bool) bool {
-	isPeer := other.ID != self.ID && other.Up() && other.Release == self.Release
+	isPeer := other.ID != self.ID && other.Up()
 	if !isPeer {
 		return false
 	}

@@ -4,8 +4,7 @@
 // [Service.Pass] does four things:
 //
 //   - Convergence gives the released revision to the hosts that lack it. A background survey
-//     lists the hosts. Servers may see different ones, so among the servers with the same release
-//     of Volant, only one decides for a project.
+//     lists the hosts. Servers may see different ones, so only one decides for a project.
 //   - An assessment finds what has happened to a host since its last run, in every job: changed
 //     inputs, a rebuilt machine, a lost agent or a restore. It shows that as the host's status, and
 //     in jobs with converge or watch it requests a check or is an input of convergence.

@@ -71,12 +71,11 @@ type jobMemory struct {
 
 	fileVariables variableMemory
 
-	// Of a job that converges: what was decided and stored last.
+	// Of a job that converges: what was decided last.
 	decided   *converge.Other
 	secretUse secretUse
 	kept      map[string]string // as from secretKeeper; nil until it is read
 	visible   *model.VisibleHosts
-	stored    time.Time
 	reopened  map[int64]time.Time // since when each restored enrollment link admits hosts
 
 	// Of another job: what was assessed last, and when to do that again even if nothing changes.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -204,14 +203,6 @@ func (rc *Service) actOn(ctx context.Context, e *evidence, f converge.Facts) (do
 		return nil, false, err
 	}
 
-	// A check that a server of 0.4.0 runs records no inputs, and would be repeated without end.
-	beside, err := rc.besideOlderServer(ctx, e.project)
-	if err != nil {
-		return nil, false, err
-	}
-	if beside {
-		maps.DeleteFunc(assessments, func(host string, _ assessment) bool { return e.snapshotOf(e.results[host].Run) == nil })
-	}
 	wantsCheck, err = rc.requestChecks(ctx, e, assessments, f)
 	return doubts, wantsCheck, err
 }

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"volant/controller/record"
-	"volant/controller/server/converge"
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/remediation"
 	"volant/controller/server/runindex"
@@ -98,7 +96,6 @@ func TestConvergenceIsLeftToTheFirstServerThatIsNotDraining(t *testing.T) {
 		{"this one drains", draining("a"), up("b"), true, true},
 		{"both drain", draining("b"), draining("a"), true, true},
 		{"the other is down", up("b"), model.Server{ID: "a"}, true, false},
-		{"another release", up("b"), model.Server{ID: "a", Lease: 1, Release: "0.1.0"}, true, false},
 		{"this one lacks the project", up("a"), draining("b"), false, true},
 		{"the same server", up("a"), up("a"), false, false},
 	} {
@@ -148,31 +145,6 @@ func TestAbsentHostsAreNotAnErrorOfAConvergenceRun(t *testing.T) {
 		run.Error = c.message
 		if got := endedWithError(&run); got != c.want {
 			t.Errorf("%s with %q: got endedWithError = %t, want %t", c.state, c.message, got, c.want)
-		}
-	}
-}
-
-func TestOlderServerThatCannotReadADirectoryStopsConvergence(t *testing.T) {
-	follows := &jobs.Job{}
-	follows.Converge.Follow = []string{model.FollowSecrets}
-	rollsBack := &jobs.Job{Rollout: &jobs.Rollout{OnFailure: "rollback"}}
-
-	for name, c := range map[string]struct {
-		other             *jobs.Job
-		directory, shared bool
-		wait              string
-	}{
-		"plain jobs in git":         {other: &jobs.Job{}, shared: true},
-		"plain jobs in a directory": {other: &jobs.Job{}, directory: true, shared: true},
-		"follow in git":             {other: follows},
-		"follow in a directory":     {other: follows, directory: true, shared: true, wait: "Upgrade or stop it"},
-		"rollback in a directory":   {other: rollsBack, directory: true, shared: true, wait: "Upgrade or stop it"},
-	} {
-		var f converge.Facts
-		shareWithOlderServer(&f, []*jobs.Job{{}, c.other}, c.directory)
-		checkReason(t, name, f.Wait, c.wait)
-		if f.AtOnce != c.shared {
-			t.Errorf("%s: expected the job to count as shared: %t, got %t", name, c.shared, f.AtOnce)
 		}
 	}
 }

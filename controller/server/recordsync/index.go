@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Postpone makes servers retry an unreadable record only once an hour. A server of a later release may be able
-// to read it.
+// Postpone makes servers retry an unreadable record only once an hour. It may be readable after an
+// upgrade.
 func (a *Archive) Postpone(ctx context.Context, id string) error {
 	return a.db.PostponeRecord(ctx, id, time.Hour)
 }

@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"crypto/ed25519"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -116,17 +115,6 @@ func TestRetriesDoNotWrite(t *testing.T) {
 	s.flush(t.Context(), nil)
 	if err != nil || s.host("web-1").System != "last" {
 		t.Errorf("expected the flush to store the last details, got %+v, %v", s.host("web-1"), err)
-	}
-}
-
-func TestEarlierReleaseFindsOnlyLinksWithoutOptions(t *testing.T) {
-	s := newSite(t)
-	for _, e := range []model.Enrollment{{}, {Jobs: []string{"web"}}, {Names: []string{"*"}}, {Hosts: 1, Replaces: "a"}, {Ephemeral: time.Hour}} {
-		released := fmt.Sprintf("%x", sha256.Sum256([]byte("volant enrolment\x00"+s.link(e))))
-		found := storetest.Value[int](t, s.DB, "SELECT count(*) FROM enrolments WHERE digest = '"+released+"'") == 1
-		if found == e.ChecksNames() {
-			t.Errorf("%+v: found by its released digest = %v", e, found)
-		}
 	}
 }
 

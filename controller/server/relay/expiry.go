@@ -55,9 +55,6 @@ func (r *Relay) keepLeases(ctx context.Context) {
 		case err != nil || shortest == 0: // the heartbeat reports a database that fails
 			last = expiry{}
 		case time.Since(last.at) >= step:
-			if r.missesHosts() {
-				last.at = time.Time{}
-			}
 			if last, err = r.Hosts.expire(ctx, last, step, r.Connected); err != nil && ctx.Err() == nil {
 				r.Log.Warn("Checking ephemeral hosts failed", "error", err)
 			}
@@ -78,17 +75,6 @@ func (r *Relay) extendLeases(ctx context.Context, last time.Time) (time.Time, er
 		return last, err
 	}
 	return now, nil
-}
-
-// missesHosts reports whether hosts may be connected to a relay that neither renews leases nor answers this one.
-func (r *Relay) missesHosts() bool {
-	if r.Peers == nil || r.Peers.AllRenew == nil || r.Peers.AllRenew() {
-		return false
-	}
-	expected := len(r.Peers.Addresses())
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.peers) < expected
 }
 
 // expire advances the clock, renews leases and removes the hosts whose leases have run out.

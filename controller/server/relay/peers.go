@@ -32,8 +32,6 @@ const (
 type Peers struct {
 	Addresses func() []string
 	Token     string // proves that a client is one of the servers
-	// AllRenew reports whether all of them renew the leases of ephemeral hosts. Nil means that they do.
-	AllRenew func() bool
 }
 
 // peer is a connection to another relay.

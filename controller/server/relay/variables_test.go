@@ -11,7 +11,6 @@ import (
 	"volant/controller/config"
 	"volant/controller/inventory"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
 	"volant/internal/py/value"
 	"volant/internal/testkit/storetest"
 )
@@ -89,27 +88,5 @@ func TestVariablesOutlastExpiryAndReplacement(t *testing.T) {
 	s.wantName(3, s.link(model.Enrollment{Hosts: 1, Replaces: "a"}), "x", "a")
 	if got := fmt.Sprint(s.host("a").Variables, s.host("b").Variables); got != "map[zone:b] map[]" {
 		t.Errorf("expected the variables that were set, not those of the link, got %s", got)
-	}
-}
-
-func TestEarlierReleaseLeavesRunsThatNeedVariables(t *testing.T) {
-	s := newSite(t)
-	marked := func(inventory string) bool {
-		q := &model.Request{State: model.RequestQueued}
-		q.Definition = &model.Definition{Inventories: []string{inventory}}
-		s.must(s.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }))
-		stored, err := s.DB.Request(t.Context(), q.ID)
-		s.must(err)
-		if stored.Unsupported || stored.Encode() != q.Encode() {
-			t.Errorf("expected this release to read the same spec, got %+v", stored)
-		}
-		return strings.Contains(storetest.Value[string](t, s.DB, fmt.Sprint("SELECT spec FROM requests WHERE id = ", q.ID)), "host_variables")
-	}
-	if marked("volant.enrolled") {
-		t.Error("expected no unknown field while no host has variables")
-	}
-	s.link(model.Enrollment{Variables: model.HostVariables{"zone": "a"}})
-	if !marked("volant.enrolled") || marked("hosts") {
-		t.Error("expected an unknown field only with volant.enrolled")
 	}
 }

@@ -3,9 +3,7 @@ package requests
 import (
 	"context"
 	"fmt"
-	"slices"
 
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
@@ -85,7 +83,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 		j, err = at.Job(q.Job)
 	}
 	if err == nil {
-		spec, err = rs.BuildSpec(withSecretAnswers(q, j), at, j, content)
+		spec, err = rs.BuildSpec(q.RunSpec, at, j, content)
 	}
 	if err != nil {
 		return spec, nil, err
@@ -115,20 +113,4 @@ func newestFile(path string) string {
 		return ""
 	}
 	return fmt.Sprintf(" The most recent change is to %q.", path)
-}
-
-// withSecretAnswers returns the spec of a request. One of 0.2.0 does not list its secret answers,
-// but has one for every secret prompt.
-func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
-	s := q.RunSpec
-	if s.Definition == nil {
-		s.Options.SecretAnswers = nil
-		for name, prompt := range j.Prompts {
-			if prompt.Type == jobs.Secret {
-				s.Options.SecretAnswers = append(s.Options.SecretAnswers, name)
-			}
-		}
-		slices.Sort(s.Options.SecretAnswers)
-	}
-	return s
 }

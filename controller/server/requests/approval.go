@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/runspec"
@@ -30,7 +29,7 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 	if repeated && q.State != model.RequestCanceled && q.State != model.RequestFailed && q.Pipeline != model.PipelineAwaitingApproval { // a double click
 		return nil
 	}
-	if err := errors.Join(rs.requireDecide(user, q), core.Ignore(rs.Bind(ctx, q), store.ErrRequestChanged)); err != nil {
+	if err := rs.requireDecide(user, q); err != nil {
 		return err
 	}
 	if text := rs.Outdated(q); text != "" {
@@ -124,7 +123,7 @@ func (rs *Service) Outdated(q *model.Request) string {
 	}
 	switch content, newest, err := rs.contentFor(q, p); {
 	case q.Unsupported:
-		return "This request was created by a newer release of Volant. Open it on a server of that release."
+		return unsupported
 	case err != nil:
 		return "The project cannot be compared with the request: " + err.Error() + "."
 	case content != q.Content:
@@ -155,7 +154,10 @@ func Void(ctx context.Context, rs *Service, q *model.Request) (string, error) {
 	return projectChanged + newestFile(newest), nil
 }
 
-const projectChanged = "The project has changed since this run was requested. Request it again."
+const (
+	projectChanged = "The project has changed since this run was requested. Request it again."
+	unsupported    = "This request was created by a newer release of Volant. Install that release, or cancel the request."
+)
 
 // NeedsApproval reports whether a pending request awaits an approval or has one.
 func NeedsApproval(q *model.Request) bool {
@@ -174,41 +176,4 @@ func (rs *Service) approvers(ctx context.Context, q *model.Request) (string, err
 		return "Approval is required from another member of the team " + groups[0] + ", but no other member can approve.", err
 	}
 	return "Approval is required from another member of the team " + groups[0] + ": " + strings.Join(names, ", ") + ".", err
-}
-
-// Unbound reports whether Bind has yet to give a request its spec.
-func Unbound(q *model.Request) bool { return q.Definition == nil && !q.Unsupported && NeedsApproval(q) }
-
-// Bind gives a request that 0.2.0 wrote its spec, if it needs approval: from then on, a change
-// to the project is noticed. Other requests of that release get theirs when they start.
-func (rs *Service) Bind(ctx context.Context, q *model.Request) error {
-	if !Unbound(q) {
-		return nil
-	}
-	p, j, err := rs.CurrentJob(q)
-	if err != nil {
-		return nil //nolint:nilerr // admission reports it
-	}
-	content, _, err := rs.Projects.Content(p)
-	if err != nil || content.Commit != q.Content.Commit {
-		return nil //nolint:nilerr // the same
-	}
-	if q.Attempt > 1 { // its retries drop the spec
-		first, err := rs.DB.RetriedRequest(ctx, q)
-		if err != nil {
-			return err
-		}
-		if first != nil && first.Definition != nil {
-			content = first.Content
-		}
-	}
-	spec, err := rs.BuildSpec(withSecretAnswers(q, j), p, j, content)
-	if err != nil {
-		return nil //nolint:nilerr // the same
-	}
-	return rs.Apply(ctx, q, queue.Bind, func(next *model.Request) {
-		if next.Definition == nil {
-			next.RunSpec = spec
-		}
-	})
 }

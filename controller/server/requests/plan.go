@@ -37,13 +37,15 @@ func (rs *Service) PlanRelease(ctx context.Context, q *model.Request) (release s
 	return p.Inputs.Release, true
 }
 
-// MustReplan reports whether a pending request must not keep a plan of a release. Each release
-// replaces it at most once.
+// MustReplan reports whether a pending request must not keep a plan of a release. If the new plan has
+// the same old release, the server's program was replaced by an older one, and a third would too.
 func (rs *Service) MustReplan(q *model.Request, release string) bool {
 	in := q.Options.Parent
 	shared := in != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice)
-	return !shared && wire.OlderRelease(release, rs.Version) && wire.OlderRelease(q.Options.PlanRelease, rs.Version)
+	return !shared && wire.OlderRelease(release, rs.Version) && q.Options.ReplacedPlan != releaseName(release)
 }
+
+func releaseName(release string) string { return cmp.Or(release, "unknown") }
 
 // MayHaveOldPlan reports, without reading a record, whether ReplaceOldPlan may have work to do.
 func (rs *Service) MayHaveOldPlan(q *model.Request) bool {
@@ -77,7 +79,7 @@ func (rs *Service) DiscardPlan(ctx context.Context, q *model.Request, release st
 		}
 		return Transition(ctx, tx, q, event, func(next *model.Request) {
 			next.RunSpec, next.Approver, next.ApprovedDigest, next.Listing = next.WithoutPlan(), "", "", nil
-			next.Options.PlanRelease, next.Options.ReplacedPlan = rs.Version, cmp.Or(release, "unknown")
+			next.Options.ReplacedPlan = releaseName(release)
 			if event == queue.Replan {
 				next.AwaitingSince = rs.Now()
 			}
@@ -129,7 +131,7 @@ func refuseUnplanned(q *model.Request, spec model.RunSpec, now *jobs.Job) error 
 		return model.Errorf("The job has been given a rollout since this run was requested. Request it again.")
 	case o.Plan == nil && !d.Plan && (now.Plan || now.Rollout != nil):
 		return model.Errorf("The job now requires a plan, and this run has none. Request it again.")
-	case q.Approver != "" && spec.NeedsPlan(): // by 0.2.0
+	case q.Approver != "" && spec.NeedsPlan(): // 0.2.0 approved it, and knew no plans
 		return model.Errorf("This run was approved without its plan. Request it again.")
 	}
 	return nil

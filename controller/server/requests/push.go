@@ -1,7 +1,6 @@
 package requests
 
 import (
-	"cmp"
 	"context"
 
 	"volant/controller/server/model"
@@ -47,55 +46,6 @@ func (rs *Service) SubmitPush(ctx context.Context, project, branch string, recor
 		rs.Announce(ctx, q)
 	}
 	return nil
-}
-
-// RecoverPush replaces a queued push that a later one has passed without a request of its own.
-// 0.2.0 makes none while another is pending, because it expects that one to run the newest commit.
-// RecoverPush returns store.ErrRequestChanged if q must not start now.
-func (rs *Service) RecoverPush(ctx context.Context, q *model.Request) error {
-	if q.Requester.Kind != model.ByPush || q.Definition == nil || q.Approver != "" || q.Attempt > 1 || q.Options.Parent != nil || q.Options.Planned() || q.Content.Commit == rs.Projects.Commit(q.Project) {
-		return nil
-	}
-	if !rs.followsSameBranch(q) {
-		return nil
-	}
-	next, err := rs.NewRequest(model.RunSpec{Project: q.Project, Job: q.Job, Requester: q.Requester, Reason: q.Reason}, nil)
-	if err != nil {
-		return nil //nolint:nilerr // the commit of q is the last one that can run
-	}
-	// A commit that this server has just fetched is stored together with its requests.
-	if behind, err := rs.Projects.Behind(ctx, q.Project); behind || err != nil {
-		return cmp.Or(err, store.ErrRequestChanged)
-	}
-	replaced := false
-	err = rs.DB.Update(ctx, func(tx *store.Tx) error {
-		last, err := tx.LastPushRequest(ctx, q.Project, q.Job)
-		if replaced = last != nil && last.ID == q.ID; !replaced {
-			return err
-		}
-		if err := tx.AddRequest(ctx, next); err != nil {
-			return err
-		}
-		return Supersede(ctx, tx, q, next)
-	})
-	if err != nil || !replaced {
-		return err
-	}
-	rs.Announce(ctx, next)
-	return store.ErrRequestChanged
-}
-
-// followsSameBranch reports whether a job has the same push key now as at the commit of a request.
-func (rs *Service) followsSameBranch(q *model.Request) bool {
-	p, now, err := rs.CurrentJob(q)
-	if err != nil {
-		return false
-	}
-	if p, err = rs.RequestedProject(q, p); err != nil { // this server never had that commit
-		return now.Push != ""
-	}
-	then, err := p.Job(q.Job)
-	return err == nil && then.Push == now.Push
 }
 
 // SupersedePushes cancels those pending requests of earlier pushes that q replaces.

@@ -28,7 +28,7 @@ func restoreWait(ctx context.Context, r store.Reader, q *model.Request) (string,
 	return "The database was restored, and the job's release has not been confirmed since. Confirm it on the job's page.", nil
 }
 
-// maxRestoredGroupsWait bounds restoredGroupsWait, because an older server may decide for the job.
+// maxRestoredGroupsWait bounds restoredGroupsWait, because the listing may never succeed.
 const maxRestoredGroupsWait = 2 * time.Minute
 
 // restoredGroupsWait keeps a run from starting with the visible hosts of the backup.

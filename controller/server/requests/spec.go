@@ -10,7 +10,6 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/runspec"
-	"volant/controller/server/store"
 )
 
 // asRemediation completes the spec of a repair or a comparison. Its hosts have had that commit, so it needs no waves.
@@ -45,12 +44,18 @@ func (rs *Service) Seal(s model.RunSpec, secrets map[string]string) (string, err
 	if len(secrets) == 0 {
 		return "", nil
 	}
-	return rs.Sealer.Seal(sealLabel(s, store.LegacyOptions(s)), secrets)
+	return rs.Sealer.Seal(sealLabel(s, s.Options), secrets)
 }
 
 // Unseal returns the secrets of a request, or nil if this server does not have the key.
 func (rs *Service) Unseal(q *model.Request) (secrets map[string]string) {
-	for _, o := range []model.Options{store.LegacyOptions(q.RunSpec), q.Options} { // the second if 0.2.0 sealed them
+	// Releases 0.3.0 to 0.5.0 sealed hosts without a limit under the limit "all".
+	earlier := q.Options
+	if len(earlier.Hosts) > 0 {
+		earlier.Limit = cmp.Or(earlier.Limit, "all")
+	}
+
+	for _, o := range []model.Options{q.Options, earlier} {
 		if q.Sealed != "" && rs.Sealer.Open(sealLabel(q.RunSpec, o), q.Sealed, &secrets) == nil {
 			return secrets
 		}

@@ -15,7 +15,6 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/store"
-	"volant/wire"
 )
 
 // Decide says what a queued request waits for, in the fields Wait and Unknown.
@@ -68,8 +67,8 @@ func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, er
 	if wait, err := convergenceWait(ctx, rs.DB.Reader, q, rs.Now()); wait != "" || err != nil {
 		return wait, err
 	}
-	if q.Unsupported || wire.NewerRelease(q.Options.PlanRelease, rs.Version) {
-		return "This request was created by a newer release of Volant and is waiting for a server of that release.", nil
+	if q.Unsupported {
+		return unsupported, nil
 	}
 	if behind, err := rs.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return "This server is fetching the commit that the other servers use for the project.", err

@@ -9,11 +9,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
 )
-
-const olderServerWarning = "A server of 0.4.0 or older is up and starts runs. After a rollback, its schedules, pushes and alerts " +
-	"apply the replaced change again with any later commit. After a restore, it does not wait for releases to be confirmed. Drain or upgrade it."
 
 // Warnings returns what the requester of an open request must know.
 func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []string, err error) {
@@ -79,10 +75,6 @@ func (rb Rollbacks) unfollowedSecrets(ctx context.Context, s model.RunSpec) (nam
 // RollbackWarnings returns the warnings for the spec of a rollback.
 func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warnings []string, _ error) {
 	warnings = rb.sharedSecretWarnings(ctx, s)
-	older, olderErr := rb.OlderServerWarning(ctx)
-	if older != "" {
-		warnings = append(warnings, older)
-	}
 	restore, restoreErr := rb.DB.RestoreOf(ctx, s.Project, s.Job)
 	if restore.AwaitsConfirmation() {
 		warnings = append(warnings, restoredRollbackWarning)
@@ -101,7 +93,7 @@ func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warn
 		warnings = append(warnings, "A rollback does not downgrade packages, unless the playbook names their versions and sets allow_downgrade. "+
 			"It leaves out upgrades to other versions than that release installed.")
 	}
-	return warnings, errors.Join(olderErr, restoreErr, err, packagesErr)
+	return warnings, errors.Join(restoreErr, err, packagesErr)
 }
 
 // involvesPackages reports whether the plan of a rollback's release, or of one of the requests
@@ -186,24 +178,6 @@ func SafeStep(job string, history revision.History) string {
 		return "Correct the commit first, or go back to an earlier release: volant rollback " + job
 	}
 	return CorrectFirst
-}
-
-// OlderServerWarning returns a warning while a server that knows neither rollbacks nor restores may
-// start runs, and otherwise "". Newer servers refuse or delay what a drained one requests.
-func (rb Rollbacks) OlderServerWarning(ctx context.Context) (string, error) {
-	if !rb.DB.Shared() {
-		return "", nil
-	}
-
-	servers, err := rb.DB.Servers(ctx)
-	if !slices.ContainsFunc(servers, startsRunsByOlderRules) {
-		return "", err
-	}
-	return olderServerWarning, nil
-}
-
-func startsRunsByOlderRules(s model.Server) bool {
-	return s.Up() && !s.Draining && runindex.PredatesInputs(s.Release)
 }
 
 // LostCommit returns the commit of a converging job's release if it cannot be checked out, or "".

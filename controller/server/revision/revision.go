@@ -116,20 +116,6 @@ type Journal struct {
 	Events []Event `json:"events"`
 }
 
-// Legacy returns the journal for servers of 0.4.0, which must not apply a revision that was rolled
-// back either. They keep one event for each request, so the rejections get unused numbers.
-// Their schedules, pushes and alerts refuse only a revision that has failed a gate.
-func (j Journal) Legacy() Journal {
-	j.Events = slices.Clone(j.Events)
-	for i, e := range j.Events {
-		if e.RolledBack {
-			j.Events[i].Request = -int64(i + 1)
-			j.Events[i].Gate = true
-		}
-	}
-	return j
-}
-
 // Rejections returns the events by which a request that has started rejects other revisions than
 // its own.
 func Rejections(q *model.Request) (events []Event) {

@@ -187,21 +187,6 @@ func TestStoredJournalsOpenWhole(t *testing.T) {
 	}
 }
 
-// A server of 0.4.0 keeps one event for each request.
-func TestLegacyJournalKeepsTheRejectionsOfARollback(t *testing.T) {
-	j := Journal{Events: []Event{{Request: 3, Revision: "good"}, {Request: 3, Revision: "a", RolledBack: true}, {Request: 3, Revision: "b", RolledBack: true}}}
-	requests := map[int64]bool{}
-	for _, e := range j.Legacy().Events {
-		requests[e.Request] = true
-		if e.Gate != e.RolledBack {
-			t.Errorf("expected exactly the rejections to count as failed gates, which stop the schedules of 0.4.0, got %+v", e)
-		}
-	}
-	if len(requests) != len(j.Events) || j.Events[1].Request != 3 || j.Events[1].Gate {
-		t.Errorf("expected a copy with a number for each event, got %v", requests)
-	}
-}
-
 // Journals store IDs, so the same spec must keep its ID.
 func TestIDIsStable(t *testing.T) {
 	s := model.RunSpec{Content: model.Content{Commit: "2dd103ed"}, Definition: &model.Definition{Vars: map[string]json.RawMessage{"a": []byte("1")}}}

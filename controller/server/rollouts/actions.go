@@ -160,7 +160,7 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 
 	switch {
 	case q.Unsupported:
-		return model.Conflict("This pipeline was created by a newer release of Volant. Open it on a server of that release.")
+		return model.Conflict("This pipeline was created by a newer release of Volant. Install that release to continue it.")
 	case action == model.PipelineUndo && stageInProgress:
 		return model.Conflict("A stage is in progress. Pause the pipeline and wait for the stage, or cancel it first.")
 	case !pipeline.Allows(p, action):

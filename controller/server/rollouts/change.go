@@ -51,9 +51,6 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		if err := ro.StorePipeline(ctx, tx, p, next); err != nil {
 			return nil, err
 		}
-		if err := markRequest(ctx, tx, p, next); err != nil {
-			return nil, err
-		}
 		if err := releaseGateHold(ctx, tx, p, next, ro.Now()); err != nil {
 			return nil, err
 		}
@@ -87,32 +84,6 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		ro.releaseHosts(ctx, q, next)
 	}
 	return next, err
-}
-
-// marks are the options of a pipeline's request that keep servers of 0.4.0 from driving it.
-type marks struct{ exactUndo, tracksHosts bool }
-
-func marksOf(p *model.Pipeline) marks {
-	hasSurvey := p.Undo != nil && pipeline.NeedsSurvey(p)
-	hasDepartures := len(pipeline.Departed(p))+len(p.Recheck) > 0
-	return marks{exactUndo: p.Undo != nil && p.Undo.Exact, tracksHosts: p.State.Open() && (hasSurvey || hasDepartures)}
-}
-
-// markRequest keeps the marks of a pipeline's request in step with the pipeline.
-func markRequest(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
-	m := marksOf(after)
-	if m == marksOf(before) {
-		return nil
-	}
-
-	q, err := tx.Request(ctx, after.ID)
-	if q == nil {
-		return err
-	}
-	marked := *q
-	marked.Options.ExactUndo = m.exactUndo
-	marked.Options.TracksHosts = m.tracksHosts
-	return tx.UpdateRequest(ctx, q, &marked)
 }
 
 // closingEvent returns what the end of a pipeline does to its request.

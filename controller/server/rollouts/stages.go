@@ -65,7 +65,6 @@ func (ro *Service) stageRequest(ctx context.Context, q *model.Request, p *model.
 
 	spec := q.RunSpec
 	spec.Options.Hosts = pipeline.Hosts(s)
-	spec.Options.TracksHosts = false
 	child = ro.childOf(q, p, i, spec)
 	child.Sealed, err = ro.Requests.Seal(child.RunSpec, ro.Requests.Unseal(q))
 	return child, err

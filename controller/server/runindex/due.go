@@ -117,7 +117,7 @@ func (s *dueSearch) read(ctx context.Context, run string) (lines map[string]*rec
 
 // mayHaveDueLines reports whether a record is worth reading. In 0.4.0, only applies had such lines.
 func mayHaveDueLines(s *record.Summary) bool {
-	return s.PlanDigest != "" || !PredatesInputs(s.Release)
+	return s.PlanDigest != "" || !predatesInputs(s.Release)
 }
 
 // hostsOf returns the wanted hosts on which a run may have left something that is still due.

@@ -13,8 +13,8 @@ import (
 	"volant/wire"
 )
 
-// PredatesInputs reports whether the runs and servers of a release know nothing of inputs.
-func PredatesInputs(release string) bool {
+// predatesInputs reports whether the records of a release say nothing about inputs.
+func predatesInputs(release string) bool {
 	const afterLastSuchRelease = "0.4.999"
 	return wire.NewerRelease(afterLastSuchRelease, release)
 }
@@ -32,7 +32,7 @@ func (x *indexer) hasInputs() bool {
 // saveInputs stores what a run has read.
 func (x *indexer) saveInputs(ctx context.Context) error {
 	r := x.report
-	unreported := r.Reads == nil && PredatesInputs(r.Release)
+	unreported := r.Reads == nil && predatesInputs(r.Release)
 	if !x.hasInputs() || unreported {
 		return nil
 	}

@@ -78,7 +78,7 @@ func (p *replay) follows(s model.HostStatus) bool {
 }
 
 // addMissingChanges makes the replay end with today's results although changes were not recorded,
-// as happens while a server of an earlier release shares the database.
+// as in a database that an earlier release has written to.
 func (p *replay) addMissingChanges(ctx context.Context, db store.Reader) error {
 	p.reset()
 	today := p.results

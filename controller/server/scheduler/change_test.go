@@ -30,7 +30,7 @@ func TestSettingDaysRepeatsNothing(t *testing.T) {
 	f.expect(9*day, 2)
 	f.expectSkipped()
 	if n := storetest.Value[int](t, f.DB, "SELECT count(*) FROM schedules"); n != 1 {
-		t.Errorf("got %d rows, want the one that older servers share", n)
+		t.Errorf("got %d rows, want the stored one to be continued", n)
 	}
 }
 

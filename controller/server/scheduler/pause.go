@@ -65,9 +65,6 @@ func (s *Scheduler) setPaused(ctx context.Context, project, job, id string, paus
 		}
 		p, action := e.lastPause(pauses), "schedule resumed"
 		if pause {
-			if err := oneRelease(ctx, tx); err != nil {
-				return err
-			}
 			p, action = store.SchedulePause{Project: project, Job: job, Key: e.Key(), Name: e.Name}, "schedule paused"
 			p.Pause = model.Pause{Who: user.Name, Reason: strings.TrimSpace(reason), Since: now}
 		} else {
@@ -81,16 +78,6 @@ func (s *Scheduler) setPaused(ctx context.Context, project, job, id string, paus
 		}
 		return auth.Audit(ctx, tx, action, project+"/"+job, strings.TrimSuffix(describe(e.Schedule)+": "+strings.TrimSpace(reason), ": "))
 	})
-}
-
-// oneRelease fails during a rolling upgrade: 0.2.0 would fire a paused schedule.
-func oneRelease(ctx context.Context, tx *store.Tx) error {
-	servers, err := tx.Servers(ctx)
-	servers = slices.DeleteFunc(servers, func(s model.Server) bool { return !s.Up() })
-	if slices.ContainsFunc(servers, func(s model.Server) bool { return s.Release != servers[0].Release }) {
-		return model.UserError("The servers run different releases, and an older one may ignore the pause. Finish the upgrade first, or pause all runs.")
-	}
-	return err
 }
 
 // describe names a schedule for the audit log.

@@ -7,7 +7,6 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/internal/testkit/storetest"
 )
 
 func TestStoredNamesAreStable(t *testing.T) {
@@ -66,11 +65,5 @@ func TestPauseAndResume(t *testing.T) {
 	f.expect(10*time.Hour+30*time.Minute, 1)
 	if entries, err := f.DB.AuditEntries(ana, model.AuditQuery{Who: "ana", Most: 10}); err != nil || len(entries) != 2 || entries[1].Detail != "hourly: freeze" {
 		t.Errorf("got the audit log %+v, %v; want the pause and its end", entries, err)
-	}
-
-	storetest.Exec(t, f.DB, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
-		VALUES ('a', 'a', '', '1', '', 1, 0, $1, 1), ('b', 'b', '', '2', '', 1, 0, $1, 1)`, time.Now().Add(time.Hour).UnixMilli())
-	if err := f.Pause(ana, "infra", "site", "hourly", ""); !errors.As(err, new(model.UserError)) {
-		t.Errorf("during an upgrade: got %v, want a refusal", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // undoPrefix starts the name of a project's identities among the sealed secrets. No secret can
-// have such a name, and no project is granted it. Earlier releases keep it when they change the key.
+// have such a name, and no project is granted it.
 const undoPrefix = "undo identity/"
 
 // takeIdentities moves the undo identities out of the sealed secrets.

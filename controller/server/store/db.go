@@ -17,6 +17,7 @@ type DB struct {
 	write, read *sql.DB   // write has one connection
 	path        string    // of SQLite
 	pg          *postgres // nil with SQLite
+	version     int64     // of the schema when it was opened
 	topics      topics
 	health      health
 }
@@ -34,10 +35,12 @@ func (d *DB) Close() error {
 // Shared reports whether this is PostgreSQL, which other servers may use at the same time.
 func (d *DB) Shared() bool { return d.pg != nil }
 
+const postgresNow = "CAST(extract(epoch FROM clock_timestamp()) * 1000 AS BIGINT)"
+
 // nowSQL is an SQL expression for the database's clock, in milliseconds since 1970.
 func (d *DB) nowSQL() string {
 	if d.pg != nil {
-		return "CAST(extract(epoch FROM clock_timestamp()) * 1000 AS BIGINT)"
+		return postgresNow
 	}
 	return "CAST(unixepoch('subsec') * 1000 AS BIGINT)"
 }

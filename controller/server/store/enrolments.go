@@ -21,10 +21,6 @@ const (
 	validEnrollment     = "hosts > 0 AND " + unexpiredEnrollment
 	unexpiredEnrollment = "expires > $1 AND NOT " + orphanedEnrollment
 	enrollmentColumns   = "id, hosts, host_groups, project, who, token, made, expires, job_names, names, replaces, ephemeral, proof, vars"
-	// checkedPrefix starts the stored digest of a link that checks names, so that servers of 0.3.0 do not find it.
-	checkedPrefix = "2:"
-	// hasDigest takes the digest as $2.
-	hasDigest = "digest IN ($2, '" + checkedPrefix + "' || $2)"
 )
 
 func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
@@ -41,21 +37,18 @@ func (r Reader) Enrollments(ctx context.Context, now time.Time) ([]model.Enrollm
 // ValidEnrollment returns the link with a digest. It returns nil if the link is not valid, or is
 // older than the removal of an agent, which may be nil. A link that is used up stays valid for its expired hosts.
 func (r Reader) ValidEnrollment(ctx context.Context, digest string, agent ed25519.PublicKey, now time.Time) (*model.Enrollment, error) {
-	return selectOne(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+unexpiredEnrollment+" AND "+hasDigest+`
+	return selectOne(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+unexpiredEnrollment+` AND digest = $2
 		AND (hosts > 0 OR used_up AND id IN (SELECT enrolment FROM departures WHERE agent = $3 AND agent <> ''))
 		AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0)`, now.UnixMilli(), digest, agentKey(agent))
 }
 
 // EnrollmentProject returns the project of the link with a digest, or "".
 func (r Reader) EnrollmentProject(ctx context.Context, digest string) (string, error) {
-	return selectValue[string](ctx, r, "SELECT project FROM enrolments WHERE digest IN ($1, $2)", digest, checkedPrefix+digest)
+	return selectValue[string](ctx, r, "SELECT project FROM enrolments WHERE digest = $1", digest)
 }
 
 // AddEnrollment stores an enrollment link and sets e.ID.
 func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollment) (err error) {
-	if e.ChecksNames() {
-		digest = checkedPrefix + digest
-	}
 	variables, err := encodeVariables(e.Variables)
 	if err != nil {
 		return err

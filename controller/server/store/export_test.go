@@ -15,3 +15,15 @@ func (d *DB) Read() *sql.DB { return d.read }
 
 // Helpers for tests that send their own queries.
 var Each, Strings = eachRow, queryStrings
+
+// OpenAt is Open with the migrations up to a version.
+var OpenAt = openAt
+
+// MigratePostgresTo applies the migrations up to a version, without any check.
+func MigratePostgresTo(ctx context.Context, db *sql.DB, version int64) error {
+	m, err := postgresMigrator(db)
+	if err == nil {
+		_, err = m.migrateTo(ctx, version)
+	}
+	return err
+}

@@ -8,11 +8,11 @@ import (
 	"volant/controller/server/model"
 )
 
-// validInvitation takes the time as $1. It checks the creator's role, because a server of an
-// earlier release does not delete invitations when it changes one.
+// validInvitation takes the time as $1. It checks the creator's role, because a database of an
+// earlier release may have invitations by administrators who were demoted.
 const (
 	validInvitation   = "expires > $1 AND made_by NOT IN " + nonAdministrators
-	selectInvitations = "SELECT id, kind, name, CASE WHEN member THEN 'member' ELSE role END, made_by, expires FROM invitations WHERE " + validInvitation
+	selectInvitations = "SELECT id, kind, name, role, made_by, expires FROM invitations WHERE " + validInvitation
 )
 
 func scanInvitation(r *sql.Rows, i *model.Invitation) error {
@@ -37,8 +37,8 @@ func (tx *Tx) PutInvitation(ctx context.Context, digest string, i model.Invitati
 			return err
 		}
 	}
-	return tx.execute(ctx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires, member) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
-		digest, i.Kind, i.Name, storedRole(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli(), i.Role == model.Member)
+	return tx.execute(ctx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7)",
+		digest, i.Kind, i.Name, string(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli())
 }
 
 // DeleteInvitation deletes an invitation and returns the name that it was for, or "".

@@ -20,8 +20,8 @@ const (
 	mostLeft = 100_000
 )
 
-// stillAway matches the rows l of left_hosts whose agent has not connected since. A server of 0.4.0
-// does not delete the row when it does. An agent is seen once more when its connection ends.
+// stillAway matches the rows l of left_hosts whose agent has not connected since. The row stays if
+// deleting it fails at that time. An agent is seen once more when its connection ends.
 const stillAway = "NOT EXISTS (SELECT 1 FROM callers c WHERE c.agent = l.agent AND (c.made > l.at OR c.seen > l.at + 60000))"
 
 // LeftHosts returns the hosts that have announced their departure within the last week and have

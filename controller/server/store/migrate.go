@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"strings"
 	"time"
 
@@ -31,13 +32,14 @@ const trigramIndex = `DO $$ BEGIN CREATE EXTENSION IF NOT EXISTS pg_trgm; CREATE
 	`EXCEPTION WHEN insufficient_privilege OR undefined_file OR feature_not_supported OR undefined_object THEN NULL; END $$;`
 
 const (
-	// migrationLock is the advisory lock of the server that migrates.
+	// migrationLock is the advisory lock of the server that migrates or registers.
 	migrationLock    = writeLock + 1
 	migrationTimeout = 10 * time.Minute
 )
 
-// migrate lets one server at a time migrate. The lock ends with the session.
-func (p *postgres) migrate(ctx context.Context) (err error) {
+// migrate lets one server at a time migrate, and returns the version of the schema. The lock ends
+// with the session.
+func (p *postgres) migrate(ctx context.Context) (version int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, migrationTimeout)
 	defer cancel()
 	db := p.unbounded()
@@ -45,55 +47,99 @@ func (p *postgres) migrate(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, db.Close()) }()
 	var encoding string
 	if err := db.QueryRowContext(ctx, "SHOW server_encoding").Scan(&encoding); err != nil {
-		return err
+		return 0, err
 	}
 	if encoding != "UTF8" {
-		return fmt.Errorf("its encoding is %s: create it with ENCODING 'UTF8'", encoding)
+		return 0, fmt.Errorf("its encoding is %s: create it with ENCODING 'UTF8'", encoding)
 	}
 	if _, err := db.ExecContext(ctx, fmt.Sprintf("SET idle_session_timeout = %[1]d; SET idle_in_transaction_session_timeout = %[1]d; SELECT pg_advisory_lock(%[2]d)",
 		idleTimeout.Milliseconds(), migrationLock)); err != nil {
-		return fmt.Errorf("waiting for the migration of another server: %w", err)
+		return 0, fmt.Errorf("waiting for the migration of another server: %w", err)
 	}
-	return migrate(ctx, db, goose.DialectPostgres, postgresWords)
+
+	m, err := postgresMigrator(db)
+	if err != nil {
+		return 0, err
+	}
+	have, err := m.current(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	// A server registers only on the schema of its own release, so any that runs now is older.
+	if have >= firstServersVersion && have < m.latest() {
+		if err := awaitStopped(ctx, db, "TRUE"); err != nil {
+			return 0, err
+		}
+	}
+	return m.migrateTo(ctx, latestVersion)
 }
 
-func migrateSQLite(ctx context.Context, db *sql.DB) error {
-	return migrate(ctx, db, goose.DialectSQLite3, sqliteWords)
+// migrateSQLite migrates up to a version, and returns the version of the schema.
+func migrateSQLite(ctx context.Context, db *sql.DB, version int64) (int64, error) {
+	m, err := sqliteMigrator(db)
+	if err != nil {
+		return 0, err
+	}
+	return m.migrateTo(ctx, version)
 }
 
-func migrate(ctx context.Context, db *sql.DB, engine goose.Dialect, words *strings.Replacer) error {
+// latestVersion stands for the last migration.
+const latestVersion = math.MaxInt64
+
+// migrator applies the migrations to one database.
+type migrator struct{ provider *goose.Provider }
+
+func sqliteMigrator(db *sql.DB) (migrator, error) {
+	return newMigrator(db, goose.DialectSQLite3, sqliteWords)
+}
+
+func postgresMigrator(db *sql.DB) (migrator, error) {
+	return newMigrator(db, goose.DialectPostgres, postgresWords)
+}
+
+func newMigrator(db *sql.DB, engine goose.Dialect, words *strings.Replacer) (migrator, error) {
 	files, err := fs.Sub(migrations, "migrations")
 	if err != nil {
-		return err
+		return migrator{}, err
 	}
-	p, err := goose.NewProvider(engine, db, dialect{files, words}, goose.WithGoMigrations(leftoversMigration()))
+	p, err := goose.NewProvider(engine, db, dialect{files, words}, goose.WithGoMigrations(leftoversMigration(), specsMigration()))
 	if err != nil {
-		return fmt.Errorf("reading the migrations: %w", err)
+		return migrator{}, fmt.Errorf("reading the migrations: %w", err)
 	}
-	have, err := p.GetDBVersion(ctx)
-	if err != nil {
-		return fmt.Errorf("reading its version: %w", err)
-	}
-	sources := p.ListSources()
-	if latest := sources[len(sources)-1].Version; have > latest {
-		return compatible(ctx, db, have, latest)
-	}
-	if _, err := p.Up(ctx); err != nil {
-		return fmt.Errorf("migrating its schema: %w", err)
-	}
-	return nil
+	return migrator{p}, nil
 }
 
-// compatible accepts the database of a later release, unless a migration has ruled that out.
-func compatible(ctx context.Context, db *sql.DB, have, latest int64) error {
-	var oldest int64
-	if err := db.QueryRowContext(ctx, "SELECT max(oldest) FROM compatibility").Scan(&oldest); err != nil {
-		return fmt.Errorf("reading its version: %w", err)
+// latest returns the version of the last migration.
+func (m migrator) latest() int64 {
+	sources := m.provider.ListSources()
+	return sources[len(sources)-1].Version
+}
+
+// current returns the version of the database, which is 0 for an empty one.
+func (m migrator) current(ctx context.Context) (int64, error) {
+	have, err := m.provider.GetDBVersion(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("reading its version: %w", err)
 	}
-	if latest < oldest {
-		return fmt.Errorf("it belongs to a newer release: its schema has version %d and requires support for version %d, but this release supports %d", have, oldest, latest)
+	return have, nil
+}
+
+// migrateTo applies the missing migrations up to a version, and returns the version of the schema.
+// It refuses the schema of a newer release.
+func (m migrator) migrateTo(ctx context.Context, version int64) (int64, error) {
+	have, err := m.current(ctx)
+	if err != nil {
+		return 0, err
 	}
-	return nil
+	if have > m.latest() {
+		return 0, newerSchemaError(have, m.latest())
+	}
+
+	if _, err := m.provider.UpTo(ctx, version); err != nil {
+		return 0, fmt.Errorf("migrating its schema: %w", err)
+	}
+	return min(version, m.latest()), nil
 }
 
 // dialect gives SQL files with the words of an engine.

@@ -44,6 +44,7 @@ type postgres struct {
 
 // Connect opens the PostgreSQL database at a URL, and brings its tables up to date. A
 // password that is not empty replaces that of the URL. No error contains either.
+// While an older server is running, it changes nothing and returns ErrOtherRelease.
 func Connect(ctx context.Context, url, password string) (*DB, error) {
 	p := &postgres{}
 	var err error
@@ -54,12 +55,13 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the database %s: %w", databaseName(p.hosts[0]), unavailable(err))
 	}
-	if err := p.migrate(ctx); err != nil {
+	version, err := p.migrate(ctx)
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", databaseName(p.primary.Load()), err), conn.Close(ctx))
 	}
 	p.unlocked = p.pool(unlockedWriters, "")
 	// With one connection, a frozen server is in the queue for the write lock only once.
-	d := &DB{pg: p, write: p.pool(1, ""), read: p.pool(postgresReaders, readOnlySettings)}
+	d := &DB{pg: p, version: version, write: p.pool(1, ""), read: p.pool(postgresReaders, readOnlySettings)}
 	d.Reader = Reader{restricting{d.read, ""}, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -18,8 +19,8 @@ var ErrRequestChanged = errors.New("the request has changed")
 // requestIsOpen is the condition of the index requests_open_all. Without it, SQLite reads all requests.
 const requestIsOpen = "state IN ('asked', 'waiting', 'running', 'pipeline')"
 
-// stateDelegated is the stored state of a request that runs as a pipeline. To 0.2.0, 'running'
-// without a live server would be an orphan.
+// stateDelegated is the stored state of a request that runs as a pipeline. It has no server, so
+// the queries for orphans and for used slots must not find it as 'running'.
 const stateDelegated = "pipeline"
 
 func storedState(q *model.Request) string {
@@ -29,21 +30,20 @@ func storedState(q *model.Request) string {
 	return string(q.State)
 }
 
-const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
+const selectRequests = `SELECT id, project, job, who, reason, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
 	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, approved_at, listing,
 	coalesce((SELECT p.state FROM pipelines p WHERE p.id = requests.id AND p.project = requests.project AND p.job = requests.job), ''),
-	coalesce((SELECT p.body FROM pipelines p WHERE p.id = requests.id AND p.state IN ('succeeded', 'undoing')), ''),
-	spec = '' AND EXISTS (SELECT 1 FROM people WHERE name = requests.who) FROM requests WHERE `
+	coalesce((SELECT p.body FROM pipelines p WHERE p.id = requests.id AND p.state IN ('succeeded', 'undoing')), '')
+	FROM requests WHERE `
 
 func scanRequest(rows *sql.Rows, into **model.Request) error {
 	q := &model.Request{}
 	*into = q
-	var options, spec, listing, pipeline string
-	var isUser bool
-	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &options, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
+	var spec, listing, pipeline string
+	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
 		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
 		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry,
-		unixMillis{&q.AwaitingSince}, unixMillis{&q.Approved}, &listing, &q.Pipeline, &pipeline, &isUser)
+		unixMillis{&q.AwaitingSince}, unixMillis{&q.Approved}, &listing, &q.Pipeline, &pipeline)
 	if err == nil && listing != "" {
 		err = json.Unmarshal([]byte(listing), &q.Listing)
 	}
@@ -58,17 +58,26 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 	if q.Delegated = q.State == stateDelegated; q.Delegated {
 		q.State = model.RequestRunning
 	}
-	q.Cause = RequestCause(q.State, q.Cause, q.Error)
-	if spec != "" {
-		var s storedSpec
-		decoder := json.NewDecoder(strings.NewReader(spec))
-		decoder.DisallowUnknownFields() // dropping one could make the run do more than was requested
-		if q.Unsupported = decoder.Decode(&s) != nil; !q.Unsupported {
-			q.RunSpec = s.RunSpec
-			return nil
-		}
+
+	var s model.RunSpec
+	if q.Unsupported = decodeStrictly(spec, &s) != nil; !q.Unsupported {
+		q.RunSpec = s
+		return nil
 	}
-	return decodeLegacySpec(&q.RunSpec, options, isUser)
+
+	// It never runs. What could be read is only shown.
+	q.Options = s.Options
+	q.Content = s.Content
+	q.Requester.Kind = cmp.Or(s.Requester.Kind, model.ByUser)
+	return nil
+}
+
+// decodeStrictly decodes a stored spec. It fails on an unknown field, because without that field
+// the run could do more than was requested.
+func decodeStrictly(text string, spec any) error {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(spec)
 }
 
 func (r Reader) oneRequest(ctx context.Context, where string, args ...any) (*model.Request, error) {
@@ -87,11 +96,6 @@ func (r Reader) Request(ctx context.Context, id int64) (*model.Request, error) {
 // RetriedRequest returns the request of which q is the retry, or nil.
 func (r Reader) RetriedRequest(ctx context.Context, q *model.Request) (*model.Request, error) {
 	return r.oneRequest(ctx, "project = $1 AND job = $2 AND id < $3 AND retry = $3 ORDER BY id DESC LIMIT 1", q.Project, q.Job, q.ID)
-}
-
-// LastPushRequest returns the newest request that a push made for a job, or nil. Retries do not count.
-func (r Reader) LastPushRequest(ctx context.Context, project, job string) (*model.Request, error) {
-	return r.oneRequest(ctx, "project = $1 AND job = $2 AND who = $3 AND attempt = 1 ORDER BY id DESC LIMIT 1", project, job, string(model.ByPush))
 }
 
 // OpenRequests returns the pending and running requests, oldest first.
@@ -141,17 +145,9 @@ func (r Reader) RequestedLocks(ctx context.Context, project string, after time.T
 
 // AddRequest stores a new request and sets its ID.
 func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) error {
-	options, err := encodeLegacyOptions(q)
-	if err != nil {
-		return err
-	}
-	spec, err := tx.encodeSpec(ctx, q.RunSpec)
-	if err != nil {
-		return err
-	}
-	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, options, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) RETURNING id`,
-		q.Project, q.Job, q.Requester.Name, q.Reason, options, spec, q.Sealed, string(q.State), string(q.Cause), q.Error,
+	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) RETURNING id`,
+		q.Project, q.Job, q.Requester.Name, q.Reason, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
 		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince)).Scan(&q.ID)
 }
 
@@ -163,11 +159,7 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 		listing, _ = json.Marshal(after.Listing) // it has only strings and booleans
 	}
 	var spec sql.NullString
-	if after.Encode() != before.Encode() {
-		text, err := tx.encodeSpec(ctx, after.RunSpec)
-		if err != nil {
-			return err
-		}
+	if text := after.Encode(); text != before.Encode() {
 		spec = sql.NullString{String: text, Valid: true}
 	}
 	updated, err := tx.modifies(ctx, `UPDATE requests SET spec = coalesce($1, spec), sealed = $2, state = $3, cause = $4, error = $5, begun = $6,

@@ -13,7 +13,7 @@ import (
 
 // RevisionJournal returns the stored revisions of a job, or a zero Journal.
 func (r Reader) RevisionJournal(ctx context.Context, project, job string) (j revision.Journal, _ error) {
-	body, err := selectValue[string](ctx, r, "SELECT coalesce(nullif(journal, ''), body) FROM revisions WHERE project = $1 AND job = $2", project, job)
+	body, err := selectValue[string](ctx, r, "SELECT journal FROM revisions WHERE project = $1 AND job = $2", project, job)
 	if body != "" {
 		err = json.Unmarshal([]byte(body), &j)
 	}
@@ -23,15 +23,14 @@ func (r Reader) RevisionJournal(ctx context.Context, project, job string) (j rev
 // SaveRevisionJournal stores the revisions of a job.
 func (tx *Tx) SaveRevisionJournal(ctx context.Context, project, job string, j revision.Journal) error {
 	journal, _ := json.Marshal(j) // texts, numbers and times
-	body, _ := json.Marshal(j.Legacy())
-	return tx.execute(ctx, `INSERT INTO revisions (project, job, body, journal) VALUES ($1, $2, $3, $4)
-		ON CONFLICT (project, job) DO UPDATE SET body = excluded.body, journal = excluded.journal`, project, job, string(body), string(journal))
+	return tx.execute(ctx, `INSERT INTO revisions (project, job, journal) VALUES ($1, $2, $3)
+		ON CONFLICT (project, job) DO UPDATE SET journal = excluded.journal`, project, job, string(journal))
 }
 
 // ReleasedCommits returns the commits of the releases in the stored journals of a project's jobs.
 // They may repeat.
 func (r Reader) ReleasedCommits(ctx context.Context, project string) (commits []string, _ error) {
-	journals, err := selectAll(ctx, r, scanJSON[revision.Journal], "SELECT coalesce(nullif(journal, ''), body) FROM revisions WHERE project = $1", project)
+	journals, err := selectAll(ctx, r, scanJSON[revision.Journal], "SELECT journal FROM revisions WHERE project = $1", project)
 	for _, j := range journals {
 		for _, e := range j.Events {
 			if e.Verdict == revision.Released {

@@ -99,9 +99,10 @@ func notComparison(alias string) string {
 }
 
 // mistypedLimit is the condition that a user gave the run l a limit that selects no host. That says
-// nothing about the job, unlike such a limit in its definition or in a schedule. See legacyOptions.
+// nothing about the job, unlike such a limit in its definition or in a schedule.
+// The limit and the hosts are the first fields of model.Options, which follow the rules.
 const mistypedLimit = `(l.error = '` + model.NoTargetError + `' AND EXISTS (SELECT 1 FROM requests q
-	WHERE q.id = l.request AND q.options LIKE '%"limit":"%' AND q.options NOT LIKE '%"real_limit":""%'
+	WHERE q.id = l.request AND (q.spec LIKE '%},"options":{"limit":"%' OR q.spec LIKE '%},"options":{"hosts":[%')
 	AND q.spec LIKE '%"kind":"` + string(model.ByUser) + `"%'))`
 
 // LatestRuns returns the last run of each job, by the job's name. Of slices, it is the one with the worst result.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 )
 
@@ -18,31 +19,61 @@ type Salvaged struct {
 
 // Salvage copies every readable row of a damaged SQLite file into the empty database d, except
 // for the index of the records. It may change the file, so that must be a copy.
-func (d *DB) Salvage(ctx context.Context, path string) (saved []Salvaged, err error) {
-	tables, version, err := schema(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (d *DB) Salvage(ctx context.Context, path string) ([]Salvaged, error) {
 	from, err := openDamaged(ctx, path)
 	if err != nil {
 		return nil, err
 	}
 	defer from.Close() //nolint:errcheck // a copy that is only read
-	have, err := versionOf(ctx, from)
-	if err == nil && have > version {
-		return nil, fmt.Errorf("the database belongs to a newer release, which must repair it: its schema has version %d, not %d", have, version)
+
+	have, _ := versionOf(ctx, from) // 0 if it is unreadable
+	switch {
+	case have > d.version:
+		return nil, fmt.Errorf("the database belongs to a newer release, which must repair it: its schema has version %d, not %d", have, d.version)
+	case have > 0 && have < d.version:
+		return d.salvageOlder(ctx, from, have, path+".salvaged")
 	}
-	_, listErr := queryStrings(ctx, from, "SELECT name FROM sqlite_schema")
-	older := err == nil && listErr == nil && have < version
+	return d.copyReadable(ctx, from)
+}
+
+// salvageOlder saves the rows of an older schema in a temporary file of that schema, and migrates
+// them there. Copied directly, they would miss the migrations that rewrite data.
+func (d *DB) salvageOlder(ctx context.Context, from *sql.DB, version int64, temporary string) (saved []Salvaged, err error) {
+	older, err := openAt(ctx, temporary, version)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, older.Close(), os.Remove(temporary)) }()
+
+	if saved, err = older.copyReadable(ctx, from); err != nil {
+		return nil, err
+	}
+	if _, err := migrateSQLite(ctx, older.write, latestVersion); err != nil {
+		return nil, fmt.Errorf("migrating the saved rows: %w", err)
+	}
+
+	migrated, err := d.copyReadable(ctx, older.write)
+	if i := slices.IndexFunc(migrated, func(s Salvaged) bool { return !s.Complete }); i >= 0 && err == nil {
+		err = fmt.Errorf("copying the saved rows of the table %s failed", migrated[i].Table)
+	}
+	return saved, err
+}
+
+// copyReadable copies the readable rows of the tables that d has.
+func (d *DB) copyReadable(ctx context.Context, from *sql.DB) (saved []Salvaged, _ error) {
+	tables, err := schema(ctx, d.version)
+	if err != nil {
+		return nil, err
+	}
 	err = d.Update(ctx, func(tx *Tx) error {
 		for _, t := range tables {
 			if slices.Contains(indexTables, t.name) {
 				continue
 			}
-			// The file may lack the columns and tables of later migrations.
+			// A file whose version is unreadable may lack the columns of later migrations.
 			names, _ := queryStrings(ctx, from, "SELECT name FROM pragma_table_info($1)", t.name) // none if it is unreadable
 			t.columns = slices.DeleteFunc(t.columns, func(c column) bool { return !slices.Contains(names, c.name) })
-			s := &salvage{from: from, to: tx, table: t, Salvaged: Salvaged{Table: t.name, Complete: len(t.columns) > 0 || older}}
+			s := &salvage{from: from, to: tx, table: t, Salvaged: Salvaged{Table: t.name, Complete: len(t.columns) > 0}}
 			if len(t.columns) > 0 {
 				s.copyTable(ctx)
 			}

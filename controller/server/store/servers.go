@@ -25,22 +25,28 @@ func (r Reader) Servers(ctx context.Context) ([]model.Server, error) {
 		s.Silence = now.Sub(s.Seen)
 		s.State = s.CurrentState()
 		return err
-	}, `SELECT id, name, place, release, key_id, slots, started, seen, lease, expired, draining, shut_out, `+r.db.nowSQL()+`,
+	}, `SELECT id, name, location, release, key_id, slots, started, seen, lease, expired, draining, shut_out, `+r.db.nowSQL()+`,
 		(SELECT count(*)`+running+`, (SELECT CAST(coalesce(sum(hosts), 0) AS BIGINT)`+running+` FROM servers ORDER BY name, id`)
 }
 
 // RegisterServer writes a server's row and returns its lease, or 0 if it was evicted. It keeps
 // s.Lease if that is still valid. A new lease number is the time, so that it is higher than all
-// earlier ones even after the database was restored from a backup.
+// earlier ones even after the database was restored from a backup. Beside another release, it
+// returns ErrOtherRelease or ErrNewerSchema.
 func (tx *Tx) RegisterServer(ctx context.Context, s model.Server) (lease int64, err error) {
 	// An import from the other engine may have brought servers along.
 	if err := tx.execute(ctx, "DELETE FROM servers WHERE (id = $1) = $2", LocalServer, tx.db.pg != nil); err != nil {
 		return 0, err
 	}
+	if tx.db.pg != nil {
+		if err := tx.refuseOtherRelease(ctx, s); err != nil {
+			return 0, err
+		}
+	}
 	now := tx.db.nowSQL()
-	err = tx.q.QueryRowContext(ctx, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
+	err = tx.q.QueryRowContext(ctx, `INSERT INTO servers (id, name, location, release, key_id, slots, started, seen, lease)
 		VALUES ($1, $2, $3, $4, $5, $6, `+now+`, `+now+`, `+now+`)
-		ON CONFLICT (id) DO UPDATE SET name = excluded.name, place = excluded.place, release = excluded.release, key_id = excluded.key_id,
+		ON CONFLICT (id) DO UPDATE SET name = excluded.name, location = excluded.location, release = excluded.release, key_id = excluded.key_id,
 			slots = excluded.slots, started = excluded.started, seen = excluded.seen,
 			lease = CASE WHEN servers.lease = $7 AND servers.expired < servers.lease THEN servers.lease
 				WHEN excluded.lease > servers.lease THEN excluded.lease ELSE servers.lease + 1 END
@@ -51,10 +57,16 @@ func (tx *Tx) RegisterServer(ctx context.Context, s model.Server) (lease int64, 
 	return lease, err
 }
 
-// RenewServerLease records a heartbeat, and reports whether the server still holds the lease. It
-// does not wait for other writers.
-func (d *DB) RenewServerLease(ctx context.Context, id, place string, lease int64) (bool, error) {
-	return d.updateServer(ctx, "UPDATE servers SET seen = "+d.nowSQL()+" WHERE id = $1 AND lease = $2 AND place = $3 AND expired < lease", id, lease, place)
+// RenewServerLease records a heartbeat on PostgreSQL, and reports whether the server still holds
+// the lease. It does not wait for other writers.
+//
+// A server that was frozen or cut off looks as if it had stopped, so another release may have
+// migrated or joined meanwhile. It has then lost its lease.
+func (d *DB) RenewServerLease(ctx context.Context, s model.Server) (bool, error) {
+	return d.updateServer(ctx, "UPDATE servers SET seen = "+postgresNow+` WHERE id = $1 AND lease = $3 AND location = $4 AND expired < lease
+		AND NOT EXISTS (SELECT 1 FROM goose_db_version WHERE version_id > $5)
+		AND NOT EXISTS (SELECT 1 FROM servers o WHERE `+hasOtherRelease+" AND "+mayBeRunning+")",
+		s.ID, s.Release, s.Lease, s.Place, d.version)
 }
 
 // ExpireServerLease expires a lease unless a heartbeat came after s was read, and reports

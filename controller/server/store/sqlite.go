@@ -20,11 +20,19 @@ const options = "_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=b
 // which a new reader must not wait.
 const writerOptions = "?_pragma=auto_vacuum(2)&" + options
 
+const readerOptions = options + "&_pragma=query_only(1)"
+
 // readers is how many queries run at a time.
 const readers = 4
 
-// Open opens the database file, and brings its tables up to date.
+// Open opens the database file, and brings its tables up to date. If the file is Outdated, the
+// caller must make sure that no server is using it.
 func Open(ctx context.Context, path string) (*DB, error) {
+	return openAt(ctx, path, latestVersion)
+}
+
+// openAt is Open with the migrations up to a version.
+func openAt(ctx context.Context, path string, version int64) (*DB, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
@@ -40,13 +48,13 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
 	d.write.SetMaxOpenConns(1)
-	if d.read, err = openFile(path, "?"+options+"&_pragma=query_only(1)"); err != nil {
+	if d.read, err = openFile(path, "?"+readerOptions); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
 	d.read.SetMaxIdleConns(readers) // a new connection has to read the schema
 	d.Reader = Reader{restricting{d.read, "main."}, d}
-	if err := migrateSQLite(ctx, d.write); err != nil {
+	if d.version, err = migrateSQLite(ctx, d.write, version); err != nil {
 		if damage := verify(ctx, path, "quick_check"); FaultOf(damage) == Damaged { // the migration's error may hide it
 			err = damage
 		}

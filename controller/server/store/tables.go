@@ -18,17 +18,17 @@ type column struct {
 	notNull    bool
 }
 
-// schema returns the tables that the migrations make, in that order, and the last migration.
+// schema returns the tables that the migrations up to a version make, in that order.
 // It leaves out those that describe the database itself, and the index of texts.
-func schema(ctx context.Context) (tables []*table, version int64, err error) {
+func schema(ctx context.Context, version int64) (tables []*table, err error) {
 	db, err := sql.Open("sqlite", ":memory:")
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer db.Close() //nolint:errcheck // it is in memory
 	db.SetMaxOpenConns(1)
-	if err := migrateSQLite(ctx, db); err != nil {
-		return nil, 0, err
+	if _, err := migrateSQLite(ctx, db, version); err != nil {
+		return nil, err
 	}
 	err = eachRow(ctx, db, func(r *sql.Rows) error {
 		var name string
@@ -43,10 +43,7 @@ func schema(ctx context.Context) (tables []*table, version int64, err error) {
 	}, `SELECT m.name, c.name, c.type, c."notnull" FROM sqlite_schema m, pragma_table_info(m.name) c
 		WHERE m.name IN (SELECT name FROM pragma_table_list WHERE type = 'table') AND m.name NOT IN ('goose_db_version', 'sqlite_sequence', 'compatibility')
 		ORDER BY m.rowid, c.cid`)
-	if err == nil {
-		version, err = versionOf(ctx, db)
-	}
-	return tables, version, err
+	return tables, err
 }
 
 func versionOf(ctx context.Context, q queryer) (version int64, err error) {

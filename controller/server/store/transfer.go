@@ -21,7 +21,7 @@ const (
 // so servers may write meanwhile, and it writes all or nothing. prepare, which may be nil, is
 // called when to is known to be empty and before from is read.
 func Transfer(ctx context.Context, from, to *DB, prepare func() error) error {
-	tables, version, err := schema(ctx)
+	tables, err := schema(ctx, to.version)
 	if err != nil {
 		return err
 	}
@@ -29,8 +29,8 @@ func Transfer(ctx context.Context, from, to *DB, prepare func() error) error {
 	if err != nil {
 		return err
 	}
-	if have != version {
-		return fmt.Errorf("the data is from a newer release and cannot be copied completely: its schema has version %d, not %d", have, version)
+	if have != to.version {
+		return fmt.Errorf("the data is from a newer release and cannot be copied completely: its schema has version %d, not %d", have, to.version)
 	}
 	target := to.write
 	if to.pg != nil {

@@ -9,16 +9,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// userColumns are the columns of people p that scanUser reads. The role member is stored as no
-// role and a flag, so that earlier releases refuse the user.
-const userColumns = "p.id, p.name, CASE WHEN p.role = '' AND p.member THEN 'member' ELSE p.role END, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups"
-
-func storedRole(r model.Role) model.Role {
-	if r == model.Member {
-		return ""
-	}
-	return r
-}
+// userColumns are the columns of people p that scanUser reads.
+const userColumns = "p.id, p.name, p.role, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups"
 
 // scanUser reads a row of userColumns and further columns.
 func scanUser(r *sql.Rows, u *model.User, more ...any) error {
@@ -64,7 +56,7 @@ func (r Reader) Accounts(ctx context.Context) ([]model.Account, error) {
 func (r Reader) LDAPUsers(ctx context.Context) (map[string]model.User, error) {
 	return selectKeyed(ctx, r, func(rows *sql.Rows, subject *string, u *model.User) error { return scanUser(rows, u, subject) },
 		`SELECT `+userColumns+`, p.subject FROM people p WHERE subject LIKE $1 AND removed = 0
-		AND (role <> '' OR member OR id IN (SELECT person FROM sessions UNION SELECT person FROM tokens))`, model.LDAPSubject+"%")
+		AND (role <> '' OR id IN (SELECT person FROM sessions UNION SELECT person FROM tokens))`, model.LDAPSubject+"%")
 }
 
 // PasswordHash returns the hash of a user's password, or "" if there is none.
@@ -80,15 +72,15 @@ func (r Reader) HasAdministrator(ctx context.Context, except int64) (bool, error
 // PutUser creates a user and sets u.ID. An account with that name is reused, so that the audit
 // log stays attached to it.
 func (tx *Tx) PutUser(ctx context.Context, u *model.User, passwordHash string) (err error) {
-	u.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO people (name, role, password, unconfirmed, made, member) VALUES ($1, $2, $3, $4, $5, $6)
-		ON CONFLICT (name) DO UPDATE SET role = excluded.role, member = excluded.member, password = excluded.password, unconfirmed = excluded.unconfirmed, removed = 0
-		RETURNING id`, u.Name, storedRole(u.Role), passwordHash, u.Unconfirmed, time.Now().UnixMilli(), u.Role == model.Member)
+	u.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO people (name, role, password, unconfirmed, made) VALUES ($1, $2, $3, $4, $5)
+		ON CONFLICT (name) DO UPDATE SET role = excluded.role, password = excluded.password, unconfirmed = excluded.unconfirmed, removed = 0
+		RETURNING id`, u.Name, string(u.Role), passwordHash, u.Unconfirmed, time.Now().UnixMilli())
 	return err
 }
 
 // SetUserRole changes a user's role.
 func (tx *Tx) SetUserRole(ctx context.Context, id int64, role model.Role) error {
-	return tx.execute(ctx, "UPDATE people SET role = $1, member = $2 WHERE id = $3", storedRole(role), role == model.Member, id)
+	return tx.execute(ctx, "UPDATE people SET role = $1 WHERE id = $2", string(role), id)
 }
 
 // SetUserPassword replaces the hash of a user's password.

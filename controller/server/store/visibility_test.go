@@ -22,7 +22,7 @@ func TestEveryTableIsClassified(t *testing.T) {
 		// Read only in transactions.
 		"alerts", "caller_identities", "relay_clock",
 	}
-	tables, _, err := schema(t.Context())
+	tables, err := schema(t.Context(), latestVersion)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,24 +52,18 @@ func (p *renderer) loadAssets() (map[string]string, error) {
 	for name, body := range assets {
 		sum := sha256.Sum256(body)
 		paths[name] = "/static/" + hex.EncodeToString(sum[:6]) + "/" + name
-		p.static[name] = asset{assetKinds[path.Ext(name)], body}
-		p.static[paths[name]] = p.static[name]
+		p.static[paths[name]] = asset{assetKinds[path.Ext(name)], body}
 	}
 	return paths, err
 }
 
 func (p *renderer) asset(w http.ResponseWriter, r *http.Request) {
 	a, ok := p.static[r.URL.Path]
-	caching := "public, max-age=31536000, immutable" // the address has the content's digest
-	if !ok && p.o.History.Archive() != nil {         // during an upgrade, a server of another release may have made the page
-		a, ok = p.static[path.Base(r.URL.Path)]
-		caching = "no-store"
-	}
 	if !ok {
 		http.NotFound(w, r)
 		return
 	}
 	w.Header().Set("Content-Type", a.kind)
-	w.Header().Set("Cache-Control", caching)
+	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable") // the address has the content's digest
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.body))
 }

@@ -101,9 +101,6 @@ func (f *fleetPage) automationItems() (items []attentionItem) {
 	if jobs := len(f.Restore.Jobs.Shown) + f.Restore.Jobs.More; jobs > 0 {
 		add("failed", "Not confirmed", "Confirm releases after the restore", plural.Count(jobs, "job"), "#restored")
 	}
-	if f.OlderServer != "" {
-		add("changed", "Warning", "A server runs an older release", f.OlderServer, "#tab-attention")
-	}
 	for _, stop := range f.Automatic.Stops {
 		add("failed", "Stopped", fmt.Sprintf("Remediation of %s/%s on %s", stop.Project, stop.Job, cmp.Or(stop.Host, "all hosts")), stop.Reason, "#stopped")
 	}

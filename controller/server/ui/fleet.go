@@ -32,7 +32,6 @@ type fleetPage struct {
 	may         *model.Permissions
 	Failures    []model.Failure
 	Restore     restoreNotice
-	OlderServer string // see requests.Rollbacks.OlderServerWarning
 	Holds       []holdView
 	Automatic   remediations
 	Convergence convergence
@@ -147,9 +146,6 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil {
 		page.Restore, page.Failures, err = p.restoreNotice(ctx, page.Failures, fleetDetails)
-	}
-	if err == nil {
-		page.OlderServer, err = p.Services.Requests.Rollbacks().OlderServerWarning(ctx)
 	}
 	if err != nil {
 		return err

@@ -208,7 +208,7 @@ func (page *pipelinePage) Progress() string {
 func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {
 	id, action := requestID(r), model.PipelineAction(r.PathValue("action"))
 	mixed := r.PostForm.Get("mixed")
-	if action == "confirm-undo" { // 0.4.0 lacks this address, and would ignore the choice about mixed hosts
+	if action == "confirm-undo" { // the form that asks about mixed hosts
 		if mixed != "yes" && mixed != withoutMixed {
 			return errNoChoice
 		}

@@ -29,8 +29,8 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 		Name: "Configure",
 		On:   func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} },
 	}}})
-	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
-		VALUES ('infra', 'site', 'over', '{"answers": {"version": "7", "reboot": "false", "db_password": "hunter22"}}', 'ana', '', 0, $1)`, id)
+	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
+		VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers(`{"version": "7", "reboot": "false", "db_password": "hunter22"}`), id)
 	const want = `>db_password="********", version="7"<`
 	if page := html.UnescapeString(s.get("/jobs/infra/site?limit=web1", http.StatusOK)); !strings.Contains(page, want) {
 		t.Errorf("expected the page to have %s:\n%s", want, page)
@@ -44,8 +44,8 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 	rerun := "/jobs/infra/site?on=all&again=" + id
 	s.expect(rerun, "the check of")
 	later := s.add(sample.Run{Begun: time.Now(), Job: "infra/site", Request: 2, Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
-	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
-		VALUES ('infra', 'site', 'over', '{}', 'ana', '', 0, $1)`, later)
+	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
+		VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers("{}"), later)
 	if strings.Contains(s.expect(rerun, "Choose Preview"), "No changes on") {
 		t.Error("expected no prediction from a check with other prompt values")
 	}
@@ -55,11 +55,16 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 			Name: "Configure",
 			On:   func(string) sample.Outcome { return sample.Outcome{Is: record.Failed} },
 		}}})
-		storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
-			VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, `{"answers": {"version": "for-`+host+`"}}`, run)
+		storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
+			VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers(`{"version": "for-`+host+`"}`), run)
 	}
 	s.expect(remediate, `name="prompt.version" value="for-web1"`)
 	if strings.Contains(s.expect(remediate+",web2", "had different values"), "prompt.version") {
 		t.Error("expected no form for hosts with different prompt values")
 	}
+}
+
+// specWithAnswers returns the stored spec of a request by ana. answers are JSON.
+func specWithAnswers(answers string) string {
+	return `{"project": "infra", "job": "site", "requester": {"kind": "user", "name": "ana"}, "options": {"answers": ` + answers + "}}"
 }

@@ -18,7 +18,7 @@ func TestPagesAskToConfirmReleasesAfterARestore(t *testing.T) {
 	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
 	s.add(sample.Run{Job: "infra/site", Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
 	const journal = `{"final": 2, "events": [{"request": 1, "revision": "0123456789ab", "verdict": "released"}]}`
-	storetest.Exec(t, s.services.DB, "INSERT INTO revisions (project, job, body) VALUES ('infra', 'site', $1)", journal)
+	storetest.Exec(t, s.services.DB, "INSERT INTO revisions (project, job, journal) VALUES ('infra', 'site', $1)", journal)
 	if err := s.services.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.NoteRestore(t.Context(), time.Now()) }); err != nil {
 		t.Fatal(err)
 	}

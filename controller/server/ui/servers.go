@@ -15,8 +15,6 @@ type serversPage struct {
 	Self       string // the id of the one that answers
 	KeysDiffer bool
 	Admin      bool
-
-	OlderServer string // see requests.Rollbacks.OlderServerWarning
 }
 
 func (p *adminPages) servers(w http.ResponseWriter, r *http.Request) error {
@@ -27,9 +25,6 @@ func (p *adminPages) servers(w http.ResponseWriter, r *http.Request) error {
 	self := p.Services.Cluster
 	page := &serversPage{Self: self.ID, Admin: isAdmin(r.Context())}
 	page.KeysDiffer = slices.ContainsFunc(list, func(s model.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
-	if page.OlderServer, err = p.Services.Requests.Rollbacks().OlderServerWarning(r.Context()); err != nil {
-		return err
-	}
 	page.List = newList(r, "", "Filter servers")
 	page.Servers = pageOf(page.List, list, func(s model.Server) string { return s.Name + " " + s.ID + " " + serverLabel(s).Word },
 		byText("name", func(s model.Server) string { return s.Name }),

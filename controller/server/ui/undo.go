@@ -116,7 +116,6 @@ func (page *undoPage) read(form url.Values) error {
 	o, what, scope := &page.Options, form.Get("what"), form.Get("scope")
 	o.Check, o.Force, page.Reason = what == "check", form.Get("anyway") != "", form.Get("reason")
 	readLaunch(form, o)
-	// The button says "undo", which 0.4.0 refuses. With "run", it would undo mixed hosts unasked.
 	if page.From != "" && (what == "check" || what == "run" || what == "undo") {
 		return page.readConsent(form.Get("mixed"))
 	}

@@ -94,7 +94,7 @@ func (f *fixture) HostsOfRun(q *model.Request) map[string]bool {
 // request stores a running request.
 func (f *fixture) request(by model.RequesterKind, hosts ...string) int64 {
 	s := model.RunSpec{Project: site.Project, Job: site.Job, Requester: model.Trigger(by), Options: model.Options{Hosts: hosts}}
-	storetest.Exec(f.t, f.DB, "INSERT INTO requests (project, job, state, options, who, reason, asked, spec) VALUES ('infra', 'site', 'running', '{}', $1, '', 0, $2)", string(by), s.Encode())
+	storetest.Exec(f.t, f.DB, "INSERT INTO requests (project, job, state, who, reason, asked, spec) VALUES ('infra', 'site', 'running', $1, '', 0, $2)", string(by), s.Encode())
 	open, err := f.DB.OpenRequests(f.t.Context())
 	if err != nil {
 		f.t.Fatal(err)

@@ -36,7 +36,7 @@ func (js *JobService) listeningServer(servers []model.Server, project string) st
 		if js.Cluster.Is(s.ID) {
 			return !s.Up() || s.Draining || !js.Projects.Runnable()[project]
 		}
-		return !s.Up() || s.Draining || js.Cluster.LacksProject(s.ID, project) || js.Cluster.LacksListeners(s.ID)
+		return !s.Up() || s.Draining || js.Cluster.LacksProject(s.ID, project)
 	})
 	if len(servers) == 0 {
 		return ""
