@@ -26,7 +26,6 @@ type Node struct {
 	address, relay string
 	cut            atomic.Bool     // the proxy passes nothing on, and closes nothing
 	Server         *harness.Server // the current process
-	executable     string          // of the current process
 	runs           []*os.Process   // that its processes have started
 }
 
@@ -64,7 +63,7 @@ func (n *Node) Start() {
 	n.t.Helper()
 	cmd := exec.Command(cmp.Or(n.program, program("volant")), "serve", "--dir", n.dir)
 	cmd.Env = harness.ServerEnviron(n.home)
-	n.Server, n.executable = harness.StartServer(n.t, cmd), cmd.Path
+	n.Server = harness.StartServer(n.t, cmd)
 	n.t.Cleanup(func() { n.Kill(true) }) // runs before the harness stops the server, which would leave its runs
 }
 
