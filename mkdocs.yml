@@ -68,7 +68,6 @@ nav:
           - reference/hosts.md
           - reference/security.md
           - reference/performance.md
-          - reference/upgrade.md
       - Command line:
           - reference/plans.md
           - reference/undo.md
