@@ -58,7 +58,9 @@ func undoRuns(a *archive, runs map[string]string) {
 	a.T.Cleanup(func() { a.must(os.Remove("/etc/init.d")) })
 	a.expectFile("loaded", "after\n")
 	a.volant("undo "+runs["interrupted"], "Hosts: 1 undone.")
-	a.expectFile("loaded", "before\n")
+	if a.since("0.4.0") { // 0.3.0 did not store which restarts are due
+		a.expectFile("loaded", "before\n")
+	}
 
 	a.volant("undo "+runs["undo"], "Hosts: 1 undone.")
 	a.expectFile("files/h1/undone", "after\n")
