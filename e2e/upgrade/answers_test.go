@@ -3,33 +3,55 @@ package upgrade
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+
+	"volant/internal/testkit/testwait"
 )
 
 // changingKeys are left out of comparisons, because their values change with use or with the date.
 var changingKeys = []string{"last_used_at", "last_login_at", "expires_at", "requested_at", "waiting_for"}
 
 // compareAnswers expects the API to say what the release said about its data, at the paths that
-// match a pattern.
+// match a pattern. It waits for that, because a restored server knows the subjects of commits only
+// after its first fetch.
 func (s *server) compareAnswers(paths *regexp.Regexp) {
-	for path, want := range s.archivedAnswers() {
-		if !paths.MatchString(path) {
-			continue
-		}
-
-		text := s.call(http.MethodGet, path, "")
-		var got any = text
-		if !strings.HasSuffix(path, "/output") {
-			s.must(json.Unmarshal([]byte(text), &got))
-		}
-		if path == "audit-log" {
-			got, want = archivedEntries(got, want)
-		}
-		s.expectSuperset(path, got, want)
+	answers := s.archivedAnswers()
+	maps.DeleteFunc(answers, func(path string, _ any) bool { return !paths.MatchString(path) })
+	if len(answers) == 0 {
+		s.T.Fatalf("expected archived answers that match %s", paths)
 	}
+
+	var problems []string
+	matched := testwait.Poll(testwait.Timeout, func() bool {
+		problems = nil
+		for path, want := range answers {
+			found := s.compareAnswer(path, want)
+			if len(found) == 0 {
+				delete(answers, path)
+			}
+			problems = append(problems, found...)
+		}
+		return len(problems) == 0
+	})
+	if !matched {
+		s.T.Errorf("expected the archived answers:\n%s", strings.Join(problems, "\n"))
+	}
+}
+
+func (s *server) compareAnswer(path string, want any) []string {
+	text := s.call(http.MethodGet, path, "")
+	var got any = text
+	if !strings.HasSuffix(path, "/output") {
+		s.must(json.Unmarshal([]byte(text), &got))
+	}
+	if path == "audit-log" {
+		got, want = archivedEntries(got, want)
+	}
+	return differences(path, got, want)
 }
 
 // archivedEntries returns the entries of two audit logs without those that today's server has
@@ -91,28 +113,28 @@ func (s *server) answersOfVersion1() map[string]any {
 	return answers
 }
 
-// expectSuperset compares JSON values. Objects may have gained keys.
-func (s *server) expectSuperset(path string, got, want any) {
+// differences compares JSON values. Objects may have gained keys.
+func differences(path string, got, want any) (found []string) {
 	switch want := want.(type) {
 	case map[string]any:
 		object, _ := got.(map[string]any)
 		for key, value := range want {
 			if !slices.Contains(changingKeys, key) {
-				s.expectSuperset(path+"."+key, object[key], value)
+				found = append(found, differences(path+"."+key, object[key], value)...)
 			}
 		}
 	case []any:
 		list, ok := got.([]any)
 		if !ok || len(list) != len(want) {
-			s.T.Errorf("%s: expected %v, got %v", path, want, got)
-			return
+			return []string{fmt.Sprintf("%s: expected %v, got %v", path, want, got)}
 		}
 		for i, value := range want {
-			s.expectSuperset(fmt.Sprintf("%s[%d]", path, i), list[i], value)
+			found = append(found, differences(fmt.Sprintf("%s[%d]", path, i), list[i], value)...)
 		}
 	default:
 		if got != want {
-			s.T.Errorf("%s: expected %#v, got %#v", path, want, got)
+			return []string{fmt.Sprintf("%s: expected %#v, got %#v", path, want, got)}
 		}
 	}
+	return found
 }
