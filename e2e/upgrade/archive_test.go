@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"encoding/json"
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,9 +40,8 @@ func inSandbox(t *testing.T) bool {
 		t.Fatal(err)
 	}
 
-	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	out, err := exec.CommandContext(t.Context(), "testdata/sandbox.sh", bin, "VOLANT_TEST_CHILD=sandbox",
-		self, "-test.v", "-test.run=^"+t.Name()+"$/"+subtests).CombinedOutput()
+		self, "-test.v", "-test.run=^"+t.Name()+"$").CombinedOutput()
 	switch {
 	case err != nil:
 		t.Fatalf("the test failed in its sandbox: %v\n%s", err, out)

@@ -105,7 +105,7 @@ func checkReleasedState(l *harness.Lab, fixtures, tasksDone string) {
 	out, code = l.RunEnv(env, time.Minute, "volant", "adhoc", "-i", "h1,", "-m", "debug", "-a", "msg={{ ansible_facts.colour }}", "all")
 	l.Want(out, code, 0, `"msg": "blue"`)
 
-	if harness.Exists(filepath.Join(state, "state", "records")) { // 0.1.0 wrote none
+	if harness.Exists(filepath.Join(fixtures, "state", "records")) { // 0.1.0 wrote none
 		first := strings.TrimSuffix(journals[0].Name(), ".run")
 		out, code = l.RunEnv(env, time.Minute, "volant", "undo", first, "--directory", l.Home, "-i", "h1,h2")
 		l.Want(out, code, 2, "not undoable: h1", "release kept no undo data")

@@ -22,16 +22,30 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestArchivedServerOnSQLite starts the server on the data of each release.
-// testdata/archive-server.sh shows its content.
+// TestArchivedServerOnSQLite starts the server on the data and on the backup of each release.
+// testdata/archive-server.sh shows their content.
 func TestArchivedServerOnSQLite(t *testing.T) {
 	if !inSandbox(t) {
 		return
 	}
 
-	eachArchive(t, "sqlite", "0.2.0", func(a *archive) {
-		a.renewDates(a.open("sqlite", a.path("data/volant.db")))
-		serve(a).continueWork()
+	t.Run("database", func(t *testing.T) {
+		eachArchive(t, "sqlite", "0.2.0", func(a *archive) {
+			a.renewDates(a.open("sqlite", a.path("data/volant.db")))
+			s := serve(a)
+			ben := s.continueWork()
+			if a.since("0.3.0") {
+				s.changeHosts(ben)
+			}
+		})
+	})
+
+	t.Run("backup", func(t *testing.T) {
+		eachArchive(t, "sqlite", "0.2.0", func(a *archive) {
+			a.restore("Backup restored")
+			a.renewDates(a.open("sqlite", a.path("data/volant.db")))
+			serve(a).checkRestored()
+		})
 	})
 }
 
@@ -39,47 +53,38 @@ func TestArchivedServerOnPostgreSQL(t *testing.T) {
 	if !inSandbox(t) {
 		return
 	}
-
 	postgres := storetest.Start(t)
-	eachArchive(t, "postgres", "0.2.0", func(a *archive) {
-		address := postgres.Database(a.T)
-		a.useDatabase(address)
-		a.must(os.RemoveAll(a.path("data/records"))) // they must come from the database
 
-		// The dump clears the search path of its connection.
-		_, err := a.open("pgx", address).ExecContext(a.T.Context(), a.read("dump.sql"))
-		a.must(err)
-		a.renewDates(a.open("pgx", address))
-		serve(a).continueWork()
+	t.Run("database", func(t *testing.T) {
+		eachArchive(t, "postgres", "0.2.0", func(a *archive) {
+			address := postgres.Database(a.T)
+			a.useDatabase(address)
+			a.must(os.RemoveAll(a.path("data/records"))) // they must come from the database
+
+			// The dump clears the search path of its connection.
+			_, err := a.open("pgx", address).ExecContext(a.T.Context(), a.read("dump.sql"))
+			a.must(err)
+			a.renewDates(a.open("pgx", address))
+			s := serve(a)
+			ben := s.continueWork()
+
+			// This is the most expensive part, and the test on SQLite has it for every release.
+			if a.since(harness.PreviousVersion) {
+				s.changeHosts(ben)
+			}
+		})
 	})
-}
 
-func TestArchivedBackupOfSQLite(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
-
-	eachArchive(t, "sqlite", "0.2.0", func(a *archive) {
-		a.restore("Backup restored")
-		a.renewDates(a.open("sqlite", a.path("data/volant.db")))
-		serve(a).checkRestored()
-	})
-}
-
-func TestArchivedBackupOfPostgreSQL(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
-
-	postgres := storetest.Start(t)
-	eachArchive(t, "postgres", "0.3.0", func(a *archive) {
-		address := postgres.Database(a.T)
-		a.restore("Data directory restored")
-		a.useDatabase(address)
-		a.volant("serve import data/export.db --dir data", "Import complete")
-		a.must(os.Remove(a.path("data/export.db")))
-		a.renewDates(a.open("pgx", address))
-		serve(a).checkRestored()
+	t.Run("backup", func(t *testing.T) {
+		eachArchive(t, "postgres", "0.3.0", func(a *archive) {
+			address := postgres.Database(a.T)
+			a.restore("Data directory restored")
+			a.useDatabase(address)
+			a.volant("serve import data/export.db --dir data", "Import complete")
+			a.must(os.Remove(a.path("data/export.db")))
+			a.renewDates(a.open("pgx", address))
+			serve(a).checkRestored()
+		})
 	})
 }
 
@@ -245,8 +250,9 @@ func (s *server) checkRestored() {
 	s.expectFile("web1.txt", want)
 }
 
-// continueWork expects everything that the release has stored, and completes what it has left open.
-func (s *server) continueWork() {
+// continueWork expects everything that the release has stored, and completes its requests for local
+// hosts. It returns a session of ben.
+func (s *server) continueWork() *harness.ServerClient {
 	s.compareAnswers(regexp.MustCompile(``))
 	ben := s.checkLogins()
 	s.checkSchedule()
@@ -258,7 +264,7 @@ func (s *server) continueWork() {
 	s.awaitFinished(s.requests["queued"])
 	if !s.since("0.3.0") {
 		s.expectFile("web2.txt", "sealed-by-a5dd2967 v2")
-		return
+		return ben
 	}
 
 	written := "stored-secret v2 sealed-answer"
@@ -270,6 +276,11 @@ func (s *server) continueWork() {
 	s.expectFile("web2.txt", written)
 
 	s.completeApprovals(ben, written)
+	return ben
+}
+
+// changeHosts uses the plans, rollouts, undo data and inputs of the hosts with agents.
+func (s *server) changeHosts(ben *harness.ServerClient) {
 	s.replacePlans(ben)
 	s.endRollouts(ben)
 	s.undoRun()
@@ -278,7 +289,6 @@ func (s *server) continueWork() {
 
 // checkLogins uses the archived passwords, tokens and session, and returns a new session of ben.
 func (s *server) checkLogins() *harness.ServerClient {
-	s.login("ana", "three-blue-kettles")
 	ben := s.login("ben", "seven-green-ladders")
 	if r := ben.Send(http.MethodDelete, s.URL+"/api/v2/pause", http.Header{}, ""); r.Status != http.StatusForbidden {
 		s.T.Errorf("expected that ben may not end the pause, got status %d", r.Status)

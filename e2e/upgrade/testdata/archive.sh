@@ -48,7 +48,7 @@ await() {
   return 1
 }
 
-# pack NAME FILE...: keeps modes and exact times. It leaves out programs, caches and git's sample hooks.
+# pack NAME FILE...: keeps modes and exact times, and leaves out programs, caches and sample hooks.
 pack() {
   tar --format=pax --pax-option=delete=atime,delete=ctime --sort=name --owner=0 --group=0 \
     --numeric-owner --warning=no-file-ignored \
