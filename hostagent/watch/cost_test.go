@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +18,8 @@ import (
 	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
+
+var latency = flag.Bool("latency", false, "measure the idle cost, which needs an idle machine (make bench NAME=latency)")
 
 // resident returns the anonymous memory of the process in kB.
 func resident(t *testing.T) (kB int) {
@@ -55,16 +58,21 @@ func TestMemoryAndIdleCPU(t *testing.T) {
 			f.shell("echo >" + name(7))
 			f.expect("file-7.conf")
 			expectIdle(t, f)
-			grown := resident(t) - before
+			var grown int
+			released := testwait.Poll(testwait.Timeout, func() bool { // memory is released after a delay
+				grown = resident(t) - before
+				return grown <= 5000*count/2000
+			})
 			t.Logf("%d kB more", grown)
-			if grown > 5000*count/2000 {
+			if !released {
 				t.Error("expected at most 5 MB more for each 2,000 files")
 			}
 		})
 	}
 }
 
-// expectIdle checks that the watcher, once it has settled, stays asleep.
+// expectIdle checks that the watcher falls asleep. The latency benchmark also measures that it stays
+// asleep, and what that costs.
 func expectIdle(t *testing.T, f *fixture) {
 	t.Helper()
 	usage := func() (wakeups int, cpu time.Duration) {
@@ -74,6 +82,16 @@ func expectIdle(t *testing.T, f *fixture) {
 		return wakeups, time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
 	f.settled()
+	testwait.Until(t, "the watcher to fall asleep", func() bool {
+		earlier, _ := usage()
+		time.Sleep(f.timing.quiet) // a watcher with pending events wakes up within this time
+		later, _ := usage()
+		return later == earlier
+	})
+	if !*latency {
+		return
+	}
+
 	var wakeups int
 	var cpu time.Duration
 	// A lab host inherits the mounts of the labs that ran when it started. The removal of such

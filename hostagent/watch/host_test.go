@@ -1,9 +1,11 @@
 package watch
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 
@@ -44,8 +47,20 @@ func TestSystemdHost(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(dir+"/hosts/h1/root/usr/local/bin/watch.test", program, 0o755))
 	for _, user := range []string{"root", "deploy"} {
-		lab("exec", "--dir", dir, "h1", "su - "+user+" -c 'VOLANT_TEST_CHILD=host watch.test -test.v -test.run ^TestSystemdHost$'")
+		lab("exec", "--dir", dir, "h1", fmt.Sprintf("su - %s -c 'VOLANT_TEST_CHILD=host watch.test -test.v -test.run ^TestSystemdHost$ -latency=%t'", user, *latency))
 	}
+}
+
+// awaitDeferral waits until the watcher has found a resource in the middle of a change. It then
+// puts off the next comparison for longer than an event does.
+func (f *fixture) awaitDeferral() {
+	f.t.Helper()
+	testwait.Until(f.t, "a deferred comparison", func() (deferred bool) {
+		f.locked(func() {
+			deferred = slices.ContainsFunc(f.sets[key].Entries, func(e *entry) bool { return time.Until(e.due) > f.timing.quiet })
+		})
+		return deferred
+	})
 }
 
 func testUnits(t *testing.T) {
@@ -53,7 +68,7 @@ func testUnits(t *testing.T) {
 	f.open(t.TempDir(), defaultTiming)
 	f.locked(func() { f.timing.cost = 0 })
 	f.shell(`printf '[Unit]\nAfter=slow.service\n[Service]\nExecStart=sleep 1d\n[Install]\nWantedBy=multi-user.target\nAlias=alias.service\n' >lab.service
-printf '[Service]\nExecStartPre=sleep 2\nExecStart=sleep 1d\n' >slow.service
+printf '[Service]\nExecStartPre=sh -c "while test -e /run/hold; do sleep 0.1; done"\nExecStart=sleep 1d\n' >slow.service
 sudo cp lab.service slow.service /etc/systemd/system; sudo systemctl daemon-reload; sudo systemctl enable --now lab`)
 	shallow := managed(wire.ChangeUnit, "lab.service")
 	shallow.Shallow = true
@@ -64,7 +79,9 @@ sudo cp lab.service slow.service /etc/systemd/system; sudo systemctl daemon-relo
 	var calls atomic.Int32
 	f.Subscribe(func(string) { calls.Add(1) })
 	// As during a boot, the unit is inactive while it waits for another.
-	f.shell("sudo systemctl restart slow lab; sudo systemctl daemon-reload")
+	f.shell("sudo touch /run/hold; sudo systemctl restart --no-block slow lab")
+	f.awaitDeferral()
+	f.shell("sudo rm /run/hold; sudo systemctl start lab; sudo systemctl daemon-reload")
 	f.expect("")
 	if calls.Load() != 0 {
 		t.Error("expected no hint for a restart")
@@ -96,11 +113,18 @@ sudo cp lab.service slow.service /etc/systemd/system; sudo systemctl daemon-relo
 
 func testPackages(t *testing.T) {
 	f := start(t, `mkdir -p p/DEBIAN; chmod 755 p/DEBIAN; printf 'Package: lab\nVersion: 1\nArchitecture: all\nMaintainer: x\nDescription: x\n' >p/DEBIAN/control
-printf '#!/bin/sh\nsleep 1\n' >p/DEBIAN/postinst; chmod 755 p/DEBIAN/postinst; dpkg-deb -b p lab.deb; sudo dpkg -i lab.deb`)
+printf '#!/bin/sh\nwhile test -e /run/hold; do touch /run/held; sleep 0.1; done\n' >p/DEBIAN/postinst; chmod 755 p/DEBIAN/postinst; dpkg-deb -b p lab.deb; sudo dpkg -i lab.deb`)
 	f.watch(managed(wire.ChangePackage, "lab"), managed(wire.ChangeUser, "deploy"))
 	var calls atomic.Int32
 	f.Subscribe(func(string) { calls.Add(1) })
-	f.shell("sudo dpkg -i lab.deb")
+	f.shell("sudo touch /run/hold")
+	dpkg := exec.CommandContext(t.Context(), "sudo", "dpkg", "-i", f.root+"/lab.deb")
+	must(t, dpkg.Start())
+	testwait.Until(t, "the script of the package to run", func() bool { _, err := os.Stat("/run/held"); return err == nil })
+	f.awaitDeferral()
+	f.shell("sudo rm /run/hold")
+	must(t, dpkg.Wait())
+	f.shell("sudo rm /run/held")
 	f.expect("")
 	if calls.Load() != 0 {
 		t.Error("expected no hint for a reinstallation")
