@@ -20,7 +20,7 @@
 #   check      the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
 #   relay      1,000 and 10,000 simulated agents that call a server, which is killed and started again (AGENTS_CALLING=n for one number)
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
-#   latency    the latency targets of tests, such as click to first task (root, an idle machine)
+#   latency    the latency targets of tests, such as click to first task, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
 #   language   startup, 10,000 hosts, includes and lookups beside ansible-core (QUICK=1: only Volant in the slow cases)
 set -euo pipefail
@@ -117,10 +117,11 @@ servers)
 latency)
   prepare system-needs native
   tests=(AgentKilledBetweenTasks WatchAndRemediate RunsStartPromptly FarAgent FloodedController Ways
-    'ThousandArrivals.*' Watch '.*ObeysTimeout.*' 'CloudInit.*' 'Profile.*')
+    'ThousandArrivals.*' Watch '.*ObeysTimeout.*' 'CloudInit.*' 'Profile.*' FleetBehindALoadBalancer
+    LongListsOpenInASecond LargeLog MemoryAndIdleCPU SystemdHost)
   export VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_BIN=$PWD/bin VOLANT_ANSIBLE_CORE=$reference
   scripts/isolate.sh go test -p 1 -parallel 1 -count=1 -timeout 1h -v -run "^Test($(IFS='|' && echo "${tests[*]}"))\$" \
-    ./e2e/{agent,browser,extensions,jobruns,link,multiserver,playbooks,relaying} -latency
+    ./e2e/{agent,browser,extensions,jobruns,link,multiserver,playbooks,relaying,rollouts} ./hostagent/watch -latency
   ;;
 templates)
   prepare reference

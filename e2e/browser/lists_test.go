@@ -118,7 +118,7 @@ func TestListsShowRealRuns(t *testing.T) {
 	s.expectNoProblems()
 }
 
-// TestLongListsOpenInASecond measures lists of 10,000 hosts, jobs and runs in the browser. It needs an idle machine.
+// TestLongListsOpenInASecond measures lists of 10,000 hosts, jobs and runs in the browser.
 func TestLongListsOpenInASecond(t *testing.T) {
 	harness.ReleaseTier(t)
 	const n = 10_000
@@ -173,8 +173,8 @@ func TestLongListsOpenInASecond(t *testing.T) {
 		slices.Sort(all)
 		median := all[len(all)/2]
 		t.Logf("%-40s median %4.0f ms, slowest %4.0f ms", path, median, slices.Max(all))
-		if median <= 0 || median >= 1000 {
-			t.Errorf("expected %s to load in under a second, got %.0f ms", path, median)
+		if limit := harness.LatencyLimit(time.Second); median <= 0 || median >= float64(limit.Milliseconds()) {
+			t.Errorf("expected %s to load in under %v, got %.0f ms", path, limit, median)
 		}
 	}
 }

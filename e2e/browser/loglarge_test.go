@@ -1,7 +1,6 @@
 package browser
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -13,8 +12,6 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
 )
-
-var openWithin = flag.Duration("open-within", 0, "fail if a page of the large run takes longer to open; use 1s on a quiet machine")
 
 // TestLargeLog opens a run of 2,000 hosts and 200 tasks in which every result is different.
 func TestLargeLog(t *testing.T) {
@@ -46,8 +43,8 @@ func TestLargeLog(t *testing.T) {
 			ms, err := strconv.ParseFloat(s.script("window.drawn"), 64)
 			t.Logf("/runs/ID%s, %s opening: drawn after %.0f ms, of which the server took %s ms; %s elements", tab, which, ms,
 				s.script(`Math.round(performance.getEntriesByType("navigation")[0].responseStart)`), s.script(`document.querySelectorAll("*").length`))
-			if err != nil || *openWithin > 0 && ms > float64(openWithin.Milliseconds()) {
-				t.Errorf("expected the page within %s: %v", *openWithin, err)
+			if limit := harness.LatencyLimit(time.Second); err != nil || ms > float64(limit.Milliseconds()) {
+				t.Errorf("expected the page within %s: %v", limit, err)
 			}
 		}
 	}
