@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/sim"
+	"volant/internal/testkit/testwait"
 )
 
 // quick shortens the timeouts, so that a test soon detects a lost link.
@@ -21,10 +22,16 @@ func TestCutLinkRunsTaskOnce(t *testing.T) {
 	rel := newRelay(t, s.Agents[0].Addr)
 	ssh := sshTo{agent: func() (ed25519.PublicKey, string) { return s.Agents[0].Key, rel.addr() }}
 	l := link(t, newFleet(t, ssh, quick))
-	for name, ms := range map[string]int64{"ends while cut": 200, "runs on": 3000} {
+	const ms = int64(200)
+	for name, cut := range map[string]func(){
+		"ends while cut": rel.cutUntilDialled,
+		"runs on": func() {
+			rel.cutUntilDialled()
+			testwait.Poll(testwait.Timeout, rel.reconnected) // holds the sub-task
+		},
+	} {
 		t.Run(name, func(t *testing.T) {
 			before := r.runs.Load()
-			cut := rel.cutUntilDialled
 			r.slept.Store(&cut)
 			a := run(t, l, task("sleep", "ms", ms))
 			if a.Result.Lookup("slept") != ms || a.Reconnects == 0 {
@@ -44,7 +51,7 @@ func TestCutLinkRunsTaskOnce(t *testing.T) {
 		}
 	})
 	t.Run("for good", func(t *testing.T) {
-		l := link(t, newFleet(t, ssh, quick, func(c *fleet.Config) { c.Reconnect = 5 * time.Second }))
+		l := link(t, newFleet(t, ssh, quick, func(c *fleet.Config) { c.Reconnect = time.Second }))
 		rel.cut.Store(true)
 		defer rel.cut.Store(false)
 		var u *fleet.Unreachable

@@ -2,7 +2,9 @@ package link
 
 import (
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,9 +23,13 @@ type relay struct {
 	width       atomic.Int64 // bytes of the largest datagram that passes, 0: any
 	mu          sync.Mutex   // guards what follows
 	peer        *net.UDPAddr
-	latest      []byte // datagram of the agent
+	latest      []byte                // datagram of the agent
+	blocked     map[connectionID]bool // has every ID that was seen
 	wg          sync.WaitGroup
 }
+
+// connectionID follows the first byte of a QUIC packet with a short header.
+type connectionID [8]byte
 
 func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 	t.Helper()
@@ -35,7 +41,7 @@ func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &relay{front: front, back: back}
+	r := &relay{front: front, back: back, blocked: map[connectionID]bool{}}
 	r.wg.Go(func() { // ends when front is closed
 		buf := make([]byte, 65536)
 		for {
@@ -52,7 +58,7 @@ func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 			r.mu.Lock()
 			r.peer = from
 			r.mu.Unlock()
-			if !r.cut.Load() && !r.deaf.Load() && r.fits(n) {
+			if r.passes(buf[:n]) && !r.deaf.Load() {
 				_, _ = back.Write(buf[:n])
 			}
 		}
@@ -68,7 +74,7 @@ func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 			peer := r.peer
 			r.latest = append(r.latest[:0], buf[:n]...)
 			r.mu.Unlock()
-			if err == nil && peer != nil && !r.cut.Load() && !r.mute.Load() && r.fits(n) {
+			if err == nil && peer != nil && r.passes(buf[:n]) && !r.mute.Load() {
 				_, _ = front.WriteToUDP(buf[:n], peer)
 			}
 		}
@@ -82,14 +88,39 @@ func newRelay(t testing.TB, agent *net.UDPAddr) *relay {
 	return r
 }
 
-// cutUntilDialled cuts the relay until the controller has noticed and dials anew,
-// and so long that what it has given up cannot come back.
+// passes notes the connection of a datagram, and reports whether the datagram is passed on.
+func (r *relay) passes(datagram []byte) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if hasShortHeader := len(datagram) > len(connectionID{}) && datagram[0]&0x80 == 0; hasShortHeader {
+		id := connectionID(datagram[1:])
+		if r.blocked[id] {
+			return false
+		}
+		r.blocked[id] = false
+	}
+	return !r.cut.Load() && r.fits(len(datagram))
+}
+
+// reconnected reports whether a connection is in use that began after the last cutUntilDialled.
+func (r *relay) reconnected() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.cut.Load() && slices.Contains(slices.Collect(maps.Values(r.blocked)), false)
+}
+
+// cutUntilDialled cuts the relay until the controller has noticed and dials anew. The earlier
+// connections stay cut, since one that recovered would make the new one needless.
 func (r *relay) cutUntilDialled() {
 	before := r.dials.Load()
 	r.cut.Store(true)
 	r.wg.Go(func() { // ends with the next call, or soon
 		testwait.Poll(time.Minute, func() bool { return r.dials.Load() != before })
-		time.Sleep(time.Second) // the remaining duration of the fault
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		for id := range r.blocked {
+			r.blocked[id] = true
+		}
 		r.cut.Store(false)
 	})
 }
