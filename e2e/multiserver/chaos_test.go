@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/internal/testkit/testwait"
 )
 
@@ -131,7 +132,7 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 		undo()
 	}
 	asking.Wait()
-	time.Sleep(2 * time.Second) // the time without a fault before the next one
+	c.awaitHeartbeats(model.HeartbeatInterval/2, c.Nodes...) // or two short faults would be one long one
 }
 
 // inject hits PostgreSQL (target 0) or a server.
@@ -171,9 +172,18 @@ func (c *chaos) settle(jobs string) time.Time {
 	c.write(c.work, "hurry", "")
 	testwait.Until(c.t, "all pipelines to end", func() bool { return c.tendPipelines(c.Nodes[0], false) }) // a change of the project would stop them
 	end := time.Now()
-	time.Sleep(10 * time.Second) // how late a schedule may fire
+	testwait.Until(c.t, "each schedule to have fired in the last minute", func() bool {
+		const query = "SELECT count(DISTINCT schedule) FROM firings WHERE planned > $1"
+		var n int
+		return c.db.QueryRowContext(c.t.Context(), query, end.Add(-time.Minute).UnixMilli()).Scan(&n) == nil && n == chaosJobs
+	})
 	c.setJobs(schedules.ReplaceAllString(jobs, ""))
-	time.Sleep(time.Second) // proves that no schedule fires after its removal
+	for _, n := range c.Nodes {
+		testwait.Until(c.t, "the server to have no schedules", func() bool {
+			var job struct{ Schedules []any }
+			return n.call("/api/v2/jobs/infra/j0", "", &job) == nil && len(job.Schedules) == 0
+		})
+	}
 	testwait.Until(c.t, "all runs to end", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
 	return end
 }

@@ -3,6 +3,7 @@ package multiserver
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"volant/controller/lease"
+	"volant/controller/server/model"
 	"volant/internal/testkit/testwait"
 )
 
@@ -18,12 +20,40 @@ var outage = flag.Duration("servers.outage", 0, "for how long TestOutage stops P
 
 const retried = "  site: {retry: true}\n"
 
+// longerThanALease gives a server the time to find that another is silent, and to act on it.
+const longerThanALease = model.LeaseTimeout + 2*model.HeartbeatInterval
+
 func slow(t *testing.T) {
 	t.Helper()
 	if *outage == 0 {
 		t.Skip("make check NAME=e2e-servers runs this")
 	}
 	t.Parallel()
+}
+
+// awaitHeartbeats waits until each of the servers has sent new heartbeats that span a time. A
+// server counts the silence of another only while it sends heartbeats itself.
+func (s *Site) awaitHeartbeats(span time.Duration, servers ...*Node) {
+	s.t.Helper()
+	begun, first := time.Now(), map[*Node]time.Time{}
+	testwait.Until(s.t, fmt.Sprintf("heartbeats that span %v", span), func() bool {
+		done := 0
+		for _, n := range servers {
+			var milliseconds int64
+			err := s.db.QueryRowContext(s.t.Context(), "SELECT seen FROM servers WHERE id = $1", n.id).Scan(&milliseconds)
+			seen := time.UnixMilli(milliseconds)
+			if err != nil || seen.Before(begun) { // connections fail after a restart of PostgreSQL
+				return false
+			}
+			if first[n].IsZero() {
+				first[n] = seen
+			}
+			if seen.Sub(first[n]) >= span {
+				done++
+			}
+		}
+		return done == len(servers)
+	})
 }
 
 // stoppedItself expects that a run got no further than its first task, and ended by its lease.
@@ -75,10 +105,10 @@ func TestRestart(t *testing.T) {
 	s := NewSite(t, 1, retried)
 	a := s.Add()
 	id, release := a.AskHeld("site")
-	s.Add()
+	b := s.Add()
 	a.Kill(false)
 	a.Start()
-	time.Sleep(10 * time.Second) // longer than a lease
+	s.awaitHeartbeats(longerThanALease, b)
 	release()
 	if q := s.Ends(id, "changed"); q.Retry != 0 || q.text != "" {
 		t.Errorf("%+v", q)
@@ -90,7 +120,7 @@ func TestRestart(t *testing.T) {
 func TestOutage(t *testing.T) {
 	slow(t)
 	s := NewSite(t, 1, "  short: {retry: true, parallel: true}\n  long: {retry: true, parallel: true}\n")
-	a, _ := s.Add(), s.Add()
+	a, b := s.Add(), s.Add()
 	long, releaseLong := a.AskHeld("long")
 	short, releaseShort := a.AskHeld("short")
 	s.pg.Stop(t)
@@ -99,7 +129,7 @@ func TestOutage(t *testing.T) {
 	testwait.Until(s.t, "the run to end without the database", func() bool { return s.Done("h1", short) == "123" })
 	a.cut.Store(true)
 	s.resumeDatabase()
-	time.Sleep(12 * time.Second) // this server stays cut off for longer than a lease
+	s.awaitHeartbeats(longerThanALease, b)
 	a.cut.Store(false)
 	s.Ends(short, "changed")
 	releaseLong()
