@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"io"
+	"log/slog"
 	"math/big"
 	"net"
 	"net/http"
@@ -55,6 +56,12 @@ func TestTLS(t *testing.T) {
 	o := options(t)
 	certificate(t, o.Dir, 1)
 	o.Settings.TLS.Certificate, o.Settings.TLS.Key = filepath.Join(o.Dir, "cert.pem"), filepath.Join(o.Dir, "key.pem")
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = log.Close() })
+	o.Log = slog.New(slog.NewTextHandler(log, nil))
 	address := serving(t, o)
 	if !strings.HasPrefix(address, "https://") {
 		t.Fatalf("the address is %s", address)
@@ -73,7 +80,11 @@ func TestTLS(t *testing.T) {
 		t.Errorf("serial number %d", got)
 	}
 	put(t, filepath.Join(o.Dir, "cert.pem"), []byte("half a certif"))
-	time.Sleep(1100 * time.Millisecond) // proves that the next reload, due after a second, keeps the certificate
+	testwait.Until(t, "the server to read the broken file", func() bool {
+		serial() // a connection makes it check the files
+		text, err := os.ReadFile(log.Name())
+		return err == nil && strings.Contains(string(text), "The new certificate is invalid")
+	})
 	if got := serial(); got != 1 {
 		t.Errorf("with a broken file the serial number is %d", got)
 	}

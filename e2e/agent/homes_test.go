@@ -106,8 +106,9 @@ func TestTransientLeavesNoFiles(t *testing.T) {
 		t.Errorf("expected no files after a failed run, got %s", got)
 	}
 
-	out, code = l.Playbook(becomePlay+"    - {shell: sleep 3; touch /tmp/done, async: 60, poll: 0, become: true}\n", transient...)
+	out, code = l.Playbook(becomePlay+"    - {shell: '"+held+"; touch /tmp/done', async: 600, poll: 0, become: true}\n", transient...)
 	l.Want(out, code, 0)
+	releaseHeld(l)
 	l.Eventually("h1", "ls /tmp/done; "+files, strings.TrimSpace("/tmp/done\n"+clean))
 
 	slow := l.File("slow.yml", becomePlay+"    - {command: sleep 60, become: true}\n")

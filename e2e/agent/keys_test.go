@@ -83,9 +83,7 @@ func TestKeys(t *testing.T) {
   gather_facts: false
   tasks:
     - shell: echo started >> `+filepath.Join(l.Home, "started")+`; while [ ! -e `+gone+` ]; do sleep 0.1; done
-    - ping:
-    - pause: {seconds: 2}
-    - ping:
+    - {ping: {}, until: false, retries: 20, delay: 0.1} # until the agent refuses
 `, func() {
 			testwait.Until(t, "the first task to start on both hosts", func() bool {
 				text, _ := os.ReadFile(filepath.Join(l.Home, "started"))

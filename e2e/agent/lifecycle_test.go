@@ -159,7 +159,7 @@ func TestLingering(t *testing.T) {
 	ping()
 	for name, during := range map[string]string{
 		"the network is restarted":     "systemctl restart systemd-networkd",
-		"the interface goes and comes": "i=$(ip -o route get 10.77.0.1 2>/dev/null | sed 's/.* dev \\([^ ]*\\).*/\\1/'); i=${i:-host0}; ip link set $i down; sleep 2; ip link set $i up; systemctl restart systemd-networkd",
+		"the interface goes and comes": "i=$(ip -o route get 10.77.0.1 2>/dev/null | sed 's/.* dev \\([^ ]*\\).*/\\1/'); i=${i:-host0}; ip link set $i down; until networkctl list $i | grep -qw off; do sleep 0.1; done; ip link set $i up; systemctl restart systemd-networkd",
 	} {
 		t.Run(name, func(t *testing.T) {
 			mark := strings.ReplaceAll(name, " ", "-")

@@ -133,7 +133,8 @@ func TestNeighbours(t *testing.T) {
 `, "-e", "become_as="+user, "-e", "ansible_user="+user)
 		l.Want(out, code, 0, "failed=0", "unreachable=0")
 	}
-	l.Exec("h1", "touch /home/mallory/stop; rm -f /run/volant-e2e; sleep 1")
+	l.Exec("h1", "touch /home/mallory/stop; rm -f /run/volant-e2e")
+	l.Eventually("h1", "pgrep -c -u mallory python3 || true", "0")
 	if log, _ := l.Exec("h1", "cat /home/mallory/log"); strings.TrimSpace(log) != "" {
 		t.Errorf("mallory had a fault of her own: %s", log)
 	}

@@ -169,15 +169,15 @@ func TestAgentKilledDuringTask(t *testing.T) {
 	})
 }
 
-// TestCutLink: the network is down for seven seconds during a command. The command runs once, and
-// its result arrives.
+// TestCutLink: the network is down when a command ends. The command runs once, and its result
+// arrives.
 func TestCutLink(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
-    - shell: echo started >> /tmp/ran; `+held+`; echo finished
+    - shell: echo started >> /tmp/ran; `+held+`; echo finished; echo $$ > /tmp/pid
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
@@ -188,7 +188,7 @@ func TestCutLink(t *testing.T) {
 			}
 			if way == "--down" {
 				releaseHeld(l)
-				time.Sleep(7 * time.Second) // the command ends while the cable is out
+				l.Eventually("h1", "test -s /tmp/pid && test ! -e /proc/$(cat /tmp/pid) && echo ended", "ended")
 			}
 		}
 	}, func(out string, code int) {

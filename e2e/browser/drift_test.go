@@ -84,8 +84,9 @@ func TestDriftMended(t *testing.T) {
 	s.Login()
 	job := func(button, says string) {
 		t.Helper()
-		time.Sleep(time.Second) // the gap between clicks: two at once are one run
 		s.Open("/jobs/infra/site")
+		// Without a new reason, the request may count as a double click on the previous one.
+		s.do(chromedp.SendKeys("form:has(button[value=run]) input[name=reason]", time.Now().Format(time.StampMilli)))
 		s.click(button)
 		s.says(says)
 	}

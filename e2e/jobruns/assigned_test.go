@@ -43,7 +43,7 @@ func TestAssignedHostIsIsolated(t *testing.T) {
 			"volant.yml": "defaults: {inventory: hosts, parallel: true}\njobs: {mark: {playbook: mark.yml}, slow: {playbook: slow.yml}}\n",
 			"hosts":      "",
 			"mark.yml":   "- {hosts: all, gather_facts: false, tasks: [{command: touch " + marks + "/" + project + "}]}\n",
-			"slow.yml":   "- {hosts: all, gather_facts: false, tasks: [{shell: 'touch " + marks + "/slow; sleep 20'}, {command: touch " + marks + "/late}]}\n",
+			"slow.yml":   "- {hosts: all, gather_facts: false, tasks: [{shell: 'touch " + marks + "/slow; until rm " + marks + "/release; do sleep 0.1; done'}, {command: touch " + marks + "/late}]}\n",
 		})
 	}
 	dir, port := t.TempDir(), freeport.Address(t).String()
@@ -104,6 +104,7 @@ func TestAssignedHostIsIsolated(t *testing.T) {
 	testwait.Until(t, "a run in progress on the host", func() bool { return os.Remove(filepath.Join(marks, "slow")) == nil })
 	assign("a")
 	onlyReachedBy("a")
+	writeTree(t, marks, map[string]string{"release": ""})
 	f.until(slow, "unreachable")
 	if os.Remove(filepath.Join(marks, "late")) == nil {
 		t.Error("expected the run in progress to lose the host before its next task")

@@ -26,6 +26,8 @@ type undoSite struct {
 	git  *gittest.Remote
 	root string // has a file for each host
 	dirs []string
+
+	otherJobs string // the lines that follow the job site in volant.yml
 }
 
 func newUndoSite(t *testing.T, database, keys string) *undoSite {
@@ -68,7 +70,7 @@ func newUndoSite(t *testing.T, database, keys string) *undoSite {
 // commit commits files and the job site with more keys, and waits until the server has them.
 func (s *undoSite) commit(keys string, files map[string]string) {
 	s.t.Helper()
-	files["volant.yml"] = fmt.Sprintf("jobs:\n  site: {playbook: site.yml, inventory: hosts, vars: {root: %q}, %s}\n", s.root, keys)
+	files["volant.yml"] = fmt.Sprintf("jobs:\n  site: {playbook: site.yml, inventory: hosts, vars: {root: %q}, %s}\n%s", s.root, keys, s.otherJobs)
 	writeTree(s.t, s.git.Dir, files)
 	s.git.Git("add", ".")
 	s.git.Git("commit", "-q", "-m", "a change")

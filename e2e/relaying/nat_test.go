@@ -179,7 +179,7 @@ func TestBehindNAT(t *testing.T) {
 func (n *network) move(data string) {
 	n.t.Helper()
 	log, site := filepath.Join(n.dir, "ran"), filepath.Join(n.dir, "long.yml")
-	text := "- hosts: all\n  gather_facts: false\n  tasks: [{shell: echo ran >> " + log + "; sleep 4}]\n"
+	text := "- hosts: all\n  gather_facts: false\n  tasks: [{shell: echo ran >> " + log + "; until rm " + log + ".release; do sleep 0.1; done}]\n"
 	if err := os.WriteFile(site, []byte(text), 0o600); err != nil {
 		n.t.Fatal(err)
 	}
@@ -197,6 +197,7 @@ func (n *network) move(data string) {
 		n.t.Fatalf("expected the task to start: %s", <-done)
 	}
 	n.must(n.host, "ip addr del 192.168.5.2/24 dev eth0; ip addr add 192.168.5.77/24 dev eth0; ip route replace default via 192.168.5.1")
+	n.must(n.host, "touch "+log+".release")
 	out := <-done
 	ranText, err := os.ReadFile(log)
 	if err != nil || string(ranText) != "ran\n" || !strings.Contains(out, "changed=1    unreachable=0") {

@@ -65,8 +65,7 @@ func TestAccessEndsWithLogin(t *testing.T) {
   gather_facts: false
   tasks:
     - shell: touch `+started+`; while [ ! -e `+gone+` ]; do sleep 0.1; done
-    - pause: {seconds: 2}
-    - ping:
+    - {ping: {}, until: false, retries: 20, delay: 0.1} # until the agent refuses
 `, func() {
 			testwait.Until(t, "the first task to start", func() bool { return harness.Exists(started) })
 			authorize(other)
