@@ -3,6 +3,7 @@ package rules
 import (
 	"os"
 	"os/exec"
+	"path"
 	"strings"
 	"testing"
 )
@@ -26,6 +27,19 @@ func TestEverySleepInATestHasAReason(t *testing.T) {
 			if found && !strings.Contains(after, "// ") && !strings.HasPrefix(strings.TrimSpace(lines[i-1]), "//") {
 				t.Errorf("%s:%d: expected a wait for a condition, or a comment that says why time must pass", file, i+1)
 			}
+		}
+	}
+}
+
+// A fixed wait of seconds is wasted on an idle machine, and is too short on a busy one. The rule
+// sees only durations that are written in the call.
+func TestNoEndToEndTestSleepsForSeconds(t *testing.T) {
+	const long = `time\.Sleep\((([0-9]+ ?\* ?)?time\.(Second|Minute|Hour)|[0-9_]{4,} ?\* ?time\.Millisecond)`
+	for line := range strings.Lines(gitGrep(t, "-nE", long, "--", "e2e/*.go")) {
+		file, _, _ := strings.Cut(line, ":")
+		hasFakeClock := gitGrep(t, "-lF", `"testing/synctest"`, "--", ":(glob)"+path.Dir(file)+"/*.go") != ""
+		if !hasFakeClock {
+			t.Errorf("expected a wait for a condition, or a fake clock, instead of %s", line)
 		}
 	}
 }
