@@ -228,7 +228,18 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	path = s.rollOut("cancel")
 	l.Within("h1", "rm /run/waiting && echo yes", "yes", 2*time.Minute)
 	s.control(path, "cancel")
-	l.MustExec("h1", "sleep 2; touch /run/continue")
+	var canceled client.Pipeline
+	if err := s.user.Call(s.url+path, "", &canceled); err != nil {
+		t.Fatal(err)
+	}
+	var wave struct {
+		Run string `json:"run_id"`
+	}
+	if err := s.user.Call(fmt.Sprint(s.url, "/api/v2/requests/", canceled.Stages[0].Attempts[0].Request), "", &wave); err != nil {
+		t.Fatal(err)
+	}
+	s.shows("/runs/"+wave.Run+"/text", "Waiting for running package managers")
+	l.MustExec("h1", "touch /run/continue")
 	stops(model.PipelineCanceled, `"changed":1`)
 	expect("h1", "extra", "4")
 
