@@ -71,8 +71,8 @@ func TestMemoryAndIdleCPU(t *testing.T) {
 	}
 }
 
-// expectIdle checks that the watcher falls asleep. The latency benchmark also measures that it stays
-// asleep, and what that costs.
+// expectIdle checks that the watcher falls asleep. The latency benchmark also measures that it
+// stays asleep, and what that costs.
 func expectIdle(t *testing.T, f *fixture) {
 	t.Helper()
 	usage := func() (wakeups int, cpu time.Duration) {
