@@ -101,7 +101,7 @@ pool_pid() {
 }
 
 # pooled FILE: how many links of a run came from the pool, by its metrics.
-pooled() { awk '/^volant_connects_total.*way="pool"/{n = $NF} END {print n + 0}' "$1"; }
+pooled() { awk '/^volant_run_connects.*way="pool"/{n = $NF} END {print n + 0}' "$1"; }
 
 for n in $sizes; do
   if [ -z "${BRIEF:-}" ]; then

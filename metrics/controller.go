@@ -27,25 +27,25 @@ type Controller struct {
 	runExit, runSuccess           prometheus.Gauge
 	runChanged                    prometheus.Gauge
 	lastSuccess                   *prometheus.GaugeVec // has a value after a success only
-	plays                         prometheus.Counter
+	plays                         prometheus.Gauge
 	hosts                         *prometheus.GaugeVec
 	hostTasks                     *prometheus.GaugeVec
-	tasks                         *prometheus.CounterVec
+	tasks                         *prometheus.GaugeVec
 	taskSeconds                   *prometheus.HistogramVec
 	phase                         *prometheus.HistogramVec
-	subtasks                      *prometheus.CounterVec
+	subtasks                      *prometheus.GaugeVec
 	subtaskSeconds                *prometheus.HistogramVec
-	actionSubtasks, actionTrips   *prometheus.CounterVec
-	actionStaged                  *prometheus.CounterVec
-	connects                      *prometheus.CounterVec
-	readAhead                     *prometheus.CounterVec
+	actionSubtasks, actionTrips   *prometheus.GaugeVec
+	actionStaged                  *prometheus.GaugeVec
+	connects                      *prometheus.GaugeVec
+	readAhead                     *prometheus.GaugeVec
 	connectSeconds                *prometheus.HistogramVec
 	roundTrip                     prometheus.Histogram
-	reconnects                    prometheus.Counter
+	reconnects                    prometheus.Gauge
 	links, slots                  prometheus.Gauge
-	unionBytes, unionFiles        *prometheus.CounterVec
-	stagedBytes                   *prometheus.CounterVec
-	dropped                       *prometheus.CounterVec
+	unionBytes, unionFiles        *prometheus.GaugeVec
+	stagedBytes                   *prometheus.GaugeVec
+	dropped                       *prometheus.GaugeVec
 	skew                          prometheus.Histogram
 	bufferMissing                 prometheus.Gauge
 	undo                          changeMetrics
@@ -54,11 +54,6 @@ type Controller struct {
 // NewController returns the metrics of a controller of the given version.
 func NewController(version string, protocol int) *Controller {
 	c := &Controller{registry: prometheus.NewRegistry()}
-	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		v := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
-		c.registry.MustRegister(v)
-		return v
-	}
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 		c.registry.MustRegister(v)
@@ -78,29 +73,29 @@ func NewController(version string, protocol int) *Controller {
 	c.runSuccess = gauge("volant_run_success", "Whether the run ended with exit code 0: 1 or 0.").WithLabelValues()
 	c.lastSuccess = gauge(lastSuccess, "When a run last ended with exit code 0.")
 	c.runChanged = gauge("volant_run_changed_tasks", "Tasks that changed something on a host, counted for each host.").WithLabelValues()
-	c.plays = counter("volant_plays_total", "Plays started, batches of serial counted each.").WithLabelValues()
+	c.plays = gauge("volant_run_plays", "Plays started, batches of serial counted each.").WithLabelValues()
 	c.hostTasks = gauge("volant_host_tasks", "Tasks of a host by how they ended, as the recap counts them; only where metrics_hosts is set.", "host", "status")
 	c.hosts = gauge("volant_run_hosts", "Hosts of the run by how they ended: ok, changed, failed, unreachable.", "status")
-	c.tasks = counter("volant_tasks_total", "Tasks done on a host, by action and how they ended: ok, changed, failed, skipped, unreachable.", "action", "status")
+	c.tasks = gauge("volant_run_tasks", "Tasks done on a host, by action and how they ended: ok, changed, failed, skipped, unreachable.", "action", "status")
 	c.taskSeconds = histogram("volant_task_duration_seconds", "Time of a task on one host, its waits included.", "action")
 	c.phase = histogram("volant_task_phase_seconds", "Where the time of a task on one host went: queue, render, wire, host, barrier.", "phase")
-	c.subtasks = counter("volant_subtasks_total", "Module runs on hosts, by module, path (native, python, raw, local) and outcome.", "module", "path", "outcome")
+	c.subtasks = gauge("volant_run_subtasks", "Module runs on hosts, by module, path (native, python, raw, local) and outcome.", "module", "path", "outcome")
 	c.subtaskSeconds = histogram("volant_subtask_seconds", "Time of a module run: on the host (work) and on the way (wire).", "path", "phase")
-	c.actionSubtasks = counter("volant_action_subtasks_total", "Module runs on hosts, by the action that asked for them.", "action")
-	c.actionTrips = counter("volant_action_round_trips_total", "Times one side of a link waited for the other, by action: for a result, for files, for what became of a sub-task after a lost link.", "action")
-	c.actionStaged = counter("volant_action_staged_bytes_total", "Bytes of files moved, by action: to hosts (sent), from hosts (received).", "action", "what")
-	c.readAhead = counter("volant_read_ahead_total", "Module runs that were read before their task came, by outcome: used in its place, or dropped.", "outcome")
+	c.actionSubtasks = gauge("volant_run_action_subtasks", "Module runs on hosts, by the action that asked for them.", "action")
+	c.actionTrips = gauge("volant_run_action_round_trips", "Times one side of a link waited for the other, by action: for a result, for files, for what became of a sub-task after a lost link.", "action")
+	c.actionStaged = gauge("volant_run_action_staged_bytes", "Bytes of files moved, by action: to hosts (sent), from hosts (received).", "action", "what")
+	c.readAhead = gauge("volant_run_read_ahead", "Module runs that were read before their task came, by outcome: used in its place, or dropped.", "outcome")
 	c.readAhead.WithLabelValues("used") // a run that reads nothing ahead reports 0
-	c.connects = counter("volant_connects_total", "Links made, by way (call: a live agent dialled; bootstrap: installed or started over SSH; local) and outcome.", "way", "outcome")
+	c.connects = gauge("volant_run_connects", "Links made, by way (call: a live agent dialled; bootstrap: installed or started over SSH; local) and outcome.", "way", "outcome")
 	c.connectSeconds = histogram("volant_connect_seconds", "Time to make a link.", "way")
 	c.roundTrip = histogram("volant_round_trip_seconds", "Round-trip time of links.").WithLabelValues().(prometheus.Histogram)
-	c.reconnects = counter("volant_reconnects_total", "Links lost and made again during a run.").WithLabelValues()
+	c.reconnects = gauge("volant_run_reconnects", "Links lost and made again during a run.").WithLabelValues()
 	c.links = gauge("volant_links", "Links that are up.").WithLabelValues()
 	c.slots = gauge("volant_slots", "Slots that are open on all links.").WithLabelValues()
-	c.unionBytes = counter("volant_union_bytes_total", "Bytes of module code per link: sent, or spared because the host had them.", "what")
-	c.unionFiles = counter("volant_union_files_total", "Files of module code per link: sent, or spared because the host had them.", "what")
-	c.stagedBytes = counter("volant_staged_bytes_total", "Bytes of files moved for tasks: to hosts (sent), not needed there (spared), from hosts (received).", "what")
-	c.dropped = counter("volant_dropped_total", "Things thrown away because a bound was reached, by what.", "what")
+	c.unionBytes = gauge("volant_run_union_bytes", "Bytes of module code per link: sent, or spared because the host had them.", "what")
+	c.unionFiles = gauge("volant_run_union_files", "Files of module code per link: sent, or spared because the host had them.", "what")
+	c.stagedBytes = gauge("volant_run_staged_bytes", "Bytes of files moved for tasks: to hosts (sent), not needed there (spared), from hosts (received).", "what")
+	c.dropped = gauge("volant_run_dropped", "Things thrown away because a bound was reached, by what.", "what")
 	c.skew = histogram("volant_clock_skew_seconds", "Absolute difference between a host's clock and the controller's.").WithLabelValues().(prometheus.Histogram)
 	c.bufferMissing = gauge("volant_udp_buffer_missing_bytes", "Bytes of UDP receive buffer that the kernel refused.").WithLabelValues()
 	c.undo.register(gauge)

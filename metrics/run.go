@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
-
 	"volant/internal/shorten"
 )
 
@@ -93,16 +91,4 @@ func (c *Controller) HostEnded(host string, tasks map[string]int) {
 	for status, n := range tasks {
 		c.hostTasks.WithLabelValues(label(host), status).Set(float64(n))
 	}
-}
-
-// gaugeOf is a gauge with the values of a counter. The counters of a run begin at
-// zero each time, which rate() and increase() take for no progress; as gauges
-// they say what they are, figures of the last run.
-func gaugeOf(counter *dto.MetricFamily) *dto.MetricFamily {
-	name := "volant_run_" + strings.TrimSuffix(strings.TrimPrefix(counter.GetName(), "volant_"), "_total")
-	gauge := &dto.MetricFamily{Name: &name, Help: counter.Help, Type: dto.MetricType_GAUGE.Enum()}
-	for _, m := range counter.Metric {
-		gauge.Metric = append(gauge.Metric, &dto.Metric{Label: m.Label, Gauge: &dto.Gauge{Value: m.Counter.Value}})
-	}
-	return gauge
 }

@@ -84,9 +84,6 @@ func gather(reg prometheus.Gatherer, run Run, path string) ([]*dto.MetricFamily,
 		for _, m := range f.Metric {
 			m.Label = append(slices.Clone(m.Label), more...) // theirs is shared
 		}
-		if f.GetType() == dto.MetricType_COUNTER {
-			families = append(families, gaugeOf(f))
-		}
 	}
 	byName(families)
 	return families, nil

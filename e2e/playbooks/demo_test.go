@@ -47,7 +47,7 @@ func TestDemoPlaybook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`volant_connects_total{outcome="ok",way="call",`, `volant_run_exit_code{playbook=`, `volant_tasks_total{action=`} {
+	for _, want := range []string{`volant_run_connects{outcome="ok",way="call",`, `volant_run_exit_code{playbook=`, `volant_run_tasks{action=`} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("metrics lack %s", want)
 		}
