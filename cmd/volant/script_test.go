@@ -55,7 +55,7 @@ func TestActionsListExactlyTheOptionsOfTheirCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		listed := strings.Fields("help verbose " + c.Ignored + optionsOf(c.Page.Actions))
+		listed := strings.Fields("help verbose " + optionsOf(c.Page.Actions))
 		for _, option := range listed[2:] {
 			if page.About("--"+option) == "" {
 				t.Errorf("%s lists --%s, want only options that it has", name, option)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"volant/internal/manual"
@@ -22,14 +21,10 @@ func (p *Process) SelectAction(words []string) (name string, args []string, err 
 	case len(args) > len(wanted) && !strings.Contains(a.Args, "..."):
 		return "", nil, p.refuse(a.Name, "unexpected argument "+args[len(wanted)])
 	}
-	foreign := slices.DeleteFunc(slices.Clone(p.optionsSet), a.Takes)
-	for _, option := range foreign {
-		if !slices.Contains(strings.Fields(c.Ignored), option) || slices.Contains(strings.Fields(a.Refuses), option) {
+	for _, option := range p.optionsSet {
+		if !a.Takes(option) {
 			return "", nil, p.refuse(a.Name, fmt.Sprintf("--%s does not apply to %s", option, full))
 		}
-	}
-	for _, option := range slices.Compact(foreign) {
-		p.Warn(fmt.Sprintf("--%s does not apply to %s and is ignored.", option, full))
 	}
 	return a.Name, args, nil
 }

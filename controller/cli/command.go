@@ -24,9 +24,6 @@ type Command struct {
 	// Common lists the options that --help shows, the most used first. The key is an action of
 	// the command, or "" for the command itself. Without an entry, all options are shown.
 	Common map[string][]string
-	// Ignored lists the options that release 0.3.0 accepted with every action, in the form of
-	// Action.Options. With an action that does not take them, they cause a warning instead of an error.
-	Ignored string
 	// Grammar is the command line of the ansible-core command that this one replaces, or nil.
 	// It has the options in the order of their usage; their help is in the command's struct.
 	Grammar *argparse.Parser

@@ -12,12 +12,16 @@ type (
 	VerbosityOptions struct {
 		Verbose int `short:"v" type:"counter" help:"Increase verbosity, up to -vvvvvv."`
 	}
-	// InventoryOptions select hosts.
+	// HostOptions select hosts.
+	HostOptions struct {
+		Inventory []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
+		Limit     string   `short:"l" name:"limit" help:"Further limit the hosts to a pattern."`
+		ListHosts bool     `help:"List the matching hosts and exit."`
+	}
+	// InventoryOptions select the hosts of a run.
 	InventoryOptions struct {
-		Inventory  []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
-		Limit      string   `short:"l" name:"limit" help:"Further limit the hosts to a pattern."`
-		ListHosts  bool     `help:"List the matching hosts and exit."`
-		FlushCache bool     `help:"Clear the fact cache of every host in the inventory."`
+		HostOptions
+		FlushCache bool `help:"Clear the fact cache of every host in the inventory."`
 	}
 	// VaultOptions name the sources of vault passwords.
 	VaultOptions struct {

@@ -12,7 +12,7 @@ type Action struct {
 	Aliases []string // other names
 	Args    string   // as in the usage: "RUN FILE", "[NAME]" or "FILE..."
 	Options string   // long names without dashes, separated by spaces
-	Refuses string   // options that are an error although the command ignores them elsewhere
+	Refuses string   // options that are an error even with an empty value
 	Summary string   // as in Page
 	Text    string   // one paragraph
 	Actions []Action // for the next word

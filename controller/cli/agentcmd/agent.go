@@ -19,7 +19,7 @@ import (
 // agentOptions are those of volant agent.
 type agentOptions struct {
 	cli.VerbosityOptions
-	cli.InventoryOptions
+	cli.HostOptions
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`

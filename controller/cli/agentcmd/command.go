@@ -30,7 +30,7 @@ var Command = &cli.Command{
 		},
 		Actions: []manual.Action{
 			{Name: "status", Args: "[PATTERN]", Options: hostOptions + " json", Summary: "show the state of the agents", Text: "Shows whether each agent is running, its version, its listen address and its systemd unit. A host whose tasks run through ansible-core is shown as agentless."},
-			{Name: "upgrade", Args: "[PATTERN]", Options: changeOptions, Refuses: notSelectors, Summary: "install this controller's version of the agent", Text: "Two hosts go first. A host whose new agent fails returns to its old one, and no further host is upgraded. A newer agent stays. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v."},
+			{Name: "upgrade", Args: "[PATTERN]", Options: changeOptions, Refuses: notSelectors, Summary: "install this controller's version of the agent", Text: "Two hosts go first. A host whose new agent fails returns to its old one, and no further host is upgraded. A newer agent stays. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. They refuse a host whose older agent they cannot replace, such as an outbound one. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v."},
 			{Name: "keys", Args: "[PATTERN]", Options: changeOptions + " revoke rotate", Refuses: notSelectors, Summary: "list, revoke or rotate controller keys", Text: "Lists the authorized controllers and when their leases expire."},
 			{Name: "uninstall", Args: "[PATTERN]", Options: changeOptions, Refuses: notSelectors, Summary: "stop the agents and remove all their files", Text: "Also stops their tasks. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal."},
 			{Name: "enroll", Aliases: []string{"enrol"}, Options: "server-dir max-hosts expires-in group var project job name replace ephemeral require-proof wait", Summary: "print a command that installs an outbound agent", Text: "It is for hosts that accept no inbound connections. Run enroll on the server. Alias: enrol."},
@@ -64,5 +64,4 @@ var Command = &cli.Command{
 		"uninstall": common("--list-hosts", "--json"), dropUndo: common("--list-hosts", "--become", "--json"), releaseUndo: common("--rollout"),
 		disarm: common("--run", "--ask-become-pass"), "doctor": common("--ask-become-pass", "--json"),
 	},
-	Ignored: changeOptions + " flush-cache server-dir max-hosts expires-in group project",
 }

@@ -46,6 +46,5 @@ var Command = &cli.Command{
 		},
 		See: []string{"volant playbook"},
 	},
-	Common:  map[string][]string{"": {"--host", "--failed", "--changed", "--since", "--max-count", "--json"}},
-	Ignored: filters + " host csv format",
+	Common: map[string][]string{"": {"--host", "--failed", "--changed", "--since", "--max-count", "--json"}},
 }

@@ -54,8 +54,7 @@ var Command = &cli.Command{
 		},
 		See: []string{"volant runs"},
 	},
-	Common:  map[string][]string{"": {"--dir", "--listen", "--certificate", "--key", "--plain-http"}},
-	Ignored: "dir listen certificate key plain-http projects passphrase-file",
+	Common: map[string][]string{"": {"--dir", "--listen", "--certificate", "--key", "--plain-http"}},
 }
 
 // ScanCommand is volant scan, which the server calls.
