@@ -105,6 +105,8 @@ type AgentInfo struct {
 	Build       string    // the first 16 hex digits of the agent's SHA-256 where it is the one of Binaries; "": another one serves
 	Python      string    // a python3 found by the probe; "" none
 	Answered    time.Time // when the agent answered: start of the lease
+	// NeedsRoot says that the agent was left in place because root has installed its program.
+	NeedsRoot bool
 	// UpgradeError says why the new program failed on the host. The rest is about the old agent.
 	// It is also set along with an error, if that did not start again.
 	UpgradeError error

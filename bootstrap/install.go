@@ -91,7 +91,7 @@ func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, sk
 		if err = c.accept(&info, out); keep && err == nil {
 			why := "of the agent_upgrade setting"
 			if !e.Keep {
-				why = "only root can replace its program"
+				why, info.NeedsRoot = "only root can replace its program", true
 			}
 			c.verbose("The agent on this host (%s) is not upgraded because %s; run `volant agent upgrade` to install %s", p.found, why, bins.Version())
 			return info, nil

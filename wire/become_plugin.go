@@ -2,8 +2,7 @@ package wire
 
 // The parts of a BecomePlugin that controller and agent agree on.
 const (
-	// BecomeByPlugin is the Method of a Become that has a Plugin. Agents that do not know
-	// plugins refuse it as an unknown method.
+	// BecomeByPlugin is the Method of a Become that has a Plugin.
 	BecomeByPlugin = "plugin"
 	// BecomeMark is printed by the command line once it runs as the other user.
 	BecomeMark = "VOLANT-BECOME-READY"

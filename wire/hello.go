@@ -18,11 +18,11 @@ type Hello struct {
 	Memory     uint64 `cbor:"14,keyasint,omitempty"` // bytes the agent holds
 	Digest     string `cbor:"15,keyasint,omitempty"` // the first 16 hex digits of the SHA-256 of its program; empty where not known
 	Transient  bool   `cbor:"16,keyasint,omitempty"` // it ends with the run
-	Pooling    bool   `cbor:"17,keyasint,omitempty"` // it accepts pooled connections
+	// Key 17 is reserved.
 
 	Features Feature `cbor:"18,keyasint,omitempty"`
 	Verdicts bool    `cbor:"19,keyasint,omitempty"` // LockoutCollect may return something
-	// Guards has up to MaxGuards IDs of the lockout guards on the host. It needs FeatureGuards.
+	// Guards has up to MaxGuards IDs of the lockout guards on the host.
 	Guards []string `cbor:"20,keyasint,omitempty"`
 	// Machine is a hash of the host's machine ID. It is empty if the host has none.
 	Machine string `cbor:"21,keyasint,omitempty"`

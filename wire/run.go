@@ -24,20 +24,19 @@ type Task struct {
 	JobID       string     `cbor:"14,keyasint,omitempty"` // of an async job
 	// Live asks for Output while the module runs; the result has it in any case.
 	Live bool `cbor:"15,keyasint,omitempty"`
-	// Then is what follows in the same sub-task. An agent that does not know it
-	// leaves it out, and so does one that cannot do it: Outcome.Then is missing.
+	// Then is what follows in the same sub-task. An agent that cannot do it
+	// leaves it out: Outcome.Then is missing.
 	Then *Then `cbor:"16,keyasint,omitempty"`
 	// Mode is how the sub-task runs. The agent alone sets it, for what it reads ahead.
 	Mode Mode `cbor:"17,keyasint,omitempty"`
 	// Ahead is an encoded Guesses, compressed by package compress. Where the sub-task
 	// changed nothing on the host, the agent answers them with Ahead messages after the
-	// Result, up to the first that would change something. An agent that does not know
-	// them leaves them out.
+	// Result, up to the first that would change something.
 	Ahead []byte `cbor:"18,keyasint,omitempty"`
 	// NoFastPaths asks for new processes: no warm worker or interpreter, and no cached answer.
 	NoFastPaths bool `cbor:"19,keyasint,omitempty"`
 	// Secrets are texts in the arguments that the host's log must not show, the longest first. The
-	// option no_log is set with them, so that an agent that does not know them logs nothing.
+	// option no_log is set with them, so that a module that cannot mask them logs nothing.
 	Secrets []string `cbor:"20,keyasint,omitempty"`
 	// Session is set only for the controller's own machine.
 	Session Session `cbor:"22,keyasint,omitempty"`
@@ -47,7 +46,7 @@ type Task struct {
 	Undo *UndoScope `cbor:"24,keyasint,omitempty"`
 	// UndoRequest is the argument of UndoModule.
 	UndoRequest *UndoRequest `cbor:"25,keyasint,omitempty"`
-	// NoChange ends the sub-task with FaultWouldAct where it would change the host. It needs FeatureNoChange.
+	// NoChange ends the sub-task with FaultWouldAct where it would change the host.
 	NoChange bool `cbor:"26,keyasint,omitempty"`
 	// Profile asks for Outcome.Spent, also of what is read ahead.
 	Profile bool `cbor:"27,keyasint,omitempty"`
@@ -271,20 +270,18 @@ type Outcome struct {
 	Became string `cbor:"6,keyasint,omitempty"`
 	// Then is the result of the module that followed; empty when none did.
 	Then Dict `cbor:"7,keyasint,omitzero"`
-	// ReadOnly says that the sub-task changed nothing on the host. Agents of earlier
-	// releases never say so.
+	// ReadOnly says that the sub-task changed nothing on the host.
 	ReadOnly bool `cbor:"8,keyasint,omitempty"`
-	// Files are the modes of the files that the result's diff shows. Agents of earlier releases
-	// never report them.
+	// Files are the modes of the files that the result's diff shows.
 	Files *FileModes `cbor:"9,keyasint,omitempty"`
 	// Changes answers Task.Undo, also with a Fault. It is nil if nothing changed.
 	Changes *Changes `cbor:"10,keyasint,omitempty"`
 	// UndoReply is the result of UndoModule.
 	UndoReply *UndoReply `cbor:"11,keyasint,omitempty"`
-	// Spent answers Task.Profile. Agents of earlier releases never report it.
+	// Spent answers Task.Profile.
 	Spent []Spent `cbor:"12,keyasint,omitempty"`
 	// Guards has up to MaxGuards IDs of the lockout guards that the host had when the sub-task ended,
-	// without those of the run in Task.Undo. It needs FeatureGuards.
+	// without those of the run in Task.Undo.
 	Guards []string `cbor:"20,keyasint,omitempty"`
 	// Verdicts says that the sub-task has waited for another run's guard, so LockoutCollect may return something.
 	Verdicts bool `cbor:"21,keyasint,omitempty"`

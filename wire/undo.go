@@ -2,22 +2,18 @@ package wire
 
 import "time"
 
-// Feature is a set of optional parts of the protocol. Agents ignore keys that they do not know, so a
-// controller that depends on one checks Hello.Features first.
+// Feature is a set of the parts of the protocol that an agent serves.
 type Feature uint64
 
-// Optional parts of the protocol.
+// The features that depend on how an agent runs. A transient agent has none of them.
 const (
-	FeatureUndo     Feature = 1 << iota // Task.Undo and UndoModule
-	FeatureLockout                      // LockoutModule
-	FeatureNoChange                     // Task.NoChange
-	FeatureWatch                        // WatchModule and Hint
-	FeatureUndoPlan                     // UndoPlan, and packages are purged only with UndoRequest.Purge
-	FeatureGuards                       // Hello.Guards, Outcome.Guards and LockoutRequest.Await
-
-	// FeatureUndoCheck says that an undo saves what it replaces and checks the services.
-	FeatureUndoCheck
+	FeatureUndo    Feature = 1 // Task.Undo and UndoModule
+	FeatureLockout Feature = 2 // LockoutModule
+	FeatureWatch   Feature = 8 // WatchModule and Hint
 )
+
+// FeaturesFixed are the bits that every agent sets in version 1 of the protocol.
+const FeaturesFixed Feature = 4 | 16 | 32 | 64
 
 // UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.
 type UndoScope struct {
@@ -124,7 +120,7 @@ type UndoRequest struct {
 	Previewed []Change `cbor:"11,keyasint,omitempty"`
 	// Purge also deletes the configuration files and data of the packages that are removed.
 	Purge bool `cbor:"12,keyasint,omitempty"`
-	// Planned says that the sender knows UndoPlan. Without it, the store cannot tell which restarts are due, and repeats all.
+	// Planned says that the stores have agreed on a plan. Until then, a store assumes that all restarts are due.
 	Planned bool `cbor:"13,keyasint,omitempty"`
 	// Keep has up to MaxChanges changes that stay in the host's other stores, and the UndoReply.Needs of those stores.
 	Keep []UndoItem `cbor:"14,keyasint,omitempty"`
@@ -132,7 +128,7 @@ type UndoRequest struct {
 	Logins []string `cbor:"15,keyasint,omitempty"`
 	// Lockout says that the host cannot be reached, so that restoring access takes precedence over other rules.
 	Lockout bool `cbor:"16,keyasint,omitempty"`
-	// Stores is the number of stores that take part. A sender that does not know UndoCheck has 0.
+	// Stores is the number of stores that take part. UndoRestore requires it.
 	Stores int `cbor:"17,keyasint,omitempty"`
 	// Secondary says that another store checks the system's services.
 	Secondary bool `cbor:"18,keyasint,omitempty"`

@@ -5,8 +5,9 @@ package wire
 
 import "fmt"
 
-// Version is the version of the protocol. A side speaks its own version and
-// the one before; the lower of the two sides' versions is used.
+// Version is the version of the protocol. The lower of the two sides' versions is used. A release
+// whose agent would misread the requests of earlier controllers raises it, and the agent then
+// announces it as Hello.MinVersion, so that those controllers refuse the host.
 //
 //	1  2026-11-30  first version
 const Version = 1

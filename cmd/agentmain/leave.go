@@ -20,9 +20,8 @@ import (
 
 // Exit codes of leave.
 const (
-	exitNotEnrolled  = 3
-	exitNoAnswer     = 4
-	exitServerTooOld = 5
+	exitNotEnrolled = 3
+	exitNoAnswer    = 4
 )
 
 // leaveCmd announces the departure of this host to its servers.
@@ -100,8 +99,6 @@ func withLeaveCode(err error) error {
 	switch {
 	case errors.Is(err, callhome.ErrNoAnswer):
 		return exitError{err, exitNoAnswer}
-	case errors.Is(err, callhome.ErrServerTooOld):
-		return exitError{err, exitServerTooOld}
 	case errors.Is(err, callhome.ErrNotEnrolled):
 		return exitError{err, exitNotEnrolled}
 	}

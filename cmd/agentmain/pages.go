@@ -24,7 +24,6 @@ var pages = map[string]manual.Page{
 			{Term: "2", Text: "For the enrollment command with --wait: the host's run failed, and is not tried again."},
 			{Term: "3", Text: "For leave: the host is not enrolled."},
 			{Term: "4", Text: "For leave: the server did not confirm the departure in time."},
-			{Term: "5", Text: "For leave: the server is too old."},
 			{Term: "80", Text: "Invalid command line."},
 			{Term: "124", Text: "For the enrollment command with --wait: the timeout expired."},
 		},

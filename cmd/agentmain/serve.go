@@ -184,7 +184,6 @@ type limitFlags struct {
 type workerCmd struct {
 	limitFlags
 	Ends        bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
-	OneRun      bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
 	Purge       bool `hidden:"" help:"Remove the worker cache of this user."`
 	KeepUndo    bool `hidden:"" help:"With --purge, keep the undo store of this user."`
 	SharedUsers bool `hidden:"" help:"List the users that other agents have become."`

@@ -22,7 +22,7 @@ type Host interface {
 // services. It takes one sub-task, needs no Python and changes nothing, so it may run in check
 // mode. The agent runs the package manager only if packages, lists or settings have changed since
 // its last answer. Unless the sub-task runs as root, the services are unknown, and so is the
-// absence of a reason to reboot. Any failure, and an older agent, give unknown answers.
+// absence of a reason to reboot. Any failure gives unknown answers.
 func FetchUpdates(ctx context.Context, host Host) updates.Report {
 	ctx, cancel := context.WithTimeout(ctx, UpdatesTimeout)
 	defer cancel()
@@ -44,9 +44,6 @@ func UpdatesOf(result *value.Dict) updates.Report {
 	}
 	if report, ok := result.Str("report"); ok {
 		return updates.Decode(report)
-	}
-	if result.Has("unknown") {
-		return updates.Unknown("the agent is too old to report updates")
 	}
 	message, _ := result.Str("msg")
 	return updates.Unknown(cmp.Or(message, "the host did not answer"))

@@ -49,7 +49,7 @@ func TestWhatIsRecorded(t *testing.T) {
 		return func(c *Collector) { c.Add("", &wire.Changes{List: changes}) }
 	}
 	uncovered := func(certain bool) func(*Collector) {
-		return func(c *Collector) { c.Uncovered(ReasonOldAgent, certain) }
+		return func(c *Collector) { c.Uncovered(ReasonNoStore, certain) }
 	}
 	for name, tc := range map[string]struct {
 		collect func(*Collector)
@@ -61,11 +61,11 @@ func TestWhatIsRecorded(t *testing.T) {
 		"unchanged program":            {collect: reports(program)},
 		"unchanged program, with file": {collect: reports(program, motd), want: []wire.Change{motd}},
 		"failed program, retried":      {collect: reports(program, program), end: Ending{Failed: true}, want: []wire.Change{program}},
-		"old agent, unchanged":         {collect: uncovered(false)},
-		"old agent, failed":            {collect: uncovered(false), end: Ending{Failed: true}},
-		"old agent, changed":           {collect: uncovered(false), end: Ending{Changed: true}, reason: ReasonOldAgent},
-		"old agent, lost":              {collect: uncovered(false), end: Ending{Lost: true}, reason: ReasonOldAgent},
-		"old agent, changed_when":      {collect: uncovered(true), reason: ReasonOldAgent},
+		"no store, unchanged":          {collect: uncovered(false)},
+		"no store, failed":             {collect: uncovered(false), end: Ending{Failed: true}},
+		"no store, changed":            {collect: uncovered(false), end: Ending{Changed: true}, reason: ReasonNoStore},
+		"no store, lost":               {collect: uncovered(false), end: Ending{Lost: true}, reason: ReasonNoStore},
+		"no store, changed_when":       {collect: uncovered(true), reason: ReasonNoStore},
 		"no_log":                       {collect: reports(motd), private: true, want: []wire.Change{{Kind: wire.ChangeFile, Reversal: wire.ReversalExact}}},
 		"secret": {
 			collect: reports(wire.Change{Kind: wire.ChangeUser, Name: testSecret, Note: testSecret, Reversal: wire.ReversalCounter}),
@@ -196,7 +196,7 @@ func TestStoredChangesSurviveReportingAndCleaning(t *testing.T) {
 	const path = "/srv/site/site.yml:3"
 	want := []*Group{
 		{Hosts: []string{"web1", "web2"}, Count: Count{Exact: 1}, Steps: []Step{{Task: "motd", Path: path, Action: "copy", User: "root", Changes: []wire.Change{motd}}}},
-		{Hosts: []string{"web3"}, Count: Count{None: 1}, Steps: []Step{{Task: "motd", Path: path, Action: "copy", NotUndoable: "the agent is too old to keep undo data"}}},
+		{Hosts: []string{"web3"}, Count: Count{None: 1}, Steps: []Step{{Task: "motd", Path: path, Action: "copy", NotUndoable: "the agent has no undo store"}}},
 	}
 	if diff := cmp.Diff(want, list.Groups(), cmpopts.IgnoreUnexported(Step{})); diff != "" || list.Incomplete != "" {
 		t.Errorf("incomplete %q; groups (-want +got):\n%s", list.Incomplete, diff)

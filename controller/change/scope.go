@@ -20,7 +20,7 @@ import (
 // Reasons why a change has no undo data.
 const (
 	ReasonOff       = "undo was off"
-	ReasonOldAgent  = "the agent is too old to keep undo data"
+	ReasonNoStore   = "the agent has no undo store"
 	ReasonTransient = "a transient agent keeps no undo data"
 	ReasonAgentless = "the task ran without an agent"
 	ReasonLocal     = "the task ran on the controller"
@@ -34,7 +34,7 @@ func Unsupported(agent *wire.Hello) string {
 	case agent.Transient:
 		return ReasonTransient
 	case agent.Features&wire.FeatureUndo == 0:
-		return ReasonOldAgent
+		return ReasonNoStore
 	}
 	return ""
 }

@@ -19,6 +19,9 @@ func (d diagnosis) agent() (method, Finding) {
 	switch {
 	case s.Agent == none:
 		return d.withoutAgent(verdict(Slow, "agent is set to none."))
+	case d.Outdated && s.Agent != transient:
+		return methodUnreachable, verdict(Unavailable, "The agent is older than this controller and agent_upgrade is manual, so runs refuse the host.").
+			fix("Run `volant agent upgrade`.")
 	case t == nil:
 		return d.agentDidNotRun()
 	case s.Agent == transient:

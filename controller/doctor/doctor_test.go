@@ -58,7 +58,7 @@ func TestDiagnose(t *testing.T) {
 		{"read-only home", func(o *Observations) { o.Stranded = true }, "agent=unknown " + notTried},
 		{"changed UID", func(o *Observations) { o.Trial.OtherUser = true }, "agent=unavailable " + noResident},
 		{"disabled unit", func(o *Observations) { o.Trial.UnitDisabled = true }, "reboot=limited"},
-		{"older agent stays", func(o *Observations) { o.Outdated = true }, "undo=unknown lockout=unknown watch=unknown"},
+		{"older agent stays", func(o *Observations) { o.Outdated = true }, "agent=unavailable " + noResident},
 		{"remembered fallback", func(o *Observations) { o.Settings.Remembered = "noexec" }, "agent=slow " + noResident},
 		{"SELinux enforces", func(o *Observations) { o.Survey["selinux"] = []string{"enforcing"} }, "reboot=unknown lockout=unknown"},
 		{"logind kills the agent", func(o *Observations) { o.Trial.Unit, o.Trial.Session = "", true }, "reboot=slow watch=limited"},

@@ -66,9 +66,9 @@ func Diagnose(o *Observations) []Finding {
 		named("udp", d.ifResident(NotApplicable, d.udp)),
 		named("become", d.become()),
 		named("python", d.python()),
-		named("undo", d.ifCurrent(d.undo)),
-		named("lockout", d.ifCurrent(d.lockout)),
-		named("watch", d.ifCurrent(d.watch)),
+		named("undo", d.ifResident(Unavailable, d.undo)),
+		named("lockout", d.ifResident(Unavailable, d.lockout)),
+		named("watch", d.ifResident(Unavailable, d.watch)),
 		named("fips", d.fips()),
 	}
 }
@@ -84,16 +84,6 @@ func (d diagnosis) ifResident(without Status, finding func() Finding) Finding {
 	default:
 		return verdict(without, "Needs a resident agent.")
 	}
-}
-
-// ifCurrent is ifResident for a feature that an older agent may lack. The trial runs only the
-// controller's build.
-func (d diagnosis) ifCurrent(finding func() Finding) Finding {
-	f := d.ifResident(Unavailable, finding)
-	if !d.Outdated || f.Status == Unavailable {
-		return f
-	}
-	return verdict(Unknown, "The installed agent may be too old, and agent_upgrade is manual.").fix("Run `volant agent upgrade`.")
 }
 
 // policy names a security policy that may treat a service of systemd differently from a login, or

@@ -142,7 +142,7 @@ func (u *Unreachable) Unwrap() error { return u.Err }
 
 // Censored is the error for a task with no_log: it does not say why connecting failed.
 func (u *Unreachable) Censored() *Unreachable {
-	if !strings.HasPrefix(u.Error(), bootstrap.ViaSSH) {
+	if !strings.Contains(u.Error(), bootstrap.ViaSSH) {
 		return u
 	}
 	return &Unreachable{Host: u.Host, Err: &callError{errors.New("<error censored due to no log>")}}

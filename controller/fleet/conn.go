@@ -153,8 +153,12 @@ func (c *conn) releaseWelcome() {
 type versionError struct{ agent *wire.Hello }
 
 func (e *versionError) Error() string {
-	return fmt.Sprintf("the agent (%s) supports protocol %d to %d, this controller %d to %d",
+	text := fmt.Sprintf("the agent (%s) supports protocol %d to %d, this controller %d to %d",
 		e.agent.Agent, e.agent.MinVersion, e.agent.Version, wire.MinVersion, wire.Version)
+	if e.agent.MinVersion > wire.Version {
+		text += "; upgrade Volant on this controller"
+	}
+	return text
 }
 
 func (c *conn) alive() bool { return c != nil && c.quic.Context().Err() == nil }

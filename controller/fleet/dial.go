@@ -66,6 +66,8 @@ type dialer struct {
 	installed atomic.Bool
 	// trial is the upgrade that Link has yet to confirm.
 	trial atomic.Pointer[trial]
+	// obstacle is what kept the last login from replacing the agent; see OlderAgentError.Cause.
+	obstacle atomic.Pointer[string]
 }
 
 func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
@@ -77,6 +79,11 @@ func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
 	// A host that refuses SSH is up. A link that was up before is retried by its caller.
 	if firstLink := d.lastMet.Load() == nil; d.mayBeBusy.Swap(false) && firstLink && sshRefused(err) {
 		c, err = d.callBusy(ctx, err)
+	}
+	if err == nil {
+		if err := d.refuseOlder(c); err != nil {
+			return nil, err
+		}
 	}
 	if p := d.pin.Load(); err == nil && p != nil {
 		d.lastMet.Store(&enrol.Met{Boot: c.hello.BootID, Home: p.Home, At: time.Now()})
@@ -105,6 +112,9 @@ func (d *dialer) reach(ctx context.Context, attempt int) (*conn, error) {
 	renew := d.renew.Swap(false) || d.needsLogin()
 	if p := d.pin.Load(); p != nil && d.target.Way != "" && !renew {
 		c, err := d.anyWay(ctx, p)
+		if err == nil && d.outdated(c) {
+			return d.upgrade(ctx, c)
+		}
 		needsLogin := errors.Is(err, session.ErrNotServed)
 		if err == nil || (d.target.Way == WayRelay && !needsLogin) {
 			return c, err
@@ -242,7 +252,14 @@ func (d *dialer) redialInParallel(ctx context.Context, suspected func() bool) (*
 	if p := d.pin.Load(); p == nil || p.Address == "" || d.target.Transient == enrol.TransientAlways {
 		return nil, errSilent
 	}
-	return d.call(ctx, callTimeout, suspected)
+	c, err := d.call(ctx, callTimeout, suspected)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.refuseOlder(c); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // markPortClosed says that nothing listens at the agent's port any more.

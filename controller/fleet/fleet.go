@@ -66,6 +66,9 @@ type Config struct {
 	NoFastPaths bool
 	// Listener makes a fleet for Listen, whose links run no sub-tasks.
 	Listener bool
+	// AllowOlder permits links to agents that are older than Binaries. It is for the commands that
+	// inspect and upgrade agents. Without it, such a link fails with an *OlderAgentError.
+	AllowOlder bool
 	// Dial logs in over SSH; nil: bootstrap.Dial.
 	Dial func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error)
 	// Local starts the local session and returns the controller's end of its

@@ -159,6 +159,9 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 
 // final tells errors that trying again does not mend.
 func final(err error) bool {
+	if errors.As(err, new(*OlderAgentError)) {
+		return true
+	}
 	var be *bootstrap.Error
 	if !errors.As(err, &be) {
 		return false

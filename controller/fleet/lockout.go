@@ -102,26 +102,6 @@ func AskLockout(ctx context.Context, run func(context.Context, *Request) (*Answe
 	return lockoutReply([]byte(text))
 }
 
-// FindGuards returns the IDs of a host's lockout guards, as far as they can be listed. It is for agents without wire.FeatureGuards.
-func FindGuards(ctx context.Context, run func(context.Context, *Request) (*Answer, error)) (ids []string) {
-	const dir, prefix = "/etc/systemd/system", "volant-agent-lockout-"
-	ans, err := run(ctx, &Request{Task: wire.Task{
-		ID: wire.TaskID{Host: wire.LockoutModule + "/" + rand.Text()}, Module: "ansible.builtin.find", Native: true, Check: true,
-		Args: wire.Dict{Dict: value.DictOf("paths", dir, "patterns", prefix+"*.service")}, Options: wire.Dict{Dict: value.DictOf("no_log", true)},
-	}})
-	if err != nil || ans.Result.Dict == nil {
-		return nil
-	}
-	files, ok := ans.Result.Lookup("files").(*value.List)
-	for i := 0; ok && i < min(len(files.Items), wire.MaxGuards); i++ {
-		if file, isDict := files.Items[i].(*value.Dict); isDict {
-			path, _ := file.Str("path")
-			ids = append(ids, strings.TrimSuffix(strings.TrimPrefix(path, dir+"/"+prefix), ".service"))
-		}
-	}
-	return ids
-}
-
 func lockoutReply(text []byte) (*wire.LockoutReply, error) {
 	reply := new(wire.LockoutReply)
 	if len(text) > wire.MaxLockoutMessage || json.Unmarshal(text, reply) != nil {

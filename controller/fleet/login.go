@@ -135,8 +135,8 @@ func (d *dialer) outdated(c *conn) bool {
 	return c.hello.Agent != ours
 }
 
-// upgrade replaces the agent over SSH; where that cannot be done the old one
-// serves on: it speaks our protocol.
+// upgrade replaces the agent over SSH. Where that cannot be done, it returns c, which build
+// refuses if the agent is older.
 func (d *dialer) upgrade(ctx context.Context, c *conn) (*conn, error) {
 	d.f.log.Info("Agent has a different version", "host", d.target.Name, "agent", c.hello.Agent)
 	if d.f.upgrades.Stopped() != nil {
@@ -146,6 +146,7 @@ func (d *dialer) upgrade(ctx context.Context, c *conn) (*conn, error) {
 	if err != nil {
 		d.f.log.Warn("Agent could not be replaced", "host", d.target.Name, "err", err)
 		if c.alive() {
+			d.obstacle.Store(new("the attempt failed: " + strings.TrimSuffix(printable(err.Error()), ".")))
 			return c, nil
 		}
 		return nil, err

@@ -98,7 +98,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 func (l *hostLink) forPool(hosts int) (h pool.Host, ok bool) {
 	d, remote := l.build.(*dialer)
 	c := l.current()
-	if l.f.pool == nil || !remote || c == nil || c.released != nil || !c.hello.Pooling || c.hello.Transient || d.target.Way != "" {
+	if l.f.pool == nil || !remote || c == nil || c.released != nil || c.hello.Transient || d.target.Way != "" {
 		return h, false
 	}
 	p := d.pin.Load()

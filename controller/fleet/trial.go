@@ -65,6 +65,9 @@ func (d *dialer) prepareUpgrade(e *bootstrap.Enrolment) *admission {
 
 // noteUpgrade takes the result of an enrollment, and leaves a trial for Link to finish.
 func (d *dialer) noteUpgrade(a *admission, info bootstrap.AgentInfo, err error) {
+	if info.NeedsRoot {
+		d.obstacle.Store(new("only root can replace its program, and the play does not become root"))
+	}
 	switch {
 	case info.UpgradeError != nil:
 		a.upgrade.End(info.UpgradeError)
@@ -97,6 +100,9 @@ func (d *dialer) confirm(ctx context.Context, l *hostLink, t *trial, connectErr 
 	err := connectErr
 	if err == nil {
 		err = ConfirmTrial(ctx, l, t.reply, t.upgrade)
+	}
+	if errors.As(err, new(*OlderAgentError)) { // the host has already returned to its old agent
+		err = trialExited(t.reply)
 	}
 	if ctx.Err() != nil && err != nil { // interrupted; the host returns to its old agent by itself
 		t.upgrade.Skip()
@@ -156,10 +162,14 @@ func ConfirmTrial(ctx context.Context, l Link, reply enrol.Reply, u *Upgrade) er
 	}
 
 	if l.Info().PID != int64(reply.PID) {
-		return fmt.Errorf("the new agent exited after it started; see its log in %s/log", printable(reply.Home))
+		return trialExited(reply)
 	}
 	stderr, _ := answer.Result.Str("stderr")
 	return errors.New("the new agent cannot be confirmed: " + printable(stderr))
+}
+
+func trialExited(reply enrol.Reply) error {
+	return fmt.Errorf("the new agent exited after it started; see its log in %s/log", printable(reply.Home))
 }
 
 // printable makes text from a host fit for a message.

@@ -40,7 +40,7 @@ type UpgradeFailure struct {
 // Advice says what has happened, and what the user can do.
 func (f *UpgradeFailure) Advice() string {
 	return fmt.Sprintf("The upgrade of the agent on %s to %s failed: %s. That host returns to its old agent, and the remaining hosts keep theirs. "+
-		"Runs upgrade no agents for a day. Correct the cause and run `volant agent upgrade`, or leave that host out with --limit.",
+		"For a day, runs upgrade no agents and refuse the hosts that have an older one. Correct the cause and run `volant agent upgrade`, or leave that host out with --limit.",
 		f.Host, f.Release, f.Cause)
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/internal/attribution"
 	"volant/internal/py/value"
 )
 
@@ -29,22 +28,17 @@ func (it *item) changedBy(ctx context.Context, res *value.Dict) *events.Cause {
 	ctx, cancel := context.WithTimeout(ctx, changedByTimeout)
 	defer cancel()
 	got, err := it.host.Module(ctx, "volant.fleet.who", value.DictOf("kind", kind, "name", name))
-	if err != nil || value.Truth(got.Lookup("failed")) { // an older agent, or one that is busy: the run goes on
+	if err != nil || value.Truth(got.Lookup("failed")) { // the host may be busy, and the run goes on
 		return nil
 	}
-	return causeOf(got, attribution.Item{Kind: kind, Name: name})
+	return causeOf(got)
 }
 
-// causeOf reads a host's answer. Agents before 0.4.0 also send commands about other items.
-func causeOf(got *value.Dict, changed attribution.Item) *events.Cause {
+// causeOf reads a host's answer.
+func causeOf(got *value.Dict) *events.Cause {
 	out := &events.Cause{Guess: got.Lookup("guess") == true}
 	out.Who, _ = got.Str("who")
-	command, _ := got.Str("command")
-	dir, _ := got.Str("directory")
-	out.Command = changed.Shown(command, dir)
-	if out.Command != command && strings.HasPrefix(command, "sudo ") { // they took any file of the same name for this one
-		out.Guess = true
-	}
+	out.Command, _ = got.Str("command")
 	if at, ok := got.Lookup("at").(int64); ok && at > 0 {
 		out.At = time.Unix(at, 0).UTC()
 	}

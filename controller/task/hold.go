@@ -156,9 +156,6 @@ func (h *managedHost) holdSubTask(t *wire.Task) error {
 	if hold == nil || h.held.refusal != nil {
 		return h.held.refusal
 	}
-	if link, ok := h.transport.(interface{ Info() wire.Hello }); !ok || link.Info().Features&wire.FeatureNoChange == 0 {
-		return h.refuseHost("the agent of " + h.targetName() + " is too old; run `volant agent upgrade`")
-	}
 	switch b := h.held.binding; {
 	case h.held.free || h.keywords.check || t.Native && inspects(t):
 	case t.Module == rawModule && (h.foreign || actions.Short(h.resolved) != "script"): // for a home or temporary directory

@@ -327,7 +327,7 @@ func (h *managedHost) Tree(ctx context.Context, args *value.Dict, files ...stage
 	res, err := h.send(ctx, req)
 	var f *wire.Fault
 	if errors.As(err, &f) && f.Code == wire.FaultModule {
-		h.noTree = true // the agent is too old, or declined
+		h.noTree = true // the agent declined
 		return ans, actions.ErrNoTree
 	}
 	if err != nil {

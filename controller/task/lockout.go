@@ -44,7 +44,7 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 	case task.Undo == nil:
 		return keeper.Refuse(h.targetName(), cmp.Or(h.noUndo, change.ReasonOff))
 	case !linked || link.Info().Features&wire.FeatureLockout == 0:
-		return keeper.Refuse(h.targetName(), "its agent is too old; run `volant agent upgrade`")
+		return keeper.Refuse(h.targetName(), "it has no resident agent")
 	}
 	t, err := h.reached(ctx).RootTarget(ctx)
 	if err != nil {

@@ -43,7 +43,7 @@ type Packages struct {
 type packageAgent struct {
 	host     string
 	target   reach.Target
-	platform string // "" if the agent is too old
+	platform string
 	hasStore bool
 }
 

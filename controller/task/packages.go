@@ -16,7 +16,6 @@ import (
 	"volant/controller/record"
 	"volant/internal/py/value"
 	"volant/internal/transaction"
-	"volant/wire"
 )
 
 // packageTask is a call of apt, dnf or dnf5 in a run that previews or fixes versions.
@@ -66,10 +65,8 @@ func (p *packageTask) run(ctx context.Context) (actions.Result, error) {
 
 	outlastsStore := p.job && h.keywords.poll == 0
 	switch {
-	case p.forbidsUpgrades() && (p.agent.platform == "" || outlastsStore):
-		return p.skipUpgrade("those of an old agent or with poll: 0 are unknown"), nil
-	case p.agent.platform == "":
-		return p.runWithOldAgent(ctx, planned)
+	case p.forbidsUpgrades() && outlastsStore:
+		return p.skipUpgrade("those of a task with poll: 0 are unknown"), nil
 	case p.request.Task.Check:
 		return p.check(ctx, planned)
 	case outlastsStore:
@@ -96,7 +93,7 @@ func (p *packageTask) findAgent(ctx context.Context) error {
 	}
 
 	res, err := h.send(ctx, storesRequest(value.NewDict(0)))
-	if fault, ok := errors.AsType[*wire.Fault](err); err != nil && (!ok || fault.Code != wire.FaultModule) {
+	if err != nil {
 		return err
 	}
 	target, err := h.resolveTarget(ctx)
@@ -111,21 +108,6 @@ func (p *packageTask) findAgent(ctx context.Context) error {
 	}
 	p.agent = shared.agents[key]
 	return nil
-}
-
-// runWithOldAgent runs a task whose versions the plan has not promised.
-func (p *packageTask) runWithOldAgent(ctx context.Context, planned plan.PlannedPackages) (actions.Result, error) {
-	h := p.host
-	why := "the agent of " + h.targetName() + " is too old to fix the versions of packages; run `volant agent upgrade`"
-	if len(planned.Changes) > 0 {
-		return nil, h.refuseHost(why)
-	}
-	if h.try != nil {
-		h.try.Packages = &plan.PackageTrial{OldAgent: true}
-	} else if !planned.Fixed {
-		h.warn(events.Warning{Msg: "The host may get any version, because " + why + "."})
-	}
-	return p.sendPlain(ctx)
 }
 
 // sendPlain sends the sub-task as in any playbook.

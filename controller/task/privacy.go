@@ -3,8 +3,6 @@ package task
 import (
 	"cmp"
 	"slices"
-	"strconv"
-	"syscall"
 	"unicode/utf8"
 
 	"volant/controller/change/plan/redact"
@@ -31,7 +29,7 @@ func (h *managedHost) hideSecrets(t *wire.Task) {
 	if len(found) == 0 || t.Options.Bool("no_log") {
 		return
 	}
-	// An agent that does not know Secrets writes no line.
+	// A module that cannot mask the secrets writes no line.
 	t.Options.Dict = t.Options.Clone()
 	t.Options.Set("no_log", true)
 	slices.SortFunc(found, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) })
@@ -65,26 +63,19 @@ func (it *item) moduleFile() string {
 const maxSecrets = 1000
 
 // noteModes collects what an answer says about the modes of the item's files.
-func (h *managedHost) noteModes(t *wire.Task, out *wire.Outcome) {
-	switch {
-	case out.Files != nil:
-		files := h.files()
-		files.Umask = &out.Files.Umask
-		for _, mode := range out.Files.Modes {
-			files.Add(mode)
-		}
-		if to := h.target; h.planned != nil && to != nil {
-			h.planned.ByRoot = to.Become != nil && to.Become.User == "root" || to.Become == nil && !to.Local && to.Fleet.SSH.User == "root"
-		}
-	case t.Diff && t.Args.Dict != nil && t.Args.Has("_diff_peek") && out.Result.Dict != nil: // an older agent
-		text, _ := out.Result.Str("mode")
-		mode, err := strconv.ParseUint(text, 8, 32)
-		if state, _ := out.Result.Str("state"); err == nil && state == "link" {
-			mode = 0 // that of the file is unknown
-		}
-		if err == nil {
-			h.files().Add(syscall.S_IFREG | uint32(mode))
-		}
+func (h *managedHost) noteModes(out *wire.Outcome) {
+	if out.Files == nil {
+		return
+	}
+	files := h.files()
+	files.Umask = &out.Files.Umask
+	for _, mode := range out.Files.Modes {
+		files.Add(mode)
+	}
+	if to := h.target; h.planned != nil && to != nil {
+		becomesRoot := to.Become != nil && to.Become.User == "root"
+		logsInAsRoot := to.Become == nil && !to.Local && to.Fleet.SSH.User == "root"
+		h.planned.ByRoot = becomesRoot || logsInAsRoot
 	}
 }
 

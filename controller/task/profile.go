@@ -48,16 +48,8 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 	if b := t.Become; b != nil {
 		add(stopwatch.Become, cmp.Or(b.Method, "sudo"), h.whyNewWorker(b, strings.TrimSuffix(newWorker, ")")), 1, ans.Timings.Queue)
 	}
-	reported := ans.Spent
-	if len(reported) == 0 { // an older agent
-		kind := stopwatch.Module
-		if way == "python" {
-			kind = stopwatch.PythonModule
-		}
-		reported = []wire.Spent{{Kind: uint8(stopwatch.Transfer), Calls: 1, Time: ans.Timings.Stage}, {Kind: uint8(kind), Calls: 1, Time: ans.Timings.Work}}
-	}
 	module := actions.Short(ev.Module)
-	for _, s := range reported {
+	for _, s := range ans.Spent {
 		kind := stopwatch.Kind(s.Kind)
 		switch {
 		case !kind.OnHost(), kind == stopwatch.Module && way == "python":

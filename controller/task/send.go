@@ -47,7 +47,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.resolving = 0
 	if ans != nil && ans.Outcome != nil {
 		ev.Path = ans.Path
-		h.noteModes(&req.Task, ans.Outcome)
+		h.noteModes(ans.Outcome)
 		// A tree runs only native modules, so what sent this one to Python must apply to the rest.
 		h.noTree = h.noTree || strings.HasPrefix(ans.Path, "python")
 		if ans.Then.Dict != nil {

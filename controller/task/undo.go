@@ -42,11 +42,6 @@ func requestUndo(ctx context.Context, h *managedHost, login actions.Login, r *wi
 	}
 
 	reads := r.Op == wire.UndoList || r.Op == wire.UndoBlame
-	if !reads {
-		if err := h.requireUndoCheck(); err != nil {
-			return nil, err
-		}
-	}
 	req := &fleet.Request{}
 	t := &req.Task
 	t.Module, t.Native, t.UndoRequest = wire.UndoModule, true, r
@@ -109,16 +104,6 @@ func withInventoryPort(login []actions.LoginVariable, lookup func(name string) a
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(login), overrides("port"))
-}
-
-// requireUndoCheck refuses an agent that connecting did not upgrade. An earlier one deletes what it
-// cannot save and leaves broken services down, so it must neither restore nor preview.
-func (h *managedHost) requireUndoCheck() error {
-	link, ok := h.transport.(interface{ Info() wire.Hello })
-	if ok && link.Info().Features&wire.FeatureUndoCheck != 0 {
-		return nil
-	}
-	return errors.New("the agent is too old to undo safely: it could delete data or leave a service down; run `volant agent upgrade`, which keeps the undo data, and undo again")
 }
 
 // recordUndo records the changes of one request, since the next may be another user's.

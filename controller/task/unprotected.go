@@ -40,8 +40,6 @@ func (h *managedHost) warnUnprotected(task *wire.Task) {
 	case watched == nil:
 	case agent.Transient:
 		it.warnNotWatched("it has a transient agent")
-	case agent.Features&wire.FeatureWatch == 0:
-		it.warnNotWatched("its agent is too old")
 	case watched.Root && agent.NoSystemd && agent.UID != 0:
 		it.warnOnce("Files that only root can read will not be watched on %s: the root watcher needs systemd.")
 	}

@@ -99,7 +99,7 @@ func upgradeFleet(l *harness.Lab, next nextController) {
 	faulty := next.with(l, "panics-when-ready")
 	for range 2 { // the second run tries no host
 		out, code = faulty.Playbook(pingPlay)
-		l.Want(out, code, 0, "to "+nextRelease+" failed", "volant agent upgrade")
+		l.Want(out, code, 4, "to "+nextRelease+" failed", "was not replaced because the upgrade of", "volant agent upgrade")
 		untouched := 0
 		for i, s := range agentStates(l, "status") {
 			if s["pid"] == before[i]["pid"] {
@@ -158,7 +158,7 @@ func upgradeUnit(l *harness.Lab, next nextController) {
 	l.Want(out, code, 0)
 
 	out, code = next.with(l, "serve-panics").Playbook(pingPlay, "-i", root)
-	l.Want(out, code, 0, "The upgrade of the agent on h1 to "+nextRelease+" failed")
+	l.Want(out, code, 4, "The upgrade of the agent on h1 to "+nextRelease+" failed", "is older than this controller")
 	wantProgram(l, false)
 
 	// The state after a power failure during the handover.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,7 +19,6 @@ import (
 	"volant/hostagent/home"
 	"volant/internal/freeport"
 	"volant/internal/testkit/testwait"
-	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -46,28 +44,6 @@ func TestFailedDepartureSaysWhyAndKeepsTheAgentConnecting(t *testing.T) {
 	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	want(soon, callhome.ErrNoAnswer)
-
-	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	endpoint := session.NewEndpoint(udp, s.id)
-	t.Cleanup(func() { _ = endpoint.Close() })
-	listener, err := endpoint.Listen(func(ed25519.PublicKey) error { return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { // as the relay of 0.4.0; ends with the endpoint
-		conn, err := listener.Accept(t.Context())
-		if err != nil {
-			return
-		}
-		if stream, err := conn.AcceptStream(t.Context()); err == nil {
-			_ = outbound.Write(stream, outbound.Welcome{Name: "web"})
-		}
-	}()
-	call.Addresses = []string{udp.LocalAddr().String()}
-	want(t.Context(), callhome.ErrServerTooOld)
 }
 
 func TestRunNotesTheInventoryNameOfAnAgentForTheServer(t *testing.T) {

@@ -192,8 +192,8 @@ func TestWaitingHostsLearnTheirOwnStates(t *testing.T) {
 	}
 }
 
-// The relay of 0.3.0 does not accept waiting. A temporary refusal before that ends neither join nor the proof.
-func TestOlderRelayGetsTheProofAndCannotBeWaitedFor(t *testing.T) {
+// A temporary refusal ends neither join nor the proof.
+func TestProofIsSentUntilTheHostIsEnrolled(t *testing.T) {
 	t.Parallel()
 	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -223,8 +223,15 @@ func TestOlderRelayGetsTheProofAndCannotBeWaitedFor(t *testing.T) {
 	}
 	j := join(t, h, udp.LocalAddr().String(), id.Public(), "--wait", "--proof", file)
 	answer(outbound.Welcome{Refused: "busy", Temporary: true})
-	conn, first := answer(outbound.Welcome{Name: "web"})
-	j.exits(1, "the server is too old")
+	conn, first := answer(outbound.Welcome{Name: "web", Wait: true})
+	progress, err := conn.AcceptStream(t.Context())
+	if err == nil {
+		err = outbound.Write(progress, outbound.Progress{State: outbound.Impossible, Why: "its link names no job"})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.exits(1, "its link names no job")
 	_ = conn.Close(session.CodeReconnect, "")
 	if _, second := answer(outbound.Welcome{Name: "web"}); first.Proof != proof || second.Proof != "" || second.Wait {
 		t.Errorf("expected the proof and the wait only until the host is enrolled, got %d bytes and then %+v", len(first.Proof), second)

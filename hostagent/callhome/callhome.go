@@ -102,9 +102,6 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 			try = 0
 		}
 		wait := pause(try, err)
-		if left, _ := home.Departure(c.Home, s.Relay); left && try < returnAttempts {
-			wait = pause(try, nil)
-		}
 		c.Log.Info("Not connected to the server", "server", s.Addresses[0], "err", err, "next_attempt_in", wait.Round(time.Millisecond))
 		select {
 		case <-time.After(wait):
@@ -167,8 +164,8 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	var work sync.WaitGroup
 	defer work.Wait()
 	if hello.Wait {
-		running := ctx                                                           // unlike the context below, it does not end with the connection
-		work.Go(func() { c.followProgress(running, conn, s, welcome, timeout) }) // ends with conn or running
+		running := ctx                                                  // unlike the context below, it does not end with the connection
+		work.Go(func() { c.followProgress(running, conn, s, timeout) }) // ends with conn or running
 	}
 	ctx, end := context.WithCancel(ctx)
 	defer end()

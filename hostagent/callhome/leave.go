@@ -15,20 +15,13 @@ import (
 var (
 	// ErrNotEnrolled says that the server does not know the agent.
 	ErrNotEnrolled = errors.New("this host is not enrolled")
-	// ErrServerTooOld says that the server has taken the announcement for an ordinary connection.
-	ErrServerTooOld = errors.New("the server is too old to accept a departure; upgrade it")
 	// ErrNoAnswer says that the server has not confirmed the departure in time.
 	ErrNoAnswer = errors.New("the server has not confirmed the departure")
 )
 
-const (
-	// leaveRetry is the pause between attempts to leave, and between looks at whether the host is
-	// still away.
-	leaveRetry = time.Second
-	// returnAttempts is how often a host that has left tries again soon if the server does not know
-	// it. Of several servers, those of 0.4.0 do not.
-	returnAttempts = 10
-)
+// leaveRetry is the pause between attempts to leave, and between looks at whether the host is
+// still away.
+const leaveRetry = time.Second
 
 // Leave tells a server that this host terminates on purpose, and tries until ctx ends. After a
 // success the agent does not connect to that server before the next boot.
@@ -53,7 +46,7 @@ func (c *Caller) announce(ctx context.Context, s home.Call) error {
 		return fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
 	defer conn.Close(session.CodeDone, "") //nolint:errcheck // it may have ended
-	hello := c.Hello                       // without the token, with which a server of 0.4.0 would enroll the host
+	hello := c.Hello
 	hello.Leave = true
 	switch w, _, err := greet(ctx, conn, hello); {
 	case err != nil:
@@ -63,7 +56,7 @@ func (c *Caller) announce(ctx context.Context, s home.Call) error {
 	case w.Refused != "":
 		return fmt.Errorf("%w: %s", ErrNoAnswer, w.Refused)
 	case !w.Left:
-		return ErrServerTooOld
+		return ErrNoAnswer
 	}
 	return nil
 }

@@ -11,15 +11,11 @@ import (
 
 // followProgress saves the progress of the host's jobs for `volant-agent join --wait`. It returns when the
 // jobs, the connection or ctx end, or after the timeout.
-func (c *Caller) followProgress(ctx context.Context, conn session.Conn, s home.Call, w outbound.Welcome, timeout time.Duration) {
+func (c *Caller) followProgress(ctx context.Context, conn session.Conn, s home.Call, timeout time.Duration) {
 	save := func(p outbound.Progress) {
 		if err := home.ProgressFile.Save(c.Home, s.Relay, p); err != nil {
 			c.Log.Warn("Cannot save the progress of the host's jobs", "err", err)
 		}
-	}
-	if !w.Wait {
-		save(outbound.Progress{State: outbound.Impossible, Why: "the server is too old to report the host's jobs; upgrade it"})
-		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

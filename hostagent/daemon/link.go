@@ -294,7 +294,7 @@ func (a *Agent) hello() *wire.Hello {
 		BootID: a.bootID, JournalID: a.currentJournalID(), Clock: time.Now().UnixNano(),
 		Hostname: host, User: a.user, UID: int64(uint32(os.Getuid())),
 		System: runtime.GOOS, Arch: runtime.GOARCH, PID: int64(os.Getpid()),
-		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient, Pooling: true,
+		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient,
 		Features: a.features(), Verdicts: a.resident() && lockout.HasVerdicts(), Guards: lockout.OtherGuards(nil),
 		Machine: home.MachineHash(), FIPS: home.InFIPSMode(),
 		NoSystemd: a.resident() && !runsSystemd(),
@@ -304,9 +304,9 @@ func (a *Agent) hello() *wire.Hello {
 
 // features are the optional parts of the protocol that this agent serves.
 func (a *Agent) features() wire.Feature {
-	f := wire.FeatureNoChange | wire.FeatureGuards
+	f := wire.FeaturesFixed
 	if a.cfg.UndoDir != "" {
-		f |= wire.FeatureUndo | wire.FeatureUndoPlan | wire.FeatureUndoCheck
+		f |= wire.FeatureUndo
 	}
 	if a.cfg.UndoDir != "" && a.resident() {
 		f |= wire.FeatureLockout

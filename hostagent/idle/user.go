@@ -84,8 +84,7 @@ func (p process) home() string {
 // controller that used it may install it again in the same run.
 const ReleasedFile = "/run/volant-agent-released"
 
-// busy reports whether an agent runs a sub-task or has a background job. One
-// without the file is of an earlier release.
+// busy reports whether an agent runs a sub-task or has a background job.
 func busy(p process) bool {
 	for pid, argv := range proc.Commands("/proc") {
 		if len(argv) > 1 && argv[1] == "job" && strings.HasPrefix(argv[0], p.home()+"/bin/") && proc.Shares(pid, p.home()) {
@@ -117,11 +116,7 @@ func uninstall(ctx context.Context, p process, keepHome bool) {
 	if keepHome && p.as(ctx, p.argv[0], "uninstall", "--home", home, KeepUndoFlag, "--keep-home") == nil {
 		return
 	}
-	if p.as(ctx, p.argv[0], "uninstall", "--home", home, KeepUndoFlag) != nil {
-		if _, err := os.Lstat(home); err == nil { // earlier releases reject the flag
-			_ = p.as(ctx, p.argv[0], "uninstall", "--home", home)
-		}
-	}
+	_ = p.as(ctx, p.argv[0], "uninstall", "--home", home, KeepUndoFlag) // the command reports a process that stays
 }
 
 // KeepUndoFlag makes an uninstall keep the undo stores of become users. The run that causes the uninstall may

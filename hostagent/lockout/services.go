@@ -65,7 +65,7 @@ func (g *guard) checkServices(ctx context.Context, o *outcome) {
 		}
 	}
 
-	for _, name := range o.down { // controllers up to 0.4.0 show only items
+	for _, name := range o.down { // they count as remaining items
 		reported := slices.ContainsFunc(o.items, func(it wire.UndoItem) bool {
 			return it.Action == wire.UndoChecked && it.Change.Name == strings.TrimSuffix(name, ".service")
 		})

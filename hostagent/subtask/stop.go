@@ -13,13 +13,13 @@ import (
 const maxNamedProcesses = 5
 
 // StopsRun reports whether a sub-task is a request of an undo before which the undone run must have
-// stopped. Controllers up to 0.4.0 do not ask for that when they list a store.
+// stopped.
 func StopsRun(task *wire.Task) bool {
 	req := task.UndoRequest
 	if task.Module != wire.UndoModule || task.Mode != wire.ModeRun || req == nil {
 		return false
 	}
-	return req.Stop || (req.Op == wire.UndoRestore && !task.Check)
+	return req.Stop
 }
 
 // stopAndUndo is serveUndo after stopping the run's processes. The reply names them as the reason

@@ -127,7 +127,7 @@ func (h *host) unwrap(wrapped [][]byte) (keys [][]byte) {
 // request is the request that undoes a whole run.
 func (h *host) request(run string) wire.UndoRequest {
 	keys := h.unwrap(h.serve(wire.UndoRequest{Op: wire.UndoList, Run: run}, Options{}).Keys)
-	return wire.UndoRequest{Op: wire.UndoRestore, Run: run, Keys: keys, Finish: true, Planned: true}
+	return wire.UndoRequest{Op: wire.UndoRestore, Run: run, Keys: keys, Finish: true, Planned: true, Stores: 1}
 }
 
 func (h *host) summary(reply *wire.UndoReply) string {

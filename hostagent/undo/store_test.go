@@ -64,7 +64,7 @@ func TestStoreRevealsNoContent(t *testing.T) {
 			t.Errorf("%s has mode %o, want %o", path, got, want)
 		}
 	}
-	reply := h.serve(wire.UndoRequest{Op: wire.UndoRestore, Run: "run"}, Options{})
+	reply := h.serve(wire.UndoRequest{Op: wire.UndoRestore, Run: "run", Stores: 1}, Options{})
 	if len(reply.Items) != 0 || !strings.Contains(reply.Incomplete, "key") {
 		t.Errorf("got %+v without keys, want nothing restored and the reason", reply)
 	}

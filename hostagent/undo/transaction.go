@@ -28,8 +28,11 @@ type transaction struct {
 
 func (t *transaction) serve(ctx context.Context) error {
 	req := t.req
+	if req.Op == wire.UndoRestore && req.Stores < 1 {
+		return errors.New("the request does not say how many stores take part; upgrade Volant on the controller")
+	}
 	whole := t.isWhole()
-	if n := len(t.h.steps); n > 0 && (whole || req.Stores > 0) {
+	if n := len(t.h.steps); n > 0 && req.Stores > 0 {
 		t.key = t.h.keys[t.h.steps[n-1].id.key]
 	}
 	if req.Op == wire.UndoReopen {
@@ -88,16 +91,9 @@ func (t *transaction) serve(ctx context.Context) error {
 	return nil
 }
 
-// isWhole reports whether the request is the whole undo of the host. An older controller that has
-// several stores cannot have them put back together, so its undo has no journal and no check.
+// isWhole reports whether the request is the whole undo of the host.
 func (t *transaction) isWhole() bool {
-	if t.req.Op != wire.UndoRestore || !t.req.Finish {
-		return false
-	}
-	if t.req.Stores > 0 {
-		return t.req.Stores == 1
-	}
-	return len(t.req.Previewed) == 0 && !slices.ContainsFunc(t.h.steps, func(s *step) bool { return !t.selected(s) })
+	return t.req.Op == wire.UndoRestore && t.req.Finish && t.req.Stores == 1
 }
 
 func (t *transaction) makePlan(ctx context.Context, open bool) error {
@@ -172,7 +168,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 // apply restores the selected steps and restarts the services, as far as the request asks for that.
 func (t *transaction) apply(ctx context.Context) error {
 	p := t.plan
-	if !t.opt.Check && t.req.Planned {
+	if !t.opt.Check {
 		p.due.record(p.dueRestarts())
 	}
 	if t.req.Op == wire.UndoPlan {

@@ -40,8 +40,8 @@ type Hello struct {
 	// Proof is a document for the server's admit command; see CheckProof. It is sent until the
 	// host is enrolled, and must not be logged.
 	Proof string `json:"proof,omitempty"`
-	// Streams says that the agent accepts session.Identity.DialStream. Older agents only
-	// accept a tunnel.
+	// Streams says that the agent accepts session.Identity.DialStream. An agent without it
+	// only accepts a tunnel, through which it can be upgraded.
 	Streams bool `json:"streams,omitempty"`
 	// Nonce is random for each connection. An agent that sends one takes SignedKeys.
 	Nonce string `json:"nonce,omitempty"`
@@ -78,7 +78,7 @@ type Welcome struct {
 	Renamed string `json:"renamed,omitempty"`
 	// LinkUnused says that the host had already enrolled with another link than that of its token.
 	LinkUnused bool `json:"link_unused,omitempty"`
-	// Left confirms Hello.Leave. Servers up to 0.4.0 ignore that, and accept the connection.
+	// Left confirms Hello.Leave.
 	Left bool `json:"left,omitempty"`
 	// Refused says why the server refuses the connection.
 	Refused string `json:"refused,omitempty"`

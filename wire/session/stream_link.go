@@ -56,13 +56,6 @@ func (id *Identity) AcceptStream(ctx context.Context, rw io.ReadWriteCloser, all
 	return AgentMux(secured{c}, peer, "relay"), nil
 }
 
-// BeginsStream tells by its first byte whether DialStream is at the other end of a stream. A
-// tunnel begins with the length of a datagram, which is never that high.
-func BeginsStream(first byte) bool {
-	const handshakeRecord = 0x16
-	return first == handshakeRecord
-}
-
 // secured is a TLS connection under a mux.
 type secured struct{ *tls.Conn }
 

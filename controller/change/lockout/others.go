@@ -25,8 +25,7 @@ func (k *Keeper) Before(ctx context.Context, name string, link fleet.Link) error
 		return blocked.(error) //nolint:forcetypeassert // see block
 	}
 	hello := link.Info()
-	outdated := hello.Features&(wire.FeatureLockout|wire.FeatureGuards) == wire.FeatureLockout
-	if !hello.Verdicts && len(hello.Guards) == 0 && !outdated {
+	if !hello.Verdicts && len(hello.Guards) == 0 {
 		return nil
 	}
 	if _, done := k.asked.LoadOrStore([2]any{link, hello.Clock}, true); done {
@@ -38,9 +37,6 @@ func (k *Keeper) Before(ctx context.Context, name string, link fleet.Link) error
 	}
 	if hello.Verdicts {
 		k.collect(ctx, name, link)
-	}
-	if outdated && len(k.others(fleet.FindGuards(ctx, link.Run))) > 0 {
-		return k.block(name, "the host is armed for another run (--revert-on-lockout), and may revert it")
 	}
 	return nil
 }

@@ -19,7 +19,6 @@ type agent struct {
 	fleet.Link
 	hello    wire.Hello
 	reply    wire.LockoutReply
-	units    []any // the result of find
 	requests int
 }
 
@@ -28,18 +27,17 @@ func (a *agent) Info() wire.Hello { return a.hello }
 func (a *agent) Run(context.Context, *fleet.Request) (*fleet.Answer, error) {
 	a.requests++
 	reply, err := json.Marshal(a.reply)
-	result := value.DictOf("reply", string(reply), "files", value.ListOf(a.units...))
+	result := value.DictOf("reply", string(reply))
 	return &fleet.Answer{Outcome: &wire.Outcome{Result: wire.Dict{Dict: result}}}, err
 }
 
 func TestGuardsOfOtherRuns(t *testing.T) {
-	current := wire.Hello{Features: wire.FeatureLockout | wire.FeatureGuards}
+	current := wire.Hello{Features: wire.FeatureLockout}
 	armed := current
 	armed.Guards = []string{otherGuard}
 	ended := func(state wire.LockoutState) wire.LockoutReply {
 		return wire.LockoutReply{Ended: map[string]wire.LockoutState{otherGuard: state}}
 	}
-	unit := value.DictOf("path", "/etc/systemd/system/volant-agent-lockout-"+otherGuard+".service")
 	for name, c := range map[string]struct {
 		agent    agent
 		guards   []string // after the sub-task
@@ -55,8 +53,6 @@ func TestGuardsOfOtherRuns(t *testing.T) {
 		"reverted after the task":    {agent: agent{hello: current, reply: ended(wire.LockoutReverted)}, guards: armed.Guards, requests: 1, reason: "during this task"},
 		"unknown end after the task": {agent: agent{hello: current}, guards: armed.Guards, requests: 1, reason: "during this task"},
 		"refused sub-task":           {agent: agent{hello: current}, fault: &wire.Fault{Code: wire.FaultArmed, Text: "in 1h"}, reason: "in 1h"},
-		"unarmed agent of 0.3.0":     {agent: agent{hello: wire.Hello{Features: wire.FeatureLockout}}, requests: 1},
-		"armed agent of 0.3.0":       {agent: agent{hello: wire.Hello{Features: wire.FeatureLockout}, units: []any{unit}}, requests: 1, reason: "armed for another run"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := New(Options{Warn: func(string) {}, Record: func(*record.Lockout) {}})

@@ -16,7 +16,7 @@ type Versions string
 const (
 	VersionsFixed    Versions = "fixed"          // apply installs the listed versions, or nothing
 	VersionsAtApply  Versions = "known_at_apply" // the first host that installs them fixes them in a rollout
-	VersionsNotFixed Versions = "not_fixed"      // the agent is too old
+	VersionsNotFixed Versions = "not_fixed"      // only in recorded plans of 0.5.0, for an older agent
 )
 
 // caveatSources is the value of Entry.Caveat after a change of repositories, pins or holds.
@@ -34,8 +34,6 @@ type PackageTrial struct {
 	// Platform is the host's distribution and architecture. It is "" if the item names a version,
 	// since that may differ by host on purpose.
 	Platform string
-	// OldAgent says that the agent cannot resolve or fix versions.
-	OldAgent bool
 	// SkippedRepository says that Changes lack the packages of an unavailable repository.
 	SkippedRepository bool
 
@@ -116,8 +114,6 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 	mayBeRemoved := p.removal && p.hasName(names, "")
 	mayMissUpdates := trial.SkippedRepository && args.DependsOnLists()
 	switch {
-	case trial.OldAgent:
-		trial.versions = VersionsNotFixed
 	case !trial.Resolved || t.Known != nil || !t.evaluated(it):
 		trial.versions = VersionsAtApply
 	case p.lists.sourcesChanged && !args.Removes() && (t.Changed || args.DependsOnLists()):
@@ -137,7 +133,7 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 // bindVersions adds the packages of an item to its binding. They replace the digest of its diff,
 // which names the lists that it was computed from.
 func (b *Binding) bindVersions(t *PackageTrial) {
-	if t == nil || t.OldAgent {
+	if t == nil {
 		return
 	}
 	b.Effect = ""

@@ -1,7 +1,6 @@
 package agentcmd
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -21,8 +20,6 @@ func (w *agentWork) disarm(t fleet.Target, s *agentState, ask func(*wire.Lockout
 	switch {
 	case err != nil:
 		return err
-	case reply.Error == "invalid lockout request":
-		return errors.New("the agent is too old for this command; run volant agent upgrade")
 	case reply.Error != "":
 		return fmt.Errorf("%.1000s", record.Cell(reply.Error))
 	case reply.State == wire.LockoutReverted:

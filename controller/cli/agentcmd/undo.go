@@ -135,9 +135,6 @@ func (w *agentWork) undoThroughAgent(ctx context.Context, l fleet.Link, host str
 func parseUndoStores(list []byte, diagnostics string) ([]agenthome.UndoStore, error) {
 	var stores []agenthome.UndoStore
 	if json.NewDecoder(bytes.NewReader(list)).Decode(&stores) != nil {
-		if strings.Contains(diagnostics, "unexpected argument "+dropUndo) {
-			return nil, errors.New("the agent is too old for this command; run volant agent upgrade")
-		}
 		return nil, fmt.Errorf("unexpected answer of the agent: %.300q", strings.TrimSpace(diagnostics))
 	}
 	return stores, nil

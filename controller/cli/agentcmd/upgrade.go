@@ -36,6 +36,7 @@ var errUpgradeInterrupted = errors.New("interrupted; a new agent that was not co
 func (w *agentWork) newFleet() (*fleet.Fleet, error) {
 	return fleet.New(fleet.Config{
 		Key: w.key, Name: run.ControllerName(), StateDir: w.j.StateDir(), Binaries: w.j.Agents, Log: slog.New(slog.DiscardHandler),
+		AllowOlder: true,
 	})
 }
 

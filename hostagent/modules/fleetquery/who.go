@@ -72,7 +72,7 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	if found == nil {
 		found = &change{at: at}
 	}
-	out := value.DictOf("changed", false, "who", found.who, "command", item.Shown(found.command, found.dir), "directory", found.dir, "guess", found.guess)
+	out := value.DictOf("changed", false, "who", found.who, "command", item.Shown(found.command, found.dir), "guess", found.guess)
 	if !found.at.IsZero() {
 		out.Set("at", found.at.Unix())
 	}
