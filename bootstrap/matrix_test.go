@@ -375,7 +375,7 @@ var situations = []situation{
 	{group: "other", name: "logind, sshd or dbus restarts; `daemon-reexec`", outcome: "tasks continue; without lingering, a restart of logind needs a new SSH login within `UserStopDelaySec`", elsewhere: "e2e/agent TestServiceRestarts"},
 	{group: "other", name: "`/proc` with `hidepid=2`", outcome: "the running agent is found", elsewhere: "e2e/agent TestHiddenProcesses"},
 	{group: "other", name: "agent of an older release or protocol", outcome: "replaced, or else refused with the cause", elsewhere: "e2e/upgrade TestAgentsOfThePreviousRelease"},
-	{group: "other", name: "agent of a newer release", outcome: "used as is", elsewhere: "e2e/upgrade TestProtocols"},
+	{group: "other", name: "agent of a newer release", outcome: "used as is", elsewhere: "e2e/link TestAgentsThatAreNotRefused"},
 	{group: "other", name: "agent of another build that is not known to be older or newer", outcome: "used as is; `-v` reports it", elsewhere: "bootstrap TestEnsureAgentOfAnotherBuild"},
 	{group: "other", name: "`ForwardAgent`, `-A`", outcome: "tasks can use the user's ssh-agent, unless they become another user", elsewhere: "e2e/ssh TestForwardAgent"},
 	{group: "other", name: "`Defaults requiretty` in sudoers, with and without a password", outcome: "sudo gets a terminal", elsewhere: "hostagent/become TestSystemdLab"},

@@ -10,6 +10,8 @@ import (
 	"volant/controller/fleet"
 	"volant/hostagent/sim"
 	"volant/wire"
+	"volant/wire/frame"
+	"volant/wire/session"
 )
 
 const laterRelease = "99.0.0"
@@ -118,5 +120,24 @@ func TestAgentsThatAreNotRefused(t *testing.T) {
 			f := newFleet(t, agent, carrying(t, c.controller), func(cfg *fleet.Config) { cfg.AllowOlder = c.manages })
 			run(t, link(t, f), pingTask(1))
 		})
+	}
+}
+
+func TestNewerAgentWithoutACommonProtocolIsRefused(t *testing.T) {
+	controller, agent := session.Pipe()
+	control, err := agent.OpenStream(t.Context())
+	if err == nil {
+		err = frame.NewWriter(control).Send(&wire.Hello{Version: wire.Version + 1, MinVersion: wire.Version + 1, Agent: laterRelease})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := newFleet(t, sshTo{}, func(c *fleet.Config) {
+		c.Local = func(context.Context) (session.Conn, error) { return controller, nil }
+	})
+
+	_, err = f.Local(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "upgrade Volant on this controller") {
+		t.Errorf("expected the advice to upgrade the controller, got %v", err)
 	}
 }

@@ -23,6 +23,7 @@ func TestAgentsOfThePreviousRelease(t *testing.T) {
 	previous := harness.PreviousRelease(t)
 
 	t.Run("over SSH", func(t *testing.T) { upgradeAgentsOverSSH(t, previous) })
+	t.Run("during a task", func(t *testing.T) { upgradeAgentDuringTask(t, previous) })
 	t.Run("during a killed run", func(t *testing.T) { upgradeAgentOfKilledRun(t, previous) })
 	t.Run("outbound", func(t *testing.T) { upgradeOutboundAgent(t, previous) })
 }
@@ -78,25 +79,56 @@ func upgradeAgentsOverSSH(t *testing.T, previous string) {
 	}
 }
 
-// upgradeAgentOfKilledRun resumes a run that was killed during a task on the old agent.
-func upgradeAgentOfKilledRun(t *testing.T, previous string) {
-	l := harness.NewLab(t, "process", "1")
-	starts, release := filepath.Join(l.Home, "starts"), filepath.Join(l.Home, "release")
-	play := l.File("held.yml", fmt.Sprintf(`
+// heldPlay has a task that notes its start in the directory %[1]s, and then waits for the file
+// release in that directory.
+const heldPlay = `
 - hosts: all
   gather_facts: false
   tasks:
-    - shell: echo started >>%s; until test -e %s; do sleep 0.1; done; echo finished
+    - shell: echo started >>%[1]s/starts; until test -e %[1]s/release; do sleep 0.1; done; echo finished
       register: held
-    - assert: {that: held.stdout == 'finished'}
-`, starts, release))
+    - {command: "true", failed_when: held.stdout != 'finished'}
+`
 
+func awaitHeldTask(l *harness.Lab) {
+	l.T.Helper()
+	testwait.Until(l.T, "the task to start", func() bool { return harness.Exists(filepath.Join(l.Home, "starts")) })
+}
+
+// wantOneStartAndACurrentAgent checks the end of heldPlay.
+func wantOneStartAndACurrentAgent(l *harness.Lab) {
+	l.T.Helper()
+	if text, err := os.ReadFile(filepath.Join(l.Home, "starts")); err != nil || string(text) != "started\n" {
+		l.T.Errorf("expected the task to start once, got %q, %v", text, err)
+	}
+	if out, code := l.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory()); code != 0 || strings.Contains(out, "older") {
+		l.T.Errorf("expected a current agent, got exit code %d:\n%s", code, out)
+	}
+}
+
+// upgradeAgentDuringTask expects a run of the previous release to continue with the new agent, as
+// the runs of a server do that is upgraded.
+func upgradeAgentDuringTask(t *testing.T, previous string) {
+	l := harness.NewLab(t, "process", "1")
+	l.With(previous).PlaybookBackground(t, fmt.Sprintf(heldPlay, l.Home), func() {
+		awaitHeldTask(l)
+		out, code := l.Run(2*time.Minute, "volant", "agent", "upgrade", "-i", l.Inventory())
+		l.File("release", "")
+		l.Want(out, code, 0, wasOlder)
+	}, func(out string, code int) { l.Want(out, code, 0, "ok=2") })
+	wantOneStartAndACurrentAgent(l)
+}
+
+// upgradeAgentOfKilledRun resumes a run that was killed during a task on the old agent.
+func upgradeAgentOfKilledRun(t *testing.T, previous string) {
+	l := harness.NewLab(t, "process", "1")
+	play := l.File("held.yml", fmt.Sprintf(heldPlay, l.Home))
 	killed := exec.CommandContext(t.Context(), filepath.Join(previous, "volant"), "playbook", "-i", l.Inventory(), play)
 	killed.Env, killed.Dir = l.Env, l.Home
 	if err := killed.Start(); err != nil {
 		t.Fatal(err)
 	}
-	testwait.Until(t, "the task to start", func() bool { return harness.Exists(starts) })
+	awaitHeldTask(l)
 	if err := killed.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -105,12 +137,7 @@ func upgradeAgentOfKilledRun(t *testing.T, previous string) {
 	l.File("release", "")
 	out, code := l.Run(2*time.Minute, "volant", "playbook", "--resume", "last")
 	l.Want(out, code, 0, "ok=2")
-	if text, err := os.ReadFile(starts); err != nil || string(text) != "started\n" {
-		t.Errorf("expected the task to start once, got %q, %v", text, err)
-	}
-	if out, code = l.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory()); code != 0 || strings.Contains(out, "older") {
-		t.Errorf("expected a current agent, got exit code %d:\n%s", code, out)
-	}
+	wantOneStartAndACurrentAgent(l)
 }
 
 // upgradeOutboundAgent upgrades a server, and then the agent that its previous release enrolled.

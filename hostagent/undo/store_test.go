@@ -321,3 +321,16 @@ func BenchmarkChange(b *testing.B) {
 		})
 	}
 }
+
+// Without the number, a store cannot tell whether it may commit the undo by itself.
+func TestRestoreRequiresTheNumberOfStores(t *testing.T) {
+	h := newHost(t)
+	h.write("conf", "new")
+	req, before := h.request("run"), h.snapshot()
+	req.Host, req.Stores = "web", 0
+
+	if _, _, err := h.store.Serve(t.Context(), &req, Options{}); err == nil {
+		t.Error("expected the request to be rejected")
+	}
+	h.expect(before)
+}
