@@ -7,24 +7,30 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestRequestsOutliveTheirServer checks that requests, approvals and answers do not depend on the
-// process or the server that received them.
-func TestRequestsOutliveTheirServer(t *testing.T) {
+func TestRestartKeepsRunsAndRequests(t *testing.T) {
+	for engine, newSite := range map[string]func(*testing.T, int, string) *Site{"SQLite": newSQLiteSite, "PostgreSQL": NewSite} {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			u := newTeam(newSite(t, 1, teamJobs))
+			u.restartWithBacklog()
+			u.checkHostLog()
+		})
+	}
+}
+
+// TestRequestsMoveBetweenServers checks that requests, approvals and answers do not depend on the
+// server that received them.
+func TestRequestsMoveBetweenServers(t *testing.T) {
 	slow(t)
-	for name, test := range map[string]struct {
-		site func(*testing.T, int, string) *Site
-		run  func(*team)
-	}{
-		"restart on SQLite":     {newSQLiteSite, (*team).restartWithBacklog},
-		"restart on PostgreSQL": {NewSite, (*team).restartWithBacklog},
-		"requests":              {NewSite, (*team).shareRequests},
-		"takeover":              {NewSite, (*team).takeOver},
-		"pushes":                {NewSite, (*team).sharePushes},
+	for name, scenario := range map[string]func(*team){
+		"requests": (*team).shareRequests,
+		"takeover": (*team).takeOver,
+		"pushes":   (*team).sharePushes,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := newTeam(test.site(t, 1, teamJobs))
-			test.run(u)
+			u := newTeam(NewSite(t, 1, teamJobs))
+			scenario(u)
 			u.checkHostLog()
 		})
 	}

@@ -2,6 +2,7 @@ package multiserver
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -18,7 +19,7 @@ import (
 func TestUpgradeDuringARun(t *testing.T) {
 	testneed.ReleaseTier(t)
 	previous := filepath.Join(harness.PreviousRelease(t), "volant")
-	const jobs = "  site: {parallel: true, retry: true}\n"
+	const jobs = "  job0: {parallel: true, retry: true}\n  job1: {parallel: true, retry: true}\n"
 
 	t.Run("PostgreSQL", func(t *testing.T) { upgradeDuringARun(NewSite(t, 1, jobs), previous, 2) })
 	t.Run("SQLite", func(t *testing.T) { upgradeDuringARun(newSQLiteSite(t, 1, jobs), previous, 1) })
@@ -33,8 +34,11 @@ func upgradeDuringARun(s *Site, previous string, servers int) {
 
 	// A run goes to the server with the fewest busy hosts, so each gets one.
 	releases := map[int64]func(){}
-	for _, n := range s.Nodes {
-		id, release := n.AskHeld("site")
+	for i, n := range s.Nodes {
+		id, release := n.AskHeld(fmt.Sprint("job", i))
+		if q := s.Request(id); servers > 1 && q.Server != n.id {
+			s.t.Fatalf("expected server %s to have the run, got %+v", n.id, q)
+		}
 		releases[id] = release
 	}
 
@@ -62,7 +66,7 @@ func upgradeDuringARun(s *Site, previous string, servers int) {
 			s.t.Errorf("expected the run to do each step once, got the steps %q and %+v", s.Done("h1", id), q)
 		}
 	}
-	s.Ends(first.Ask("site"), "changed")
+	s.Ends(first.Ask("job0"), "changed")
 
 	s.stopAll()
 	s.expectRefusal("belongs to a newer release", previous, "serve", "--dir", first.dir)
