@@ -37,8 +37,8 @@ func (rs *Service) PlanRelease(ctx context.Context, q *model.Request) (release s
 	return p.Inputs.Release, true
 }
 
-// MustReplan reports whether a pending request must not keep a plan of a release. If the new plan has
-// the same old release, the server's program was replaced by an older one, and a third would too.
+// MustReplan reports whether a pending request must not keep a plan of a release. It asks only once
+// for each release: if the server's program was replaced by an older one, every plan is that old.
 func (rs *Service) MustReplan(q *model.Request, release string) bool {
 	in := q.Options.Parent
 	shared := in != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice)
