@@ -23,7 +23,6 @@ type Pipeline struct {
 	Substatus string              `json:"substatus"`
 	Check     bool                `json:"check"`
 	Message   string              `json:"message"`
-	Held      []string            `json:"held_hosts"`
 	Pending   []string            `json:"pending_hosts"`
 	StartedAt time.Time           `json:"started_at"`
 	Hosts     model.SummaryCounts `json:"host_counts"`

@@ -13,11 +13,11 @@ type Converge struct {
 
 // ConvergenceRun makes a request apply the released revision to hosts that lack it.
 type ConvergenceRun struct {
-	Release int64    `json:"release" doc:"The request that released the revision"`
-	New     bool     `json:"new,omitempty" doc:"The job has not configured the hosts before, so maintenance windows do not apply"`
-	Serial  bool     `json:"serial,omitempty" doc:"A play has serial, so the run does not overlap with other convergence runs"`
-	Inputs  bool     `json:"inputs,omitempty" doc:"Some hosts have the revision, but not its present inputs"`
-	Groups  []string `json:"groups,omitempty" doc:"The run fails before its first task if one of these groups is empty"`
+	Release int64    `json:"release"`          // the request that released the revision
+	New     bool     `json:"new,omitempty"`    // the job has not configured the hosts before, so maintenance windows do not apply
+	Serial  bool     `json:"serial,omitempty"` // a play has serial, so the run does not overlap with other convergence runs
+	Inputs  bool     `json:"inputs,omitempty"` // some hosts have the revision, but not its present inputs
+	Groups  []string `json:"groups,omitempty"` // the run fails before its first task if one of these groups is empty
 }
 
 // Repeats reports whether the run has the content of an earlier request, and the job's current rules.

@@ -223,10 +223,10 @@ func (s RunSpec) Initiator() string {
 // Parent names the stage that a request carries out.
 type Parent struct {
 	Pipeline  int64     `json:"pipeline"`
-	Stage     int       `json:"stage" doc:"Its position, starting at 0"`
+	Stage     int       `json:"stage"` // its position, starting at 0
 	Kind      StageKind `json:"kind"`
-	Repeat    bool      `json:"repeat,omitempty" doc:"An earlier attempt of the stage may have made some of its changes"`
-	Automatic bool      `json:"automatic,omitempty" doc:"A stage for on_failure: undo or rollback, which needs no approval and no window"`
+	Repeat    bool      `json:"repeat,omitempty"`    // an earlier attempt of the stage may have made some of its changes
+	Automatic bool      `json:"automatic,omitempty"` // a stage for on_failure: undo or rollback, which needs no approval and no window
 }
 
 // LeadingPipeline returns a job's latest pipeline if it determines the job's status, or nil if a

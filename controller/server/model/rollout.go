@@ -104,6 +104,6 @@ type Step struct {
 
 // PlanRef names the plan that a run is held to.
 type PlanRef struct {
-	Run    string `json:"run" doc:"The check run whose record has the plan"`
+	Run    string `json:"run"` // the check run whose record has the plan
 	Digest string `json:"digest"`
 }

@@ -107,16 +107,16 @@ type PromptValue struct {
 type Rules struct {
 	CheckOnly        bool          `json:"check_only,omitempty"`
 	StrictCheck      bool          `json:"strict_check,omitempty"`
-	Approve          string        `json:"approve,omitempty" doc:"The group that approves runs"`
+	Approve          string        `json:"approve,omitempty"` // the group that approves runs
 	Windows          []Window      `json:"windows,omitempty"`
 	AdhocGroups      []string      `json:"adhoc_groups,omitempty"`
 	Parallel         bool          `json:"parallel,omitempty"`
 	Retry            bool          `json:"retry,omitempty"`
-	Timeout          time.Duration `json:"timeout,omitempty" doc:"In nanoseconds"`
+	Timeout          time.Duration `json:"timeout,omitempty"` // in nanoseconds
 	StopAboveHosts   int           `json:"stop_above_hosts,omitempty"`
 	StopAbovePercent float64       `json:"stop_above_percent,omitempty"`
 	Concurrent       bool          `json:"concurrent,omitempty"`
-	ApprovalTimeout  time.Duration `json:"approval_timeout,omitempty" doc:"In nanoseconds. Default: 7 days"`
+	ApprovalTimeout  time.Duration `json:"approval_timeout,omitempty"` // in nanoseconds. Default: 7 days
 }
 
 // InWindow reports whether the job may change hosts at a time.
@@ -141,31 +141,31 @@ type Options struct {
 	Undo    *Undo    `json:"undo,omitempty"`
 
 	// Only the server sets these.
-	PlanFor int64    `json:"plan_for,omitempty" doc:"The request whose plan this check run makes"`
+	PlanFor int64    `json:"plan_for,omitempty"` // the request whose plan this check run makes
 	Plan    *PlanRef `json:"plan,omitempty"`
 	Parent  *Parent  `json:"parent,omitempty"`
 
-	PlanRequest int64 `json:"plan_request,omitempty" doc:"The request that makes its plan. Only the server sets it"`
-	PlanOnly    bool  `json:"plan_only,omitempty" doc:"The check run makes a plan that no run is held to"`
+	PlanRequest int64 `json:"plan_request,omitempty"` // the request that makes its plan. Only the server sets it
+	PlanOnly    bool  `json:"plan_only,omitempty"`    // the check run makes a plan that no run is held to
 	// Only the server sets it, after an upgrade.
-	ReplacedPlan string `json:"replaced_plan,omitempty" doc:"The earlier release whose plan was discarded"`
+	ReplacedPlan string `json:"replaced_plan,omitempty"` // the earlier release whose plan was discarded
 
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 
-	Remediation *Remediation    `json:"remediation,omitempty" doc:"Only the server sets it"`
-	Converge    *ConvergenceRun `json:"converge,omitempty" doc:"Only the server sets it"`
-	Rollback    *Rollback       `json:"rollback,omitempty" doc:"Only the server sets it"`
-	Alerts      []Alert         `json:"alerts,omitempty" doc:"The alerts that caused the run, or the run that it repeats"`
+	Remediation *Remediation    `json:"remediation,omitempty"` // only the server sets it
+	Converge    *ConvergenceRun `json:"converge,omitempty"`    // only the server sets it
+	Rollback    *Rollback       `json:"rollback,omitempty"`    // only the server sets it
+	Alerts      []Alert         `json:"alerts,omitempty"`      // the alerts that caused the run, or the run that it repeats
 
 	// LaterInventory is set in a rollback, and in the runs that repeat or undo it.
-	LaterInventory *LaterInventory `json:"later_inventory,omitempty" doc:"Only the server sets it"`
+	LaterInventory *LaterInventory `json:"later_inventory,omitempty"` // only the server sets it
 
 	// The launch options. The job must allow each one that is set.
-	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
-	Tags      []string `json:"tags,omitempty" doc:"Run only tasks with one of these tags"`
-	SkipTags  []string `json:"skip_tags,omitempty" doc:"Tags to skip in addition to the job's"`
-	Verbosity int      `json:"verbosity,omitempty" doc:"The number of -v options"`
-	Inventory string   `json:"inventory,omitempty" doc:"An inventory in place of the job's"`
+	Ref       string   `json:"ref,omitempty"`       // a branch or tag in place of the project's
+	Tags      []string `json:"tags,omitempty"`      // run only tasks with one of these tags
+	SkipTags  []string `json:"skip_tags,omitempty"` // tags to skip in addition to the job's
+	Verbosity int      `json:"verbosity,omitempty"` // the number of -v options
+	Inventory string   `json:"inventory,omitempty"` // an inventory in place of the job's
 
 	// Values are answers as JSON values: strings, numbers, booleans, lists or nil. They take
 	// precedence over Answers, and become part of them when the run is requested.
@@ -175,7 +175,7 @@ type Options struct {
 	// ListVariables makes a listing of hosts also report the inventory, with these variables.
 	ListVariables []string `json:"-"`
 
-	StrictCheck bool `json:"strict_check,omitempty" doc:"A token with the scope plan requested it, so strict_check applies"`
+	StrictCheck bool `json:"strict_check,omitempty"` // a token with the scope plan requested it, so strict_check applies
 }
 
 // Limited reports whether the run covers only some of the job's hosts.
@@ -202,17 +202,17 @@ func (o Options) Where() string {
 
 // Command is an ad hoc command, as `volant adhoc` runs it.
 type Command struct {
-	Pattern    string `json:"pattern" doc:"Hosts or groups"`
-	Module     string `json:"module,omitempty" doc:"Default: command"`
-	Args       string `json:"args,omitempty" doc:"As k=v or JSON. They are not templates"`
-	Become     bool   `json:"become,omitempty" doc:"Run as another user of the host"`
-	BecomeUser string `json:"become_user,omitempty" doc:"Default: root"`
-	Diff       bool   `json:"diff,omitempty" doc:"Show differences"`
-	Forks      int    `json:"forks,omitempty" minimum:"0" doc:"The number of hosts to run on in parallel"`
-	Timeout    int    `json:"timeout,omitempty" minimum:"0" doc:"The task timeout in seconds"`
-	OneLine    bool   `json:"one_line,omitempty" doc:"Show a line for each host"`
+	Pattern    string `json:"pattern"`               // hosts or groups
+	Module     string `json:"module,omitempty"`      // default: command
+	Args       string `json:"args,omitempty"`        // as k=v or JSON. They are not templates
+	Become     bool   `json:"become,omitempty"`      // run as another user of the host
+	BecomeUser string `json:"become_user,omitempty"` // default: root
+	Diff       bool   `json:"diff,omitempty"`        // show differences
+	Forks      int    `json:"forks,omitempty"`       // the number of hosts to run on in parallel
+	Timeout    int    `json:"timeout,omitempty"`     // the task timeout in seconds
+	OneLine    bool   `json:"one_line,omitempty"`    // show a line for each host
 	// Hidden reports that secrets in Args are masked. The real arguments are in Request.Sealed.
-	Hidden bool `json:"hidden,omitempty" hidden:"true"`
+	Hidden bool `json:"hidden,omitempty"`
 }
 
 // String returns the command as a user would type it.

@@ -10,17 +10,17 @@ const RevertSuffix = "-revert"
 
 // Undo makes a request reverse an earlier run of its job, in place of running the job.
 type Undo struct {
-	Run         string `json:"run" doc:"The ID of the run to undo"`
-	Credentials bool   `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the run revoked"`
-	Handlers    bool   `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
-	Purge       bool   `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
-	Adhoc       bool   `json:"adhoc,omitempty" doc:"The run is an ad hoc command"`
-	Revert      bool   `json:"lockout_revert,omitempty" doc:"Undo the lockout revert of the run, instead of the run"`
+	Run         string `json:"run"`                           // the ID of the run to undo
+	Credentials bool   `json:"restore_credentials,omitempty"` // also restore the passwords and SSH keys that the run revoked
+	Handlers    bool   `json:"run_handlers,omitempty"`        // also repeat the handlers that are commands
+	Purge       bool   `json:"purge,omitempty"`               // also delete the configuration files and data of the packages that are removed
+	Adhoc       bool   `json:"adhoc,omitempty"`               // the run is an ad hoc command
+	Revert      bool   `json:"lockout_revert,omitempty"`      // undo the lockout revert of the run, instead of the run
 
-	Exact      bool     `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects"`
-	AllowMixed []string `json:"allow_mixed,omitempty" doc:"With exact: the hosts to undo even if they are mixed"`
+	Exact      bool     `json:"exact,omitempty"`       // leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects
+	AllowMixed []string `json:"allow_mixed,omitempty"` // with exact: the hosts to undo even if they are mixed
 
-	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`
+	SkipHTTPCheck bool `json:"skip_http_check,omitempty"` // do not check web sites for server errors
 }
 
 // MixedHosts says what the undo does with mixed hosts.

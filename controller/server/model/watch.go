@@ -46,10 +46,10 @@ type Unwatched struct {
 
 // Remediation makes a request repair drift with the content of an earlier run of its job.
 type Remediation struct {
-	Run     string   `json:"run" doc:"The run that last applied the job to the hosts"`
-	Pending []string `json:"pending,omitempty" doc:"The hosts that have pending changes too, which are not applied"`
+	Run     string   `json:"run"`               // the run that last applied the job to the hosts
+	Pending []string `json:"pending,omitempty"` // the hosts that have pending changes too, which are not applied
 	// Compares makes the request a comparison: it only checks that content.
-	Compares string `json:"compares,omitempty" doc:"The check whose pending changes may hide drift, if this request only looks for that"`
+	Compares string `json:"compares,omitempty"` // the check whose pending changes may hide drift, if this request only looks for that
 }
 
 // ComparisonRef is the ref in the record of a comparison, which thus does not stand for its job.
