@@ -3,6 +3,7 @@ package jobruns_test
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 
 	"volant/e2e/harness"
@@ -34,9 +35,11 @@ func TestMaxFailuresCountsTheHostsOfAllBatches(t *testing.T) {
 	other, _ := s.post("ana", "/jobs/infra/other", url.Values{"what": {"run"}})
 	s.until(other, "1 ok")
 	writeTree(t, s.root, map[string]string{"release": ""})
-	s.says("/api/v2"+at, `"status":"finished"`)
+	if request := s.says("/api/v2"+at, `"status":"finished"`); strings.Contains(request, `"cause":"stopped"`) {
+		t.Fatalf("expected one failure among ten hosts to be tolerated, got %s", request)
+	}
 	run := s.until(at, "failed")
-	s.says("/api/v2/runs/"+run+"/hosts", `"n9"`)
+	s.says("/api/v2/runs/"+run+"/hosts", `"name":"n9","outcome":"ok"`)
 	for _, path := range []string{"/api/v2/runs/" + run + "/hosts/n10/results", "/api/v2/runs/x/events"} {
 		if status := s.people["ana"].Get(s.address + path).Status; status != http.StatusNotFound {
 			t.Errorf("expected 404 for %s, got %d", path, status)
