@@ -196,7 +196,7 @@ func TestStoredChangesSurviveReportingAndCleaning(t *testing.T) {
 	const path = "/srv/site/site.yml:3"
 	want := []*Group{
 		{Hosts: []string{"web1", "web2"}, Count: Count{Exact: 1}, Steps: []Step{{Task: "motd", Path: path, Action: "copy", User: "root", Changes: []wire.Change{motd}}}},
-		{Hosts: []string{"web3"}, Count: Count{None: 1}, Steps: []Step{{Task: "motd", Path: path, Action: "copy", NotUndoable: "the agent has no undo store"}}},
+		{Hosts: []string{"web3"}, Count: Count{None: 1}, Steps: []Step{{Task: "motd", Path: path, Action: "copy", NotUndoable: "the agent is too old to keep undo data"}}},
 	}
 	if diff := cmp.Diff(want, list.Groups(), cmpopts.IgnoreUnexported(Step{})); diff != "" || list.Incomplete != "" {
 		t.Errorf("incomplete %q; groups (-want +got):\n%s", list.Incomplete, diff)
