@@ -99,8 +99,13 @@ func TestAgentStaysAlive(t *testing.T) {
 		}
 	}
 	t.Run("of another release", func(t *testing.T) {
-		for _, want := range []int{2, 3} { // asked once a run; here SSH has nothing newer
-			connectAndRun(t, want, func(c *fleet.Config) { c.Binaries = release("9.9.9") })
+		for range 2 { // each run tries to replace it; here SSH has nothing newer
+			before := calls
+			f := newFleet(t, ssh, quick, same, func(c *fleet.Config) { c.Binaries = release("9.9.9") })
+			_, err := f.Link(t.Context(), target("h"))
+			if !errors.As(err, new(*fleet.OlderAgentError)) || calls == before {
+				t.Errorf("expected a login and then a refusal, got %d logins and %v", calls-before, err)
+			}
 		}
 		f := newFleet(t, ssh, quick, same, func(c *fleet.Config) { c.Binaries = release("0.0.0") })
 		run(t, link(t, f), task("echo"))
