@@ -10,17 +10,17 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
-	"volant/bootstrap"
 	"volant/controller/fleet"
 	"volant/controller/server/model"
 	callers "volant/controller/server/relay"
 	"volant/controller/server/store"
+	"volant/hostagent/daemon"
 	"volant/hostagent/home"
 	"volant/internal/freeport"
 	"volant/internal/testkit/testwait"
-	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -32,6 +32,9 @@ type server struct {
 	id      *session.Identity
 	address *net.UDPAddr
 	stop    func()
+
+	mu      sync.Mutex
+	bridges []net.Conn
 }
 
 func newServer(dir string) (*server, error) {
@@ -110,18 +113,29 @@ func (s *server) call(way string) (json.RawMessage, error) {
 	return json.Marshal(home.Call{Addresses: []string{way}, Relay: s.id.Public(), Token: token})
 }
 
-// bridge reaches the agent through the server, as SSH's bridge does where UDP is blocked.
-func (s *server) bridge(ctx context.Context, agent ed25519.PublicKey) (io.ReadWriteCloser, error) {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, "unix", s.socket())
-	if err == nil {
-		defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-		if _, err = outbound.Ask(c, agent); err == nil {
-			return c, nil
-		}
-		_ = c.Close()
+// bridge reaches the agent of a home through its local socket, as SSH does where UDP is blocked.
+// The bridge lasts until one side closes it, or until endBridges.
+func (s *server) bridge(agentHome string) io.ReadWriteCloser {
+	near, far := net.Pipe()
+	go func() { // ends with the bridge
+		_ = daemon.Bridge(home.Home(agentHome), far, far, func() error { return nil }) // the controller sees the end
+		_ = far.Close()
+	}()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bridges = append(s.bridges, far)
+	return near
+}
+
+// endBridges makes the controller connect again, through the server.
+func (s *server) endBridges() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, bridge := range s.bridges {
+		_ = bridge.Close()
 	}
-	return nil, &bootstrap.Error{Kind: bootstrap.KindConnect, Msg: err.Error()}
+	s.bridges = nil
 }
 
 // link lets a controller with a state directory of its own reach the server.

@@ -114,8 +114,9 @@ func (r *chaosRun) run() {
 		return
 	}
 	defer func() { _ = r.relay.Close() }() // the last one
-	if r.server != nil {                   // the first link stands for SSH, which a restart of the server would not break
+	if r.server != nil {                   // the first link stands for SSH, which no fault would reach
 		r.task("before", "first", 0, 0, 0)
+		r.server.endBridges()
 	}
 	var work sync.WaitGroup
 	if r.step > 0 {
@@ -188,10 +189,7 @@ func (v *visit) Bridge(ctx context.Context, home string) (io.ReadWriteCloser, er
 	if v.server == nil {
 		return v.agent.Bridge(ctx, home)
 	}
-	v.mu.Lock()
-	key := v.rep.Agent
-	v.mu.Unlock()
-	return v.server.bridge(ctx, key)
+	return v.server.bridge(v.home()), nil
 }
 
 // EnsureAgent implements bootstrap.Session.
