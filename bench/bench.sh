@@ -20,7 +20,7 @@
 #   check      the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
 #   relay      1,000 and 10,000 simulated agents that call a server, which is killed and started again (AGENTS_CALLING=n for one number)
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
-#   latency    the latency targets of tests, such as click to first task, and the idle cost of watching (root, an idle machine)
+#   latency    the latency targets of tests, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
 #   language   startup, 10,000 hosts, includes and lookups beside ansible-core (QUICK=1: only Volant in the slow cases)
 set -euo pipefail

@@ -11,7 +11,7 @@
 #   diff                results, output and host state compared with ansible-core on two systemd hosts (root, an hour at first; ONLY=^copy)
 #   conformance-newest  make conformance with the newest ansible-core (root)
 #   collections         integration targets of community.general, ansible.posix and community.crypto (root; COLLECTIONS="DIR..." TARGETS="a b")
-#   fast-paths          generated plays with fast paths and undo on and off (root; SEED=n RUNS=n, with 20 plays each)
+#   fast-paths          plays with fast paths and undo on and off (root; SEED=n RUNS=n)
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
@@ -20,7 +20,7 @@
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
-#   simulation          random histories of one to three servers with simulated runs and clocks, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
+#   simulation          simulated servers, compared with a model (SEED=n RUNS=n LENGTH=n)
 #   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 #   fleet-truth         In sync is true in random histories (SEED=n RUNS=n LENGTH=n)
 #   fleet-churn         runs and CPU time of a rollout while hosts are replaced (HOSTS=n)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# cross.sh: checks the code of other platforms. It builds the 32-bit agent, and runs go vet on volant
-# and the packages that it links for darwin/arm64.
+# cross.sh: checks the code of other platforms. It builds the 32-bit agent, and runs go vet on
+# volant and the packages that it links for darwin/arm64.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0

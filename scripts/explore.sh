@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# explore.sh [STEP...]: searches for defects with new seeds, or with SEED, and appends each seed that
-# fails to scripts/seeds.txt. make test-release then repeats it.
+# explore.sh [STEP...]: searches for defects with new seeds, or with SEED, and appends each seed
+# that fails to scripts/seeds.txt. make test-release then repeats it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# fuzz.sh TIME: runs every fuzz target of the tree for TIME each. A failure does not keep the others from running.
+# fuzz.sh TIME: runs every fuzz target of the tree for TIME each. A failure does not
+# keep the others from running.
 set -euo pipefail
 time=${1:-30s}
 failed=()

@@ -120,7 +120,8 @@ type UndoRequest struct {
 	Previewed []Change `cbor:"11,keyasint,omitempty"`
 	// Purge also deletes the configuration files and data of the packages that are removed.
 	Purge bool `cbor:"12,keyasint,omitempty"`
-	// Planned says that the stores have agreed on a plan. Until then, a store assumes that all restarts are due.
+	// Planned says that the stores have agreed on a plan. Until then, a store assumes that all
+	// restarts are due.
 	Planned bool `cbor:"13,keyasint,omitempty"`
 	// Keep has up to MaxChanges changes that stay in the host's other stores, and the UndoReply.Needs of those stores.
 	Keep []UndoItem `cbor:"14,keyasint,omitempty"`

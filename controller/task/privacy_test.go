@@ -9,8 +9,8 @@ import (
 	"volant/wire"
 )
 
-// TestSubTaskNamesOnlyItsOwnSecrets expects a sub-task to name only the secrets in its own arguments, and to set
-// no_log for the modules that cannot mask them.
+// TestSubTaskNamesOnlyItsOwnSecrets expects a sub-task to name only the secrets in its own
+// arguments, and to set no_log for the modules that cannot mask them.
 func TestSubTaskNamesOnlyItsOwnSecrets(t *testing.T) {
 	masker := masking.New()
 	masker.Add("hunter2 hunter2", "of another host")

@@ -139,7 +139,7 @@ func (f *fixture) requestJob(job, body string) string {
 	return fmt.Sprint("/requests/", q.ID)
 }
 
-// approvalForm waits until a request has a plan and the texts, and returns the form that ben is offered.
+// approvalForm waits until a request has a plan and the texts, and returns ben's form.
 func (f *fixture) approvalForm(at string, texts ...string) url.Values {
 	f.t.Helper()
 	f.says("/api/v2"+at, append(texts, `"plan_run_id"`)...)

@@ -91,7 +91,7 @@ func TestAnEditIsTestedUntilItPasses(t *testing.T) {
 	c.expect(true, "first output", "cat .cache/results/*.flaky")
 }
 
-// newGate returns a checkout with one seeded check, which prints its variables and runs .cache/step.
+// newGate returns a checkout with one seeded check, which notes its call and runs .cache/step.
 func newGate(t *testing.T, step string) checkout {
 	if os.Getuid() != 0 {
 		t.Skip("needs root")

@@ -16,9 +16,20 @@ func SameRun(a, b model.RunSpec) bool {
 // remediation, and the retry of a push, which may come after a later push. An approval always fixes
 // the content, and so do a plan and a pipeline.
 func Follows(q *model.Request) bool {
-	return q.Approver == "" && !q.Options.Planned() && q.Options.Parent == nil && !q.Options.IsComparison() && q.Options.Converge == nil &&
-		(q.Requester.Kind == model.BySchedule || q.Requester.Kind == model.ByWatch || q.Requester.Kind == model.ByRemediation && q.Options.Check ||
-			q.Requester.Kind == model.ByPush && q.Attempt > 1)
+	fixed := q.Approver != "" || q.Options.Planned() || q.Options.Parent != nil || q.Options.IsComparison() || q.Options.Converge != nil
+	if fixed {
+		return false
+	}
+
+	switch q.Requester.Kind {
+	case model.BySchedule, model.ByWatch:
+		return true
+	case model.ByRemediation:
+		return q.Options.Check
+	case model.ByPush:
+		return q.Attempt > 1
+	}
+	return false
 }
 
 // Revise checks the spec that a request's options yield at the start, and says why the request
