@@ -17,7 +17,7 @@ type OlderAgentError struct {
 // Error names the command that replaces the agent.
 func (e *OlderAgentError) Error() string {
 	const format = "The agent on this host (%s) is older than this controller (%s), and was not replaced because %s. " +
-		"Run `volant agent upgrade`."
+		"Run `volant agent upgrade` with this inventory."
 	return fmt.Sprintf(format, printable(e.Agent), e.Controller, e.Cause)
 }
 
