@@ -24,7 +24,7 @@ PKG ?= ./...
 # Only the command line sets this, since some systems have a NAME in the environment.
 NAME :=
 
-.PHONY: build native every-agent demo test test-system test-release explore check test-needs system-needs race lint lint-tools fuzz
+.PHONY: build native every-agent demo test test-system test-release explore check test-needs ci-needs system-needs race lint lint-tools fuzz
 .PHONY: golden cost-baseline docs install uninstall dist image conformance cover needs reference clean bench help
 
 # programs ARCH...: volant with the agents of these architectures inside, volant-agent and volant-lab.
@@ -72,15 +72,18 @@ test-needs: reference
 	@scripts/packages.sh python test $(if $(FULL)$(filter controller/server/% e2e/browser/%,$(shell scripts/changed.sh)),browser)
 	@scripts/collections.sh $(REFERENCE) $(CACHE)/collections
 
-system-needs: test-needs
+ci-needs: test-needs
 	@test "$$(id -u)" = 0 || { echo "volant: systemd hosts need root; make test does not" >&2; exit 1; }
-	@scripts/packages.sh browser system image podman
+	@scripts/packages.sh browser system
 	@scripts/axe.sh $(CACHE)/axe
 	@scripts/site.sh tools
-	@scripts/reference.sh $(CACHE)/newest latest
-	@scripts/reference.sh $(CACHE)/core-2.16 2.16
 	@scripts/reference.sh $(CACHE)/cloud "" 'moto[ec2]==5.2.7' boto3==1.45.12 flask==3.1.3 flask-cors==6.1.0
 	@scripts/collections.sh $(CACHE)/cloud $(CACHE)/cloud/collections amazon/aws
+
+system-needs: ci-needs
+	@scripts/packages.sh services image podman
+	@scripts/reference.sh $(CACHE)/newest latest
+	@scripts/reference.sh $(CACHE)/core-2.16 2.16
 
 race: native test-needs ## the tests of make test FULL=1 under the race detector (PKG=./wire/... for some)
 	@scripts/packages.sh browser

@@ -8,8 +8,9 @@ declare -A sets=(
   [test]="acl bzip2 cron curl debconf dpkg-dev e2fsprogs git gnupg iproute2 jq libcap2-bin libnss-systemd nftables openssh-client openssl
     postgresql procps python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
   [browser]="chromium-headless-shell fonts-dejavu-core"
-  [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-alertmanager prometheus-node-exporter
-    python3-dnf rpm samba-ad-dc samba-ad-provision strace systemd-container tinyproxy-bin victoria-metrics"
+  [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev mmdebstrap prometheus prometheus-alertmanager prometheus-node-exporter
+    python3-dnf rpm strace systemd-container tinyproxy-bin"
+  [services]="samba-ad-dc samba-ad-provision victoria-metrics"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"
   [image]="buildah debian-archive-keyring jq mmdebstrap"

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # These would narrow the step, whose result would then stand for the whole.
-unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORE CORPUS SEED RUNS LENGTH TASKS KINDS HOSTS OUTAGE CLI VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
+unset MAKEFLAGS MFLAGS STEPS OMIT PKG TARGETS CORE CORPUS SEED RUNS LENGTH TASKS KINDS HOSTS OUTAGE CLI VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
 # The programs of another checkout must not stand for those of this one.
 unset VOLANT_BIN
 

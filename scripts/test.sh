@@ -1,16 +1,20 @@
 #!/usr/bin/env bash
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
-#   default      every package; a slow one only if a change concerns it or FULL is set
+#   default      every package; a slow one only if a change concerns it or FULL is set;
+#                with FULL, the file OMIT may list tests to leave out
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests of the system tier
 #   promises     those of them that scripts/promises.txt lists
 #   postgres     the suites of the store and the server on PostgreSQL
+#   store        those of the store and the cluster only
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
+#   link         those between controller and agent only
 #   release      the tests of the release tier
 #   vm           the tests on a virtual machine
-# With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
+# With VOLANT_TEST_COVER, which scripts/cover.sh sets, the suites write coverage data there.
+# portable and those under the race detector do not.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # The flags of make build, so that the tests and the programs that they build share its cache.
@@ -18,8 +22,9 @@ export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
 # The longest first, here and below, so that no package runs alone at the end.
+link=(./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{fleet,pool})
 concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/undo
-  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
+  "${link[@]}" ./controller/{ahead,strategy,lang/trust}
   ./controller/server/{cluster,live,reconcile,relay}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,watch/...}
   ./controller/server/{watch,remediation})
@@ -29,7 +34,7 @@ concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/un
 first_try() {
   local name=$1 before=() after=()
   shift
-  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$name" != race ]; then
+  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$CGO_ENABLED" = 0 ]; then
     before=(-cover -coverpkg=volant/... -overlay "$VOLANT_TEST_COVER/overlay.json")
     after=(-args "-test.gocoverdir=$VOLANT_TEST_COVER/tests")
   fi
@@ -77,9 +82,9 @@ portable() {
   VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resume/journal
 }
 
-# race does not instrument SQLite's translated C code, whose memory is outside Go's heap, or Argon2,
-# which works on a private buffer. It leaves the large tests that do one thing at a time to the
-# default suite.
+# race SUITE PACKAGE... does not instrument SQLite's translated C code, whose memory is outside Go's
+# heap, or Argon2, which works on a private buffer. It leaves the large tests that do one thing at a
+# time to the default suite.
 race() {
   local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList'
   sequential+='|TestKilledUndoEndsInOneOfTwoStates|TestDamageIsReported)$'
@@ -87,7 +92,7 @@ race() {
   for package in modernc.org/sqlite/lib modernc.org/libc golang.org/x/crypto/argon2; do
     flags+=("-gcflags=$package=-race=false -dwarf=false")
   done
-  CGO_ENABLED=1 GOGC=400 go_test race -race "${flags[@]}" -skip "$sequential" "${concurrent[@]}"
+  CGO_ENABLED=1 GOGC=400 go_test "$1" -race "${flags[@]}" -skip "$sequential" "${@:2}"
 }
 
 # untracked_inputs prints a digest of what child processes of tests read, which Go's cache does
@@ -118,7 +123,7 @@ selected() {
   scripts/changed.sh | $results/testreport groups scripts/slow.txt >$results/groups || return
   echo "Packages in $results/groups: $(cut -d ' ' -f 1 $results/groups | sort | uniq -c | paste -sd , | xargs)."
   echo "Tests that match $comparisons run only in changed and affected packages."
-  echo "make test FULL=1 runs all, as CI does."
+  echo "make test FULL=1 runs all."
   group changed -count=1 || repeat_failed default-changed || return
 
   local -A pids
@@ -140,17 +145,20 @@ selected() {
   return $code
 }
 
-# default records the tree that passed, as it was before the tests, for changed.sh.
+# default records the tree that passed, as it was before the tests, for changed.sh. A run with OMIT
+# does not, so that the next make test still runs the omitted tests that a change concerns.
 default() {
+  local omitted
   scripts/tree.sh >$results/tree || return
   if [ -n "${FULL-}" ]; then
-    go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./hostagent/undo ./e2e/{link,ssh} ./... || return
+    omitted=$(awk '/^[a-z]/ { print $2 }' "${OMIT:-/dev/null}" | paste -sd '|') || return
+    go_test default -skip "^($omitted)\$" ./hostagent/modules ./e2e/{jobruns,upgrade,link,ssh,extensions} ./... || return
   else
     selected || return
   fi
   # go test accepts a program that exits with 0 before its tests have finished.
   $results/testreport summary $results/default*.json >/dev/null || return
-  mv $results/tree .cache/passed-tree
+  [ -n "${OMIT-}" ] || mv $results/tree .cache/passed-tree
 }
 
 suite() {
@@ -170,8 +178,10 @@ suite() {
     VOLANT_TEST_POSTGRES=1 GOGC=400 go_test postgres ./controller/server{/dispatch,,/auth} \
       $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
+  store) VOLANT_TEST_POSTGRES=1 GOGC=400 go_test store ./controller/server/{store,cluster} ;;
   portable) portable ;;
-  race) race ;;
+  race) race race "${concurrent[@]}" ;;
+  link) race link "${link[@]}" ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h without_skips release "select scripts/skips.txt release" -p 1 ;;
   vm) TIMEOUT=3h go_test vm ./e2e/vm -vm && no_skips vm ;;

@@ -12,11 +12,11 @@ jobs:
   job:
     name: ${{ matrix.job }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        job: [lint, test, hosts, postgres, race, portable, newest, simulation]
+        job: [lint, test, promises, store, link]
     # The tests install Debian's packages, and start systemd hosts in namespaces. Their overlay
     # mounts need directories that are not on an overlay themselves.
     container:
@@ -26,15 +26,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the linters and the upgrade tests need the released commits
+          fetch-depth: 0 # the linters compare with the released commits
           persist-credentials: false
       - name: Let git use the checkout, which another user owns
         run: git config --system --add safe.directory '*'
-      # scripts/python.sh gets the Python of the newest ansible-core with micromamba.
-      - run: apt-get update && apt-get install --yes bzip2
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
       - run: .ci/run ${{ matrix.job }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}

@@ -51,7 +51,7 @@ func (c checkout) expect(success bool, pattern, command string) string {
 	cmd := exec.CommandContext(c.t.Context(), "bash", "-c", command)
 	cmd.Dir = c.Dir
 	flags := strings.ReplaceAll(os.Getenv("GOFLAGS"), "-count=1", "")
-	cmd.Env = append(os.Environ(), "FULL=", "SEED=", "VOLANT_TEST_COVER=", "GOFLAGS="+flags)
+	cmd.Env = append(os.Environ(), "FULL=", "OMIT=", "SEED=", "VOLANT_TEST_COVER=", "GOFLAGS="+flags)
 	out, err := cmd.CombinedOutput()
 
 	want := regexp.MustCompile(pattern)
