@@ -94,6 +94,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.Action == disarm && len(targets) == 0 {
 		return errors.New("the host pattern and the limit select no host with an agent, so none was disarmed")
 	}
+	if opt.Action == "upgrade" && len(targets)+len(agentless) == 0 {
+		return errors.New("the inventory, the host pattern and the limit select no remote host, so no agent was upgraded")
+	}
 	if opt.revokesAccess() && len(targets)+len(agentless) == 0 {
 		return errors.New("the inventory, the host pattern and the limit select no remote host, so nothing was removed")
 	}
