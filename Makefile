@@ -90,7 +90,7 @@ race: native test-needs ## the tests of make test FULL=1 under the race detector
 	CGO_ENABLED=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections \
 		scripts/isolate.sh $(GO) test -race -trimpath -count=1 -timeout 1h $(PKG)
 
-lint: reference ## gofmt, go vet, shellcheck, golangci-lint, ruff, mypy and actionlint, which it installs
+lint: reference ## gofmt, shellcheck, golangci-lint, ruff, mypy and actionlint, which it installs
 	@scripts/packages.sh lint
 	@scripts/lint.sh
 

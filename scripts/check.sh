@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # make check NAME=name [VARIABLE=value...] runs one of the checks that are too slow for CI:
-#   cross               go vet for macOS, and a build of the 32-bit agent
+#   vet                 go vet for Linux and macOS, and a build of the 32-bit agent
 #   test-slow           the Go tests of the release tier (root)
 #   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root)
 #   journeys            each journey on each profile of volant-lab (root; VM=true CIS_ROLE=dir)
@@ -43,9 +43,9 @@ isolated_test() { scripts/isolate.sh env "$bin" "$@"; }
 go_test=(go test -vet=off -trimpath -count=1 -v)
 
 case ${1-} in
-cross)
+vet)
   prepare reference
-  scripts/cross.sh
+  scripts/vet.sh
   ;;
 test-slow)
   prepare system-needs build

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# lint.sh: gofmt, go vet and shellcheck check everything. golangci-lint checks Go lines newer than commit 4848190. ruff checks
+# lint.sh: gofmt and shellcheck check everything.
+# golangci-lint, which includes go vet, checks Go lines newer than commit 4848190. ruff checks
 # Python files added after commit a5dd2967, and mypy those of them that are not tests. `lint.sh tools` only installs the linters.
 # internal/rules/style checks lines newer than commit 76aefd67, and actionlint the workflows.
 set -euo pipefail
@@ -54,7 +55,6 @@ check site scripts/site.sh check
 check style go run ./internal/rules/style $style_since
 check ruff new_python ruff check --quiet
 except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
-check "go vet" go vet ./...
 check golangci-lint env GOGC=300 "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
 if [ ${#failed[@]} -gt 0 ]; then
   echo "lint: failed: ${failed[*]}" >&2

@@ -4,7 +4,7 @@
 # A step that has passed with the same files is not repeated, so an interrupted run continues.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-suites=(lint cross "test FULL=1" test-system test-slow journeys package-versions modules diff conformance conformance-newest collections
+suites=(lint vet "test FULL=1" test-system test-slow journeys package-versions modules diff conformance conformance-newest collections
   cores plugins arm test-vm dist-test image e2e-servers fleet-churn latency soak)
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
 steps=("${suites[@]}" "${seeded[@]}")

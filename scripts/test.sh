@@ -87,7 +87,7 @@ portable() {
 # time to the default suite.
 race() {
   local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList'
-  sequential+='|TestKilledUndoEndsInOneOfTwoStates|TestDamageIsReported)$'
+  sequential+='|TestKilledUndoEndsInOneOfTwoStates|TestDamagedLogIsReported)$'
   local package flags=()
   for package in modernc.org/sqlite/lib modernc.org/libc golang.org/x/crypto/argon2; do
     flags+=("-gcflags=$package=-race=false -dwarf=false")

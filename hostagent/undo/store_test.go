@@ -122,7 +122,7 @@ func TestUnsafeStoreIsRefused(t *testing.T) {
 }
 
 // Wherever a log is damaged or cut, an undo says so, and writes nothing but old content.
-func TestDamageIsReported(t *testing.T) {
+func TestDamagedLogIsReported(t *testing.T) {
 	h := newHost(t)
 	names := []string{"a", "b", "c"}
 	for _, name := range names {

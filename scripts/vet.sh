@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# cross.sh: checks the code of other platforms. It builds the 32-bit agent, and runs go vet on
-# volant and the packages that it links for darwin/arm64.
+# vet.sh: builds the 32-bit agent, and runs go vet on all packages for this machine, and on volant
+# and the packages that it links for darwin/arm64.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0
+go vet ./...
 GOARCH=arm GOARM=6 go build -o /dev/null ./cmd/volant-agent
 
 # The overlay hides the tests, which need Linux.
