@@ -10,11 +10,9 @@
 #   store        those of the store and the cluster only
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
-#   link         those between controller and agent only
 #   release      the tests of the release tier
 #   vm           the tests on a virtual machine
-# With VOLANT_TEST_COVER, which scripts/cover.sh sets, the suites write coverage data there.
-# portable and those under the race detector do not.
+# With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # The flags of make build, so that the tests and the programs that they build share its cache.
@@ -22,9 +20,8 @@ export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
 # The longest first, here and below, so that no package runs alone at the end.
-link=(./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{fleet,pool})
 concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/undo
-  "${link[@]}" ./controller/{ahead,strategy,lang/trust}
+  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
   ./controller/server/{cluster,live,reconcile,relay}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,watch/...}
   ./controller/server/{watch,remediation})
@@ -34,7 +31,7 @@ concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/un
 first_try() {
   local name=$1 before=() after=()
   shift
-  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$CGO_ENABLED" = 0 ]; then
+  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$name" != race ]; then
     before=(-cover -coverpkg=volant/... -overlay "$VOLANT_TEST_COVER/overlay.json")
     after=(-args "-test.gocoverdir=$VOLANT_TEST_COVER/tests")
   fi
@@ -82,9 +79,9 @@ portable() {
   VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resume/journal
 }
 
-# race SUITE PACKAGE... does not instrument SQLite's translated C code, whose memory is outside Go's
-# heap, or Argon2, which works on a private buffer. It leaves the large tests that do one thing at a
-# time to the default suite.
+# race does not instrument SQLite's translated C code, whose memory is outside Go's heap, or Argon2,
+# which works on a private buffer. It leaves the large tests that do one thing at a time to the
+# default suite.
 race() {
   local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList'
   sequential+='|TestKilledUndoEndsInOneOfTwoStates|TestDamagedLogIsReported)$'
@@ -92,7 +89,7 @@ race() {
   for package in modernc.org/sqlite/lib modernc.org/libc golang.org/x/crypto/argon2; do
     flags+=("-gcflags=$package=-race=false -dwarf=false")
   done
-  CGO_ENABLED=1 GOGC=400 go_test "$1" -race "${flags[@]}" -skip "$sequential" "${@:2}"
+  CGO_ENABLED=1 GOGC=400 go_test race -race "${flags[@]}" -skip "$sequential" "${concurrent[@]}"
 }
 
 # untracked_inputs prints a digest of what child processes of tests read, which Go's cache does
@@ -180,8 +177,7 @@ suite() {
     ;;
   store) VOLANT_TEST_POSTGRES=1 GOGC=400 go_test store ./controller/server/{store,cluster} ;;
   portable) portable ;;
-  race) race race "${concurrent[@]}" ;;
-  link) race link "${link[@]}" ;;
+  race) race ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h without_skips release "select scripts/skips.txt release" -p 1 ;;
   vm) TIMEOUT=3h go_test vm ./e2e/vm -vm && no_skips vm ;;

@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [lint, test, promises, store, link]
+        job: [lint, test, promises, store]
     # The tests install Debian's packages, and start systemd hosts in namespaces. Their overlay
     # mounts need directories that are not on an overlay themselves.
     container:
