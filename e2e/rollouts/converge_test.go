@@ -42,7 +42,6 @@ func TestOfflineHostsGetTheReleasedRevision(t *testing.T) {
 	s.commit(map[string]string{"volant.yml": convergingJobs, "site.yml": convergingPlaybook})
 	relay := fmt.Sprintf("%s:%d", strings.Fields(l.MustExec("h1", "getent hosts controller"))[0], freeport.Address(t).Port)
 	s.serve(l, fmt.Sprintf("relay: {listen: '%s', address: '%[1]s'}\n", relay))
-	started := time.Now()
 	has := func(host, version string) {
 		t.Helper()
 		l.Eventually(host, "cat /etc/app.conf", version)
@@ -76,8 +75,6 @@ func TestOfflineHostsGetTheReleasedRevision(t *testing.T) {
 		has(host, "v1")
 	}
 
-	// In the first minute of a relay, each run would wait 40 seconds for an agent that is away.
-	time.Sleep(time.Until(started.Add(time.Minute)))
 	l.MustExec("h3", "systemctl stop volant-agent")
 	path := s.rollOut("v2")
 	p, body := s.await(path, model.PipelineSucceeded)

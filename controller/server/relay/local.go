@@ -108,8 +108,12 @@ func (a *agent) open(ctx context.Context) (io.ReadWriteCloser, outbound.Welcome)
 func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) (here *agent, at *peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if here, at, _ = r.locate(key); here != nil || at != nil || time.Since(r.Begun) > reconnectGrace && time.Since(r.peerLost) > reconnectGrace {
+	if here, at, _ = r.locate(key); here != nil || at != nil {
 		return here, at
+	}
+	// A host that was shut down after it had come back would otherwise delay every run.
+	if !r.agentsAreReturning() || r.returned[string(key)] {
+		return nil, nil
 	}
 	came := r.awaited[string(key)]
 	if came == nil {
@@ -127,8 +131,17 @@ func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) (here *agent, a
 	return here, at
 }
 
+// agentsAreReturning reports whether the relay has just started, or has just lost a peer. The
+// caller holds mu.
+func (r *Relay) agentsAreReturning() bool {
+	return time.Since(r.Begun) <= reconnectGrace || time.Since(r.peerLost) <= reconnectGrace
+}
+
 // arrived wakes the runs that wait for an agent. The caller holds mu.
 func (r *Relay) arrived(key ed25519.PublicKey) {
+	if r.agentsAreReturning() {
+		r.returned[string(key)] = true
+	}
 	if came := r.awaited[string(key)]; came != nil {
 		close(came)
 		delete(r.awaited, string(key))

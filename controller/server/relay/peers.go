@@ -138,6 +138,7 @@ func (r *Relay) follow(ctx context.Context, p *peer) error {
 		defer r.mu.Unlock()
 		delete(r.peers, p)
 		r.peerLost = time.Now() // its agents will connect to another server
+		clear(r.returned)
 	}()
 	for version := uint64(0); ; wait.Sleep(ctx, peerPoll) {
 		var list peerList

@@ -54,6 +54,7 @@ type Relay struct {
 	mu       sync.Mutex
 	agents   map[string]*agent        // by key
 	awaited  map[string]chan struct{} // by key: closed when that agent connects
+	returned map[string]bool          // by key: the agents that have come back since Begun and peerLost
 	version  uint64                   // of agents, for peers
 	peers    map[*peer]bool
 	peerLost time.Time // when a peer last stopped answering
@@ -73,7 +74,10 @@ func New(o Options) *Relay {
 	if o.Begun.IsZero() {
 		o.Begun = time.Now()
 	}
-	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1), agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, version: 1, peers: map[*peer]bool{}}
+	return &Relay{
+		Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1), version: 1,
+		agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, returned: map[string]bool{}, peers: map[*peer]bool{},
+	}
 }
 
 const (
