@@ -63,7 +63,7 @@ func TestDemoPlaybook(t *testing.T) {
 	}
 }
 
-func TestDemoScriptFitsOnAScreenAndLeavesNothing(t *testing.T) {
+func TestDemoScriptLeavesNothing(t *testing.T) {
 	t.Parallel()
 	testneed.Programs(t, "ssh", "bash", "ps")
 	l := harness.ProjectWith(t, nil)

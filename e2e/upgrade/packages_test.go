@@ -84,7 +84,8 @@ END`)
 				t.Log(build, do(c.version), do("volant version; volant agent status -i hosts"))
 			}
 			if c.kind == "deb" {
-				do("systemctl enable -q --now volant && sleep 2 && systemctl is-active volant")
+				do("systemctl enable -q --now volant")
+				do(`timeout 60 sh -c 'until journalctl -q -u volant | grep -q /first/; do sleep 0.1; done' && systemctl is-active volant`)
 				if out := do(`journalctl -q -u volant; python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8440/healthz").read())'`); !strings.Contains(out, "/first/") || !strings.Contains(out, "ok") {
 					t.Errorf("the server: %s", out)
 				}

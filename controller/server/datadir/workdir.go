@@ -48,7 +48,7 @@ func CleanWorkDirs(parent string) {
 
 func abandoned(dir string) bool {
 	lock, err := os.OpenFile(filepath.Join(dir, workLock), os.O_RDWR|unix.O_NONBLOCK|unix.O_NOFOLLOW, 0)
-	if err != nil { // earlier releases take no lock
+	if err != nil { // its process could not take the lock
 		st, err := os.Stat(filepath.Join(dir, Database))
 		return err == nil && time.Since(st.ModTime()) > 24*time.Hour
 	}
