@@ -59,7 +59,7 @@ test: ## the quick tests, in under 10 minutes, and all that cover your changes; 
 test-system: system-needs native ## OpenSSH, sudo, systemd hosts, rollouts, a cloud inventory, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
 	@scripts/isolate.sh scripts/test.sh hosts newest postgres portable race
 
-test-release: system-needs lint-tools ## the gate of a release: all fixed suites and seeds; resumes where it stopped (root; STEPS="diff" selects steps)
+test-release: ## the gate of a release: the fixed suites and seeds that CI leaves out; resumes where it stopped (root; STEPS="diff" selects steps)
 	@scripts/test-release.sh $(STEPS)
 
 explore: system-needs ## long runs with new seeds, and fuzzing; a seed that fails joins test-release (root; STEPS="madeup" selects steps)

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # make check NAME=name [VARIABLE=value...] runs one of the checks that are too slow for CI:
 #   vet                 go vet for Linux and macOS, and a build of the 32-bit agent
+#   omitted             the tests of the default tier that CI leaves out
 #   test-slow           the Go tests of the release tier (root)
-#   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root)
+#   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root; FULL=1 compares all file modules there)
 #   journeys            each journey on each profile of volant-lab (root; VM=true CIS_ROLE=dir)
 #   package-versions    plans and rollouts with apt and dnf (root; PROFILES=default,redhat)
 #   modules             native and Python modules compared: every case, and more random ones than make test (root)
@@ -46,6 +47,10 @@ case ${1-} in
 vet)
   prepare reference
   scripts/vet.sh
+  ;;
+omitted)
+  prepare native test-needs
+  scripts/isolate.sh scripts/test.sh omitted
   ;;
 test-slow)
   prepare system-needs build

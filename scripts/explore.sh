@@ -6,6 +6,8 @@ cd "$(dirname "$0")/.."
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
 # These have no seed. Go saves an input that fails a fuzz target in testdata, where it is a test.
 unseeded=("fuzz T=${T:-1m}" "soak T=${T:-10m}" race)
+# These run every combination, of which the gate has a selection.
+unseeded+=(journeys modules conformance-newest "test-vm FULL=1")
 steps=("${seeded[@]}" "${unseeded[@]}")
 names=" ${steps[*]%% *} "
 for name; do

@@ -4,9 +4,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # These would narrow the step, whose result would then stand for the whole.
-unset MAKEFLAGS MFLAGS STEPS OMIT PKG TARGETS CORE CORPUS SEED RUNS LENGTH TASKS KINDS HOSTS OUTAGE CLI VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
+unset MAKEFLAGS MFLAGS STEPS FULL OMIT PKG TARGETS CORE CORPUS SEED RUNS LENGTH TASKS KINDS HOSTS OUTAGE CLI VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
 # The programs of another checkout must not stand for those of this one.
 unset VOLANT_BIN
+
+# shellcheck source=scripts/cpu-group.sh
+source scripts/cpu-group.sh
 
 command=("$@")
 grep -q "^$1:" Makefile || command=(check "NAME=$1" "${@:2}")

@@ -1,72 +1,86 @@
 #!/usr/bin/env bash
-# test-release.sh [STEP...]: runs the gate of a release, or the named steps, and prints the result
-# and the time of each. The gate draws no new seeds: scripts/seeds.txt has all of them.
+# test-release.sh [STEP...]: runs the gate of a release, or the named steps, on the commit HEAD. It
+# prints the result and the time of each. The gate draws no new seeds: scripts/seeds.txt has all.
 # A step that has passed with the same files is not repeated, so an interrupted run continues.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-suites=(lint vet "test FULL=1" test-system test-slow journeys package-versions modules diff conformance conformance-newest collections
-  cores plugins arm test-vm dist-test image e2e-servers fleet-churn latency soak)
+# The longest come first, so that no step runs alone at the end.
+suites=(diff test-system test-vm test-slow dist-test omitted conformance collections e2e-servers vet cores plugins arm
+  "package-versions PROFILES=redhat" image fleet-churn soak)
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
-steps=("${suites[@]}" "${seeded[@]}")
+# This step measures time, so it runs alone, after the others.
+alone=latency
+steps=("${suites[@]}" "${seeded[@]}" "$alone")
 names=" ${steps[*]%% *} "
 for name; do
   [[ $names == *" $name "* ]] || { echo "test-release: unknown step $name; the steps are:$names" >&2; exit 2; }
 done
 [ "$(id -u)" = 0 ] || { echo "test-release: needs root for systemd hosts" >&2; exit 2; }
+[ -z "$(git status --porcelain)" ] || { echo "test-release: tests the commit HEAD, so commit your changes first" >&2; exit 2; }
 
-# The steps cannot install packages, because /etc and /var/lib are read-only for them.
-scripts/packages.sh all
-
-digest() { scripts/tree.sh | git hash-object --stdin; }
-tree=$(digest)
-state=.cache/release/$tree
+cache=$PWD/.cache
+clones=$cache/release/clones
+state=$cache/release/$(git rev-parse 'HEAD^{tree}')
 mkdir -p "$state"
+
+# prepare_clone NUMBER checks out HEAD for one of the two steps that run at a time. They cannot
+# share a checkout, because each builds its programs in bin.
+prepare_clone() {
+  local clone=$clones/$1 name
+  git init --quiet "$clone"
+  git -C "$clone" fetch --quiet --force --tags "$PWD" HEAD
+  git -C "$clone" checkout --quiet --force --detach "$(git rev-parse HEAD)"
+  git -C "$clone" clean --quiet --force -d
+  # These hold the public roles, the answers of ansible-core and the previous release.
+  for name in roles diff releases; do
+    mkdir -p "$cache/$name" "$clone/.cache"
+    ln -sfn "$cache/$name" "$clone/.cache/$name"
+  done
+  make --no-print-directory -C "$clone" system-needs
+}
+
+# run_steps COUNT STEP... runs that many steps at a time.
+run_steps() {
+  printf '%s\n' "${@:2}" | xargs --no-run-if-empty --max-procs="$1" --process-slot-var=CLONE_NUMBER -L 1 scripts/release-step.sh "$clones" "$state"
+}
 
 # result STEP prints the verdict and the seconds of the step's last complete run.
 result() { cat "$state/$1.result" 2>/dev/null || echo "not-run 0"; }
 
-# run NAME [VARIABLE=value...] runs a suite, or a check with each of its seeds.
-run() {
-  if [[ " ${seeded[*]} " != *" $1 "* ]]; then
-    scripts/step.sh "$@"
-    return
-  fi
-  local name seed runs code=0
-  while read -r name seed runs; do
-    [ "$name" != "$1" ] || scripts/step.sh "$name" "SEED=$seed" "RUNS=${runs#-}" || code=1
-  done <scripts/seeds.txt
-  return $code
-}
-
 summary() {
-  local name verdict seconds passed=0 total=0
+  local name verdict seconds passed=0
   printf '\n%-18s %-8s %7s\n' step result seconds
   for name in $names; do
     read -r verdict seconds < <(result "$name")
     printf '%-18s %-8s %7s\n' "$name" "${verdict/-/ }" "$seconds"
     [ "$verdict" != passed ] || passed=$((passed + 1))
-    total=$((total + seconds))
   done
-  echo "$passed of ${#steps[@]} steps have passed, and all took $((total / 60)) minutes. The logs are in $state."
+  echo "$passed of ${#steps[@]} steps have passed. This run took $((SECONDS / 60)) minutes. The logs are in $state."
 }
 
-trap 'exit 130' INT TERM
-trap 'summary | tee "$state/summary"' EXIT
-failed=0
+together=() last=()
 for step in "${steps[@]}"; do
   name=${step%% *}
   [[ $# = 0 || " $* " == *" $name "* ]] || continue
   [[ $(result "$name") != passed* ]] || continue
   if [[ $name = collections && -z ${COLLECTIONS-} ]]; then
     echo "== $name: not run, because COLLECTIONS names no checkouts"
-    continue
+  elif [ "$name" = $alone ]; then
+    last+=("$step")
+  else
+    together+=("$step")
   fi
-
-  echo "== $name"
-  start=$SECONDS verdict=passed
-  # shellcheck disable=SC2086 # a name and its variables
-  run $step >"$state/$name.log" || verdict=failed failed=1
-  [ "$(digest)" = "$tree" ] || { echo "test-release: the files changed during the step $name" >&2; exit 1; }
-  echo "$verdict $((SECONDS - start))" >"$state/$name.result"
 done
+
+trap 'exit 130' INT TERM
+trap 'summary | tee "$state/summary"' EXIT
+# The steps cannot install packages, because /etc and /var/lib are read-only for them.
+scripts/packages.sh all
+prepare_clone 0 &
+prepare_clone 1
+wait $!
+
+failed=0
+run_steps 2 "${together[@]}" || failed=1
+run_steps 1 "${last[@]}" || failed=1
 exit $failed

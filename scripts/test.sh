@@ -2,6 +2,7 @@
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
 #   default      every package; a slow one only if a change concerns it or FULL is set;
 #                with FULL, the file OMIT may list tests to leave out
+#   omitted      the tests in scripts/omitted.txt
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests of the system tier
@@ -11,7 +12,7 @@
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
 #   release      the tests of the release tier
-#   vm           the tests on a virtual machine
+#   vm           the tests on a virtual machine; with FULL, also the comparisons of all file modules
 # With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -142,14 +143,17 @@ selected() {
   return $code
 }
 
+# listed_tests FILE prints a pattern that matches the tests in a file like scripts/omitted.txt.
+listed_tests() {
+  echo "^($(awk '/^[a-z]/ { print $2 }' "$1" | paste -sd '|'))\$"
+}
+
 # default records the tree that passed, as it was before the tests, for changed.sh. A run with OMIT
 # does not, so that the next make test still runs the omitted tests that a change concerns.
 default() {
-  local omitted
   scripts/tree.sh >$results/tree || return
   if [ -n "${FULL-}" ]; then
-    omitted=$(awk '/^[a-z]/ { print $2 }' "${OMIT:-/dev/null}" | paste -sd '|') || return
-    go_test default -skip "^($omitted)\$" ./hostagent/modules ./e2e/{jobruns,upgrade,link,ssh,extensions} ./... || return
+    go_test default -skip "$(listed_tests "${OMIT:-/dev/null}")" ./hostagent/modules ./e2e/{jobruns,upgrade,link,ssh,extensions} ./... || return
   else
     selected || return
   fi
@@ -161,6 +165,10 @@ default() {
 suite() {
   case $1 in
   default) default ;;
+  omitted)
+    # shellcheck disable=SC2046 # a list of words
+    go_test omitted -run "$(listed_tests scripts/omitted.txt)" $(awk '/^[a-z]/ { print "./" $1 }' scripts/omitted.txt | sort -u)
+    ;;
   conformance) CORE="" scripts/conformance.sh "" --fast ;;
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
@@ -180,7 +188,7 @@ suite() {
   race) race ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h without_skips release "select scripts/skips.txt release" -p 1 ;;
-  vm) TIMEOUT=3h go_test vm ./e2e/vm -vm && no_skips vm ;;
+  vm) TIMEOUT=3h go_test vm ./e2e/vm -vm ${FULL:+-vm.all} && no_skips vm ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac
 }

@@ -10,6 +10,7 @@ import (
 
 var (
 	vmEnabled  = flag.Bool("vm", false, "run the tests, which boot virtual machines")
+	allModules = flag.Bool("vm.all", false, "compare all file modules in TestModules, which is slow under emulation")
 	runningLab = flag.String("vm.lab", "", "the directory of a running lab to use instead of a new one")
 )
 

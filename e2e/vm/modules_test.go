@@ -14,8 +14,8 @@ import (
 const moduleTests = "^Test(SELinux.*|PrecedentsDoWhatTheModulesDo|" +
 	"(File|Copy|Lineinfile|Blockinfile|Replace|Cron|GetURL|Unarchive|Stat|KnownHosts|PosixAuthorizedKey|PosixSysctl|PosixMount)IsThePythonModule)$"
 
-// TestModules runs the differential tests of the file modules, which compare labels too, inside
-// the virtual machine. With the newest ansible-core it runs only those about SELinux.
+// TestModules runs the differential tests about SELinux inside the virtual machine. With -vm.all,
+// it adds those of the file modules, which compare labels too, and the newest ansible-core.
 func TestModules(t *testing.T) {
 	l := startLab(t, 0)
 	const dir = "/usr/share/volant-tests" // unlike /tmp, it has default labels
@@ -32,10 +32,15 @@ func TestModules(t *testing.T) {
 	send(dir, build, "modules.test")
 	send(dir, os.Getenv("VOLANT_TEST_COLLECTIONS"), "ansible_collections/ansible/posix/plugins")
 
-	for _, core := range []struct{ name, venv, tests string }{
-		{"reference", harness.Reference(t), moduleTests},
-		{"newest", filepath.Join(harness.Root(t), ".cache/newest"), "^TestSELinux(File|Writes|Stat|FileSystems)$"},
-	} {
+	type comparison struct{ name, venv, tests string }
+	comparisons := []comparison{{"reference", harness.Reference(t), "^TestSELinux"}}
+	if *allModules {
+		comparisons = []comparison{
+			{"reference", harness.Reference(t), moduleTests},
+			{"newest", filepath.Join(harness.Root(t), ".cache/newest"), "^TestSELinux(File|Writes|Stat|FileSystems)$"},
+		}
+	}
+	for _, core := range comparisons {
 		packages, err := filepath.Glob(filepath.Join(core.venv, "lib/python3*/site-packages"))
 		if err != nil || len(packages) != 1 {
 			t.Fatalf("expected the %s ansible-core in %q", core.name, core.venv)

@@ -91,33 +91,46 @@ func TestAnEditIsTestedUntilItPasses(t *testing.T) {
 	c.expect(true, "first output", "cat .cache/results/*.flaky")
 }
 
-// newGate returns a checkout with one seeded check, which notes its call and runs .cache/step.
+// newGate returns a checkout with one seeded check. Each step notes its call in .cache/calls and
+// runs .cache/step, also from a clone.
 func newGate(t *testing.T, step string) checkout {
 	if os.Getuid() != 0 {
 		t.Skip("needs root")
 	}
 	t.Parallel()
-	return newCheckout(t, map[string]string{
-		"Makefile":            "check:\n\t@echo $(NAME) $(SEED) $(RUNS) >>.cache/calls; sh .cache/step\n",
+	c := newCheckout(t, map[string]string{
 		".cache/step":         step,
 		"scripts/seeds.txt":   "# comment\nsimulation 1 20\n",
 		"scripts/packages.sh": "",
 		"scripts/isolate.sh":  `"$@"`,
 	})
+	c.write("Makefile", "system-needs:\n\t@true\ncheck:\n\t@cd "+c.Dir+"/.cache; echo $(NAME) $(SEED) $(RUNS) >>calls; NAME=$(NAME) sh step\n")
+	c.Git("add", ".")
+	c.Git("commit", "-m", "a Makefile")
+	return c
 }
 
 func TestReleaseStepIsRepeatedUntilItPassesWithTheSameFiles(t *testing.T) {
 	c := newGate(t, "echo 'flaky: a TestA'")
 	const release = "scripts/test-release.sh simulation"
-	c.expect(false, `simulation +failed +\d+\n0 of`, release)
+	c.expect(false, `simulation +failed +\d+\n(.*\n)*0 of`, release)
 
 	c.write(".cache/step", "true")
-	c.expect(true, `(?s)^== simulation\n.*simulation +passed +\d+\n1 of`, release)
+	c.expect(true, `(?s)^== simulation\n.*simulation +passed +\d+\n.*\n1 of`, release)
 	c.expect(true, `(?s)^\nstep .*simulation +passed`, release)
 
 	c.write("wire/wire.go", "text")
+	c.expect(false, "commit your changes first", release)
+	c.Git("add", ".")
+	c.Git("commit", "-m", "another file")
 	c.expect(true, `^== simulation\n`, release)
 	c.expect(true, `^(simulation 1 20\n){3}$`, "cat .cache/calls")
+}
+
+func TestGateContinuesAfterAFailedStepAndMeasuresLast(t *testing.T) {
+	c := newGate(t, "test $NAME != vet")
+	c.expect(false, `(?s)vet +failed.*simulation +passed.*latency +passed.*\n2 of`, "scripts/test-release.sh latency simulation vet")
+	c.expect(true, "\nlatency\n$", "cat .cache/calls")
 }
 
 func TestSeedThatFailsInExploreJoinsTheGate(t *testing.T) {
@@ -134,6 +147,7 @@ func TestSeedThatFailsInExploreJoinsTheGate(t *testing.T) {
 	}
 
 	c.write(".cache/step", "true")
+	c.Git("commit", "-am", "the failed seeds")
 	c.expect(true, "simulation +passed", "rm .cache/calls && SEED=9 RUNS=9 scripts/test-release.sh simulation")
 	c.expect(true, "^simulation 1 20\nsimulation 702 1\nsimulation 700\n$", "cat .cache/calls")
 }
