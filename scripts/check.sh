@@ -17,7 +17,7 @@
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
-#   image               the archive of make image, run by podman as a server and as a controller (root)
+#   image-test          the archive of make image, run by podman as a server and as a controller (root)
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
@@ -122,7 +122,7 @@ dist-test)
   env VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 "$bin" "$core" "${go_test[@]}" -timeout 1h \
     -run 'TestDist|TestPackages' ./e2e/upgrade ./e2e/install -dist="$PWD/dist"
   ;;
-image)
+image-test)
   version=$(scripts/version.sh)
   prepare image reference VERSION="$version"
   scripts/packages.sh podman

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 # The longest come first, so that no step runs alone at the end.
 suites=(diff test-system test-vm test-slow dist-test omitted conformance collections e2e-servers vet cores plugins arm
-  "package-versions PROFILES=redhat" image fleet-churn soak)
+  "package-versions PROFILES=redhat" image-test fleet-churn soak)
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
 # This step measures time, so it runs alone, after the others.
 alone=latency
