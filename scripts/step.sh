@@ -11,8 +11,18 @@ unset VOLANT_BIN
 # shellcheck source=scripts/cpu-group.sh
 source scripts/cpu-group.sh
 
+# fail_if_flaky copies its input line by line. Debian's awk reads whole blocks, so with it the log
+# of a step stays empty for an hour.
+fail_if_flaky() {
+  local line code=0
+  while IFS= read -r line || [ -n "$line" ]; do
+    printf '%s\n' "$line"
+    [[ $line != "flaky: "* ]] || code=1
+  done
+  return $code
+}
+
 command=("$@")
 grep -q "^$1:" Makefile || command=(check "NAME=$1" "${@:2}")
 echo "== make ${command[*]}"
-scripts/isolate.sh make --no-print-directory "${command[@]}" 2>&1 </dev/null |
-  awk '{ print; fflush() } /^flaky: / { flaky = 1 } END { exit flaky }'
+scripts/isolate.sh make --no-print-directory "${command[@]}" 2>&1 </dev/null | fail_if_flaky
