@@ -32,7 +32,7 @@ prepare_clone() {
   git -C "$clone" checkout --quiet --force --detach "$(git rev-parse HEAD)"
   git -C "$clone" clean --quiet --force -d
   # These hold the public roles, the answers of ansible-core and the previous release.
-  for name in roles diff releases; do
+  for name in roles diff madeup releases; do
     mkdir -p "$cache/$name" "$clone/.cache"
     ln -sfn "$cache/$name" "$clone/.cache/$name"
   done
