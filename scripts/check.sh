@@ -3,7 +3,7 @@
 #   vet                 go vet for Linux and macOS, and a build of the 32-bit agent
 #   omitted             the tests of the default tier that CI leaves out
 #   test-slow           the Go tests of the release tier (root)
-#   test-vm             SELinux and fapolicyd on an emulated virtual machine (root; FULL=1 adds a mixed inventory, a new kernel and all file modules)
+#   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root; FULL=1 compares all file modules there)
 #   journeys            each journey on each profile of volant-lab (root; VM=true CIS_ROLE=dir)
 #   package-versions    plans and rollouts with apt and dnf (root; PROFILES=default,redhat)
 #   modules             native and Python modules compared: every case, and more random ones than make test (root)

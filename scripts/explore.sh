@@ -7,7 +7,9 @@ mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
 # These have no seed. Go saves an input that fails a fuzz target in testdata, where it is a test.
 unseeded=("fuzz T=${T:-1m}" "soak T=${T:-10m}" race)
 # These run every combination, of which the gate has a selection.
-unseeded+=(journeys modules conformance-newest "test-vm FULL=1")
+unseeded+=(diff journeys modules conformance-newest)
+# The emulated machine needs the processors for itself, and the collections need checkouts.
+unseeded+=("test-vm FULL=1" collections)
 steps=("${seeded[@]}" "${unseeded[@]}")
 names=" ${steps[*]%% *} "
 for name; do
@@ -36,6 +38,10 @@ failed=0
 for step in "${steps[@]}"; do
   name=${step%% *}
   [[ $# = 0 || " $* " == *" $name "* ]] || continue
+  if [[ $name = collections && -z ${COLLECTIONS-} ]]; then
+    echo "$name: not run, because COLLECTIONS names no checkouts"
+    continue
+  fi
   seed=
   if [[ " ${seeded[*]} " == *" $name "* ]]; then
     seed=${SEED:-$((RANDOM * 32768 + RANDOM + 1))}

@@ -4,8 +4,10 @@
 # A step that has passed with the same files is not repeated, so an interrupted run continues.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# ansible-core needs an hour for the other files of e2e/diff, which make explore runs.
+compared='archive|become|controller|dnf|edit|facts|file|http|misc|plays|read|reboot|run|system|template'
 # The longest come first, so that no step runs alone at the end.
-suites=(diff test-system test-vm test-slow dist-test omitted conformance collections e2e-servers vet cores plugins arm
+suites=(test-system test-slow "diff ONLY=^($compared)" dist-test e2e-servers conformance omitted cores plugins arm vet
   "package-versions PROFILES=redhat" image-test fleet-churn soak)
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
 # This step measures time, so it runs alone, after the others.
@@ -23,7 +25,7 @@ clones=$cache/release/clones
 state=$cache/release/$(git rev-parse 'HEAD^{tree}')
 mkdir -p "$state"
 
-# prepare_clone NUMBER checks out HEAD for one of the two steps that run at a time. They cannot
+# prepare_clone NUMBER [TARGET] checks out HEAD for one of the steps that run at a time. They cannot
 # share a checkout, because each builds its programs in bin.
 prepare_clone() {
   local clone=$clones/$1 name
@@ -36,7 +38,7 @@ prepare_clone() {
     mkdir -p "$cache/$name" "$clone/.cache"
     ln -sfn "$cache/$name" "$clone/.cache/$name"
   done
-  make --no-print-directory -C "$clone" system-needs
+  make --no-print-directory -C "$clone" system-needs "${@:2}"
 }
 
 # run_steps COUNT STEP... runs that many steps at a time.
@@ -63,9 +65,7 @@ for step in "${steps[@]}"; do
   name=${step%% *}
   [[ $# = 0 || " $* " == *" $name "* ]] || continue
   [[ $(result "$name") != passed* ]] || continue
-  if [[ $name = collections && -z ${COLLECTIONS-} ]]; then
-    echo "== $name: not run, because COLLECTIONS names no checkouts"
-  elif [ "$name" = $alone ]; then
+  if [ "$name" = $alone ]; then
     last+=("$step")
   else
     together+=("$step")
@@ -76,11 +76,16 @@ trap 'exit 130' INT TERM
 trap 'summary | tee "$state/summary"' EXIT
 # The steps cannot install packages, because /etc and /var/lib are read-only for them.
 scripts/packages.sh all
-prepare_clone 0 &
-prepare_clone 1
+(
+  prepare_clone 1
+  prepare_clone 2
+) &
+# One build fills Go's cache, so that the first steps do not all compile the same packages.
+prepare_clone 0 native
 wait $!
 
 failed=0
-run_steps 2 "${together[@]}" || failed=1
+# Many tests wait for timers, so two steps would leave one of two processors idle.
+run_steps 3 "${together[@]}" || failed=1
 run_steps 1 "${last[@]}" || failed=1
 exit $failed

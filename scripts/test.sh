@@ -12,7 +12,7 @@
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
 #   release      the tests of the release tier
-#   vm           the main tests on a virtual machine; with FULL, all, and the comparisons of all file modules
+#   vm           the tests on a virtual machine; with FULL, also the comparisons of all file modules
 # With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -91,13 +91,6 @@ race() {
     flags+=("-gcflags=$package=-race=false -dwarf=false")
   done
   CGO_ENABLED=1 GOGC=400 go_test race -race "${flags[@]}" -skip "$sequential" "${concurrent[@]}"
-}
-
-# vm selects tests unless FULL is set, because each one boots an emulated machine.
-vm() {
-  local selection=(-run '^Test(AgentCausesNoDenials|Fapolicyd|Modules|UndoKeepsTheLabelsOfAccountFiles)$')
-  [ -z "${FULL-}" ] || selection=(-vm.all)
-  TIMEOUT=3h go_test vm ./e2e/vm -vm "${selection[@]}" && no_skips vm
 }
 
 # untracked_inputs prints a digest of what child processes of tests read, which Go's cache does
@@ -195,7 +188,7 @@ suite() {
   race) race ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h without_skips release "select scripts/skips.txt release" -p 1 ;;
-  vm) vm ;;
+  vm) TIMEOUT=3h go_test vm ./e2e/vm -vm ${FULL:+-vm.all} && no_skips vm ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac
 }

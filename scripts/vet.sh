@@ -10,6 +10,5 @@ GOARCH=arm GOARM=6 go build -o /dev/null ./cmd/volant-agent
 # The overlay hides the tests, which need Linux.
 git ls-files -z --cached --others --exclude-standard '*_test.go' | .cache/reference/bin/python -c 'import json, sys
 json.dump({"Replace": dict.fromkeys(sys.stdin.read().split("\0")[:-1], "")}, sys.stdout)' >.cache/no-tests.json
-# The compiled code is not used, so it is not optimized.
 export GOOS=darwin GOARCH=arm64
-go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -gcflags='all=-N -l -dwarf=false' -overlay .cache/no-tests.json
+go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -overlay .cache/no-tests.json

@@ -104,7 +104,7 @@ func newGate(t *testing.T, step string) checkout {
 		"scripts/packages.sh": "",
 		"scripts/isolate.sh":  `"$@"`,
 	})
-	c.write("Makefile", "system-needs:\n\t@true\ncheck:\n\t@cd "+c.Dir+"/.cache; echo $(NAME) $(SEED) $(RUNS) >>calls; NAME=$(NAME) sh step\n")
+	c.write("Makefile", "system-needs native:\n\t@true\ncheck:\n\t@cd "+c.Dir+"/.cache; echo $(NAME) $(SEED) $(RUNS) >>calls; NAME=$(NAME) sh step\n")
 	c.Git("add", ".")
 	c.Git("commit", "-m", "a Makefile")
 	return c
