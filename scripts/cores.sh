@@ -13,7 +13,7 @@ declare -A newest=([2.16]=12 [2.17]=12 [2.18]=13 [2.19]=13 [2.20]=14 [2.21]=14 [
 pythons=(${PYTHONS:-})
 if [ ${#pythons[@]} = 0 ]; then
   for minor in 6 7 8 9 10 11 12 13 14 15; do
-    for p in python3.$minor "$HOME"/.pyenv/versions/3.$minor.*/bin/python "$cache/python3.$minor/bin/python"; do
+    for p in python3.$minor "${PYENV_ROOT:-$HOME/.pyenv}"/versions/3.$minor.*/bin/python "$cache/python3.$minor/bin/python"; do
       if found=$(command -v "$p") && "$found" -c pass 2>/dev/null; then pythons+=("$("$found" -c 'import sys; print(sys.executable)')"); continue 2; fi
     done
     if command -v micromamba >/dev/null && micromamba create -q -y -p "$cache/python3.$minor" -c conda-forge "python=3.$minor" >/dev/null; then

@@ -5,7 +5,9 @@ set -euo pipefail
 lab_cache=/var/cache/volant-lab
 if [ "${1-}" = --mount ]; then # the second stage, in a new mount namespace
   shift
-  mkdir -p "$GOCACHE" "$GOMODCACHE"
+  # Go cannot install a tool, such as the packager, unless it can save its checksum database.
+  go_caches=("$GOCACHE" "$GOMODCACHE" "${GOPATH%%:*}/pkg/sumdb")
+  mkdir -p "${go_caches[@]}"
   for dir in /etc /var/lib ~root; do
     mount --rbind "$dir" "$dir"
     mount -o remount,bind,ro "$dir"
@@ -13,7 +15,7 @@ if [ "${1-}" = --mount ]; then # the second stage, in a new mount namespace
   for dir in /etc/ansible /var/lib/volant /var/lib/volant-agent; do # what this machine's own Ansible and Volant use
     [ ! -d $dir ] || mount -t tmpfs -o ro,mode=755 hidden $dir
   done
-  for dir in "$PWD" "$GOCACHE" "$GOMODCACHE" "${TMPDIR:-/tmp}"; do # may be below one of those
+  for dir in "$PWD" "${go_caches[@]}" "${TMPDIR:-/tmp}"; do # may be below one of those
     if [ ! -w "$dir" ]; then
       mount --rbind "$dir" "$dir"
       mount -o remount,bind,rw "$dir"
