@@ -21,7 +21,7 @@ var dataFilters = map[string]*jinja.Plugin{
 	"subelements":     renamed("subelement_obj", "subelements", def("subelements(obj, subelements, skip_missing=False)", subelementsFilter)),
 	"ternary":         markers(lazy(def("ternary(value, true_val, false_val, none_val=None)", ternary))),
 	"type_debug":      texts(markers(lazy(def("type_debug(obj)", typeDebug)))),
-	"bool":            def("to_bool(value)", boolFilter),
+	"bool":            markup(def("to_bool(value)", boolFilter)),
 }
 
 func typeDebug(c *jinja.Context, a []any) (any, error) {
@@ -74,8 +74,8 @@ func boolFilter(c *jinja.Context, a []any) (any, error) {
 	}
 	var s string
 	switch t := v.(type) {
-	case string:
-		s = strings.ToLower(t)
+	case string, value.Markup:
+		s = strings.ToLower(value.Str(t))
 	case bool:
 		return t, nil
 	default:

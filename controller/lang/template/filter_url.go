@@ -12,7 +12,7 @@ import (
 )
 
 var urlFilters = map[string]*jinja.Plugin{
-	"urldecode": def("unquote_plus(string, encoding='utf-8', errors='replace')", urldecode),
+	"urldecode": markup(def("unquote_plus(string, encoding='utf-8', errors='replace')", urldecode)),
 	"urlsplit":  def("split_url(value, query='', alias='urlsplit')", urlsplitFilter),
 }
 
@@ -21,7 +21,12 @@ func urldecode(_ *jinja.Context, a []any) (any, error) {
 	if !ok {
 		return nil, notReplaceable(a[0])
 	}
-	return urlEscapes.ReplaceAllStringFunc(strings.ReplaceAll(in, "+", " "), func(escapes string) string {
+	in = strings.ReplaceAll(in, "+", " ")
+	// Python builds a new string only if the text has a percent sign, so other markup stays markup.
+	if _, isMarkup := a[0].(value.Markup); isMarkup && !strings.Contains(in, "%") {
+		return value.Markup(in), nil
+	}
+	return urlEscapes.ReplaceAllStringFunc(in, func(escapes string) string {
 		data, _ := hex.DecodeString(strings.ReplaceAll(escapes, "%", ""))
 		return strings.ToValidUTF8(string(data), "\uFFFD")
 	}), nil
