@@ -3,7 +3,8 @@
 #   vet                 go vet for Linux and macOS, and a build of the 32-bit agent
 #   omitted             the tests of the default tier that CI leaves out
 #   test-slow           the Go tests of the release tier (root)
-#   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root; FULL=1 compares all file modules there)
+#   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine
+#                       (root; FULL=1 compares all file modules there)
 #   journeys            each journey on each profile of volant-lab (root; VM=true CIS_ROLE=dir)
 #   package-versions    plans and rollouts with apt and dnf (root; PROFILES=default,redhat)
 #   modules             native and Python modules compared: every case, and more random ones than make test (root)
@@ -17,7 +18,7 @@
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
-#   image-test          the archive of make image, run by podman as a server and as a controller (root)
+#   image-test          the archive of make image, run by podman as a server and a controller (root)
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
