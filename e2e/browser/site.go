@@ -26,10 +26,6 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// networkChanged is the code with which Chromium cancels its requests when another test adds or
-// removes the network interface of a lab host. No page can cause it.
-const networkChanged = "net::ERR_NETWORK_CHANGED"
-
 // Site is a server with the history of a fleet, and a browser.
 type Site struct {
 	t       *testing.T
@@ -117,8 +113,7 @@ func (s *Site) recordProblem(event any) {
 			text += " " + thrown.Description
 		}
 	case *weblog.EventEntryAdded:
-		askedFor := strings.Contains(e.Entry.Text, "status of 4")
-		if e.Entry.Level == "error" && !askedFor && !strings.Contains(e.Entry.Text, networkChanged) {
+		if e.Entry.Level == "error" && !strings.Contains(e.Entry.Text, "status of 4") { // asked for by a test
 			text = "the browser complains: " + e.Entry.Text + " " + e.Entry.URL
 		}
 	case *network.EventRequestWillBeSent:
@@ -147,10 +142,11 @@ func (s *Site) Open(path string) {
 		s.do(chromedp.Navigate("about:blank"))
 	}
 
+	// Chromium cancels its requests when another test adds the network interface of a lab host.
 	var err error
 	testwait.Poll(testwait.Timeout, func() bool {
 		err = chromedp.Do(s.Ctx, chromedp.Navigate(s.address+path))
-		return err == nil || !strings.Contains(err.Error(), networkChanged)
+		return err == nil || !strings.Contains(err.Error(), "ERR_NETWORK_CHANGED")
 	})
 	if err != nil {
 		s.t.Fatal(err)
