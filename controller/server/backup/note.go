@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"volant/controller/server/auth"
@@ -37,7 +38,7 @@ func NoteRestore(ctx context.Context, db *store.DB, how string) error {
 				return err
 			}
 		}
-		return auth.Audit(ctx, tx, "database restored", "", how)
+		return errors.Join(auth.Audit(ctx, tx, "database restored", "", how), tx.SkipLostAuditIDs(ctx))
 	})
 }
 

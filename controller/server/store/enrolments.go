@@ -53,11 +53,13 @@ func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollm
 	if err != nil {
 		return err
 	}
-	e.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires, project,
-		job_names, names, replaces, ephemeral, proof, vars) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) RETURNING id`,
-		digest, e.Hosts, encodeList(e.Groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project,
+	if e.ID, err = tx.nextID(ctx, "enrolments"); err != nil {
+		return err
+	}
+	return tx.execute(ctx, `INSERT INTO enrolments (id, digest, hosts, host_groups, who, token, made, expires, project,
+		job_names, names, replaces, ephemeral, proof, vars) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)`,
+		e.ID, digest, e.Hosts, encodeList(e.Groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project,
 		encodeList(e.Jobs), encodeList(e.Names), e.Replaces, e.Ephemeral.Milliseconds(), e.Proof, variables)
-	return err
 }
 
 // UseEnrollment counts a host against a link that ValidEnrollment has returned in this transaction.

@@ -59,14 +59,16 @@ func (tx *Tx) AddHold(ctx context.Context, h *model.Hold, files []string) error 
 	if err != nil {
 		return err
 	}
-	h.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO holds (project, job, names, run, request, who, since, digest, files)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) RETURNING id`,
-		h.Project, h.Job, encodeList(h.Hosts), h.Run, h.Request, h.User, h.Since.UnixMilli(), h.Digest, encodeList(files))
-	return err
+	if h.ID, err = tx.nextID(ctx, "holds"); err != nil {
+		return err
+	}
+	return tx.execute(ctx, `INSERT INTO holds (id, project, job, names, run, request, who, since, digest, files)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
+		h.ID, h.Project, h.Job, encodeList(h.Hosts), h.Run, h.Request, h.User, h.Since.UnixMilli(), h.Digest, encodeList(files))
 }
 
 // ReleaseHosts removes sorted hosts from a hold that this transaction has read, and returns those
-// that it had. The row stays, so that an open page cannot release a later hold with the same ID.
+// that it had.
 func (tx *Tx) ReleaseHosts(ctx context.Context, h model.Hold, hosts []string) (released []string, err error) {
 	left := slices.DeleteFunc(slices.Clone(h.Hosts), func(host string) bool {
 		_, found := slices.BinarySearch(hosts, host)
@@ -76,7 +78,7 @@ func (tx *Tx) ReleaseHosts(ctx context.Context, h model.Hold, hosts []string) (r
 		return found
 	})
 	if len(left) == 0 {
-		return released, tx.execute(ctx, "UPDATE holds SET names = '[]', files = '[]' WHERE id = $1", h.ID)
+		return released, tx.execute(ctx, "DELETE FROM holds WHERE id = $1", h.ID)
 	}
 	return released, tx.execute(ctx, "UPDATE holds SET names = $1 WHERE id = $2", encodeList(left), h.ID)
 }

@@ -37,8 +37,12 @@ func (tx *Tx) PutInvitation(ctx context.Context, digest string, i model.Invitati
 			return err
 		}
 	}
-	return tx.execute(ctx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-		digest, i.Kind, i.Name, string(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli())
+	id, err := tx.nextID(ctx, "invitations")
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, "INSERT INTO invitations (id, digest, kind, name, role, made_by, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+		id, digest, i.Kind, i.Name, string(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli())
 }
 
 // DeleteInvitation deletes an invitation and returns the name that it was for, or "".

@@ -45,10 +45,12 @@ func (tx *Tx) DeleteExpiredMarks(ctx context.Context, now time.Time) (int, error
 
 // AddMark adds a mark and sets its ID.
 func (tx *Tx) AddMark(ctx context.Context, m *model.Mark) (err error) {
-	m.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO marks (state, job, task, hosts, who, reason, at, until)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id`,
-		string(m.Key.State), m.Key.Job, m.Key.Task, encodeList(m.Key.Hosts), m.User, m.Reason, m.At.UnixMilli(), max(0, m.Until.UnixMilli()))
-	return err
+	if m.ID, err = tx.nextID(ctx, "marks"); err != nil {
+		return err
+	}
+	return tx.execute(ctx, `INSERT INTO marks (id, state, job, task, hosts, who, reason, at, until)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
+		m.ID, string(m.Key.State), m.Key.Job, m.Key.Task, encodeList(m.Key.Hosts), m.User, m.Reason, m.At.UnixMilli(), max(0, m.Until.UnixMilli()))
 }
 
 // DeleteMark removes a mark.

@@ -67,8 +67,12 @@ func (r Reader) UndeliveredNotifications(ctx context.Context, after time.Time) (
 
 // AddNotification stores a notification that is due when it is created.
 func (tx *Tx) AddNotification(ctx context.Context, n Notification) error {
-	return tx.execute(ctx, "INSERT INTO notices (target, way, state, at, due, body, owner) VALUES ($1, $2, $3, $4, $4, $5, $6)",
-		n.Target, n.Channel, string(n.State), n.Created.UnixMilli(), n.Body, string(n.Owner))
+	id, err := tx.nextID(ctx, "notices")
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, "INSERT INTO notices (target, way, state, at, due, body, owner, id) VALUES ($1, $2, $3, $4, $4, $5, $6, $7)",
+		n.Target, n.Channel, string(n.State), n.Created.UnixMilli(), n.Body, string(n.Owner), id)
 }
 
 // UpdateNotification stores the body of n with a new state and due time, and the attempt if there

@@ -144,11 +144,14 @@ func (r Reader) RequestedLocks(ctx context.Context, project string, after time.T
 }
 
 // AddRequest stores a new request and sets its ID.
-func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) error {
-	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) RETURNING id`,
-		q.Project, q.Job, q.Requester.Name, q.Reason, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
-		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince)).Scan(&q.ID)
+func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) (err error) {
+	if q.ID, err = tx.nextID(ctx, "requests"); err != nil {
+		return err
+	}
+	return tx.execute(ctx, `INSERT INTO requests (id, project, job, who, reason, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)`,
+		q.ID, q.Project, q.Job, q.Requester.Name, q.Reason, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
+		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince))
 }
 
 // UpdateRequest is the only write that changes the state of a request. It stores after if the row

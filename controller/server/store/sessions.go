@@ -28,8 +28,8 @@ func (r Reader) Sessions(ctx context.Context, user int64, idle time.Duration) ([
 
 // AddSession stores a session, unless it is already stored.
 func (tx *Tx) AddSession(ctx context.Context, user int64, s model.Session) error {
-	return tx.execute(ctx, "INSERT INTO sessions (digest, person, begun, expires, used, address, browser) VALUES ($1, $2, $3, $4, $3, $5, $6) ON CONFLICT DO NOTHING",
-		s.Digest, user, s.Started.UnixMilli(), s.Expires.UnixMilli(), s.Address, s.Browser)
+	return tx.execute(ctx, "INSERT INTO sessions (digest, person, begun, expires, used, address, browser, id) VALUES ($1, $2, $3, $4, $3, $5, $6, $7) ON CONFLICT DO NOTHING",
+		s.Digest, user, s.Started.UnixMilli(), s.Expires.UnixMilli(), s.Address, s.Browser, sessionID(s.Digest))
 }
 
 // TouchSession records the last use of a session.

@@ -57,8 +57,12 @@ func (r Reader) ExpiringTokens(ctx context.Context, within time.Duration) ([]mod
 
 // AddToken stores a token of a user.
 func (tx *Tx) AddToken(ctx context.Context, user int64, digest string, t model.Token) error {
-	return tx.execute(ctx, "INSERT INTO tokens (digest, person, name, scope, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-		digest, user, t.Name, t.Scope, t.Created.UnixMilli(), millisOrZero(t.Expires), t.Project)
+	id, err := tx.nextID(ctx, "tokens")
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, "INSERT INTO tokens (id, digest, person, name, scope, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+		id, digest, user, t.Name, t.Scope, t.Created.UnixMilli(), millisOrZero(t.Expires), t.Project)
 }
 
 // TouchToken records the last use of a token.

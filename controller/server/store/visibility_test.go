@@ -20,7 +20,7 @@ func TestEveryTableIsClassified(t *testing.T) {
 		// Read only on behalf of the server. runindex.Visible guards records.
 		"project_commits", "project_files", "records", "record_chunks",
 		// Read only in transactions.
-		"alerts", "caller_identities", "relay_clock",
+		"alerts", "caller_identities", "relay_clock", "last_ids",
 	}
 	tables, err := schema(t.Context(), latestVersion)
 	if err != nil {
