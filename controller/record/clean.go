@@ -1,13 +1,58 @@
 package record
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
+
+	"volant/internal/atomicfile"
 )
 
 // cleanedName is a file whose time says when old records were last removed.
 const cleanedName = ".cleaned"
+
+// retentionName is a file with the retention of the server that uses the directory, as JSON.
+const retentionName = ".retention"
+
+// retention is the content of that file.
+type retention struct {
+	ResultsSeconds int64 `json:"results_seconds"`
+	RunsSeconds    int64 `json:"runs_seconds"`
+	Bytes          int64 `json:"bytes"`
+}
+
+// KeepAtLeast has CleanDaily keep what keep does. Otherwise a local run would delete the history
+// of a server that is stopped.
+func (d Dir) KeepAtLeast(keep Keep) error {
+	data, err := json.Marshal(retention{ResultsSeconds: int64(keep.Results.Seconds()), RunsSeconds: int64(keep.Runs.Seconds()), Bytes: keep.Size})
+	if err == nil {
+		err = atomicfile.Replace(filepath.Join(string(d), retentionName), data, 0o600)
+	}
+	if err != nil {
+		return fmt.Errorf("noting the retention of records: %w", err)
+	}
+	return nil
+}
+
+// extend raises the limits of keep to those of KeepAtLeast.
+func (d Dir) extend(keep Keep) (Keep, error) {
+	data, err := os.ReadFile(filepath.Join(string(d), retentionName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return keep, nil
+	}
+	var r retention
+	if err == nil {
+		err = json.Unmarshal(data, &r)
+	}
+	keep.Results = max(keep.Results, time.Duration(r.ResultsSeconds)*time.Second)
+	keep.Runs = max(keep.Runs, time.Duration(r.RunsSeconds)*time.Second)
+	keep.Size = max(keep.Size, r.Bytes)
+	return keep, err
+}
 
 // CleanDaily cleans unless that was done within a day.
 func (d Dir) CleanDaily(keep Keep, now time.Time) {
@@ -16,7 +61,7 @@ func (d Dir) CleanDaily(keep Keep, now time.Time) {
 			return
 		}
 	}
-	if d.Tended(now) == nil {
+	if keep, err := d.extend(keep); err == nil && d.Tended(now) == nil {
 		_ = d.Clean(keep, now) // what cannot be removed now is tried tomorrow
 	}
 }

@@ -31,7 +31,7 @@ func (s *Server) chores() []chore {
 		{"storing revisions", 10 * time.Minute, s.history.StoreRevisions},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			_ = s.history.StoreRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors
-			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
+			return s.deleteOldRecords(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting the inputs of old runs", day, s.history.ForgetInputs},
 		{"deleting old requests", day, s.services.Requests.Forget},

@@ -134,7 +134,7 @@ func (r *reloader) apply(ctx context.Context, text []byte, requested bool, statu
 	}
 	if next.Keep != old.Keep {
 		r.work.Go(func() { // ends with ctx
-			if err := r.history.Clean(ctx, next.Keep.Records(), time.Now()); err != nil && ctx.Err() == nil {
+			if err := r.deleteOldRecords(ctx, next.Keep.Records(), time.Now()); err != nil && ctx.Err() == nil {
 				r.Log.Error("Deleting old records failed", "error", err)
 			}
 		})
