@@ -10,7 +10,7 @@ declare -A sets=(
   [browser]="chromium-headless-shell fonts-dejavu-core"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev mmdebstrap prometheus prometheus-alertmanager prometheus-node-exporter
     python3-dnf rpm strace systemd-container tinyproxy-bin"
-  [services]="samba-ad-dc samba-ad-provision victoria-metrics"
+  [services]="bindfs samba-ad-dc samba-ad-provision victoria-metrics"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"
   [image]="buildah debian-archive-keyring jq mmdebstrap"

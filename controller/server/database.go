@@ -12,7 +12,6 @@ import (
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/internal/mounts"
 )
 
 // OpenDatabase opens the database that the settings name, or else the file in the data
@@ -75,8 +74,10 @@ func (s *Server) openData(ctx context.Context) (err error) {
 		return err
 	}
 	datadir.CleanWorkDirs(s.Dir)
-	if path, err := filepath.Abs(filepath.Join(s.Dir, datadir.Database)); sqlite && err == nil && mounts.Current().Holds(path) {
-		s.Log.Warn("The database is on a network or FUSE file system, where SQLite can corrupt it; use a local data directory (--dir) or PostgreSQL", "path", path)
+	if sqlite {
+		if err := datadir.CheckLocal(s.Dir); err != nil {
+			return errors.Join(err, s.lock.Close())
+		}
 	}
 	if s.db, err = OpenDatabase(ctx, s.Dir, s.Settings, s.Environ); err != nil {
 		return errors.Join(err, s.lock.Close())

@@ -15,6 +15,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/run"
+	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
 	"volant/controller/server/projects"
 	"volant/controller/server/settings"
@@ -39,6 +40,9 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 	}
 	if err == nil {
 		err = set.CheckPrometheusFiles(filepath.Dir(path))
+	}
+	if err == nil && set.Database == "" {
+		err = datadir.CheckLocal(filepath.Dir(path))
 	}
 	if err != nil {
 		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(err)) // the exit code reports it too
