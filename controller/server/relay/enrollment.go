@@ -60,7 +60,7 @@ func checkEnrollment(e *model.Enrollment) error {
 			return invalid("invalid name pattern %.220q: use letters, digits and . _ - with the wildcards * and ?", pattern)
 		}
 	}
-	return cmp.Or(checkGroups(e.Groups), checkVariables(e.Variables))
+	return cmp.Or(checkGroups(e.Groups), checkVariables(e.Variables), refuseSecrets(e.Variables, nil))
 }
 
 func checkGroups(groups []string) error {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -54,6 +55,18 @@ func checkVariables(variables model.HostVariables) error {
 		return invalid("the variables of a host can have at most %d KiB as JSON", maxVariablesSize>>10)
 	}
 	return err
+}
+
+// refuseSecrets refuses a new value under the name of a secret. Variables are stored and shown as
+// plain text.
+func refuseSecrets(variables, stored model.HostVariables) error {
+	for _, name := range variables.Names() {
+		if record.SecretName(name) && !reflect.DeepEqual(variables[name], stored[name]) {
+			return invalid("the variable %s cannot be set: its name is that of a secret, and these variables are not encrypted; "+
+				"use a vault or the secrets of the job", name)
+		}
+	}
+	return nil
 }
 
 // valueProblem says what is wrong with a value, or returns "". It does not quote the value.
@@ -164,7 +177,7 @@ func configure(ctx context.Context, tx *store.Tx, name string, change HostChange
 		return "", err
 	}
 	host.Groups = sorted(host.Groups)
-	if err := cmp.Or(checkGroups(host.Groups), checkVariables(host.Variables)); err != nil {
+	if err := cmp.Or(checkGroups(host.Groups), checkVariables(host.Variables), refuseSecrets(host.Variables, before.Variables)); err != nil {
 		return "", err
 	}
 

@@ -57,7 +57,7 @@ func TestInvalidVariablesAreRefused(t *testing.T) {
 	for _, text := range []string{
 		"ansible_host=a", "ANSIBLE_host=a", "volant_agent_key=a", "groups=a", "inventory_hostname=a", "a-b=a", "1a=a", "=a", "zone", "a=\x00",
 		"a=" + strings.Repeat("x", maxVariablesSize), `{"a": 1`, `{"a": 1} x`, `{"a": {"__ansible_vault": "x"}}`, `{"a": [{"{{ x }}": 1}]}`,
-		`{"a": [[[[[[[[[1]]]]]]]]]}`,
+		`{"a": [[[[[[[[[1]]]]]]]]]}`, "db_password=a", "API_TOKEN=a",
 	} {
 		if s.setVariables("web", text) == nil {
 			t.Errorf("expected %.40q to be refused for a host", text)
@@ -65,6 +65,9 @@ func TestInvalidVariablesAreRefused(t *testing.T) {
 	}
 	if _, err := s.tryLink(t.Context(), &model.Enrollment{Variables: model.HostVariables{"ansible_host": "a"}}); err == nil {
 		t.Error("expected ansible_host to be refused for a link")
+	}
+	if _, err := s.tryLink(t.Context(), &model.Enrollment{Variables: model.HostVariables{"db_password": "a"}}); err == nil {
+		t.Error("expected db_password to be refused for a link")
 	}
 	err := s.Configure(t.Context(), []string{"web", "zulu"}, func(h *model.EnrolledHost) error {
 		h.Groups = []string{"g"}
