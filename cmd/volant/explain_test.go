@@ -139,25 +139,28 @@ read: "{{ lookup('file', 'secret.txt') }}"
 unread: "{{ lookup('file', user.pw | upper ~ '2.yml') }}"
 plain: 1
 `,
-		"inv/host_vars/h2.yml":     encrypt("pin: 7391\n"),
-		"locked.yml":               "locked: !vault |\n  " + strings.ReplaceAll(encrypt("zq"), "\n", "\n  "),
-		"plugin/sec.yml":           encrypt("pin: 7391\n"),
-		"plugin/vars_plugins/p.py": varsPlugin("        out = loader.load_from_file(path + '/sec.yml') if path.endswith('plugin') else {}"),
-		"outer.yml":                "- import_playbook: sub/play.yml\n",
-		"sub/play.yml":             "- {hosts: h1, gather_facts: false, vars: {mixed: '{{ pin + hostvars.h1.plain }}'}}\n",
-		"sub/group_vars/all.yml":   encrypt("pin: 7391\n"),
-		"named.yml":                "- {hosts: h1, gather_facts: false, vars_files: ['{{ user.pw | upper }}{{ end | default(0) }}.yml']}\n",
-		"ZQ0.yml":                  "plain: 2\n",
-		"ZQ1.yml":                  "plain: [\n",
-		"ZQ2.yml":                  string(other),
-		"role.yml":                 "- {hosts: h1, gather_facts: false, vars_files: [word.yml], roles: ['{{ word }}']}\n",
-		"word.yml":                 encrypt("word: zq\n"),
-		"roles/zq/tasks/main.yml":  "- {debug: , vars: {plain: 2}}\n",
-		"titles.yml":               encrypt("- {name: zq, hosts: h1, gather_facts: false, tasks: [{name: zq, debug: , vars: {plain: 2}}]}\n"),
-		"secret.txt":               encrypt("zq"),
-		"secret.ini":               encrypt("h1 pin=7391\n"),
-		"secret.json":              encrypt(`{"pin": 7391, "flags": {"zq": true}}`),
-		"site.yml":                 "- hosts: h1\n  gather_facts: false\n  tasks:\n    - include_vars: secret.json\n",
+		"inv/host_vars/h2.yml":      encrypt("pin: 7391\n"),
+		"locked.yml":                "locked: !vault |\n  " + strings.ReplaceAll(encrypt("zq"), "\n", "\n  "),
+		"plugin/sec.yml":            encrypt("pin: 7391\n"),
+		"plugin/vars_plugins/p.py":  varsPlugin("        out = loader.load_from_file(path + '/sec.yml') if path.endswith('plugin') else {}"),
+		"decoder/plain.yml":         "port: 8443\n",
+		"decoder/vars_plugins/d.py": varsPlugin("        out = dict(loader.load('pin: %d' % (7390 + 1)), word='z' + 'q') if path.endswith('decoder') else {}"),
+		"decoder/vars_plugins/f.py": varsPlugin("        out = loader.load_from_file(path + '/plain.yml') if path.endswith('decoder') else {}"),
+		"outer.yml":                 "- import_playbook: sub/play.yml\n",
+		"sub/play.yml":              "- {hosts: h1, gather_facts: false, vars: {mixed: '{{ pin + hostvars.h1.plain }}'}}\n",
+		"sub/group_vars/all.yml":    encrypt("pin: 7391\n"),
+		"named.yml":                 "- {hosts: h1, gather_facts: false, vars_files: ['{{ user.pw | upper }}{{ end | default(0) }}.yml']}\n",
+		"ZQ0.yml":                   "plain: 2\n",
+		"ZQ1.yml":                   "plain: [\n",
+		"ZQ2.yml":                   string(other),
+		"role.yml":                  "- {hosts: h1, gather_facts: false, vars_files: [word.yml], roles: ['{{ word }}']}\n",
+		"word.yml":                  encrypt("word: zq\n"),
+		"roles/zq/tasks/main.yml":   "- {debug: , vars: {plain: 2}}\n",
+		"titles.yml":                encrypt("- {name: zq, hosts: h1, gather_facts: false, tasks: [{name: zq, debug: , vars: {plain: 2}}]}\n"),
+		"secret.txt":                encrypt("zq"),
+		"secret.ini":                encrypt("h1 pin=7391\n"),
+		"secret.json":               encrypt(`{"pin": 7391, "flags": {"zq": true}}`),
+		"site.yml":                  "- hosts: h1\n  gather_facts: false\n  tasks:\n    - include_vars: secret.json\n",
 	})
 	var cases []explainCase
 	for _, args := range []string{
@@ -187,6 +190,11 @@ plain: 1
 			t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 		}
 		checkExplain(t, dir, []explainCase{{"pin -i inv/hosts --playbook-dir plugin --vault-password-file key", 0, []string{"********", "plugin/sec.yml:1", "!: 739", "!= 739"}}})
+		checkExplain(t, dir, []explainCase{
+			{"pin -i inv/hosts --playbook-dir decoder", 0, []string{"********", "!: 739", "!= 739"}},
+			{"word -i inv/hosts --playbook-dir decoder", 0, []string{"********", "!zq"}},
+			{"port -i inv/hosts --playbook-dir decoder", 0, []string{"port = 8443"}},
+		})
 	})
 }
 

@@ -88,6 +88,8 @@ func (e *explainer) expand(layer *value.Dict, name string, level vars.Level) []*
 			d.pos = own
 		}
 		d.secret = e.secrets.encrypted(d.pos.File) || e.secrets.encrypted(value.PosOf(d.raw).File) || e.computedFromSecrets(part)
+		// A plugin such as sops decrypts its values, and nothing else shows that they are secret.
+		d.secret = d.secret || (part.OfVarsPlugin && !isRegular(d.pos.File))
 		switch {
 		case level == vars.InventoryGroup:
 			d.group = part.Owner

@@ -101,9 +101,14 @@ func (s *secrets) encrypted(file string) bool {
 	return is
 }
 
+func isRegular(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && info.Mode().IsRegular()
+}
+
 // readRegular returns the content of a regular file, or nil. A pipe cannot be read again.
 func readRegular(file string) []byte {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+	if !isRegular(file) {
 		return nil
 	}
 	data, _ := source.Read(nil, file, yaml.MaxSize) // nil after an error

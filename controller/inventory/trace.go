@@ -21,6 +21,8 @@ type Part struct {
 	// other mappings, which know their positions.
 	Pos   value.Pos
 	Owner string // the group or host that an inventory source sets it for
+	// OfVarsPlugin says that a vars plugin has returned it.
+	OfVarsPlugin bool
 }
 
 func (t *Trace) add(into *value.Dict, p Part) {
@@ -74,7 +76,7 @@ func (t *Trace) Parts(d *value.Dict, name string) []Part {
 func (t *Trace) fromPlugins(answers []*value.Dict, dir string) {
 	for _, d := range answers {
 		if t != nil && d != nil {
-			t.add(d, Part{Vars: d, Pos: value.Pos{File: "<vars plugin for " + dir + ">"}})
+			t.add(d, Part{Vars: d, Pos: value.Pos{File: "<vars plugin for " + dir + ">"}, OfVarsPlugin: true})
 		}
 	}
 }
