@@ -18,6 +18,7 @@ type logLines struct {
 	w    io.Writer
 	user string
 	now  func() time.Time
+	hide func(string) string // nil: lines are logged as they are shown
 	// failed is told, once, why a line could not be written.
 	failed func(error)
 	once   sync.Once
@@ -28,6 +29,9 @@ var _ events.Log = (*logLines)(nil)
 // Line implements events.Log. A log that cannot be written stops no run; lines
 // are tried again, for there may be room later.
 func (l *logLines) Line(level, msg string) {
+	if l.hide != nil {
+		msg = l.hide(msg)
+	}
 	_, err := fmt.Fprintf(l.w, "%s p=%d u=%s n=%s %s| %s\n", l.now().Format("2006-01-02 15:04:05,000"), os.Getpid(), l.user, loggerName, level, msg)
 	if err != nil && l.failed != nil {
 		l.once.Do(func() { l.failed(err) })
@@ -52,7 +56,12 @@ func openLog(p *Process, path string, filtered []string) events.Log {
 		fmt.Fprintf(p.Stderr, "[WARNING]: log file at '%s' is not writeable and we cannot create it, aborting\n\n", path)
 		return nil
 	}
-	return &logLines{w: f, user: run.UserName(), now: time.Now, failed: func(err error) {
+	log := &logLines{w: f, user: run.UserName(), now: time.Now, failed: func(err error) {
 		fmt.Fprintf(p.Stderr, "[WARNING]: The log file is incomplete: %s\n", err)
 	}}
+	// Nobody reads the terminal of a job, and its secrets must not reach the server's disk.
+	if _, ofJob := p.Getenv("VOLANT_JOB"); ofJob {
+		log.hide = p.secrets().Hide
+	}
+	return log
 }
