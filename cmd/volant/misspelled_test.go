@@ -326,3 +326,16 @@ func TestCheckDoesNotAssumeThatPlaybooksRunTogether(t *testing.T) {
 		t.Errorf("want tasks that check mode cannot evaluate in %v, got %v", want, files)
 	}
 }
+
+func TestAnUnknownSettingStopsTheRun(t *testing.T) {
+	text := `tasks: [{debug: {msg: reached}}]`
+	dir := misspelledProject(t, "[volant]\nstrict_chek = true\n", text)
+	env := environmentFor(t, text, "2.19")
+	out, errs, code := ownWith(t, env, dir, "playbook", "--check", "site.yml")
+	if code != 5 || strings.Contains(out, "reached") || !strings.Contains(errs, `The key "strict_chek" under [volant] is unknown.`) {
+		t.Errorf("want exit code 5 before any task, got %d:\n%s%s", code, out, errs)
+	}
+	if r := checkReport(t, dir, env); len(r.Problems) != 1 {
+		t.Errorf("want one problem, got %+v", r.Problems)
+	}
+}

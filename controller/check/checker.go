@@ -16,7 +16,6 @@ import (
 	"volant/controller/callbacks"
 	"volant/controller/check/findings"
 	"volant/controller/compare"
-	"volant/controller/config"
 	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -68,7 +67,7 @@ type Input struct {
 	Paths                 []string // absolute, of playbooks and of directories of projects or roles
 	ExtraVars, ModulePath []string
 	Inventory             []string // absolute paths or host lists; they replace the configured inventory
-	UnknownSettings       []config.Unknown
+	UnknownSettings       []*usererr.Error
 }
 
 // newReport returns a report whose lists are empty, and not null, in JSON.
@@ -98,7 +97,7 @@ func checkOnce(ctx context.Context, loader *callbacks.Loader, in Input, met *vau
 	c.warnFindings(ctx)
 	c.misspellings()
 	for _, unknown := range in.UnknownSettings {
-		c.warnOf(unknown.Text, unknown.Pos, unknown.Suggestion)
+		c.problem(unknown, unknown.Pos)
 	}
 	if h := c.Python(); h != nil {
 		for _, w := range h.Unsupported() {

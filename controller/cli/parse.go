@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"volant/controller/inventory"
 	"volant/internal/py/argparse"
 )
 
@@ -54,7 +55,20 @@ func Parse(p *Process, options any, description string, args []string) error {
 			p.optionsSet = append(p.optionsSet, path.Flag.Name)
 		}
 	}
+	if err == nil && p.ownName() && slices.ContainsFunc(ctx.Path, isEmptyLimit) {
+		return UsageError("--limit is empty; omit it to select all hosts")
+	}
 	return err
+}
+
+// isEmptyLimit reports whether an option is a --limit that names nothing, as when a script passes
+// a variable that is not set.
+func isEmptyLimit(option *kong.Path) bool {
+	if option.Flag == nil || option.Flag.Name != "limit" {
+		return false
+	}
+	limit := reflect.Indirect(option.Flag.Target)
+	return limit.Kind() == reflect.String && len(inventory.SplitPatterns(limit.String())) == 0
 }
 
 // arguments returns the positional arguments that kong has read.

@@ -61,8 +61,6 @@ type Process struct {
 	masker    *masking.Masker // made by secrets
 	lock      *lockState      // nil: the command ignores locks
 	locked    bool            // --locked
-
-	warnedSettings []string // the warnings about unknown settings that were shown
 }
 
 var limitErrors = map[os.Signal]error{

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 
 	"volant/actions"
@@ -26,31 +25,25 @@ type Session struct {
 	*run.Project
 	Prompt *Prompter // nil: there is no terminal
 	// UnknownSettings are the keys and variables that are meant for Volant and have no effect.
-	UnknownSettings []config.Unknown
+	UnknownSettings []*usererr.Error
 }
 
-// Configure reads the configuration and makes the display.
+// Configure reads the configuration and makes the display. An unknown setting is an error, because
+// a run would otherwise go ahead without the protection that it was meant to turn on.
 func Configure(p *Process, verbose int) (*Session, error) {
 	j, err := ConfigureQuietly(p, verbose)
 	if err != nil {
 		return nil, err
 	}
-	j.warnUnknownSettings()
-	return j, nil
-}
-
-// warnUnknownSettings warns about each once, also if a command reads the configuration again.
-func (p *Session) warnUnknownSettings() {
-	for _, unknown := range p.UnknownSettings {
-		text := unknown.Text
-		if !unknown.Pos.IsZero() { // without an excerpt, because the lines around it may have secrets
-			text = fmt.Sprintf("%s:%d: %s", unknown.Pos.File, unknown.Pos.Line, text)
-		}
-		if !slices.Contains(p.warnedSettings, text) {
-			p.warnedSettings = append(p.warnedSettings, text)
-			p.Display.Warning(&usererr.Error{Msg: text, Suggestion: unknown.Suggestion})
-		}
+	if len(j.UnknownSettings) == 0 {
+		return j, nil
 	}
+	unknown := j.UnknownSettings[0]
+	text := unknown.Msg
+	if !unknown.Pos.IsZero() { // without an excerpt, because the lines around it may have secrets
+		text = fmt.Sprintf("%s:%d: %s", unknown.Pos.File, unknown.Pos.Line, text)
+	}
+	return nil, &Exit{Code: run.CodeOptions, Err: &usererr.Error{Msg: text, Suggestion: unknown.Suggestion}}
 }
 
 // ConfigureQuietly is Configure for a command that reports Session.UnknownSettings itself.
@@ -103,7 +96,7 @@ func newProject(p *Process) *Session {
 	program, _ := os.Executable()
 	j.Project = &run.Project{Surroundings: run.Surroundings{
 		Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Stderr: FileOf(p.Stderr), Program: program, Release: p.App.Release, Agents: p.App.Agents(), Ask: j.questions(),
-		FewHosts: procs.Limit, Lease: p.Lease, SharedCores: p.SharedCores, Masker: p.secrets(),
+		FewHosts: procs.Limit, Lease: p.Lease, SharedCores: p.SharedCores, Masker: p.secrets(), AsCore: !p.ownName(),
 	}}
 	return j
 }

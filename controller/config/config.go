@@ -93,8 +93,6 @@ type Config struct {
 	rows     []Setting        // of Behavior; nil: the table as it is
 	values   map[string]Value // of the table; complete after Load
 
-	avoidsNewAgents bool // set by FindUnknown
-
 	mu      sync.Mutex // guards options
 	options map[string]Value
 }

@@ -18,33 +18,14 @@ const (
 // otherVariables are environment variables of Volant that are no settings, but similar to one.
 var otherVariables = []string{"VOLANT_AGENT_HOME"}
 
-// Unknown is a key, section or environment variable that is meant for Volant and has no effect.
-type Unknown struct {
-	Text       string    // never has the value, which may be secret
-	Pos        value.Pos // zero for an environment variable
-	Suggestion usererr.Suggestion
-
-	avoidsAgent bool // spelled correctly, it would keep a permanent agent from being installed
+// FindUnknown returns an error for each key, section or environment variable that is meant for
+// Volant and would have no effect, such as a misspelled strict_check. The entries of environ have
+// the form NAME=value. No error has a value, which may be secret.
+func (c *Config) FindUnknown(environ []string) []*usererr.Error {
+	return append(c.unknownKeys(), unknownVariables(environ)...)
 }
 
-// FindUnknown returns the unknown settings of the configuration file and of environ, whose entries
-// have the form NAME=value. It also decides AvoidsNewAgents, so it must not run beside readers.
-func (c *Config) FindUnknown(environ []string) []Unknown {
-	found := append(c.unknownKeys(), unknownVariables(environ)...)
-	for i := range found {
-		if found[i].avoidsAgent && !c.IsSet("VOLANT_AGENT") {
-			c.avoidsNewAgents = true
-			found[i].Text += " Until this is corrected, runs install no permanent agent."
-		}
-	}
-	return found
-}
-
-// AvoidsNewAgents reports whether a misspelled setting asks for no permanent agent, and the right
-// one is not set. Installed agents remain usable, so a project works as it did.
-func (c *Config) AvoidsNewAgents() bool { return c.avoidsNewAgents }
-
-func (c *Config) unknownKeys() []Unknown {
+func (c *Config) unknownKeys() []*usererr.Error {
 	var known []string
 	for _, s := range settingsVolant {
 		for _, entry := range s.Ini {
@@ -52,38 +33,34 @@ func (c *Config) unknownKeys() []Unknown {
 		}
 	}
 	meant := func(key string) string { return suggest.Closest(strings.TrimPrefix(key, "volant_"), known) }
-	var found []Unknown
+	var found []*usererr.Error
 	for _, section := range c.FileSections() {
 		place := func(key string) value.Pos {
 			return value.Pos{File: c.File, Line: c.ini.lines[Entry{section.Name, key}], Column: 1}
-		}
-		avoidsAgent := func(key string) bool {
-			return meant(key) == "agent" && isAgentless(c.ini.values[section.Name][key])
 		}
 		switch {
 		case section.Name == ownSection:
 			for _, key := range section.Keys {
 				if !slices.Contains(known, key) {
-					found = append(found, Unknown{
-						Text: fmt.Sprintf("The key %.100q under [volant] is unknown and is ignored.", key), Pos: place(key),
-						Suggestion: usererr.Suggestion{Unknown: key, Meant: meant(key)}, avoidsAgent: avoidsAgent(key),
+					found = append(found, &usererr.Error{
+						Msg: fmt.Sprintf("The key %.100q under [volant] is unknown.", key), Pos: place(key),
+						Suggestion: usererr.Suggestion{Unknown: key, Meant: meant(key)},
 					})
 				}
 			}
 		case section.Name == "defaults":
 			for _, key := range section.Keys {
-				if avoidsAgent(key) {
-					text := fmt.Sprintf("The key %q under [defaults] is ignored. Set agent under [volant].", key)
-					found = append(found, Unknown{Text: text, Pos: place(key), avoidsAgent: true})
+				if meant(key) == "agent" && isAgentless(c.ini.values[section.Name][key]) {
+					text := fmt.Sprintf("The key %q has no effect under [defaults]. Set agent under [volant].", key)
+					found = append(found, &usererr.Error{Msg: text, Pos: place(key)})
 				}
 			}
 		case suggest.Closest(ownSection, []string{strings.ToLower(strings.TrimSpace(section.Name))}) != "":
 			// A plugin may have a section with a similar name, but not with Volant's keys.
 			if slices.ContainsFunc(section.Keys, func(key string) bool { return meant(key) != "" }) {
-				found = append(found, Unknown{
-					Text: fmt.Sprintf("The section %q is unknown and is ignored.", section.Name), Pos: place(""),
-					Suggestion:  usererr.Suggestion{Unknown: section.Name, Meant: ownSection},
-					avoidsAgent: slices.ContainsFunc(section.Keys, avoidsAgent),
+				found = append(found, &usererr.Error{
+					Msg: fmt.Sprintf("The section %q is unknown.", section.Name), Pos: place(""),
+					Suggestion: usererr.Suggestion{Unknown: section.Name, Meant: ownSection},
 				})
 			}
 		}
@@ -93,25 +70,24 @@ func (c *Config) unknownKeys() []Unknown {
 
 // unknownVariables returns only variables that are similar to a setting, because Volant and its
 // users have others with the same prefix.
-func unknownVariables(environ []string) []Unknown {
+func unknownVariables(environ []string) []*usererr.Error {
 	var known []string // without the prefix, which would make all of them similar
 	for _, s := range settingsVolant {
 		for _, name := range s.Env {
 			known = append(known, strings.TrimPrefix(name, ownPrefix))
 		}
 	}
-	var found []Unknown
+	var found []*usererr.Error
 	for _, entry := range environ {
-		name, text, _ := strings.Cut(entry, "=")
+		name, _, _ := strings.Cut(entry, "=")
 		rest, own := strings.CutPrefix(name, ownPrefix)
 		if !own || slices.Contains(otherVariables, name) {
 			continue
 		}
 		if s := usererr.Suggest(rest, known); s.Meant != "" {
-			found = append(found, Unknown{
-				Text:        fmt.Sprintf("The environment variable %q is unknown and is ignored.", name),
-				Suggestion:  usererr.Suggestion{Unknown: name, Meant: ownPrefix + s.Meant},
-				avoidsAgent: s.Meant == "AGENT" && isAgentless(text),
+			found = append(found, &usererr.Error{
+				Msg:        fmt.Sprintf("The environment variable %q is unknown.", name),
+				Suggestion: usererr.Suggestion{Unknown: name, Meant: ownPrefix + s.Meant},
 			})
 		}
 	}

@@ -14,18 +14,17 @@ func TestUnknownSettingsHavePlaceAndSuggestion(t *testing.T) {
 	for _, c := range []struct {
 		file, environ string
 		want          []string // line, unknown name and suggestion
-		avoidsAgents  bool
 	}{
 		{file: "[volant]\nagent = transient\nreach = any\n[vault]\nagent = 1\n[volent]\ncolor = 1\n"},
-		{file: "[volant]\n\nagnet = transient\n", want: []string{"3 agnet agent"}, avoidsAgents: true},
-		{file: "[volant]\nvolant_agent = none\n", want: []string{"2 volant_agent agent"}, avoidsAgents: true},
+		{file: "[volant]\n\nagnet = transient\n", want: []string{"3 agnet agent"}},
+		{file: "[volant]\nvolant_agent = none\n", want: []string{"2 volant_agent agent"}},
 		{file: "[volant]\nagnet = resident\n", want: []string{"2 agnet agent"}},
 		{file: "[volant]\nagnet = transient\nagent = resident\n", want: []string{"2 agnet agent"}},
 		{file: "[volant]\nfrobnicate = hunter2\n", want: []string{"2 frobnicate "}},
-		{file: "[vollant]\nagent = transient\n", want: []string{"1 vollant volant"}, avoidsAgents: true},
+		{file: "[vollant]\nagent = transient\n", want: []string{"1 vollant volant"}},
 		{file: "[Volant]\nundo = false\n", want: []string{"1 Volant volant"}},
-		{file: "[defaults]\nagent = transient\n", want: []string{"2  "}, avoidsAgents: true},
-		{environ: "VOLANT_AGNET=transient", want: []string{"0 VOLANT_AGNET VOLANT_AGENT"}, avoidsAgents: true},
+		{file: "[defaults]\nagent = transient\n", want: []string{"2  "}},
+		{environ: "VOLANT_AGNET=transient", want: []string{"0 VOLANT_AGNET VOLANT_AGENT"}},
 		{environ: "VOLANT_REPROT=hunter2", want: []string{"0 VOLANT_REPROT VOLANT_REPORT"}},
 		{environ: "VOLANT_AGENT=none VOLANT_AGENT_HOME=/a VOLANT_JOB=a VOLANT_RECORD_FILE=a VOLANT_UNDO_YES=1 AGNET=none"},
 	} {
@@ -41,15 +40,12 @@ func TestUnknownSettingsHavePlaceAndSuggestion(t *testing.T) {
 		var got []string
 		for _, u := range cfg.FindUnknown(strings.Fields(c.environ)) {
 			got = append(got, fmt.Sprintf("%d %s %s", u.Pos.Line, u.Suggestion.Unknown, u.Suggestion.Meant))
-			if strings.Contains(u.Text, "hunter2") {
-				t.Errorf("want no value in %q", u.Text)
+			if strings.Contains(u.Msg, "hunter2") {
+				t.Errorf("want no value in %q", u.Msg)
 			}
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%q %s: unknown settings (-want +got):\n%s", c.file, c.environ, diff)
-		}
-		if cfg.AvoidsNewAgents() != c.avoidsAgents {
-			t.Errorf("%q %s: want AvoidsNewAgents to be %v", c.file, c.environ, c.avoidsAgents)
 		}
 	}
 }

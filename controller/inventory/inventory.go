@@ -40,6 +40,8 @@ type Options struct {
 	VarsPlugins VarsPlugins
 	// Static reads files only: no script or plugin runs.
 	Static bool
+	// AllowEmptyLimit has a limit that names nothing select all hosts, as in ansible-core.
+	AllowEmptyLimit bool
 	// NoCache makes plugins with a cache read their source again.
 	NoCache bool
 	// Python is ansible_python_interpreter of the implicit localhost; "": python3

@@ -89,7 +89,12 @@ func (inv *Inventory) Limit(patterns ...string) error {
 		}
 	}
 	if len(patterns) > 0 && only == nil && !slices.ContainsFunc(out, func(p string) bool { return p != "" }) {
-		usererr.Warn(inv.opt.Sink, "The limit %s is empty, so it excludes no host. To match no host, use the pattern '!all'.", value.Repr(strings.Join(patterns, ",")))
+		limit := value.Repr(strings.Join(patterns, ","))
+		if !inv.opt.AllowEmptyLimit { // a query that found no host must not select the whole fleet
+			return usererr.New(usererr.Generic, value.Pos{}, "The limit %s is empty.", limit).
+				WithHelp("Omit --limit to select all hosts.")
+		}
+		usererr.Warn(inv.opt.Sink, "The limit %s is empty, so it excludes no host. To match no host, use the pattern '!all'.", limit)
 	}
 	inv.limit, inv.only = out, only
 	return nil
@@ -112,11 +117,6 @@ func (inv *Inventory) Omit(names []string) {
 	for _, name := range names {
 		inv.omitted[name] = true
 	}
-}
-
-// EmptyLimit reports whether the limit names nothing, and so excludes no host.
-func (inv *Inventory) EmptyLimit() bool {
-	return inv.only == nil && !slices.ContainsFunc(inv.limit, func(p string) bool { return p != "" })
 }
 
 // Limited reports whether Limit is in force.

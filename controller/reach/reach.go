@@ -41,8 +41,6 @@ type Settings struct {
 	CoreVersion string
 	// IgnoreNone has Target describe hosts whose agent is set to "none", which may still have one.
 	IgnoreNone bool
-	// AvoidNewAgents installs an agent only on hosts whose variables ask for one.
-	AvoidNewAgents bool
 
 	options options
 	python  pythonDefaults
@@ -265,10 +263,6 @@ func (h *Host) agent(ctx context.Context, t *fleet.Target) error {
 		bad.keep(invalidSetting(mode, "agent", "resident, transient or none"))
 	case h.set.Check:
 		t.Transient = enrol.TransientAbsent
-	case h.set.AvoidNewAgents:
-		if own, _ := h.Text(ctx, "volant_agent"); own == "" { // set has kept the error
-			t.Transient = enrol.TransientAbsent
-		}
 	}
 	if p := set("VOLANT_AGENT_PORT", "volant_agent_port"); p != "" {
 		n, err := strconv.Atoi(p)

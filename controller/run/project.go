@@ -45,6 +45,8 @@ type Surroundings struct {
 	Agents  bootstrap.Binaries // programs for hosts
 	Ask     Questions
 	Lease   *lease.Lease // of a run that one of several servers started; else nil
+	// AsCore says that the program was called by the name of one of ansible-core's commands.
+	AsCore bool
 	// SharedCores says that ansible-core is also looked for where `volant setup` puts it for
 	// the machine and for the user's account, whatever Home and Getenv say.
 	SharedCores bool
@@ -273,7 +275,7 @@ func (p *Project) Load(ctx context.Context, sources []string, playbookDir string
 func (p *Project) InventoryOptions(ctx context.Context) inventory.Options {
 	return inventory.Options{
 		Config: p.Config, Files: p.Files, Sink: p.tell(), Dir: p.Dir, Templar: templar{p.Engine}, Extra: p.Extra,
-		VarsPlugins: newVarsPlugins(ctx, p), Trace: p.Trace,
+		VarsPlugins: newVarsPlugins(ctx, p), Trace: p.Trace, AllowEmptyLimit: p.AsCore,
 		FindPython: func() string { return playbookPython(p) },
 	}
 }

@@ -174,7 +174,6 @@ func NewRunner(opt Shared) *Runner {
 		reach: reach.Settings{
 			Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check,
 			Log: opt.Log, Secret: opt.Masker.DiscoverPassword, CoreVersion: opt.CoreVersion,
-			AvoidNewAgents: opt.Config != nil && opt.Config.AvoidsNewAgents(),
 		},
 
 		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),

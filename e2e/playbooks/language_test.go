@@ -155,7 +155,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		"BOM limit":               {"f", bom + "a\r\nb\r\n", "-l @f", 0, `"ab `},
 		"CR limit":                {"f", "a\rb\r", "-l @f", 0, `"ab `},
 		"UTF-16 limit":            {"f", wide("a\r\n"), "-l @f", 1, "UTF-16"},
-		"empty limit":             {"f", bom + "\r\n", "-l @f", 0, "is empty, so it excludes no host"},
+		"empty limit":             {"f", bom + "\r\n", "-l @f", 1, "The limit '@f' is empty"},
 		"BOM variables":           {"f", bom + "v: x\r\n", "-e @f", 0, ` x"`},
 		"directory of variables":  {"f/a", "", "-e @f", 4, "Is a directory"},
 		"directory in vars_files": {"site.yml", play + "  vars_files: [.]\n", "", 4, "Is a directory"},

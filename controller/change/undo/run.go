@@ -170,7 +170,7 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 	}
 	u.selectDependents(selected)
 	selected = slices.DeleteFunc(selected, func(h *inventory.Host) bool { return u.plan.hosts[h.Name] == nil })
-	if limit != "" && (len(selected) == 0 || inv.EmptyLimit()) {
+	if limit != "" && len(selected) == 0 {
 		return nil, fmt.Errorf("the limit %q matches no host that run %s changed; a change with delegate_to belongs to the delegated host", limit, u.plan.ID)
 	}
 	for _, h := range selected {

@@ -81,10 +81,6 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	hasEmptyLimit := opt.Limit != "" && j.Inventory.EmptyLimit()
-	if hasEmptyLimit && opt.removes() {
-		return errors.New("the limit is empty, so nothing was changed; omit it to select all hosts")
-	}
 	if opt.ListHosts && opt.Action != "status" {
 		return listHosts(j, targets, opt.JSON)
 	}

@@ -63,17 +63,7 @@ func checkRemovalOptions(opt *agentOptions, args, words []string) error {
 	if !opt.removes() && opt.Action != "doctor" {
 		return nil
 	}
-	blank := func(text string) bool { return strings.Trim(text, " \t\n,:") == "" }
-	for i, arg := range args {
-		name, text, joined := strings.Cut(arg, "=")
-		if !joined && i+1 < len(args) {
-			text = args[i+1]
-		}
-		if (name == "-l" || len(name) > 3 && strings.HasPrefix("--limit", name)) && blank(text) {
-			return cli.UsageError("the limit is empty, so it selects no host")
-		}
-	}
-	if len(words) > 1 && blank(opt.Pattern) {
+	if len(words) > 1 && strings.Trim(opt.Pattern, " \t\n,:") == "" {
 		return cli.UsageError("volant agent %s requires a host pattern; use all for the whole inventory", opt.Action)
 	}
 	return nil

@@ -69,7 +69,7 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 			return err
 		}
 	}
-	j, err := cli.Configure(p, common.Verbose)
+	j, err := cli.ConfigureQuietly(p, common.Verbose) // these commands help to correct the file
 	if err != nil {
 		return err
 	}

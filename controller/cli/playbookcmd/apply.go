@@ -74,11 +74,8 @@ func applyMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := cli.Parse(p, &given, "Make the changes of a plan, and no others.", args); err != nil {
 		return err
 	}
-	switch {
-	case given.Forks != nil && *given.Forks < 1:
+	if given.Forks != nil && *given.Forks < 1 {
 		return cli.UsageError("--forks must be at least 1")
-	case given.Limit != nil && strings.TrimSpace(*given.Limit) == "":
-		return cli.UsageError("--limit is empty")
 	}
 	t := track(p)
 	t.recording = recording.New(p.Environment(), p.Command, args, true)

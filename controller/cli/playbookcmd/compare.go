@@ -121,9 +121,6 @@ func compareMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.ListHosts {
 		return cli.UsageError("--list-hosts cannot be used with volant compare")
 	}
-	if p.Gave("--limit") && strings.TrimSpace(opt.Limit) == "" {
-		return cli.UsageError("--limit is empty")
-	}
 	stdout := p.Stdout
 	p.Stdout, p.Color = p.Stderr, false
 	c, err := newComparer(p, opt.playbook())

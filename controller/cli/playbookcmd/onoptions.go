@@ -109,7 +109,7 @@ func (p *runner) launch(hosts cli.InventoryOptions, how cli.RunOptions, on onOpt
 		return nil, cli.UsageError("with --on, arguments must be valid UTF-8")
 	}
 	patterns := inventory.SplitPatterns(hosts.Limit)
-	if p.Gave("--limit") && (len(patterns) == 0 || strings.TrimSpace(hosts.Limit) == "") {
+	if p.Gave("--limit") && len(patterns) == 0 { // also under the names of ansible-core's commands
 		return nil, cli.UsageError("--limit is empty; omit it to run on all hosts")
 	}
 	for pattern := range strings.FieldsSeq(strings.Join(patterns, " ")) {

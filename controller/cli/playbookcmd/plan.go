@@ -111,9 +111,6 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 			return cli.UsageError("%s cannot be used with volant plan", name)
 		}
 	}
-	if p.Gave("--limit") && strings.TrimSpace(opt.Limit) == "" {
-		return cli.UsageError("--limit is empty")
-	}
 	stdout, terminal := p.Stdout, p.Color
 	p.Stdout, p.Color = p.Stderr, false
 	j, err := t.runner(p, opt.Verbose)

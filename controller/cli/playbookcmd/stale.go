@@ -137,7 +137,7 @@ func (p *runner) selectPlanned(hold *plan.Hold) error {
 	}
 	if p.HostsComeAndGo() {
 		names, err = p.withoutPending(names)
-	} else if len(names) == 0 || p.Inventory.EmptyLimit() {
+	} else if len(names) == 0 {
 		err = &usererr.Error{Msg: "--limit matches no host of the plan."}
 	}
 	if err != nil {

@@ -81,8 +81,6 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	switch {
 	case opt.Forks != nil && *opt.Forks < 1:
 		return cli.UsageError("--forks must be at least 1")
-	case opt.Limit != nil && strings.TrimSpace(*opt.Limit) == "":
-		return cli.UsageError("--limit is empty")
 	case len(opt.AllowMixed) > 0 && !opt.Exact:
 		return cli.UsageError("--allow-mixed requires --exact")
 	case opt.On != nil:
