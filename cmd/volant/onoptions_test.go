@@ -13,7 +13,9 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/run"
+	"volant/controller/server/model"
 	"volant/internal/py/argparse"
+	"volant/wire"
 )
 
 // sentWithOn runs a command line with --on against a server that refuses every launch. It returns
@@ -22,6 +24,7 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 	t.Helper()
 	sent := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(model.ReleaseHeader, wire.Number)
 		if r.Method == http.MethodGet {
 			_, _ = io.WriteString(w, map[string]string{
 				"/api/v2/jobs/infra/site": `{"prompts": [{"name": "word", "type": "text"}, {"name": "n", "type": "number"}, {"name": "b", "type": "bool"}, {"name": "l", "type": "multiselect"}]}`,

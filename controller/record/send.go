@@ -39,6 +39,12 @@ func (s *Server) Parse(text string) error {
 // Refusal says why the server refuses a request. If it requires a token and none is set, the message
 // says how to set one.
 func (s *Server) Refusal(resp *http.Response, detail string) string {
+	if redirection := Redirection(resp); redirection != "" {
+		return redirection
+	}
+	if resp.StatusCode < http.StatusMultipleChoices {
+		return Printable("the response (" + resp.Status + ") is not from Volant. Check the URL, and that no proxy asks for a login")
+	}
 	if resp.StatusCode == http.StatusUnauthorized && s.TokenFile == "" {
 		return fmt.Sprintf("a token is required. Create one at %s/account, save it to a file, and set VOLANT_REPORT_TOKEN_FILE or report_token_file to that file", s.URL)
 	}
@@ -61,8 +67,8 @@ type Sender struct {
 	dir    Dir
 	id     string
 	server Server
-	client *http.Client
 	sent   int64
+	facts  []string // which the server has asked for, and not yet received
 }
 
 // SenderOf prepares the sending of a run's record. A marker file stays beside the record until the
@@ -75,7 +81,7 @@ func (d Dir) SenderOf(id string, server Server) (*Sender, error) {
 	if err != nil {
 		return nil, fmt.Errorf("queuing the record for upload: %w", err)
 	}
-	return &Sender{dir: d, id: id, server: server, client: newClient()}, nil
+	return &Sender{dir: d, id: id, server: server}, nil
 }
 
 // Unsent returns senders for the records that the server does not have completely, the latest first.
@@ -87,7 +93,7 @@ func (d Dir) Unsent() ([]*Sender, error) {
 		if rerr != nil {
 			continue
 		}
-		s := &Sender{dir: d, id: id, client: newClient()}
+		s := &Sender{dir: d, id: id}
 		if json.Unmarshal(b, &s.server) == nil && s.server.URL != "" {
 			out = append(out, s)
 		}
@@ -122,7 +128,7 @@ func (s *Sender) More(ctx context.Context) error {
 			end += n
 		}
 		if end == s.sent {
-			return nil
+			return s.sendFacts(ctx)
 		}
 		body := make([]byte, end-s.sent)
 		if _, err := f.ReadAt(body, s.sent); err != nil {
@@ -142,12 +148,6 @@ func (s *Sender) More(ctx context.Context) error {
 		}
 		s.sent = has
 	}
-}
-
-// newClient returns a client that follows no redirects, so that a record is posted to no other
-// address.
-func newClient() *http.Client {
-	return &http.Client{Timeout: sendWithin, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // post sends the bytes from s.sent on, and returns how many the server then has. An unexpected count
@@ -171,11 +171,7 @@ func (s *Sender) post(ctx context.Context, body []byte) (has int64, err error) {
 	_ = json.Unmarshal(text, &reply) // what is missing is noticed below
 	switch {
 	case (resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusConflict) && reply.Size != nil:
-		for _, name := range reply.Facts[:min(len(reply.Facts), maxFacts)] {
-			if err := s.postFacts(ctx, name); err != nil {
-				return 0, err
-			}
-		}
+		s.facts = append(s.facts, reply.Facts[:min(len(reply.Facts), maxFacts-len(s.facts))]...)
 		return *reply.Size, nil
 	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500:
 		return 0, fmt.Errorf("the server responded with %s %s", Printable(resp.Status), Printable(clip(cmp.Or(reply.Detail, reply.Error))))
@@ -183,8 +179,19 @@ func (s *Sender) post(ctx context.Context, body []byte) (has int64, err error) {
 	return 0, fmt.Errorf("%w: %s", errRefused, s.server.Refusal(resp, clip(cmp.Or(reply.Detail, reply.Error))))
 }
 
-// maxFacts is how many facts a server may ask for at a time.
-const maxFacts = 10_000
+// maxFacts is how many facts may wait to be sent.
+const maxFacts = 100_000
+
+// sendFacts sends the facts that the server has asked for. After an error, the rest stay due.
+func (s *Sender) sendFacts(ctx context.Context) error {
+	for len(s.facts) > 0 {
+		if err := s.postFacts(ctx, s.facts[0]); err != nil {
+			return err
+		}
+		s.facts = s.facts[1:]
+	}
+	return nil
+}
 
 // postFacts sends facts that the record names. Those that are not kept any more are left
 // out.
@@ -200,7 +207,11 @@ func (s *Sender) postFacts(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return resp.Body.Close()
+	defer resp.Body.Close() //nolint:errcheck // not read
+	if resp.StatusCode != http.StatusNoContent {
+		return fmt.Errorf("the server did not store the facts of a host: %s", s.server.Refusal(resp, ""))
+	}
+	return nil
 }
 
 // request posts compressed bytes to a path of the server.
@@ -209,7 +220,7 @@ func (s *Sender) request(ctx context.Context, path string, body []byte) (*http.R
 	if err != nil {
 		return nil, err
 	}
-	resp, err := s.client.Do(req)
+	resp, err := Call(req, sendWithin)
 	if err != nil {
 		return nil, fmt.Errorf("sending a record: %w", err)
 	}

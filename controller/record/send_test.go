@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -135,6 +136,37 @@ func TestServerThatKeepsNothing(t *testing.T) {
 		web.Close()
 		if asked > 2 {
 			t.Errorf("%d: asked %d times", code, asked)
+		}
+	}
+}
+
+func TestFactsThatWereNotStoredAreSentAgain(t *testing.T) {
+	dir, name := Dir(t.TempDir()), strings.Repeat("a", 32)
+	r := New(Run{ID: "20260102-030405-abcd", Begun: time.Now()}, nil)
+	if err := r.Open(string(dir)); err != nil {
+		t.Fatal(err)
+	}
+	path := dir.factsPath(name)
+	if err := errors.Join(r.Close(0, nil, nil, ""), os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("x"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	statuses := make(chan int, 1)
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/facts/") {
+			w.WriteHeader(<-statuses)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"size": r.ContentLength, "facts": []string{name}})
+	}))
+	defer web.Close()
+	s, err := dir.SenderOf(r.ID(), Server{URL: web.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, status := range []int{http.StatusServiceUnavailable, http.StatusFound, http.StatusOK, http.StatusNoContent} {
+		statuses <- status
+		if err := s.More(t.Context()); (err == nil) != (status == http.StatusNoContent) || len(statuses) > 0 {
+			t.Fatalf("%d: expected the facts to be sent, and success only if they are stored; got %v", status, err)
 		}
 	}
 }

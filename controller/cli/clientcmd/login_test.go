@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"volant/controller/cli"
+	"volant/controller/server/model"
+	"volant/wire"
 )
 
 func TestSavedTokenIsPrivateAndReachesOnlyItsServer(t *testing.T) {
@@ -17,6 +19,7 @@ func TestSavedTokenIsPrivateAndReachesOnlyItsServer(t *testing.T) {
 		if got := r.Header.Get("Authorization"); got != "" {
 			t.Errorf("expected no token at another server, got %q", got)
 		}
+		w.Header().Set(model.ReleaseHeader, wire.Number)
 		_, _ = io.WriteString(w, "{}")
 	}))
 	defer other.Close()

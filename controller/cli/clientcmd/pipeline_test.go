@@ -12,10 +12,13 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/server/client"
+	"volant/controller/server/model"
+	"volant/wire"
 )
 
 func TestListSaysThatHostsWereLeftOut(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(model.ReleaseHeader, wire.Number)
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"items": [{"id": 2, "status": "succeeded", "substatus": "hosts_left_out", "held_hosts": ["db1"]}, {"id": 1, "status": "succeeded"}]}`)
 	}))

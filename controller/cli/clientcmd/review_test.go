@@ -9,6 +9,8 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/cli"
+	"volant/controller/server/model"
+	"volant/wire"
 )
 
 // answer runs a command against a server that has a response for each path with its query.
@@ -24,6 +26,7 @@ func answer(t *testing.T, responses map[string]string, c *cli.Command, args ...s
 func tryAnswer(t *testing.T, responses map[string]string, c *cli.Command, args ...string) (string, error) {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(model.ReleaseHeader, wire.Number)
 		_, _ = io.WriteString(w, responses[strings.TrimPrefix(r.RequestURI, "/api/v2/")])
 	}))
 	defer s.Close()

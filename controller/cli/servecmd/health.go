@@ -80,7 +80,11 @@ func checkHealth(ctx context.Context, j *cli.Session, dir string, _ *serveOption
 	}
 	// The certificate is for the public name, not for the local address, and the request has no credentials.
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true} //nolint:gosec // see above
-	response, err := (&http.Client{Transport: transport, Timeout: healthTimeout}).Do(request)
+	client := &http.Client{
+		Transport: transport, Timeout: healthTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	response, err := client.Do(request)
 	if err != nil {
 		return fmt.Errorf("the server does not respond: %w", err)
 	}

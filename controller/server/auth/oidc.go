@@ -179,7 +179,7 @@ func (p *Provider) flow(w http.ResponseWriter, r *http.Request) (*flow, error) {
 // context returns a context whose HTTP client has limits on time and size.
 func (p *Provider) context(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, oidcPatience)
-	return oidc.ClientContext(ctx, &http.Client{Timeout: oidcPatience, Transport: bounded{http.DefaultTransport}}), cancel
+	return oidc.ClientContext(ctx, &http.Client{Timeout: oidcPatience, Transport: bounded{http.DefaultTransport}, CheckRedirect: checkOIDCRedirect}), cancel
 }
 
 // bounded reads at most maxOIDC bytes of an answer.

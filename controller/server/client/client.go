@@ -42,10 +42,6 @@ type Client struct {
 
 var errTooLarge = fmt.Errorf("the server's response exceeds %d MiB", maxResponse>>20)
 
-// withoutRedirects keeps the credentials of a login at their server. The default client passes
-// them on to other ports, schemes and subdomains.
-var withoutRedirects = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-
 // Launch is a request to run a job.
 type Launch struct {
 	Project string            `json:"-"`
@@ -171,7 +167,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body, out any) err
 
 // Copy writes the text at a path below /api/v2/ to w. No write splits a character.
 func (c *Client) Copy(ctx context.Context, path string, w io.Writer) error {
-	resp, err := c.send(ctx, http.MethodGet, v2+path, nil)
+	resp, err := c.send(ctx, http.MethodGet, v2+path, nil, 0)
 	if err != nil {
 		return err
 	}
@@ -216,9 +212,7 @@ func (c *Client) Job(ctx context.Context, project, name string) (*Job, error) {
 
 // callPath sends a request and decodes the response into out, unless that is nil.
 func (c *Client) callPath(ctx context.Context, method, path string, body, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, timeout))
-	defer cancel()
-	resp, err := c.send(ctx, method, path, body)
+	resp, err := c.send(ctx, method, path, body, cmp.Or(c.Timeout, timeout))
 	if err != nil {
 		return err
 	}
@@ -236,8 +230,12 @@ func (c *Client) callPath(ctx context.Context, method, path string, body, out an
 	return nil
 }
 
-// send returns a successful response, whose body the caller closes.
-func (c *Client) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
+// fromVolant reports whether the API has made a response. A proxy's login page has status 200 too.
+func fromVolant(resp *http.Response) bool { return resp.Header.Get(model.ReleaseHeader) != "" }
+
+// send returns a successful response of the API, whose body the caller closes. limit is the timeout
+// of record.Call.
+func (c *Client) send(ctx context.Context, method, path string, body any, limit time.Duration) (*http.Response, error) {
 	var content io.Reader
 	if body != nil {
 		b, err := json.Marshal(body)
@@ -256,18 +254,20 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	for _, cookie := range c.cookies {
 		req.AddCookie(cookie)
 	}
-	sender := withoutRedirects
-	if c.TokenFile != "" { // only the token of a login is bound to one URL
-		sender = http.DefaultClient
-	}
-	resp, err := sender.Do(req)
+	resp, err := record.Call(req, limit)
 	if err != nil {
 		return nil, unavailableError{fmt.Errorf("calling the server: %w", err)}
 	}
-	if resp.StatusCode < http.StatusMultipleChoices {
+	succeeded := resp.StatusCode < http.StatusMultipleChoices
+	if succeeded && fromVolant(resp) {
 		return resp, nil
 	}
 	defer resp.Body.Close() //nolint:errcheck // only read
+	if succeeded {
+		return nil, &usererr.Error{Msg: fmt.Sprintf("The response of %s (%s) is not from Volant, because it lacks the header %s. "+
+			"Check the URL, that no proxy asks for a login or removes the header, and that the server has the release %s.",
+			c.URL, record.Printable(resp.Status), model.ReleaseHeader, wire.Number)}
+	}
 	var problem struct {
 		Detail string
 		Errors []struct{ Location, Message string }
@@ -285,7 +285,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 		why += " To use another token, run volant login " + c.URL
 	case unauthorized && c.TokenFile == "":
 		why = "a token is required. Run volant login " + c.URL + ", or set VOLANT_REPORT_TOKEN_FILE to a file with a token from " + c.URL + "/account"
-	case unauthorized || why == "":
+	case unauthorized || why == "" || record.Redirection(resp) != "":
 		why = c.Refusal(resp, why)
 	}
 	message := "The server rejected the request: " + record.Printable(why)
@@ -293,7 +293,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 		message += "\nThe server is older than this client, and may lack this operation or option. Upgrade the server to " + wire.Number + ", or use a client of its release."
 	}
 	err = &usererr.Error{Msg: message}
-	if resp.StatusCode >= http.StatusInternalServerError {
+	if resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests {
 		return nil, unavailableError{err}
 	}
 	return nil, err

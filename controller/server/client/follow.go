@@ -52,7 +52,7 @@ func (c *Client) Follow(ctx context.Context, run string, file *os.File) error {
 // copyRecord implements Follow. hasEnd reports whether the copy has the record's last line.
 func (c *Client) copyRecord(ctx context.Context, run string, file io.Writer, hasEnd func() bool) error {
 	open := func() (io.ReadCloser, error) {
-		resp, err := c.send(ctx, http.MethodGet, v2+"runs/"+url.PathEscape(run)+"/record?follow=true", nil)
+		resp, err := c.send(ctx, http.MethodGet, v2+"runs/"+url.PathEscape(run)+"/record?follow=true", nil, 0)
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/wire"
 )
 
 type response struct {
@@ -22,6 +24,7 @@ func clientOf(t *testing.T, responses ...response) *Client {
 	var calls atomic.Int32
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		next := responses[min(int(calls.Add(1)), len(responses))-1]
+		w.Header().Set(model.ReleaseHeader, wire.Number)
 		w.WriteHeader(next.status)
 		_, _ = io.WriteString(w, next.body)
 		if next.aborted {

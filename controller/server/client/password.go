@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"volant/controller/record"
 )
 
 // NewToken describes a token to create.
@@ -32,14 +34,12 @@ func (c *Client) CreateToken(ctx context.Context, user, password string, t NewTo
 
 // RevokeToken deletes Token on the server. It also succeeds if the server already rejects it.
 func (c *Client) RevokeToken(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	req, err := c.Server.Request(ctx, http.MethodDelete, v2+"account/current-token", "application/json", nil)
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Authorization", "Bearer "+c.Token)
-	resp, err := withoutRedirects.Do(req)
+	resp, err := record.Call(req, timeout)
 	if err != nil {
 		return fmt.Errorf("calling the server: %w", err)
 	}
@@ -47,7 +47,8 @@ func (c *Client) RevokeToken(ctx context.Context) error {
 
 	// A proxy's 401 says nothing about the token.
 	rejected := resp.StatusCode == http.StatusUnauthorized && resp.Header.Get("WWW-Authenticate") == `Bearer realm="volant"`
-	if resp.StatusCode != http.StatusNoContent && !rejected {
+	deleted := resp.StatusCode == http.StatusNoContent && fromVolant(resp)
+	if !deleted && !rejected {
 		return fmt.Errorf("the server responded with status %d", resp.StatusCode)
 	}
 	return nil
@@ -55,14 +56,12 @@ func (c *Client) RevokeToken(ctx context.Context) error {
 
 // logIn submits the login form, and returns the cookies of the session.
 func (c *Client) logIn(ctx context.Context, user, password string) ([]*http.Cookie, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	form := url.Values{"name": {user}, "password": {password}}.Encode()
 	req, err := c.Server.Request(ctx, http.MethodPost, "/login", "application/x-www-form-urlencoded", strings.NewReader(form))
 	if err != nil {
 		return nil, err
 	}
-	resp, err := withoutRedirects.Do(req)
+	resp, err := record.Call(req, timeout)
 	if err != nil {
 		return nil, fmt.Errorf("calling the server: %w", err)
 	}
