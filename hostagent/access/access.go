@@ -12,9 +12,12 @@ import (
 	"time"
 )
 
-// Again is how long a login is valid if the files would show most ways in which access ends, but
-// not all: for a password or a certificate, or when the settings are not readable.
+// Again is how long an open link lasts without being checked like a new one.
 const Again = 24 * time.Hour
+
+// HiddenFor is how long a login allows new links if the files would show most ways in which access
+// ends, but not all: for a password, or when the settings are not readable.
+const HiddenFor = time.Hour
 
 // UnobservedFor is how long a login allows new links if something other than files decides about
 // it, such as a command or a directory service. It is ansible-core's default ControlPersist.
@@ -89,7 +92,7 @@ func (h *Host) Login(key string) Login {
 // new one.
 func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 	fresh := up.IsZero() || now.Sub(up) > Again // a link that stays up is checked like a new one each day
-	old := now.Sub(login).Abs() > Again         // a login in the future was before the clock was set
+	age := now.Sub(login).Abs()                 // a login in the future was before the clock was set
 	if l == nil {
 		l = &Login{}
 	}
@@ -97,15 +100,21 @@ func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 		return "the key that it logged in with, " + l.Key + ", is no longer authorized"
 	}
 	if fresh {
-		if why := cmp.Or(h.changedSince(l, login), h.unobserved(l, now.Sub(login).Abs())); why != "" {
+		if why := cmp.Or(h.changedSince(l, login), h.unobserved(l, age)); why != "" {
 			return why
 		}
 	}
+
+	hidden := h.Hidden
+	if l.Key == "" {
+		hidden = "the authentication method is unknown"
+	}
 	switch {
-	case old && l.Key == "":
-		return "its last login was more than a day ago, and the authentication method is unknown"
-	case old && h.Hidden != "":
-		return "its last login was more than a day ago, and " + h.Hidden
+	case hidden == "":
+	case age > Again:
+		return "its last login was more than a day ago, and " + hidden
+	case fresh && age > HiddenFor:
+		return "its last login was more than an hour ago, and " + hidden
 	}
 	return ""
 }

@@ -58,14 +58,19 @@ func (r tree) deny(names ...string) {
 }
 
 // host reads the files on a thread without capabilities, so that permissions apply to root too.
-func (r tree) host() (h *Host) {
+func (r tree) host() *Host {
+	r.t.Helper()
+	return r.hostAt(time.Now())
+}
+
+func (r tree) hostAt(now time.Time) (h *Host) {
 	r.t.Helper()
 	done := make(chan error)
 	go func() { // ends at once, and takes its thread with it
 		runtime.LockOSThread()
 		var none [2]unix.CapUserData
 		err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0])
-		h = NewWatch(r.account).Host(time.Now())
+		h = NewWatch(r.account).Host(now)
 		done <- err
 	}()
 	if err := <-done; err != nil {
@@ -153,6 +158,12 @@ func TestUnobservedLoginsLastAMinute(t *testing.T) {
 		"a command supplies keys":             {func(r tree) { r.write(dropIns+"/keys.conf", "AuthorizedKeysCommand /bin/keys\n") }, "", "a command"},
 		"no command supplies keys":            {func(r tree) { r.write(dropIns+"/keys.conf", "AuthorizedKeysCommand none\n") }, "", ""},
 		"unreadable settings":                 {func(r tree) { r.deny(dropIns) }, "", "cannot be read"},
+		"sshd trusts an authority":            {func(r tree) { r.write(dropIns+"/ca.conf", "TrustedUserCAKeys /etc/ssh/ca\n") }, "", "certificate"},
+		"the account trusts one":              {func(r tree) { r.write(keysFile+"2", "cert-authority "+mine+"\n") }, "", "certificate"},
+		"the expiry date is unknown": {func(r tree) {
+			r.write("/etc/passwd", "deploy:x:invalid:1000:D:/home/deploy:/bin/bash\n") // chage fails
+			r.deny("/etc/shadow")
+		}, "expiry date", "expiry date"},
 		"unreadable settings, no PID file": {func(r tree) {
 			r.deny(dropIns)
 			_ = os.Remove(r.account.root + pidFile)

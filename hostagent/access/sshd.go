@@ -46,6 +46,7 @@ type sshd struct {
 	pidFile    string // "" for the default
 	unreadable bool   // some settings cannot be read
 	command    bool   // a command supplies keys or principals
+	authority  bool   // certificates are accepted
 }
 
 // scope tells whether a part of the settings applies to the account.
@@ -155,6 +156,7 @@ func (s *sshd) set(keyword string, values []string, in scope) {
 		s.revoked = append(s.revoked, values...)
 	case "trustedusercakeys", "authorizedprincipalsfile":
 		s.others = append(s.others, values...)
+		s.authority = s.authority || (keyword == "trustedusercakeys" && len(s.expand(values)) > 0)
 	case "authorizedkeyscommand", "authorizedprincipalscommand":
 		s.command = s.command || (len(values) > 0 && !strings.EqualFold(values[0], "none"))
 	case "pamservicename":

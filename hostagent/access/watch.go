@@ -54,6 +54,16 @@ func read(f *files, a Account, now time.Time) *Host {
 	}
 	local, account, secret := readAccount(f, a, now)
 	rules = append(rules, account...)
+	var expiryErr error
+	if _, readable := f.read("/etc/shadow"); local && !readable { // a date passes without a change of the file
+		var expired bool
+		if expired, expiryErr = askExpired(a, now); expired {
+			rules = append(rules, "expired")
+		}
+	}
+	if expiryErr != nil { // chage may only have been slow
+		h.until = now.Add(UnobservedFor)
+	}
 	switch path := f.takeInaccessible(); {
 	case !local:
 		h.Unobserved = "its account is not a local account"
@@ -61,6 +71,8 @@ func read(f *files, a Account, now time.Time) *Host {
 		h.Unobserved = p.external + " decides about its logins"
 	case path != "":
 		h.Unobserved = path + " is not accessible"
+	case expiryErr != nil:
+		h.Unobserved = "the expiry date of its account is unknown: " + expiryErr.Error()
 	}
 
 	all := append([]string{secret}, p.failures(a.Name)...)
@@ -82,6 +94,7 @@ func read(f *files, a Account, now time.Time) *Host {
 		for _, line := range significantLines(text) {
 			all = append(all, line)
 			k, ok := parseKey(line)
+			s.authority = s.authority || (ok && k.authority)
 			switch {
 			case !ok || k.authority:
 				continue
@@ -107,6 +120,8 @@ func read(f *files, a Account, now time.Time) *Host {
 		h.UnobservedProof = "the SSH server's configuration cannot be read"
 	case path != "":
 		h.UnobservedProof = path + " is not accessible"
+	case s.authority:
+		h.UnobservedProof = "it may have used a certificate that has expired"
 	}
 	h.All, h.Rules, h.Hidden, h.Changed = digest(all), digest(rules), s.hidden, f.latest
 	return h
