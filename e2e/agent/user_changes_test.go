@@ -65,6 +65,23 @@ m.exit_json(changed=True)
 	}
 }
 
+func TestUndoDataOfABecomeUserOutlastsANewUID(t *testing.T) {
+	l := harness.ParallelHost(t)
+	hostOutput(t, l, "useradd -m -u 4300 app && useradd old && install -d -o app /srv/app && echo old >/srv/app/note && chown app /srv/app/note")
+	for _, command := range []string{"usermod -u 4301 app && usermod -u 4300 app", "usermod -u 4301 app && usermod -u 4300 app && userdel old"} {
+		out, code := l.Playbook("- {hosts: all, gather_facts: false, become: true, become_user: app, tasks: [copy: {dest: /srv/app/note, content: new}]}")
+		l.Want(out, code, 0, "changed=1")
+		out, code = newOperator(l, "root").Run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.Dir, "inventory-root.ini"), "all", "-m", "shell", "-a", command)
+		l.Want(out, code, 0)
+
+		out, code = l.Run(time.Minute, "volant", "undo", "last")
+		l.Want(out, code, 0)
+		if got := strings.TrimSpace(hostOutput(t, l, "cat /srv/app/note")); got != "old" {
+			t.Fatalf("after %s: expected the old content, got %q", command, got)
+		}
+	}
+}
+
 // These commands stop the login's agent, which they would otherwise find or fail for.
 func TestUndoDataOutlastsCommandsAboutItsLogin(t *testing.T) {
 	l := harness.ParallelHost(t)

@@ -12,6 +12,7 @@ type need struct {
 	users     bool            // users who have no process
 	removes   bool            // and it may remove or change them
 	deletes   bool            // it may remove them
+	changes   bool            // it may change the name, number or home of one
 	unnamed   bool            // the command does not name the users
 	keepsUndo bool            // see BeforeUndo
 	mounts    bool            // file systems on which no file is open
@@ -19,6 +20,11 @@ type need struct {
 }
 
 func (n need) any() bool { return n.users || n.mounts }
+
+// discardsUndo reports whether the undo data of the users goes with them. A user who gets another
+// UID keeps it, because the command may fail or be undone. So does everyone in a script that
+// changes one user and removes another, since its words do not tell which is which.
+func (n need) discardsUndo() bool { return n.deletes && !n.changes }
 
 // Bounds of what is read of a command.
 const (
@@ -43,7 +49,7 @@ func looksAtAll(n *need)   { n.users, n.mounts = true, true }
 // usermod refuses a user with processes when the name, number or home changes.
 func changesUsers(n *need) {
 	if n.hasOption("uldm", "--uid", "--login", "--home", "--move-home") {
-		n.users, n.removes = true, true
+		n.users, n.removes, n.changes = true, true, true
 	}
 }
 

@@ -41,8 +41,7 @@ func freeUsers(ctx context.Context, n need, list []process) {
 			ending = append(ending, p)
 			freed[p.uid] = name
 		case named && os.Getuid() == 0 && !busy(p):
-			followsUser := strings.Contains(p.home(), agentHome) // usermod updates only the user's home
-			uninstall(ctx, p, !n.removes || (followsUser && !n.deletes))
+			uninstall(ctx, p, !n.discardsUndo())
 			freed[p.uid] = name
 		}
 	}
@@ -55,8 +54,7 @@ func freeUsers(ctx context.Context, n need, list []process) {
 		if n.removes {
 			_ = os.RemoveAll(CacheOf(uid))
 		}
-		freesUID := n.deletes || (n.removes && n.hasOption("u", "--uid"))
-		if freesUID && !all && !n.keepsUndo { // a user whom the command does not name may well stay
+		if n.discardsUndo() && !all && !n.keepsUndo { // a user whom the command does not name may well stay
 			_ = os.RemoveAll(UndoOf(uid))
 		}
 	}
