@@ -60,6 +60,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	}
 	f.Bool(26, m.NoChange)
 	f.Bool(27, m.Profile)
+	f.Bool(28, m.Polled)
 	return f.B, nil
 }
 
@@ -148,6 +149,8 @@ func (m *Task) ParseBody(b []byte) error {
 			return p.Bool(&m.NoChange)
 		case 27:
 			return p.Bool(&m.Profile)
+		case 28:
+			return p.Bool(&m.Polled)
 		}
 		return p.Skip()
 	})

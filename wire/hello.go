@@ -52,6 +52,8 @@ type Welcome struct {
 	Connection string `cbor:"10,keyasint,omitempty"`
 	// Listener says that the link only carries Subscribe and Hint. An agent with FeatureWatch opens no session for it.
 	Listener bool `cbor:"11,keyasint,omitempty"`
+	// Job is nil unless a server has started the run for a job.
+	Job *JobRun `cbor:"12,keyasint,omitempty"`
 
 	// Only runs of servers that share a fleet have these.
 	Fence   *Fence   `cbor:"20,keyasint,omitempty"`

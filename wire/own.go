@@ -21,3 +21,10 @@ const GetModule = "volant.get"
 // early either result, the failed module's, or left: why the rest is to be done
 // by modules of their own.
 const TreeModule = "volant.tree"
+
+// StopJobModule stops the async job that Task.JobID and the option async_dir name. It returns when
+// the job has ended. The status of a job that was still running then has the key JobStopped.
+const StopJobModule = "volant.stop_job"
+
+// JobStopped is the key in the status of an async job that StopJobModule has stopped.
+const JobStopped = "volant_stopped"

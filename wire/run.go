@@ -50,6 +50,8 @@ type Task struct {
 	NoChange bool `cbor:"26,keyasint,omitempty"`
 	// Profile asks for Outcome.Spent, also of what is read ahead.
 	Profile bool `cbor:"27,keyasint,omitempty"`
+	// Polled says that the run waits for the async job, which therefore counts as its task.
+	Polled bool `cbor:"28,keyasint,omitempty"`
 }
 
 // Session says whether the programs that a native module starts have the agent's terminal.
@@ -337,6 +339,7 @@ const (
 	FaultWouldAct    FaultCode = 13 // the sub-task was to read only, and would have changed something; a controller gets it only for Task.NoChange
 	FaultNoWorker    FaultCode = 14 // the become user cannot run the agent's program from any directory
 	FaultArmed       FaultCode = 15 // another run's lockout guard did not end in time, so the sub-task was not started
+	FaultOverlap     FaultCode = 16 // an earlier run of the job still has a task on the host: to be sent again
 )
 
 // Kind is KindPull.

@@ -58,6 +58,8 @@ type Config struct {
 	Limit *rate.Limiter
 	// Lease ties the run to one of several servers; nil for other runs.
 	Lease *lease.Lease
+	// Job identifies the run of a server's job; nil for other runs.
+	Job *wire.JobRun
 	// KeepBecome is how long a worker that needed a password may serve later runs.
 	KeepBecome time.Duration
 	// Pooling keeps connections between runs; nil: none are kept or used.

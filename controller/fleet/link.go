@@ -48,6 +48,7 @@ type hostLink struct {
 	cancels          map[wire.TaskID]struct{} // to be said again on the next connection
 	union            map[wire.Hash]bool       // union blobs sent
 	countedManifests map[wire.Hash]bool       // manifests counted by unionUsed
+	waitingSince     time.Time                // see awaitEarlierRun
 }
 
 // attempt is one try to connect that any number of callers wait for.

@@ -51,6 +51,7 @@ type exchange struct {
 func (l *hostLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 	begin := time.Now()
 	x := &exchange{l: l, r: r, sent: r.Before}
+	interrupt := ctx
 	if r.Finishing != nil {
 		var release func()
 		ctx, release = untilFinished(ctx, &x.flushed, r.Finishing)
@@ -71,7 +72,7 @@ func (l *hostLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 		}
 	}
 	r.Complete()
-	out, err := x.deliver(ctx)
+	out, err := x.deliverInTurn(ctx, interrupt)
 	if x.got.spread != nil {
 		x.got.spread()
 	}
@@ -217,6 +218,9 @@ func (x *exchange) tryConn(ctx context.Context, c *conn) (*wire.Outcome, error) 
 			c.follow(s, x.r.Ahead)
 			x.ans.Agent = c.quic.Peer()
 			out, body := c.f.readable(body)
+			if f := out.Fault; f != nil && f.Code == wire.FaultOverlap {
+				return out, nil // without Ack, which could arrive late and discard the real result
+			}
 			if f := out.Fault; f == nil || f.Code != wire.FaultWithdrawn {
 				if id := x.r.Task.ID; x.r.Hold {
 					x.ans.Body = body

@@ -61,6 +61,9 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 		return nil, err
 	}
 	cfg.Limit = t.limit
+	if cfg.Job, err = p.jobRun(); err != nil {
+		return nil, err
+	}
 	_, cfg.NoInstall = p.Getenv(jobenv.NoInstall)
 	if !p.fastPaths() {
 		cfg.KeepBecome = 0

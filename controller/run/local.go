@@ -37,9 +37,13 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 		login.Environ = (&proc.Launch{Login: login.Environ, Vars: core.Environ}).Environ()
 	}
 	login.Environ = (&proc.Launch{Login: login.Environ, Vars: []string{"PWD=" + dir}}).Environ() // as the shell that starts a module sets it
+	shared := cache
+	if t.tmp != "" { // the next run has another directory beside it
+		shared = filepath.Dir(t.tmp)
+	}
 	a, err := daemon.New(daemon.Config{
 		Runner: runner.New(runner.Options{Shims: pyshim.NewCache()}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
-		Login: func() home.Login { return login },
+		SharedDir: shared, Login: func() home.Login { return login },
 		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),
 	})
 	if err != nil {

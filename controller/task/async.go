@@ -13,6 +13,7 @@ import (
 	"volant/actions"
 	"volant/controller/compat"
 	"volant/controller/events"
+	"volant/controller/fleet"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -33,6 +34,14 @@ func (h *managedHost) asJob(ctx context.Context, t *wire.Task, seconds int64) {
 	t.Options.Set("async_dir", h.asyncDir(ctx))
 }
 
+// asTaskJob makes a sub-task the background job that the keyword async asks for.
+func (h *managedHost) asTaskJob(ctx context.Context, req *fleet.Request) {
+	h.asJob(ctx, &req.Task, int64(h.keywords.async))
+	if h.keywords.poll > 0 { // with poll: 0, the job is meant to outlive the run
+		req.Task.Polled, h.polled = true, &polledJob{start: req}
+	}
+}
+
 // Background implements actions.ParallelHost.
 func (h *managedHost) Background(ctx context.Context, name string, args *value.Dict, limit time.Duration) (actions.Result, error) {
 	req, err := h.request(ctx, name, args, nil)
@@ -43,6 +52,33 @@ func (h *managedHost) Background(ctx context.Context, name string, args *value.D
 	return h.answer(ctx, req)
 }
 
+// startAndPoll runs the action, and waits for its background job unless poll is 0.
+func (it *item) startAndPoll(ctx context.Context, run *actions.Run) (*value.Dict, error) {
+	task := *run.Task // the action may replace its arguments
+	res, onAgent, err := it.startHeld(ctx, run)
+	if it.stopped != nil { // an action plugin may have caught the error
+		res, err = nil, it.stopped
+	}
+	if _, own := actions.Lookup(it.resolved); (own || run.Spec != nil) && !throughHost[actions.Short(it.resolved)] {
+		it.runner.opt.Ahead.Acted()
+	}
+
+	started := err == nil && !value.Truth(res.Lookup("skipped")) && !value.Truth(res.Lookup("failed"))
+	if started && onAgent && it.keywords.async > 0 && it.keywords.poll > 0 {
+		res, err = it.poll(ctx, res)
+	}
+	if ctx.Err() != nil {
+		it.host.stopJob(ctx)
+	} else if errors.Is(err, errStoppedBeforeResume) {
+		*run.Task, it.host.polled = task, nil
+		return it.startAndPoll(ctx, run)
+	}
+	return res, err
+}
+
+// errStoppedBeforeResume makes startAndPoll start a job again.
+var errStoppedBeforeResume = errors.New("the job was stopped when the run was interrupted")
+
 // poll waits for the background job that res describes.
 func (it *item) poll(ctx context.Context, res *value.Dict) (*value.Dict, error) {
 	jid, ok := res.Get("ansible_job_id")
@@ -52,9 +88,16 @@ func (it *item) poll(ctx context.Context, res *value.Dict) (*value.Dict, error) 
 		return res, nil
 	}
 	status, _ := res.Str("results_file")
+	job := it.host.polled
+	if job != nil {
+		job.id = value.Str(jid)
+	}
 	final, err := it.wait(ctx, value.Str(jid), status)
 	if err != nil {
 		return nil, err
+	}
+	if job.stoppedBeforeResume(final) {
+		return nil, errStoppedBeforeResume
 	}
 	o := events.Outcome{Value: final.Clone(), Status: StatusOf(final)}
 	if value.Truth(final.Lookup("failed")) {

@@ -332,16 +332,7 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 		}
 	}
 	it.warnDeprecatedConnection(tctx)
-	res, onAgent, err := it.startHeld(tctx, run)
-	if it.stopped != nil { // an action plugin may have caught the error
-		res, err = nil, it.stopped
-	}
-	if _, own := actions.Lookup(it.resolved); (own || run.Spec != nil) && !throughHost[actions.Short(it.resolved)] {
-		it.runner.opt.Ahead.Acted()
-	}
-	if err == nil && onAgent && it.keywords.async > 0 && it.keywords.poll > 0 && !value.Truth(res.Lookup("skipped")) && !value.Truth(res.Lookup("failed")) {
-		res, err = it.poll(tctx, res)
-	}
+	res, err := it.startAndPoll(tctx, run)
 	if timeout > 0 && errors.Is(tctx.Err(), context.DeadlineExceeded) && ctx.Err() == nil {
 		var f *actions.Failure
 		return nil, &timedOut{after: timeout, during: errors.As(err, &f) && f.During}

@@ -77,6 +77,12 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		res, err := run(ctx, r)
 		span.End()
 		it.changes.lost = it.changes.lost || ctx.Err() != nil
+		// Ending the executor closes its connection, which need not end a process on the host.
+		outlives := !r.Local || it.keywords.async > 0
+		if errors.Is(ctx.Err(), context.Canceled) && err != nil && outlives && !e.Reset {
+			it.Silent = true
+			it.warnStillRunning()
+		}
 		took := time.Since(start) // with the login, which the executor does not report apart
 		it.timing.Host += took
 		if !e.Reset {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"volant/actions"
-	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/wire"
 )
@@ -16,6 +15,8 @@ var transactionModules = []string{
 	"community.general.apk", "community.general.pacman", "community.general.zypper",
 }
 
+const waitingForPackages = "Waiting for running package managers to finish. Interrupt again to stop waiting."
+
 // letPackageManagerFinish keeps an interrupt from stopping a sub-task that may change packages.
 func letPackageManagerFinish(req *fleet.Request, x *HostTask) {
 	mayChange := !req.Task.Check && req.Task.Mode == wire.ModeRun
@@ -26,6 +27,6 @@ func letPackageManagerFinish(req *fleet.Request, x *HostTask) {
 	x.Finishes = true
 	report := x.Report()
 	req.Finishing = func() {
-		report.Warn(events.Warning{Msg: "Waiting for running package managers to finish. Interrupt again to stop waiting."})
+		report.Note(waitingForPackages)
 	}
 }

@@ -41,6 +41,7 @@ type managedHost struct {
 	firstSent  time.Time       // of its sub-tasks, also those that were read ahead
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
 	noTree     bool            // directories are copied entry by entry
+	polled     *polledJob      // nil unless the action has made an async job that is polled
 	// destinations are the files that a copy manages, if the run tracks them.
 	destinations []string
 	// resolving is the time that finding the modules of the next sub-task took.
@@ -82,7 +83,7 @@ func (h *managedHost) module(ctx context.Context, name string, args *value.Dict,
 		return p.run(ctx)
 	}
 	if job {
-		h.asJob(ctx, &req.Task, int64(h.keywords.async))
+		h.asTaskJob(ctx, req)
 	}
 	return h.answer(ctx, req)
 }

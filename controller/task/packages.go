@@ -113,7 +113,7 @@ func (p *packageTask) findAgent(ctx context.Context) error {
 // sendPlain sends the sub-task as in any playbook.
 func (p *packageTask) sendPlain(ctx context.Context) (actions.Result, error) {
 	if p.job {
-		p.host.asJob(ctx, &p.request.Task, int64(p.host.keywords.async))
+		p.host.asTaskJob(ctx, p.request)
 	}
 	return p.host.answer(ctx, p.request)
 }
@@ -126,7 +126,7 @@ func (p *packageTask) send(ctx context.Context, r *transaction.Request) (actions
 	req.Task.Options.Dict = req.Task.Options.Clone()
 	req.Task.Options.Set(transaction.Key, transaction.Encode(r))
 	if p.job && r.Step == transaction.Install {
-		h.asJob(ctx, &req.Task, int64(h.keywords.async))
+		h.asTaskJob(ctx, &req)
 	}
 
 	res, err := h.answer(ctx, &req)

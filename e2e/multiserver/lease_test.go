@@ -65,16 +65,21 @@ func (n *Node) stoppedItself(q Request) {
 	}
 }
 
-// TestCutOffRunIsStopped: a server that is cut off cannot know that it was replaced. The agent stops its run
-// when the retry arrives.
+// TestCutOffRunIsStopped: a server that is cut off cannot know that it was replaced. The agent refuses its run
+// when the retry arrives, which waits for the task that is in progress.
 func TestCutOffRunIsStopped(t *testing.T) {
 	t.Parallel()
 	s := NewSite(t, 1, retried)
 	a := s.Add()
-	id, _ := a.AskHeld("site")
+	id, release := a.AskHeld("site")
 	b := s.Add()
 	a.cut.Store(true)
 	first := s.Ends(id, "interrupted")
+	b.awaitOutput(first.Retry, waitingFor(id))
+	if done := s.Done("h1", first.Retry); done != "" {
+		t.Errorf("the retry has started steps %q beside the old task", done)
+	}
+	release()
 	if q := s.Ends(first.Retry, "changed"); q.Server != b.id || s.Done("h1", q.id) != "123" {
 		t.Errorf("the retry: %+v", q)
 	}

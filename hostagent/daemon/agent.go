@@ -18,6 +18,7 @@ import (
 	"volant/hostagent/become"
 	"volant/hostagent/dedup"
 	"volant/hostagent/home"
+	"volant/hostagent/overlap"
 	"volant/hostagent/subtask"
 	"volant/hostagent/undo/space"
 	"volant/hostagent/workers"
@@ -42,7 +43,9 @@ type Config struct {
 	StagingDir string // of this process, and what earlier processes left
 	JournalDir string // empty: the journal is in memory only, as for connection: local
 	UndoDir    string // the undo store; empty for an agent that does not outlive the run
-	Login      func() home.Login
+	// SharedDir is where all agents of this user list the tasks of jobs; see package overlap.
+	SharedDir string
+	Login     func() home.Login
 	// Start starts workers as other users; nil: become is not possible.
 	Start  become.Starter
 	Become become.Config
@@ -146,6 +149,9 @@ func (a *Agent) session(key sessionKey, w *wire.Welcome, l *link) (*agentSession
 	if a.closed {
 		return nil, errors.New("the agent is stopping")
 	}
+	if w.Job != nil && !w.Job.Valid() {
+		return nil, errors.New("the description of the job is too long")
+	}
 	s := a.sessions[key]
 	if s == nil {
 		if len(a.sessions) >= maxSessions {
@@ -156,7 +162,7 @@ func (a *Agent) session(key sessionKey, w *wire.Welcome, l *link) (*agentSession
 			return nil, err
 		}
 		s.exec.LimitFiles(int64(min(w.MaxFile, wire.MaxBlob)))
-		s.fence = w.Fence
+		s.fence, s.overlap = w.Fence, overlap.New(a.cfg.SharedDir, w.Job)
 		s.client = workers.Client{Controller: key.controller, Session: key.String(), Keep: time.Duration(min(w.KeepBecome, wire.MaxKeepBecome)) * time.Second}
 		a.sessions[key] = s
 	}

@@ -45,7 +45,7 @@ func (a *Agent) admit(w *wire.Welcome, l *link) (*agentSession, error) {
 	return a.session(key, w, l)
 }
 
-// checkFence refuses an expired lease, and ends the sessions that this one knows to have
+// checkFence refuses an expired lease, and shuts out the sessions that this one knows to have
 // expired. The caller holds fences.mu.
 func (a *Agent) checkFence(fence *wire.Fence) error {
 	f := &a.fences
@@ -70,12 +70,13 @@ func (a *Agent) checkFence(fence *wire.Fence) error {
 	if err := f.save(); err != nil { // a run may be what frees the disk
 		a.log.Warn("Expired leases are kept in memory only", "err", err)
 	}
-	a.endFenced()
+	a.closeFenced()
 	return nil
 }
 
-// endFenced ends the sessions of expired leases and waits until their sub-tasks have ended.
-func (a *Agent) endFenced() {
+// closeFenced keeps the sessions of expired leases from starting sub-tasks. Those that are running
+// finish, and the job's next run waits for them as it does after any run that was killed.
+func (a *Agent) closeFenced() {
 	a.mu.Lock()
 	all := slices.Collect(maps.Values(a.sessions))
 	a.mu.Unlock()
@@ -83,14 +84,16 @@ func (a *Agent) endFenced() {
 		if s.fence == nil || s.fence.Number > a.fences.expired[s.fence.Server] {
 			continue
 		}
-		s.log.Info("Session ended", "err", errFenced)
+		if s.fenced.Swap(true) {
+			continue
+		}
+		s.log.Info("Connection closed", "err", errFenced)
 		s.mu.Lock()
 		l := s.link
 		s.mu.Unlock()
 		if l != nil {
 			_ = l.conn.Close(session.CodeFenced, errFenced.Error())
 		}
-		a.end(s, false)
 	}
 }
 

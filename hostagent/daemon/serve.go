@@ -71,7 +71,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		return err
 	}
 	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), h.Path("journal")
-	cfg.UndoDir, cfg.Login = h.Undo(), h.LoginSource()
+	cfg.UndoDir, cfg.SharedDir, cfg.Login = h.Undo(), string(h), h.LoginSource()
 	if _, err := dedup.Sweep(cfg.JournalDir, nil); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"volant/hostagent/dedup"
 	"volant/hostagent/lockout"
+	"volant/hostagent/overlap"
 	"volant/hostagent/subtask"
 	"volant/hostagent/workers"
 	"volant/internal/procs"
@@ -46,7 +47,9 @@ type agentSession struct {
 
 	journal *dedup.Journal
 	client  workers.Client
-	fence   *wire.Fence // nil: the run has no lease
+	fence   *wire.Fence  // nil: the run has no lease
+	fenced  atomic.Bool  // that lease has expired
+	overlap *overlap.Run // nil: the run has no job
 	edits   editLocks
 
 	mu             sync.Mutex // guards what follows
@@ -152,6 +155,9 @@ func (s *agentSession) close(goodbye bool) {
 	}
 	s.agent.workers.CloseSession(s.key.String())
 	s.journal.Close(goodbye)
+	if err := s.overlap.Close(); err != nil {
+		s.log.Warn("The job's next run may not wait for a task of this one", "err", err)
+	}
 	go s.exec.ReleaseUndo() // ends when the disk has the undo data
 }
 
@@ -214,8 +220,16 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnecti
 	})
 	defer stop()
 
+	noted, refusal := s.enter(task)
+	if refusal != nil {
+		body, err = frame.Marshal(refusal)
+		return body, false, err
+	}
+	defer noted.End()
+
 	known := false
 	h := subtask.Hooks{
+		Worker: noted.Worker,
 		Started: func() error {
 			var err error
 			if known, err = s.journal.Begin(task.ID); known {
@@ -226,6 +240,11 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnecti
 		Forked: func(group int) {
 			j.group.Store(int64(group))
 			s.journal.Forked(task.ID, group)
+			if task.Polled {
+				noted.Job(task.JobID, group)
+			} else {
+				noted.Program(group)
+			}
 		},
 	}
 	out, body := s.execute(ctx, t, task, sshConnection, h)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"volant/hostagent/become"
@@ -43,6 +44,10 @@ func ServeTransient(ctx context.Context, h home.Home, cfg Config, controller ed2
 	login.RecordStartup(ctx)
 	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), ""
 	cfg.Login, cfg.Transient = func() home.Login { return login }, true
+	cfg.SharedDir = string(h)
+	if h.Transient() { // the next run has another directory beside it
+		cfg.SharedDir = filepath.Dir(string(h))
+	}
 	a, err := New(cfg)
 	if err != nil {
 		return err

@@ -41,6 +41,7 @@ import (
 //	cache/         union files and their layouts
 //	staging/       one area per process
 //	undo/          the undo store
+//	volant-running-UID/  the processes of the tasks of jobs; see package overlap
 type Home string
 
 // Path is the path of a file in the home.

@@ -59,7 +59,7 @@ type Env struct {
 	// and returns it. Missing files are fetched from the controller.
 	Layout func(ctx context.Context, manifest stage.Hash) (dir string, err error)
 	// Forked records the process group that the sub-task runs in. After a restart the agent
-	// can then tell whether it still runs.
+	// can then tell whether it still runs. A polled async job is reported here too.
 	Forked func(pgid int)
 	// Detached, if set, records a process group that may outlive the sub-task, for undo to stop.
 	Detached func(pgid int)

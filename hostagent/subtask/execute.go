@@ -116,6 +116,7 @@ func (x *Executor) Close() error {
 type Hooks struct {
 	Started func() error    // before anything is changed on the host; an error refuses the sub-task
 	Forked  func(group int) // the sub-task runs in this process group
+	Worker  func(pid int)   // the sub-task is passed to this process of another user; may be nil
 }
 
 // Execute fetches the files of a sub-task, runs its module, and removes the files. It

@@ -345,6 +345,9 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 				return subtask.Fault(wire.FaultInternal, false, err), nil
 			}
 		}
+		if h.Worker != nil {
+			h.Worker(w.proc.PID())
+		}
 		r := &relay{w: w, t: t, h: h, cancelTimeout: workerEnd}
 		var healthy bool
 		if out, body, healthy = r.run(ctx, task); mayHaveChanged(out) {

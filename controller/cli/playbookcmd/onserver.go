@@ -90,9 +90,10 @@ func (p *runner) printStatus(format string, args ...any) {
 
 // stopping reports the hosts that have not stopped after a run was interrupted.
 type stopping struct {
-	tell  func(format string, args ...any)
-	hosts []string
-	told  time.Time
+	tell   func(format string, args ...any)
+	hosts  []string
+	told   time.Time
+	silent bool // a host did not confirm that it has stopped
 }
 
 // stoppingEvery is the interval between those reports.
@@ -110,10 +111,11 @@ func (s *stopping) line(l record.Line) {
 		}
 		s.hosts = slices.Delete(s.hosts, i, i+1)
 		if l.Silent {
+			s.silent = true
 			s.tell("%s did not confirm that it has stopped.", record.Printable(l.Host))
 		}
 		switch {
-		case len(s.hosts) == 0 && !l.Silent:
+		case len(s.hosts) == 0 && !s.silent:
 			s.tell("All hosts have stopped.")
 		case len(s.hosts) > 0 && time.Since(s.told) > stoppingEvery:
 			s.told = time.Now()

@@ -23,6 +23,7 @@ import (
 type prepared struct {
 	request *model.Request
 	spec    model.RunSpec
+	scope   string                // identifies the job to agents
 	process executor.Prepared     // zero for a pipeline
 	step    func(*store.Tx) error // a part of the claim
 }
@@ -118,6 +119,10 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 	if err == nil {
 		watch, err = dq.Executor.WatchEnviron(ctx, spec)
 	}
+	var scope string
+	if err == nil {
+		scope, err = dq.Executor.WatchScope(ctx, spec.Project, spec.Job)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +132,7 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
 	}
 	step, err := dq.Holds.HoldStep(context.WithoutCancel(ctx), q, spec.Options.Held) // the step outlives the task
-	return &prepared{request: q, spec: spec, process: executor.Prepared{Cmd: cmd, Files: files}, step: step}, err
+	return &prepared{request: q, spec: spec, scope: scope, process: executor.Prepared{Cmd: cmd, Files: files}, step: step}, err
 }
 
 // notStarted fails a request whose run cannot start.
@@ -151,6 +156,7 @@ func (dq *Queue) launch(ctx context.Context, run *prepared, running []*model.Req
 	if err != nil || run.process.Cmd == nil {
 		return err
 	}
+	run.process.Cmd.Env = append(run.process.Cmd.Env, executor.JobRunEnviron(q, run.scope, running)...)
 	if err := dq.Executor.Spawn(q, run.process, fence); err != nil {
 		return dq.notStarted(ctx, q, queue.Fail, model.CauseStartFailed, err)
 	}

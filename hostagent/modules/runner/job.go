@@ -136,7 +136,7 @@ func (s *jobSpec) start(henv *subtask.Env, t *wire.Task) error {
 		}
 	}
 	job := *t
-	job.Async = 0
+	job.Async, job.Session = 0, 0 // it has no terminal, and its programs stay in its session
 	if t.Args.Dict != nil {
 		job.Args.Dict, _ = moved(t.Args.Dict, henv.Staging(), s.Dir).(*value.Dict)
 	}
@@ -151,8 +151,12 @@ func (s *jobSpec) start(henv *subtask.Env, t *wire.Task) error {
 	if err := writeStatus(s.Status, first); err != nil {
 		return err
 	}
+	started := henv.Detached
+	if t.Polled {
+		started = henv.Forked
+	}
 	if scoped := s.scope(); scoped != nil {
-		if err := s.launch(henv, b, scoped); err == nil {
+		if err := s.launch(started, b, scoped); err == nil {
 			return nil
 		}
 	}
@@ -160,7 +164,7 @@ func (s *jobSpec) start(henv *subtask.Env, t *wire.Task) error {
 	if err != nil {
 		return err
 	}
-	return s.launch(henv, b, append([]string{self, "job"}, limits.Args()...))
+	return s.launch(started, b, append([]string{self, "job"}, limits.Args()...))
 }
 
 // scope is the command that runs a job in a unit of its own, where the
@@ -188,7 +192,8 @@ const jobBegins = 15 * time.Second
 
 // launch starts the job's process and waits until it has read all it needs:
 // then it depends on nobody. The spec, which may hold secrets, is in memory only.
-func (s *jobSpec) launch(henv *subtask.Env, spec []byte, argv []string) error {
+// started gets the ID of the process, and may be nil.
+func (s *jobSpec) launch(started func(pid int), spec []byte, argv []string) error {
 	fd, err := unix.MemfdCreate("job", unix.MFD_CLOEXEC)
 	if err != nil {
 		return fmt.Errorf("storing the job in memory: %w", err)
@@ -222,8 +227,8 @@ func (s *jobSpec) launch(henv *subtask.Env, spec []byte, argv []string) error {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		return fmt.Errorf("its process did not start: %w", err)
 	}
-	if henv.Detached != nil {
-		henv.Detached(cmd.Process.Pid)
+	if started != nil {
+		started(cmd.Process.Pid)
 	}
 	return nil
 }

@@ -159,14 +159,23 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, lo
 		err error
 	}
 	late := time.Now().Add(time.Duration(s.Seconds) * time.Second)
-	limit, cancel := context.WithCancel(ctx)
-	defer cancel()
+	limit, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	changesPackages := func() bool { return !t.Check && group.Load() != 0 && proc.ChangesPackages(t.Module, int(group.Load())) }
 	expiry := time.AfterFunc(time.Until(late), func() { // ends with limit
 		proc.AwaitPackages(changesPackages, limit.Done())
-		cancel()
+		cancel(nil)
 	})
 	defer expiry.Stop()
+	if t.Polled {
+		go func() { // ends with limit
+			if s.awaitStop(limit) {
+				proc.AwaitPackages(changesPackages, limit.Done())
+				cancel(errJobStopped)
+			}
+		}()
+	}
+	stopped := func() bool { return errors.Is(context.Cause(limit), errJobStopped) }
 	ended := make(chan end, 1)
 	go func() { // ends with the module; one that hangs ends with this process
 		out, err := r.Run(limit, henv, t)
@@ -182,13 +191,19 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, lo
 			return writeStatus(s.Status, res)
 		}
 	case <-limit.Done():
-		if g := group.Load(); g > 1 {
+		if g := group.Load(); g > 1 && !stopped() { // a stopped module gets SIGTERM first, like any task
 			_ = syscall.Kill(-int(g), syscall.SIGKILL)
 		}
 		select {
 		case <-ended:
 		case <-time.After(jobGrace):
 		}
+	}
+	if stopped() {
+		if g := group.Load(); g > 1 { // a child may have ignored SIGTERM
+			_ = syscall.Kill(-int(g), syscall.SIGKILL)
+		}
+		return writeStatus(s.Status, value.DictOf("msg", errJobStopped.Error(), "failed", true, wire.JobStopped, true))
 	}
 	over := time.NewTimer(jobOver - min(jobOver, time.Since(late)))
 	defer over.Stop()

@@ -98,6 +98,9 @@ func builtin(name string) string {
 // Run runs the module of a sub-task: the one in Go if there is one that covers the case,
 // else the one in Python.
 func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
+	if t.Module == wire.StopJobModule && t.Mode == wire.ModeRun {
+		return r.stopJob(ctx, henv, t)
+	}
 	if versions.Requested(t) && t.Async == 0 {
 		return r.runWithVersions(ctx, henv, t)
 	}
