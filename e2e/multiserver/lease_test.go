@@ -65,8 +65,8 @@ func (n *Node) stoppedItself(q Request) {
 	}
 }
 
-// TestCutOffRunIsStopped: a server that is cut off cannot know that it was replaced. The agent refuses its run
-// when the retry arrives, which waits for the task that is in progress.
+// TestCutOffRunIsStopped: a server that is cut off cannot know that it was replaced. The agent
+// refuses its run when the retry arrives, which waits for the task that is in progress.
 func TestCutOffRunIsStopped(t *testing.T) {
 	t.Parallel()
 	s := NewSite(t, 1, retried)

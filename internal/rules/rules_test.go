@@ -42,11 +42,12 @@ var mayInside = map[string]string{
 	"hostagent/home":     "access become dbus hostenv idle limits proc unitfile",
 	"hostagent/subtask":  "home lockout/gate proc selinux undo undo/files undo/resource undo/space",
 	"hostagent/limits":   "",
+	"hostagent/overlap":  "proc",
 	"hostagent/selinux":  "",
 	"hostagent/unitfile": "",
 	"hostagent/workers":  "become home hostenv idle limits subtask undo undo/space",
 	"hostagent/callhome": "home",
-	"hostagent/daemon":   "become callhome dedup home idle limits lockout proc rootwatch subtask undo/require undo/space unitfile watch workers",
+	"hostagent/daemon":   "become callhome dedup home idle limits lockout overlap proc rootwatch subtask undo/require undo/space unitfile watch workers",
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the
