@@ -162,6 +162,10 @@ func TestHostCannotChooseAReservedName(t *testing.T) {
 	s.says("/api/v2/enrolled-hosts", `"jobs":["infra/web"]`)
 	s.post("ana", jobs, url.Values{"jobs": {""}})
 	s.says("/api/v2/enrolled-hosts", `"jobs":[]`)
+
+	if _, printed := s.enroll(s.volantAgent("enroll")); !strings.Contains(printed, "has host_vars") {
+		t.Errorf("expected a link without options to give another name, got %s", printed)
+	}
 }
 
 func TestRebuiltHostIsConfiguredAgainAndExpires(t *testing.T) {

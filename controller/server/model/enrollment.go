@@ -30,9 +30,11 @@ type Enrollment struct {
 	Proof     bool          // the admit command decides about each host
 }
 
-// ChecksNames reports whether the link has an option that makes the relay check the names of its
-// hosts. Hosts of other links can get names that have variables.
-func (e *Enrollment) ChecksNames() bool {
+// ByRuns reports whether this is the server's own link; see EnrolledByRuns.
+func (e *Enrollment) ByRuns() bool { return e.Who == EnrolledByRuns }
+
+// Restricted reports whether the link has an option that limits what it gives to its hosts.
+func (e *Enrollment) Restricted() bool {
 	return len(e.Jobs) > 0 || len(e.Names) > 0 || e.Replaces != "" || e.Ephemeral > 0 || e.Proof
 }
 

@@ -49,7 +49,7 @@ func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 	if err == nil && link != nil { // a host that returns after leaving has none
 		err = h.awaitRestore(ctx, link)
 	}
-	if err == nil && former == nil && link.ChecksNames() {
+	if err == nil && former == nil && !link.ByRuns() {
 		err = h.prepare(ctx, a, link)
 	}
 	if err != nil {
@@ -105,11 +105,7 @@ func (h *Hosts) prepare(ctx context.Context, a *arrival, link *model.Enrollment)
 		return err
 	}
 	a.reserved = append(a.reserved, groups)
-	set := h.Projects.Settings.Current()
-	for project := range set.Projects {
-		if !sees(set, project, link.Project) {
-			continue
-		}
+	for _, project := range h.projectsThatSee(link) {
 		names, err := h.Reserved(ctx, project)
 		if err != nil {
 			h.Log.Warn("A host cannot enroll until the host names of a project are known", "project", project, "error", err)
@@ -119,6 +115,20 @@ func (h *Hosts) prepare(ctx context.Context, a *arrival, link *model.Enrollment)
 	}
 	_, err = a.unusedName(ctx, h.DB.Reader, link)
 	return err
+}
+
+// projectsThatSee returns the projects that have the hosts of a link in volant.enrolled.
+func (h *Hosts) projectsThatSee(link *model.Enrollment) (names []string) {
+	if h.Projects == nil {
+		return nil
+	}
+	set := h.Projects.Settings.Current()
+	for project := range set.Projects {
+		if sees(set, project, link.Project) {
+			names = append(names, project)
+		}
+	}
+	return names
 }
 
 // store decides again, now that nobody else can write, and adds the host.
@@ -164,7 +174,8 @@ func (a *arrival) whyRenamed(link *model.Enrollment, name string) string {
 	case name == a.host.Name:
 		return "Its own name cannot be used in an inventory."
 	case a.isReserved(a.host.Name):
-		return "The name " + a.host.Name + " is a group, has host_vars or group_vars, or is in another inventory."
+		return "The name " + a.host.Name + " is a group, has host_vars or group_vars, or is in another inventory. " +
+			"To give it to this host, remove the host and use volant agent enroll --replace " + a.host.Name + "."
 	}
 	return "Another host or a group has or had the name " + a.host.Name + ". A rebuilt host keeps its name with volant agent enroll --replace."
 }
@@ -179,8 +190,8 @@ func (a *arrival) newHost(ctx context.Context, db store.Reader, link *model.Enro
 	host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = link.ID, link.Groups, link.Project, link.Jobs, link.Ephemeral
 	host.Variables = link.Variables
 	switch {
-	case !link.ChecksNames():
-		host.Name, err = free(ctx, db, host.Name)
+	case link.ByRuns(): // its hosts are not in volant.enrolled, so their names select no variables
+		host.Name, err = a.freeName(ctx, db)
 	case link.Replaces != "":
 		err = replace(ctx, db, &host, link.Replaces)
 	case link.Proof && a.admitted != nil:
@@ -217,9 +228,26 @@ func replace(ctx context.Context, db store.Reader, host *model.EnrolledHost, nam
 	return nil
 }
 
-// unusedName returns the claimed name or a variant of it that the link allows and that nothing
-// else has or had, whatever the case.
+// freeName returns the first of the claimed name and its numbered variants that is not reserved,
+// and that no other host or group has. The name of a removed host is free.
+func (a *arrival) freeName(ctx context.Context, db store.Reader) (string, error) {
+	for i, name := 2, a.host.Name; ; i, name = i+1, fmt.Sprintf("%s-%d", a.host.Name, i) {
+		if a.isReserved(name) {
+			continue
+		}
+		if taken, err := db.HostNameTaken(ctx, name); !taken {
+			return name, err
+		}
+	}
+}
+
+// unusedName returns the claimed name or a variant of it that is not reserved, because playbooks
+// would give the host the secrets of that name. A link with options also must allow the name, and
+// nothing else may ever have had it, whatever the case.
 func (a *arrival) unusedName(ctx context.Context, db store.Reader, link *model.Enrollment) (string, error) {
+	if !link.Restricted() {
+		return a.freeName(ctx, db)
+	}
 	for _, name := range a.variants() {
 		if !allows(link, name) || a.isReserved(name) {
 			continue
@@ -228,7 +256,7 @@ func (a *arrival) unusedName(ctx context.Context, db store.Reader, link *model.E
 			return name, err
 		}
 	}
-	return "", refuse("the name %s has variables, an inventory entry, a group or a history, and the enrollment link allows no free variant of it; use a link for this one name", a.host.Name)
+	return "", refuse("the name %s has variables, an inventory entry, a group or a history, and the enrollment link allows no free variant of it; to give a host this name, use volant agent enroll --replace", a.host.Name)
 }
 
 // variants are the claimed name, and that name with a suffix before its domain or at its end.

@@ -21,12 +21,9 @@ import (
 func TestHostGetsNoNameThatMeansSomethingElse(t *testing.T) {
 	s := newSite(t)
 	old := s.link(model.Enrollment{Groups: []string{"Laptops"}})
-	s.wantName(1, old, "infra-db", "infra-db") // a link without options is as it was released
 	s.wantName(2, old, "gone", "gone")
-	for _, name := range []string{"infra-db", "gone"} {
-		if _, err := s.Remove(t.Context(), name); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := s.Remove(t.Context(), "gone"); err != nil {
+		t.Fatal(err)
 	}
 	err := s.DB.Update(t.Context(), func(tx *store.Tx) error {
 		id, err := tx.EnsureHost(t.Context(), "Ran", time.Now())
@@ -56,6 +53,36 @@ func TestHostGetsNoNameThatMeansSomethingElse(t *testing.T) {
 	}
 }
 
+func TestLinkWithoutOptionsProtectsNamesWithVariables(t *testing.T) {
+	s := newSite(t)
+	plain := s.link(model.Enrollment{Groups: []string{"laptops"}})
+	for i, c := range []struct{ token, claimed, want string }{
+		{plain, "infra-db", "infra-db-3"}, // infra-db-2 has variables too
+		{plain, "INFRA-DB", "INFRA-DB-3"},
+		{plain, "laptops", "laptops-2"},
+		{plain, "laptop7", "laptop7"},
+		{s.link(model.Enrollment{Project: "shop"}), "shop-db", "shop-db-3"},
+		{s.link(model.Enrollment{Hosts: 1, Replaces: "lab-db"}), "anything", "lab-db"},
+	} {
+		s.wantName(i, c.token, c.claimed, c.want)
+	}
+
+	if _, err := s.Remove(t.Context(), "laptop7"); err != nil {
+		t.Fatal(err)
+	}
+	s.wantName(10, plain, "laptop7", "laptop7")
+
+	// Variables that are committed later are for the host that the server lists under that name.
+	s.Reserved = func(context.Context, string) (map[string]bool, error) { return map[string]bool{"laptop7": true}, nil }
+	s.wantName(10, plain, "laptop7", "laptop7")
+
+	// They are not for the next machine that claims the name.
+	if _, err := s.Remove(t.Context(), "laptop7"); err != nil {
+		t.Fatal(err)
+	}
+	s.wantName(11, plain, "laptop7", "laptop7-2")
+}
+
 func TestManyHostsClaimOneName(t *testing.T) {
 	s := newSite(t)
 	token := s.link(model.Enrollment{Hosts: 20, Names: []string{"ip-*"}})
@@ -71,7 +98,7 @@ func TestManyHostsClaimOneName(t *testing.T) {
 
 func TestEnrollmentWaitsWhileNamesAreUnknown(t *testing.T) {
 	s := newSite(t)
-	token, working := s.link(model.Enrollment{Hosts: 1, Names: []string{"*"}}), s.Reserved
+	token, working := s.link(model.Enrollment{Hosts: 1}), s.Reserved
 	s.Reserved = func(context.Context, string) (map[string]bool, error) { return nil, errors.New("the listing failed") }
 	if w, err := s.admit(t.Context(), agentKey(1), "", outbound.Hello{Token: token, Name: "a"}); err != nil || !w.Temporary || w.Gone || w.Name != "" {
 		t.Errorf("expected a temporary refusal, got %+v, %v", w, err)

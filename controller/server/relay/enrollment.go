@@ -90,7 +90,7 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 	}
 	return secret, h.DB.Update(ctx, func(tx *store.Tx) error {
 		u := auth.From(ctx)
-		if u == nil && e.ChecksNames() { // with ActionEnroll, the link would count as that of an account with this name
+		if u == nil && e.Restricted() { // with ActionEnroll, the link would count as that of an account with this name
 			local := auth.With(ctx, &model.User{Name: e.Who})
 			return errors.Join(tx.AddEnrollment(ctx, digest(secret), e), auth.Audit(local, tx, "enrollment link created on the server", strings.Join(e.Groups, ", "), describe(e)))
 		}

@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -216,16 +215,6 @@ func claimedName(claimed, from string) string {
 		return strings.ReplaceAll(name, ".", "-")
 	}
 	return name
-}
-
-// free returns a name that no other host or group has in the inventory of any recorded run. A host must not
-// take over another's name, because playbooks may give that one secrets.
-func free(ctx context.Context, db store.Reader, name string) (string, error) {
-	for i, try := 2, name; ; i, try = i+1, fmt.Sprintf("%s-%d", name, i) {
-		if taken, err := db.HostNameTaken(ctx, try); !taken {
-			return try, err
-		}
-	}
 }
 
 // Remove removes a host. Its agent needs a new token to connect again.

@@ -175,7 +175,8 @@ func TestHostLearnsWhyItHasAnotherName(t *testing.T) {
 	for i, c := range []struct{ claimed, name, why string }{
 		{"web", "web", ""},
 		{"web", "web-2", "Another host or a group has or had the name web. A rebuilt host keeps its name with volant agent enroll --replace."},
-		{"lab-db", "lab-db-3", "The name lab-db is a group, has host_vars or group_vars, or is in another inventory."},
+		{"lab-db", "lab-db-3", "The name lab-db is a group, has host_vars or group_vars, or is in another inventory. " +
+			"To give it to this host, remove the host and use volant agent enroll --replace lab-db."},
 		{"192.0.2.7", "192-0-2-7", "Its own name cannot be used in an inventory."},
 		{"192.0.2.1", "192.0.2.1", ""},
 	} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
@@ -85,10 +86,21 @@ func (rm *Service) ReservedNames(ctx context.Context, project string) (map[strin
 func (rm *Service) readNames(ctx context.Context, project string, last, next *projectNames) error {
 	current := rm.Projects.Get(project)
 	if len(current.Jobs) == 0 && len(current.Errors) > 0 {
-		if never, err := rm.Projects.NeverValid(ctx, project); never || err != nil {
-			return err // without jobs, it has no inventories
+		switch never, err := rm.Projects.NeverValid(ctx, project); {
+		case err != nil:
+			return err
+		case !never:
+			return fmt.Errorf("it is not ready: %s", current.Errors[0])
 		}
-		return fmt.Errorf("it is not ready: %s", current.Errors[0])
+		// It has no inventories without jobs, but its first job will use the variables that it has.
+		names, err := rm.Projects.VariableNames(current)
+		for _, name := range names {
+			next.names[strings.ToLower(name)] = true
+		}
+		if errors.Is(err, fs.ErrNotExist) { // it has no files yet
+			return nil
+		}
+		return err
 	}
 	versions := []*projects.Project{current}
 	for _, j := range current.Jobs {
