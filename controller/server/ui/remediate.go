@@ -2,13 +2,11 @@ package ui
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
-	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
@@ -105,7 +103,6 @@ func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	if page.Launch.Answers, page.Mixed, err = requests.FindingAnswers(ctx, p.Services.Env, project, job, page.Names); err != nil {
 		return err
 	}
-	maps.DeleteFunc(page.Launch.Answers, func(name, _ string) bool { return record.SecretName(name) })
 	page.FoundBy = p.otherPromptValues(r, job, page.Findings)
 	page.Open = runspec.RulesOf(job).InWindow(p.Services.Now())
 	page.Admin = isAdmin(ctx)
