@@ -135,7 +135,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
 		Options: ChosenOptions{o.Check, o.PlanOnly, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
-		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step, Alerts: o.Alerts,
+		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step.Shown(), Alerts: o.Alerts,
 		Rollback: o.Rollback, LaterInventory: o.LaterInventory, Initiator: q.Initiator(),
 		PipelineStatus: PipelineStatus(q.Pipeline), Substatus: string(q.PipelineSubstatus), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
 	}

@@ -48,7 +48,12 @@ type Revision struct {
 
 // ID identifies the revision of a spec.
 func ID(s model.RunSpec) string {
-	parts := []any{s.Content, s.Options.Ref, s.Options.Inventory, s.Options.Tags, s.Options.SkipTags, s.Options.Step}
+	step := s.Options.Step
+	if step != nil { // the same results are the same revision, whichever job has set them
+		step = new(*step)
+		step.SetBy = nil
+	}
+	parts := []any{s.Content, s.Options.Ref, s.Options.Inventory, s.Options.Tags, s.Options.SkipTags, step}
 	if s.Definition != nil { // its content determines the rest of the definition
 		values := map[string]json.RawMessage{}
 		for name, prompt := range s.Definition.Prompts {

@@ -72,6 +72,10 @@ func (ro *Service) act(ctx context.Context, id int64, action model.PipelineActio
 	if err != nil {
 		return err
 	}
+	// It is stored again, so it needs the results of the steps that the user may not view.
+	if p, err = ro.Pipeline(model.Unrestricted(ctx), p.ID); err != nil {
+		return err
+	}
 
 	user := auth.From(ctx)
 	switch reason, err = runspec.CleanReason(reason); {

@@ -175,7 +175,9 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			ended.Outcome = pipeline.Failed
 			ended.Message = "The results of set_stats cannot be read: " + err.Error()
 		}
-		ended.Message = strings.TrimSpace(ended.Message + " " + ended.Results.Warning())
+		// The message becomes that of the pipeline, so it names no result that some viewer may not see.
+		shared := ended.Results.Only(func(job string) bool { return ro.Policy().SharesViewers(q.Project, parent.Job, job) })
+		ended.Message = strings.TrimSpace(ended.Message + " " + shared.Warning())
 	}
 	return ended, nil
 }
@@ -183,7 +185,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 // stepResults returns what the request of a step passes on.
 func (ro *Service) stepResults(ctx context.Context, q *model.Request) (r model.Results, _ error) {
 	if q.Run != "" {
-		return ro.resultsOf(ctx, q.Run)
+		return ro.resultsOf(ctx, q.Job, q.Run)
 	}
 	p, err := ro.DB.Pipeline(ctx, q.ID)
 	if p == nil {
@@ -200,7 +202,7 @@ func (ro *Service) stepResults(ctx context.Context, q *model.Request) (r model.R
 			}
 		}
 	}
-	return ro.resultsOf(ctx, runs...)
+	return ro.resultsOf(ctx, q.Job, runs...)
 }
 
 // awaitsRecord reports whether the end of the record of a finished request may still arrive from another server.

@@ -109,8 +109,8 @@ func evaluateStep(ended *pipeline.Ended, q *model.Request, state record.State) {
 	}
 }
 
-// resultsOf returns what finished runs pass on: that of a step, or its waves or slices in order.
-func (ro *Service) resultsOf(ctx context.Context, runs ...string) (r model.Results, _ error) {
+// resultsOf returns what finished runs of a job pass on: that of a step, or its waves or slices in order.
+func (ro *Service) resultsOf(ctx context.Context, job string, runs ...string) (r model.Results, _ error) {
 	for _, run := range runs {
 		_, s, err := ro.History.Summary(model.Unrestricted(ctx), run)
 		if err != nil {
@@ -123,5 +123,9 @@ func (ro *Service) resultsOf(ctx context.Context, runs ...string) (r model.Resul
 			}
 		}
 	}
-	return runspec.Passable(r, nil), nil
+	r = runspec.Passable(r, nil)
+	for _, name := range r.Names() {
+		r.Attribute(name, job)
+	}
+	return r, nil
 }

@@ -72,7 +72,7 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 	if o.Plan != nil {
 		add("Plan digest", o.Plan.Digest)
 	}
-	if in := o.Step; in != nil {
+	if in := o.Step.Shown(); in != nil {
 		add("Step of", in.Of...)
 		add("Failed step", in.FailedStep)
 		for _, result := range in.List() {

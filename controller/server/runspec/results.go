@@ -65,6 +65,9 @@ func Passable(all model.Results, d *model.Definition) (r model.Results) {
 	for _, name := range slices.Sorted(maps.Keys(all.Withheld)) {
 		withhold(name, all.Withheld[name])
 	}
+	for _, name := range r.Names() {
+		r.Attribute(name, all.SetBy[name])
+	}
 	return r
 }
 

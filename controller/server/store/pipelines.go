@@ -13,11 +13,13 @@ import (
 )
 
 // Pipeline returns a pipeline with its stages, or nil. Outside a transaction, the stages may be
-// newer than its Version; UpdatePipeline then rejects it.
+// newer than its Version; UpdatePipeline then rejects it. The stages lack what the caller may not
+// view, so read a pipeline with model.Unrestricted to change it.
 func (r Reader) Pipeline(ctx context.Context, id int64) (*model.Pipeline, error) {
 	p, err := selectOne(ctx, r, scanJSON[model.Pipeline], "SELECT body FROM pipelines WHERE id = $1", id)
 	if p != nil {
 		p.Stages, err = selectAll(ctx, r, scanJSON[model.Stage], "SELECT body FROM pipeline_stages WHERE pipeline = $1 ORDER BY place", id)
+		r.hideSteps(ctx, p)
 	}
 	return p, err
 }
@@ -137,7 +139,7 @@ func (r Reader) SetParents(ctx context.Context, runs []*model.Run) error {
 	}
 	var f filter
 	addIn(&f, "r.id", ids)
-	list, err := selectAll(ctx, r, scanRequest, selectRequests+"id IN (SELECT r.request FROM runs r"+f.where()+`) AND spec LIKE '%"parent":%'`, f.args...)
+	list, err := selectAll(ctx, r, r.requestScanner(ctx), selectRequests+"id IN (SELECT r.request FROM runs r"+f.where()+`) AND spec LIKE '%"parent":%'`, f.args...)
 	for _, q := range list {
 		if i := slices.Index(ids, q.Run); i >= 0 {
 			runs[i].Parent = q.Options.Parent

@@ -175,7 +175,7 @@ func (page *pipelinePage) StageNumber() int { return pipeline.StageNumber(page.P
 // StepResults returns what the steps have passed on so far, as name and value.
 func (page *pipelinePage) StepResults() [][2]string {
 	var all model.Results
-	if in := page.Request.Options.Step; in != nil && page.Kind == model.PipelineSteps {
+	if in := page.Request.Options.Step.Shown(); in != nil && page.Kind == model.PipelineSteps {
 		all.Add(in.Results)
 	}
 	all.Add(page.ResultsBefore(len(page.Stages)))
