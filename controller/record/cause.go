@@ -82,7 +82,7 @@ func (r *Report) Cause() string {
 		return AllOffline
 	case r.State != StateNoHosts:
 		return ""
-	case r.Hosts != nil && len(r.Hosts.Hosts) == 0:
+	case r.Hosts != nil && len(r.Hosts.Hosts) == 0 && !r.InventoryOmitted:
 		summary = "The inventory has no hosts."
 	case len(r.patterns) == 0:
 		summary = noTaskRan

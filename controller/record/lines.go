@@ -102,6 +102,8 @@ type (
 		// Groups are the hosts of each group of the inventory, as Ranges of Hosts.
 		Groups map[string]string `json:"groups,omitempty"`
 		Hosts  []string          `json:"hosts"`
+		// InventoryOmitted is set in an Excerpt, which has no Hosts, Groups or digests of them.
+		InventoryOmitted bool `json:"inventory_omitted,omitempty"`
 	}
 	// Shown is how the terminal showed a run.
 	Shown struct {

@@ -9,6 +9,9 @@ import (
 
 const typePlan = "plan"
 
+// planPartSize bounds the data of a Plan line, in bytes.
+const planPartSize = 1 << 20
+
 // Plan is a part of the file of the plan that the run made. See package plan.
 type Plan struct {
 	Data []byte `json:"data"`
@@ -18,7 +21,7 @@ func (*Plan) kind() string { return typePlan }
 
 // Plan writes the file of a plan, in lines of bounded size.
 func (r *Recorder) Plan(file []byte) {
-	for part := range slices.Chunk(file, 1<<20) {
+	for part := range slices.Chunk(file, planPartSize) {
 		r.Line(&Plan{Data: part})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 	"github.com/danielgtaylor/huma/v2/sse"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
@@ -39,15 +41,15 @@ func (v *v2) runRecord(ctx context.Context, in *struct {
 	Follow bool `query:"follow" doc:"Stream the output until the run finishes"`
 },
 ) (*huma.StreamResponse, error) {
-	dir, _, err := v.History.Summary(ctx, in.Run)
+	dir, s, err := v.History.Summary(ctx, in.Run)
 	if err != nil {
 		return nil, err
 	}
-	path := dir.Path(in.Run)
+	path, whole := dir.Path(in.Run), runindex.SeesInventory(ctx, dir, s)
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "application/zstd")
 		ctx.SetHeader("Content-Disposition", fmt.Sprintf("attachment; filename=%q", in.Run+record.Suffix))
-		v.copyFile(ctx, in.Run, path, in.Follow)
+		v.copyFile(ctx, in.Run, path, whole, in.Follow)
 	}}, nil
 }
 
@@ -91,9 +93,20 @@ func binary(kind, what string) map[string]*huma.Response {
 	return map[string]*huma.Response{"200": {Description: what, Content: map[string]*huma.MediaType{kind: {Schema: &huma.Schema{Type: "string"}}}}}
 }
 
+// openCopy opens a record. copyMore writes what it has gained since the last call. Unless the
+// record is wanted whole, the inventory is left out.
+func openCopy(path string, whole bool, w io.Writer) (_ io.Closer, copyMore func() error, _ error) {
+	if whole {
+		f, err := os.Open(path)
+		return f, func() error { _, err := f.WriteTo(w); return err }, err
+	}
+	r, err := record.Open(path)
+	return r, record.NewExcerpt(r, w, plan.WithoutInputs).Copy, err
+}
+
 // copyFile sends a record. With follow, it also sends what is appended until the run ends.
-func (v *v2) copyFile(ctx huma.Context, id, path string, follow bool) {
-	f, err := os.Open(path)
+func (v *v2) copyFile(ctx huma.Context, id, path string, whole, follow bool) {
+	f, copyMore, err := openCopy(path, whole, ctx.BodyWriter())
 	if err != nil {
 		ctx.SetStatus(http.StatusNotFound)
 		return
@@ -104,8 +117,8 @@ func (v *v2) copyFile(ctx huma.Context, id, path string, follow bool) {
 	_ = out.SetWriteDeadline(time.Time{}) // a run may be long
 	for follow {
 		going := record.Going(path) // before the rest is read: it is complete then
-		if _, err := f.WriteTo(ctx.BodyWriter()); err != nil || out.Flush() != nil {
-			break // the client disconnected
+		if copyMore() != nil || out.Flush() != nil {
+			return // the client disconnected, or the record is damaged
 		}
 		if !going {
 			v.Live.AwaitIndex(ctx.Context(), id) // the client's next command must see the results
@@ -115,7 +128,7 @@ func (v *v2) copyFile(ctx huma.Context, id, path string, follow bool) {
 			panic(http.ErrAbortHandler) // a complete response would mean that the run has ended
 		}
 	}
-	_, _ = f.WriteTo(ctx.BodyWriter()) // the client disconnected
+	_ = copyMore() // as above
 }
 
 // followInterval is how often a growing record is polled.

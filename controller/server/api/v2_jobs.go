@@ -251,7 +251,7 @@ func (v *v2) jobInventory(ctx context.Context, in *struct {
 	Text string `query:"q" maxLength:"500" doc:"Text in the name"`
 },
 ) (*JobInventory, error) {
-	inventory, err := v.Services.Remote.Inventory(ctx, in.Project, in.Job)
+	inventory, err := v.Services.Remote.VisibleInventory(ctx, in.Project, in.Job)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	questions "volant/controller/ask"
+	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/runspec"
 	"volant/internal/capped"
@@ -24,7 +25,7 @@ const (
 )
 
 // AskHosts puts a question to the hosts of a job, as `volant ask` does, with the job's
-// inventory, limit and key. Nothing changes there.
+// inventory, limit and key. It leaves out hosts that the caller may not view. Nothing changes there.
 func (rm *Service) AskHosts(ctx context.Context, project, job, question string) (*questions.Result, error) {
 	if err := rm.Requests.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
 		return nil, err
@@ -48,8 +49,11 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	defer rm.questions.Add(-1)
 	rm.Access.Log(ctx, "hosts asked", project+"/"+job, q.Text)
 	args := []string{"ask", "--json"}
-	if j.Limit != "" {
-		args = append(args, "--limit", j.Limit)
+	var visible []string // nil if all hosts within the limit are
+	if !seesInventory(ctx, project) {
+		if visible, err = rm.hostsToAsk(ctx, p, j); err != nil {
+			return nil, err
+		}
 	}
 	if j.Forks > 0 {
 		args = append(args, "--forks", strconv.Itoa(j.Forks))
@@ -58,6 +62,9 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	defer cancel()
 	cmd, files, err := rm.Executor.HostCommand(ctx, p, runspec.AccessOf(j), args, "--", q.Text)
 	if err != nil {
+		return nil, err
+	}
+	if err := executor.AddLimit(cmd, files, j.Limit, visible); err != nil {
 		return nil, err
 	}
 	out, said := &capped.Head{Max: maxAnswers}, &capped.Head{Max: 4096}

@@ -84,8 +84,10 @@ type inventoryCache struct {
 
 type cachedInventory struct {
 	model.Inventory
-	content model.Content
-	checked time.Time
+	withPlays bool     // playHosts are listed too
+	playHosts []string // see Service.playHosts
+	content   model.Content
+	checked   time.Time
 }
 
 type inventoryRequest struct {
@@ -95,24 +97,34 @@ type inventoryRequest struct {
 }
 
 // Inventory returns what is known of the hosts of a job that the caller may view. It never waits:
-// if that is missing or may be outdated, the hosts are listed in the background.
+// if that is missing or may be outdated, the hosts are listed in the background. Show only the
+// result of VisibleInventory to a user.
 func (rm *Service) Inventory(ctx context.Context, project, job string) (model.Inventory, error) {
+	cached, err := rm.cachedInventory(ctx, project, job, false)
+	return cached.Inventory, err
+}
+
+// cachedInventory implements Inventory, and returns a copy of the entry of the cache.
+func (rm *Service) cachedInventory(ctx context.Context, project, job string, withPlays bool) (cachedInventory, error) {
 	j, err := rm.Projects.VisibleJob(ctx, project, job)
 	if err != nil {
-		return model.Inventory{}, err
+		return cachedInventory{}, err
 	}
 	if j.Steps != nil {
-		return model.Inventory{Error: noOwnHosts}, nil
+		return cachedInventory{Inventory: model.Inventory{Error: noOwnHosts}}, nil
 	}
 	p, c := rm.Projects.Get(project), &rm.inventories
 	key := fmt.Sprintf("%q %q %q %q %q %q %#v %t", project, p.Path, runspec.Values(j.Inventory), j.Limit, runspec.PlaybookDir(j), j.Vault, runspec.EnvOf(j), j.Alerts != nil)
+	if withPlays {
+		key += " " + job
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	entry, ok := c.entries.Get(key)
 	if !ok {
-		entry = &cachedInventory{}
+		entry = &cachedInventory{withPlays: withPlays}
 	} else if entry.Pending || time.Since(entry.checked) < recheckAfter {
-		return entry.Inventory, nil
+		return *entry, nil
 	}
 	select {
 	case c.wanted <- inventoryRequest{entry, p, j}:
@@ -120,7 +132,7 @@ func (rm *Service) Inventory(ctx context.Context, project, job string) (model.In
 		c.entries.Add(key, entry)
 	default: // the caller asks again
 	}
-	out := entry.Inventory
+	out := *entry
 	out.Pending = true
 	return out, nil
 }
@@ -161,6 +173,9 @@ func (rm *Service) refreshInventory(ctx context.Context, r inventoryRequest, ent
 		if err != nil { // names still match
 			rm.Log.Warn("Listing the addresses of hosts for alerts failed", "project", r.project.Name, "job", r.job.Name, "error", err)
 		}
+	}
+	if err == nil && entry.withPlays {
+		entry.playHosts = rm.playHosts(ctx, r.project, r.job)
 	}
 	entry.content, entry.Inventory = content, model.Inventory{Hosts: hosts, Addresses: addresses, Listed: time.Now()}
 	if err != nil {

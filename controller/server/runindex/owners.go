@@ -3,6 +3,7 @@ package runindex
 import (
 	"context"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -27,6 +28,13 @@ func Visible(ctx context.Context, dir record.Dir, id string) bool {
 		return false
 	}
 	return p.MayOn(model.RightView, ownerOf(dir, id, s.Job))
+}
+
+// SeesInventory reports whether the caller may view the whole inventory of a visible run. A right
+// on its job alone shows only the hosts that the run has had.
+func SeesInventory(ctx context.Context, dir record.Dir, s *record.Summary) bool {
+	project, _, _ := strings.Cut(string(ownerOf(dir, s.ID, s.Job)), "/")
+	return model.PermissionsFrom(ctx).May(model.RightView, project, "")
 }
 
 // ownerOf returns the owner of a record that names a job. A reported run belongs to the project of

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -15,11 +16,14 @@ func (tx *Tx) JobOwner(ctx context.Context, job string) (model.Owner, error) {
 
 // AddHostOwners makes the hosts of a run visible to its owner.
 func (tx *Tx) AddHostOwners(ctx context.Context, r *IndexedRun) error {
-	return tx.execute(ctx, `INSERT INTO host_owners (host, owner, first_seen) SELECT host, CAST($1 AS TEXT), CAST($2 AS BIGINT) FROM set_hosts
-		WHERE host_set = $3 ON CONFLICT DO NOTHING`, string(r.Owner), r.Started.UnixMilli(), r.HostSet)
+	return tx.execute(ctx, `INSERT INTO host_owners (host, owner, first_seen, selected)
+		SELECT host, CAST($1 AS TEXT), CAST($2 AS BIGINT), true FROM set_hosts WHERE host_set = $3
+		ON CONFLICT (host, owner) DO UPDATE SET selected = true WHERE NOT host_owners.selected`,
+		string(r.Owner), r.Started.UnixMilli(), cmp.Or(r.StartedSet, r.HostSet))
 }
 
-// SetInventoryOwner makes an inventory with its hosts and groups visible to an owner.
+// SetInventoryOwner makes an inventory with its hosts and groups visible to those who may view the
+// owner's whole project.
 func (tx *Tx) SetInventoryOwner(ctx context.Context, id, digest string, owner model.Owner, hosts []int64, at time.Time) error {
 	err := tx.execute(ctx, `INSERT INTO inventory_owners (inventory, owner, digest) VALUES ($1, $2, $3)
 		ON CONFLICT (inventory, owner) DO UPDATE SET digest = excluded.digest`, id, string(owner), digest)
@@ -44,11 +48,12 @@ func (tx *Tx) AssignOwners(ctx context.Context) (bool, error) {
 		owned = "(SELECT job, host_set, begun, ended, " + owner + " AS owner FROM runs WHERE id IN " + batch + ") r"
 	)
 	err := tx.executeAll(ctx, []string{
-		`INSERT INTO host_owners (host, owner, first_seen, last_seen)
-			SELECT h.id, r.owner, min(r.begun), CASE WHEN max(r.ended) < h.last_seen THEN max(r.ended) ELSE h.last_seen END
+		`INSERT INTO host_owners (host, owner, first_seen, last_seen, selected)
+			SELECT h.id, r.owner, min(r.begun), CASE WHEN max(r.ended) < h.last_seen THEN max(r.ended) ELSE h.last_seen END, true
 			FROM (SELECT host_set, owner, min(begun) AS begun, max(ended) AS ended FROM ` + owned + ` GROUP BY host_set, owner) r
 			JOIN set_hosts s ON s.host_set = r.host_set JOIN hosts h ON h.id = s.host WHERE true GROUP BY h.id, r.owner
-			ON CONFLICT (host, owner) DO UPDATE SET last_seen = excluded.last_seen WHERE host_owners.last_seen < excluded.last_seen`,
+			ON CONFLICT (host, owner) DO UPDATE SET selected = true,
+			last_seen = CASE WHEN host_owners.last_seen < excluded.last_seen THEN excluded.last_seen ELSE host_owners.last_seen END`,
 		"UPDATE jobs SET owner = n.owner FROM (SELECT job, max(owner) AS owner FROM " + owned + " GROUP BY job) n WHERE jobs.id = n.job AND coalesce(jobs.owner, '') = ''",
 	})
 	if err != nil {

@@ -63,10 +63,15 @@ type view struct {
 // of returns the query for a table, or "" if the table is not restricted.
 func (v view) of(table string) string {
 	from := func(other string) string { return " FROM " + v.schema + other + " o WHERE " + v.visible("o.owner") }
+	ownHosts := func(host string) string {
+		return " FROM " + v.schema + "host_owners o WHERE " + v.visibleHost("o") + " AND o.host = " + host
+	}
 	var where string
 	switch table {
-	case "runs", "jobs", "notices", "host_owners", "inventory_owners":
+	case "runs", "jobs", "notices", "inventory_owners":
 		where = v.visible("owner")
+	case "host_owners":
+		where = v.visibleHost("t")
 	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "leftovers", "host_updates":
 		where = v.visible("project || '/' || job")
 	case "pipeline_stages":
@@ -86,11 +91,11 @@ func (v view) of(table string) string {
 	case "marks":
 		where = "job = '' OR job IN (SELECT name" + from("jobs") + ")"
 	case "host_groups":
-		where = "inventory IN (SELECT inventory" + from("inventory_owners") + ")"
+		where = "inventory IN (SELECT inventory" + from("inventory_owners") + ") AND EXISTS (SELECT 1" + ownHosts("t.host") + ")"
 	case "days", "told", "removed_callers": // they mix all projects
 		where = "false"
 	case "hosts":
-		return hostsView(v.schema, from("host_owners")+" AND o.host = t.id")
+		return hostsView(v.schema, ownHosts("t.id"))
 	default:
 		return ""
 	}
@@ -107,8 +112,17 @@ func hostsView(schema, own string) string {
 		" FROM " + schema + "hosts t WHERE EXISTS (SELECT 1" + own + ")"
 }
 
+// visibleHost returns the condition that the caller may view a row of host_owners. Without the
+// test of selected, a right on a job with a limit would show the job's whole inventory.
+func (v view) visibleHost(row string) string {
+	return v.visibleIf(row+".owner", row+".selected")
+}
+
 // visible returns the condition that the caller may view a model.Owner.
-func (v view) visible(owner string) string {
+func (v view) visible(owner string) string { return v.visibleIf(owner, "true") }
+
+// visibleIf is visible with a further condition for the rights on single jobs.
+func (v view) visibleIf(owner, forJobs string) string {
 	quote := func(s string) string { return "'" + strings.ReplaceAll(CleanText(s), "'", "''") + "'" }
 	shown, hidden := []string{"false"}, []string{"false"}
 	for _, project := range slices.Sorted(maps.Keys(v.Projects)) {
@@ -120,7 +134,7 @@ func (v view) visible(owner string) string {
 		hidden = append(hidden, all)
 		for _, job := range slices.Sorted(maps.Keys(v.Projects[project].Jobs)) {
 			if v.May(model.RightView, project, job) {
-				shown = append(shown, owner+" = "+quote(project+"/"+job))
+				shown = append(shown, owner+" = "+quote(project+"/"+job)+" AND "+forJobs)
 			}
 		}
 	}

@@ -273,7 +273,7 @@ const (
 )
 
 func (p *jobPages) inventoryView(r *http.Request) (*inventoryView, error) {
-	inventory, err := p.Services.Remote.Inventory(r.Context(), r.PathValue("project"), r.PathValue("job"))
+	inventory, err := p.Services.Remote.VisibleInventory(r.Context(), r.PathValue("project"), r.PathValue("job"))
 	v := &inventoryView{Inventory: inventory, List: newList(r, "hosts.", "Filter by host or group"), Sizes: inventory.Groups()}
 	names := slices.SortedFunc(maps.Keys(v.Sizes), runindex.CompareNames)
 	v.List.Size, v.List.Anchor, v.Names = inventoryPageSize, "inventory", first(shownGroups, names)

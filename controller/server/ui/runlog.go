@@ -15,6 +15,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/damage"
+	"volant/controller/server/requests"
 	"volant/controller/server/runlog"
 )
 
@@ -60,7 +61,12 @@ func (p *runPages) runLog(w http.ResponseWriter, r *http.Request) error {
 	tab := &logTab{Query: q, Results: list.Selects[0].Options}
 	tab.search = regexp.MustCompile("(?i)" + regexp.QuoteMeta(q.Text)) // readLogQuery has checked the length and the encoding
 	// The version comes before the log, so that a change in between causes a refresh.
-	err := p.viewRun(r, "runlog", false, func(p *Page, head *runHead, _ *record.Report) { page, tab.runHead = p, head })
+	err := p.viewRun(r, "runlog", false, func(p *Page, head *runHead, report *record.Report) {
+		page, tab.runHead = p, head
+		if !q.Only {
+			tab.Names = first(maxOptions, filterNames(report))
+		}
+	})
 	if err == nil {
 		tab.Log, err = p.outline(r, r.PathValue("run"))
 	}
@@ -73,11 +79,24 @@ func (p *runPages) runLog(w http.ResponseWriter, r *http.Request) error {
 	if tab.Log.Damage != nil {
 		tab.Damage = damage.Unreadable(tab.Log.Damage)
 	}
-	if h := tab.Asked; h != nil && !q.Only {
-		tab.Names = first(maxOptions, append(slices.Sorted(maps.Keys(h.Groups)), h.Hosts...))
-	}
 	page.Data = tab
 	return p.show(w, r, http.StatusOK, "runlog", page)
+}
+
+// filterNames returns the groups of the hosts of a run, and then those hosts. The rest of the
+// inventory has no lines in the log, and the reader may have no right to see it.
+func filterNames(report *record.Report) (names []string) {
+	if report.Hosts == nil {
+		return nil
+	}
+	hosts := requests.Participants(report)
+	tookPart := func(host string) bool { _, found := slices.BinarySearch(hosts, host); return found }
+	for _, group := range slices.Sorted(maps.Keys(report.Groups)) {
+		if slices.ContainsFunc(report.Members(group), tookPart) {
+			names = append(names, group)
+		}
+	}
+	return append(names, hosts...)
 }
 
 // Filtered reports whether a search or a filter is set.

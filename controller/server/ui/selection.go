@@ -101,12 +101,12 @@ func (p *jobPages) previewSelection(w http.ResponseWriter, r *http.Request) erro
 // outsideJob returns the hosts that a job's inventory or limit excludes, or nil if that is not known soon.
 func (p *jobPages) outsideJob(ctx context.Context, project, job string, hosts []string) ([]string, error) {
 	const patience, interval = time.Second, 20 * time.Millisecond
-	inventory, err := p.Services.Remote.Inventory(ctx, project, job)
+	inventory, err := p.Services.Remote.VisibleInventory(ctx, project, job)
 	for started := time.Now(); err == nil && inventory.Pending && time.Since(started) < patience; {
 		if !wait.Sleep(ctx, interval) {
 			return nil, ctx.Err()
 		}
-		inventory, err = p.Services.Remote.Inventory(ctx, project, job)
+		inventory, err = p.Services.Remote.VisibleInventory(ctx, project, job)
 	}
 	if err != nil || inventory.Pending || inventory.Error != "" {
 		return nil, err
