@@ -12,7 +12,7 @@ from bench.public.project import Project
 
 HEADER = '''| project | host | verdict | differences | tasks that ran and were the same | skipped by both | not compared | time |
 | --- | --- | --- | --- | --- | --- | --- | --- |'''
-CODES = {'same': 0, 'different': 1, 'error': 2}
+CODES = {'same': 0, 'different': 1, 'error': 2, 'incomplete': 3}
 
 
 def cells(code: int, output: str) -> list[str]:
@@ -48,14 +48,14 @@ def run_project(project: Project, checkout: Path, out: Path) -> Iterator[list[st
 
 
 def run(projects: list[tuple[Project, Path]], out: Path) -> int:
-    """Prints the table, each row as soon as it is known. Returns 0 if every host converged and every verdict is "same"."""
+    """Prints the table, each row as soon as it is known. Returns 0 if all hosts converged without a difference or an error."""
     print(HEADER, flush=True)
     code = 0
     for project, checkout in projects:
         try:
             for row in run_project(project, checkout, out / project.name):
                 print(f'| {" | ".join(row)} |', flush=True)
-                code |= row[1] == 'playbook failed' or row[2] != 'same'
+                code |= row[1] == 'playbook failed' or row[2] not in ('same', 'incomplete')
         except subprocess.CalledProcessError as error:
             lab.say(f'{project.name}: preparing the host failed with exit code {error.returncode}')
             code = 1

@@ -25,6 +25,10 @@ type Input struct {
 	Natives  bool // Volant may use its native modules
 	Outline  *Outline
 	Omitted  int // hosts that the sample leaves out
+	// Representatives are the hosts that stand for those.
+	Representatives map[string]bool
+	// Unconverged is the result of Volant.Unconverged.
+	Unconverged int
 	// Selected says that options select some of the tasks.
 	Selected bool
 	Dir      string // file names are relative to it
@@ -54,13 +58,13 @@ func (in Input) maskValue(text string) string {
 func Compare(in Input) *Report {
 	in.Again, in.Outline = cmp.Or(in.Again, in.Volant), cmp.Or(in.Outline, &Outline{})
 	c := &comparison{Input: in, hosts: map[string]bool{}, Report: &Report{
-		AnsibleCore: in.Core, CoreBehavior: in.Behavior.String(), OmittedHosts: in.Omitted, mask: in.maskValue,
+		AnsibleCore: in.Core, CoreBehavior: in.Behavior.String(), OmittedHosts: in.Omitted, UnconvergedHosts: in.Unconverged, mask: in.maskValue,
 		Differences: []Difference{}, NotCompared: []Gap{}, Errors: []string{},
 		Accepted: []Accepted{}, Notes: []string{}, Warnings: []string{}, Sources: in.Sources, Interrupted: in.Interrupted,
 		Plugins: append([]string{}, slices.Sorted(maps.Keys(in.Ansible.plugins))...),
 	}}
 	c.state, c.flow = newState(in), &flow{hosts: map[string]*hostFlow{}}
-	c.secret = secretRecords(in.Volant)
+	c.secret, c.doubts = secretRecords(in.Volant), newDoubts(in.Outline)
 	c.compareRuns()
 	c.Hosts = len(c.hosts)
 	for host := range in.Outline.hosts {
@@ -92,6 +96,8 @@ func Compare(in Input) *Report {
 		c.Verdict = VerdictDifferent
 	case len(c.Errors) > 0:
 		c.Verdict = VerdictError
+	case c.Tasks.NotCompared > 0:
+		c.Verdict = VerdictIncomplete
 	default:
 		c.Verdict = VerdictSame
 	}
@@ -104,6 +110,7 @@ type comparison struct {
 	hosts    map[string]bool
 	state    *state
 	flow     *flow
+	doubts   *doubts
 	secret   map[*record]bool // of Volant
 	implicit int              // the compared results of tasks that no file has, and of meta tasks
 	// lastShared has, by host, the last record that both runs have, until it has been compared.
@@ -176,6 +183,7 @@ func (c *comparison) onlyOne(a, v *record) {
 	own := c.state.result(present, only)
 	c.state.noteDivergence(present, only, only)
 	c.state.noteStop(present)
+	c.doubts.note(present, only, false, own, false)
 	c.state.apply(present, only, outcome{inputs: c.state.inputs(present, only, own), result: own, differs: true})
 	switch {
 	case c.endedBefore(other, present):
@@ -232,7 +240,7 @@ func (c *comparison) both(a, v *record, early bool) {
 	case gap != "":
 		c.NotCompared = append(c.NotCompared, newGap(at, gap, ansible, volant))
 	case c.state.mayStopBefore(v, volant):
-		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonMayStop})
+		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonMayStop, skipped: volant.status == "skipped"})
 		c.agreesAfterStop = c.agreesAfterStop || (!implicit && volant.status != "skipped")
 	case volant.status == "skipped":
 		c.Compared++
@@ -243,6 +251,7 @@ func (c *comparison) both(a, v *record, early bool) {
 	default:
 		c.Compared++
 	}
+	c.doubts.note(v, volant, gap == "" && len(found) == 0, own, c.Representatives[v.host])
 	if c.mayStopOne(v, ansible, volant, in, own, w) {
 		c.state.noteStop(v)
 	}

@@ -17,7 +17,8 @@ type TaskCounts struct {
 	// Total is the sum of the next five.
 	Total int `json:"total"`
 	// Same ran on at least one host, and were the same or skipped by both engines on all.
-	Same        int `json:"same"`
+	Same int `json:"same"`
+	// Skipped would not run on any host under either engine.
 	Skipped     int `json:"skipped"`
 	Different   int `json:"different"`
 	Accepted    int `json:"accepted"`
@@ -41,6 +42,8 @@ type Unreached struct {
 	MoreHosts int      `json:"more_hosts,omitempty"`
 	// UnknownTasks marks an include whose tasks are not listed.
 	UnknownTasks bool `json:"unknown_tasks,omitempty"`
+	// Certain says that a real run would not reach the task either, so it is not missing.
+	Certain bool `json:"certain,omitempty"`
 }
 
 // maxHosts limits the hosts that an Unreached lists.
@@ -48,10 +51,12 @@ const maxHosts = 20
 
 // taskState is what is known about all results of a task.
 type taskState struct {
-	different, accepted, unreached, unknown bool
+	different, accepted, unknown bool
+	// unreached says that a host has not reached the task, and missing that a real run may.
+	unreached, missing bool
 	// gaps are the hosts on which a result was not compared or is missing.
 	gaps hostSet
-	// afterStop says that a result has reasonMayStop. Such a result adds no host to gaps.
+	// afterStop says that a result that ran has reasonMayStop. It adds no host to gaps.
 	afterStop bool
 	// ran says that the task ran on a host that is not in gaps.
 	ran, hasResult bool
@@ -96,15 +101,16 @@ func (c *comparison) coverage() {
 	}
 	for _, gap := range c.NotCompared {
 		state := states.at(gap.File, gap.Line, gap.column)
-		if gap.Reason == reasonMayStop {
-			state.afterStop = true
-		} else {
+		if gap.Reason != reasonMayStop {
 			state.gaps[gap.Host] = true
+		} else if !gap.skipped { // a skipped task does nothing, whichever engine reaches it
+			state.afterStop = true
 		}
 	}
 	for _, r := range slices.Concat(c.Volant.records, c.Ansible.records) {
 		state := states.at(r.file, r.line, r.column)
-		if slices.Contains(implicitActions, r.action) && !counted[state] { // no file has it
+		inNoFile := slices.Contains(implicitActions, r.action) && !counted[state]
+		if inNoFile && len(state.gaps) == 0 {
 			continue
 		}
 		counted[state], state.hasResult = true, true
@@ -118,6 +124,7 @@ func (c *comparison) coverage() {
 			delete(counted, state)
 			c.LeftOut = append(c.LeftOut, c.unreached(t, t.leftOut, nil))
 		}
+		c.listSampled(t, state)
 	}
 	c.Tasks = TaskCounts{LeftOut: len(c.LeftOut)}
 	for state := range counted {
@@ -129,22 +136,55 @@ func (c *comparison) coverage() {
 func (c *comparison) listMisses(t *outlineTask, state *taskState) {
 	for _, reason := range slices.Sorted(maps.Keys(t.missed)) {
 		unknown := reason == missUnknown || reason == missUnloaded
-		var hosts []string
+		if len(t.missed[reason]) == 0 {
+			c.listMiss(t, state, reason, nil, !c.doubts.mayReach(t, reason, ""))
+			continue
+		}
+		byCertainty := map[bool][]string{}
 		for host := range t.missed[reason] {
 			k := key{host: host, place: t.place}
 			onlyAnsibleReached := c.Ansible.repeats[k] > c.Volant.repeats[k] // so it has a result
 			if unknown || !onlyAnsibleReached {
-				hosts = append(hosts, host)
-				state.gaps[host] = true
+				certain := !c.doubts.mayReach(t, reason, host)
+				byCertainty[certain] = append(byCertainty[certain], host)
 			}
 		}
-		if len(hosts) == 0 && len(t.missed[reason]) > 0 {
-			continue
+		for _, certain := range []bool{false, true} {
+			if hosts := byCertainty[certain]; len(hosts) > 0 {
+				c.listMiss(t, state, reason, hosts, certain)
+			}
 		}
-		entry := c.unreached(t, reason, hosts)
-		entry.UnknownTasks = unknown
-		c.NotReached = append(c.NotReached, entry)
-		state.unreached, state.unknown = true, state.unknown || unknown
+	}
+}
+
+// listMiss adds one entry. certain says that a real run would not reach the task either.
+func (c *comparison) listMiss(t *outlineTask, state *taskState, reason string, hosts []string, certain bool) {
+	entry := c.unreached(t, reason, hosts)
+	entry.UnknownTasks, entry.Certain = reason == missUnknown || reason == missUnloaded, certain
+	c.NotReached = append(c.NotReached, entry)
+	state.unreached = true
+	state.unknown = state.unknown || entry.UnknownTasks
+	if certain {
+		return
+	}
+	state.missing = true
+	for _, host := range hosts {
+		state.gaps[host] = true
+		c.doubts.noteMissing(t, host)
+	}
+}
+
+// listSampled adds an entry for a task that ran nowhere, but may run on hosts that are left out.
+func (c *comparison) listSampled(t *outlineTask, state *taskState) {
+	listed := state.missing || state.different || state.accepted || len(state.gaps) > 0
+	if state.ran || listed {
+		return
+	}
+	for host := range c.Representatives {
+		if c.doubts.sampled[key{host: host, place: t.place}] {
+			c.listMiss(t, state, missSample, nil, false)
+			return
+		}
 	}
 }
 
@@ -171,7 +211,7 @@ func (n *TaskCounts) add(s *taskState) {
 		n.Different++
 	case s.accepted:
 		n.Accepted++
-	case s.unreached || s.afterStop || len(s.gaps) > 0 || !s.hasResult:
+	case s.missing || s.afterStop || len(s.gaps) > 0 || (!s.hasResult && !s.unreached):
 		n.NotCompared++
 		if s.ran {
 			n.PartlySame++
@@ -229,15 +269,17 @@ func (p *page) verdict() string {
 	case p.Interrupted:
 		return "Interrupted comparison"
 	case p.Verdict == VerdictDifferent && len(p.Errors) > 0:
-		return differences + " in an incomplete comparison"
+		return differences + " in a comparison with errors"
 	case p.Verdict == VerdictDifferent:
 		return differences
+	case p.Verdict == VerdictIncomplete:
+		return "Incomplete comparison (" + plural.Count(p.Tasks.NotCompared, "task") + " not compared)"
 	case p.Verdict == VerdictSame && len(p.Accepted) > 0:
-		return "Only accepted differences in what was compared"
+		return "Only accepted differences"
 	case p.Verdict == VerdictSame:
-		return "No differences in what was compared"
+		return "No differences"
 	}
-	return "Incomplete comparison"
+	return "The comparison failed"
 }
 
 func byNumber(n int, one, many string) string {

@@ -10,6 +10,7 @@ import (
 	"volant/controller/compare/evidence"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -20,6 +21,8 @@ const (
 	missInclude  = "The include of the task was skipped, or named another file or role."
 	missStopped  = "The host stopped before the task."
 	missNoHosts  = "The play has no hosts."
+	missPlay     = "The play has no hosts in check mode, but may have some in a real run."
+	missSample   = "The task was skipped, but may run on hosts that were left out. Use --limit all."
 	missEnded    = "The run ended before the task."
 	missBatches  = "The play ended before its last batch of hosts."
 	missPassed   = "The host left the block, role or play before the task."
@@ -52,6 +55,8 @@ type outlineTask struct {
 	maySet, includes []string
 	// testsResult says that it has a condition on its result, which can make it fail.
 	testsResult bool
+	// notifies says that a use of it has the keyword notify.
+	notifies bool
 }
 
 // Outline lists the tasks of the playbooks after the run, whose records are in run. l and opt are
@@ -130,6 +135,9 @@ func (s scope) restrict(keep hostSet, why func(host string) string) scope {
 	return out
 }
 
+// checkModeHosts matches the patterns of a play that may select other hosts in a real run.
+var checkModeHosts = lazyregexp.New(`\b(ansible_check_mode|hostvars)\b`)
+
 func (o *outliner) walkPlay(play *playbook.Play) {
 	var err error
 	if o.plan, err = compile.Compile(o.loader, play, compile.Options{Tags: []string{"all", "never"}}); err != nil {
@@ -140,6 +148,8 @@ func (o *outliner) walkPlay(play *playbook.Play) {
 	switch {
 	case o.play.source == nil:
 		s.absent[missEnded] = nil
+	case len(s.hosts) == 0 && checkModeHosts.MatchString(value.Repr(playbook.Plain(play.Keywords.Value(playbook.Hosts)))):
+		s.absent[missPlay] = nil
 	case len(s.hosts) == 0:
 		s.absent[missNoHosts] = nil
 	case len(s.hosts) < o.play.total:
@@ -167,6 +177,7 @@ func (o *outliner) visit(step *compile.Step, s scope) {
 	task := o.task(t.Pos, t.Title(t.RawName(), true), actions.Short(t.ActionName()))
 	task.noteVariables(t)
 	task.testsResult = testsResult(step.Keywords)
+	task.notifies = task.notifies || len(step.Keywords.List(playbook.Notify)) > 0
 	o.beforeStart = o.beforeStart && use != o.play.first
 	switch {
 	case s.leftOut != "":

@@ -17,9 +17,10 @@ import (
 
 // The verdicts.
 const (
-	VerdictSame      = "same"
-	VerdictDifferent = "different"
-	VerdictError     = "error"
+	VerdictSame       = "same"
+	VerdictIncomplete = "incomplete" // nothing differs, but a task that may run was not compared
+	VerdictDifferent  = "different"
+	VerdictError      = "error"
 )
 
 // Report is the outcome of a comparison. Its exported fields have no values of the playbook or the hosts.
@@ -29,6 +30,8 @@ type Report struct {
 	CoreBehavior string `json:"core_behavior"`
 	Hosts        int    `json:"hosts"`
 	OmittedHosts int    `json:"omitted_hosts"`
+	// UnconvergedHosts counts the hosts on which a task would change something.
+	UnconvergedHosts int `json:"unconverged_hosts"`
 	// Results counts each task once for each host. Compared of them are not in NotCompared.
 	Results  int `json:"results"`
 	Compared int `json:"compared"`
@@ -99,6 +102,7 @@ type Gap struct {
 	// Stage says where the task fails under both engines.
 	Stage string `json:"stage,omitempty"`
 
+	skipped  bool     // by both check runs; it is set only with reasonMayStop
 	messages []string // of those failures, under ansible-playbook and Volant; nil if the task hides them
 }
 
@@ -135,6 +139,9 @@ func (r *Report) WriteMarkdown(w io.Writer, all bool) error {
 }
 
 func (p *page) write(w io.Writer) error {
+	if p.markdown && p.UnconvergedHosts > 0 { // a terminal has shown it before the other runs
+		p.heading(UnconvergedNotice(p.UnconvergedHosts))
+	}
 	groups := groupByTask(p.Differences, func(d Difference) (Location, string) {
 		return d.Location, d.Kind + d.Fields[0].Ansible + d.Fields[0].Volant
 	})
@@ -156,7 +163,8 @@ func (p *page) write(w io.Writer) error {
 	p.lines("Warnings", p.Warnings)
 	p.sources()
 	p.gaps()
-	p.unreached("Not compared", p.NotReached)
+	p.unreached("Not compared", slices.DeleteFunc(slices.Clone(p.NotReached), func(e Unreached) bool { return e.Certain }))
+	p.unreached("Skipped", slices.DeleteFunc(slices.Clone(p.NotReached), func(e Unreached) bool { return !e.Certain }))
 	p.unreached("Left out", p.LeftOut)
 	if len(p.Plugins) > 0 {
 		p.heading("Plugins that ran, and that check mode does not restrain")

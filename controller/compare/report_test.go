@@ -124,7 +124,7 @@ func TestTasksThatUseAnAcceptedDifferenceAreNotCompared(t *testing.T) {
 	}
 	in := inputOf(t, nil, records("1"), records(int64(1)))
 	in.Accept = pasted(t, Compare(in), "")
-	const want = "\n1 of 4 tasks ran and was the same; 1 had an accepted difference, 2 were not compared. Only accepted differences in"
+	const want = "\n1 of 4 tasks ran and was the same; 1 had an accepted difference, 2 were not compared. Incomplete comparison (2 tasks not compared)"
 	if out := textOf(t, Compare(in)); !strings.Contains(out, want) {
 		t.Errorf("expected %q in:\n%s", want, out)
 	}

@@ -53,7 +53,7 @@ func TestTasksThatNoRunReachesAreListed(t *testing.T) {
 		"roles/other/tasks/main.yml": "- {name: task, debug: }\n",
 		"roles/base/tasks/main.yml":  "- {name: task, debug: }\n",
 	})
-	r, out := report(l, harness.Reference(t), 0, "-i", "hosts", "--limit", "all")
+	r, out := report(l, harness.Reference(t), 3, "-i", "hosts", "--limit", "all")
 	var got []string
 	for _, e := range slices.Concat(r.NotReached, r.LeftOut) {
 		got = append(got, fmt.Sprintf("%s:%d %s %v %s", e.File, e.Line, e.Task, e.Hosts, strings.Join(strings.Fields(e.Reason)[:3], " ")))
@@ -73,14 +73,14 @@ func TestTasksThatNoRunReachesAreListed(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("expected the tasks without results\n%s\ngot\n%s", strings.Join(want, "\n"), strings.Join(got, "\n"))
 	}
-	counts := compare.TaskCounts{Total: 23, Same: 10, Skipped: 3, NotCompared: 10, PartlySame: 2, UnknownIncludes: 1, LeftOut: 1}
+	counts := compare.TaskCounts{Total: 23, Same: 13, Skipped: 7, NotCompared: 3, LeftOut: 1}
 	if r.Tasks != counts {
 		t.Errorf("expected the counts %+v, got %+v:\n%s", counts, r.Tasks, out)
 	}
 	out, code := runCompare(l, harness.Reference(t), "-i", "hosts", "--start-at-task", "first use")
-	l.Want(out, code, 0, "The task comes before that of --start-at-task.", "Not compared: 1 host with the same groups",
-		"\n2 of 9 tasks ran and were the same; 1 was skipped by both, 6 were not compared. 14 more were left out. "+
-			"No differences in what was compared on 1 of 2 hosts with ansible-core")
+	l.Want(out, code, 3, "The task comes before that of --start-at-task.", "Not compared: 1 host with the same groups",
+		"\n3 of 9 tasks ran and were the same; 4 were skipped by both, 2 were not compared. 14 more were left out. "+
+			"Incomplete comparison (2 tasks not compared) on 1 of 2 hosts with ansible-core")
 }
 
 func TestEachTaskCountsOnceWhereverItIsWritten(t *testing.T) {

@@ -63,7 +63,7 @@ func TestPlantedDifferencesAreFoundAtTheirLines(t *testing.T) {
 	if len(r.NotCompared) != 1 || r.NotCompared[0].Task != "varies" || r.Results != 12 || r.Compared != 11 || r.OmittedHosts != 1 {
 		t.Errorf("expected 11 of 12 results on one of two hosts, without the task that varies:\n%s", out)
 	}
-	out, code := runCompare(l, core, "-i", "hosts", "--limit", "all", "--start-at-task", "precedence")
+	out, code := runCompare(l, core, "-i", "hosts", "--limit", "all", "--start-at-task", "precedence", "--allow-incomplete")
 	l.Want(out, code, 1, "Different arguments at site.yml:6 [precedence] on w", "and 1 other host", "ansible-core: 'echo all'", "Volant:       'echo web'")
 }
 
@@ -146,7 +146,7 @@ func TestTasksThatCheckModeCannotEvaluateAreNotCounted(t *testing.T) {
     - {name: directory, copy: {src: tree/, dest: "{{ playbook_dir }}/copy/"}}
 `,
 	})
-	r, out := report(l, harness.Reference(t), 0, "-i", "hosts")
+	r, out := report(l, harness.Reference(t), 3, "-i", "hosts")
 	var got []string
 	for _, gap := range r.NotCompared {
 		got = append(got, gap.Task)
@@ -172,7 +172,7 @@ func TestNothingComparedIsAnError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": c.playbook})
-			out, code := runCompare(l, harness.Reference(t), "-i", "hosts")
+			out, code := runCompare(l, harness.Reference(t), "-i", "hosts", "--allow-incomplete")
 			l.Want(out, code, 2, c.want)
 		})
 	}

@@ -128,6 +128,9 @@ func wantNamedVerdicts(t *testing.T, r compare.Report, files map[string]string) 
 		said[fmt.Sprint(gap.File, ":", gap.Line)] = gap.Reason + "$"
 	}
 	for _, task := range r.NotReached {
+		if strings.Contains(task.Reason, "may run on hosts that were left out") { // names are about the compared hosts
+			continue
+		}
 		said[fmt.Sprint(task.File, ":", task.Line)] = "not reached, like first and second$"
 	}
 	for file, content := range files {

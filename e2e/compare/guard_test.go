@@ -86,14 +86,14 @@ class CallbackModule(CallbackBase):
 		l.File("collections/ansible_collections/test/tools/plugins/filter/"+name+".py",
 			"class FilterModule:\n    def filters(self):\n        return {'"+name+"': str}\n")
 	}
-	r, out := report(l, core, 0, "-i", "hosts")
+	r, out := report(l, core, 3, "-i", "hosts")
 	if left, _ := os.ReadDir(dir); len(left) > 0 || harness.Exists(filepath.Join(l.Home, "notified")) {
 		t.Errorf("expected no file and no notification, got %v", left)
 	}
 	// The filter, git and the second mount are compared. The until may stop one engine before
 	// include, copy, stat and creates. The assert and the rescue read uncertain values.
 	named := slices.Equal(r.Plugins, []string{"callback setter", "filter test.tools.used", "lookup pipe"})
-	if r.Verdict != "same" || r.Results != 23 || r.Compared != 3 || afterStop(r) != 4 || len(r.NotCompared) != 20 || !named {
+	if r.Verdict != "incomplete" || r.Results != 23 || r.Compared != 3 || afterStop(r) != 4 || len(r.NotCompared) != 20 || !named {
 		t.Errorf("expected 3 of 23 results to be compared, 4 more to agree, and the plugins that ran to be named:\n%s", out)
 	}
 }
@@ -155,7 +155,7 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+harness.Reference(t))
 	l.MustExec("h1", "apt-cache gencaches") // as every query of apt does on a new host
 	l.MustExec("h1", listing+" >/run/before")
-	r, out := report(l, harness.Reference(t), 0, "-i", l.Inventory())
+	r, out := report(l, harness.Reference(t), 3, "-i", l.Inventory())
 	if r.Compared+afterStop(r) != 12 {
 		t.Errorf("expected 12 results that agree:\n%s", out)
 	}

@@ -70,7 +70,7 @@ func TestModulesDoNotCreateTheirFilesWithoutAnAgent(t *testing.T) {
 	l := harness.ProjectWith(t, files)
 	// With this setting, ansible-core's executor runs Volant's tasks.
 	l.Env = append(l.Env, "ANSIBLE_KEEP_REMOTE_FILES=1", "ANSIBLE_REMOTE_TMP="+t.TempDir(), "ANSIBLE_COLLECTIONS_PATH="+os.Getenv("VOLANT_TEST_COLLECTIONS"))
-	r, _ := report(l, harness.Reference(t), 0, "-i", "hosts")
+	r, _ := report(l, harness.Reference(t), 3, "-i", "hosts")
 	wantNamedVerdicts(t, r, files)
 	if harness.Exists(filepath.Join(dir, "fstab")) {
 		t.Error("expected that the missing fstab is not created")
@@ -98,7 +98,7 @@ systemctl show -p Result limited | grep start-limit-hit`)
 `}
 	l.File("site.yml", files["site.yml"])
 	l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+harness.Reference(t), "ANSIBLE_COLLECTIONS_PATH="+os.Getenv("VOLANT_TEST_COLLECTIONS"), "ANSIBLE_PIPELINING=true")
-	r, _ := report(l, harness.Reference(t), 0, "-i", l.Inventory())
+	r, _ := report(l, harness.Reference(t), 3, "-i", l.Inventory())
 	wantNamedVerdicts(t, r, files)
 	l.MustExec("h1", "test ! -e /etc/fstab")
 }

@@ -30,7 +30,7 @@ func TestTasksThatReadCachedFactsAreNotTheSame(t *testing.T) {
 `,
 	}
 	l := harness.ProjectWith(t, files)
-	r, _ := report(l, harness.Reference(t), 0, "-i", "hosts")
+	r, _ := report(l, harness.Reference(t), 3, "-i", "hosts")
 	wantNamedVerdicts(t, r, files)
 }
 

@@ -58,6 +58,7 @@ func TestMovingGuide(t *testing.T) {
 	s.vary(coreRelease)
 	p := s.open("moving-from-ansible.md")
 	p.through("volant compare", 1)
+	p.through("volant compare", 3)
 	p.rest()
 }
 

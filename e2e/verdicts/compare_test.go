@@ -180,6 +180,7 @@ func (c *comparison) listFiles() []listedFile {
 
 // location is an entry of a list in the report.
 type location struct {
+	Certain          bool
 	Host, Task, File string
 	Line             int
 	Kind             string   // of a difference
@@ -197,6 +198,7 @@ func (l location) covers(s step) bool {
 
 // comparisonReport is the JSON output of compare.
 type comparisonReport struct {
+	Verdict     string
 	Results     int
 	Differences []location
 	NotCompared []location `json:"not_compared"`
@@ -213,7 +215,9 @@ func (r *comparisonReport) mentions(s step, stopped bool) bool {
 	notCompared := slices.ContainsFunc(r.NotCompared, func(l location) bool {
 		return l.covers(s) && (stopped || !strings.HasPrefix(l.Reason, "The check runs match"))
 	})
-	return notCompared || lists(r.Differences, s) || lists(r.NotReached, s)
+	// A task that is said to be skipped for certain can only run after an engine has stopped.
+	notReached := slices.ContainsFunc(r.NotReached, func(l location) bool { return l.covers(s) && (stopped || !l.Certain) })
+	return notCompared || notReached || lists(r.Differences, s)
 }
 
 // compare runs volant compare on a new copy of the project, and requires that it changes no file.
@@ -240,6 +244,9 @@ func (c *comparison) compare(runReadOnly bool) *comparisonReport {
 	if len(report.Differences) > 0 && o.Code != 1 {
 		c.t.Errorf("expected the exit code 1 for differences, got %d", o.Code)
 	}
+	if want := map[string]int{"different": 1, "error": 2, "incomplete": 3}[report.Verdict]; o.Code != want {
+		c.t.Errorf("expected the exit code %d for the verdict %s, got %d", want, report.Verdict, o.Code)
+	}
 	return report
 }
 
@@ -250,6 +257,9 @@ func (c *comparison) judge(report *comparisonReport) {
 	}
 	if len(differing) == 0 && !maps.Equal(c.ansible.Files, c.volant.Files) {
 		c.t.Errorf("expected a task that explains the different files:\n%s", cmp.Diff(c.ansible.Files, c.volant.Files))
+	}
+	if report.Verdict == "same" && len(differing) > 0 {
+		c.t.Errorf(`false verdict "same": the real runs differ in %d steps`, len(differing))
 	}
 	steps := maps.Clone(c.ansible.byStep)
 	maps.Copy(steps, c.volant.byStep)

@@ -32,15 +32,17 @@ var CompareCommand = &cli.Command{
 		Summary: "compare what Volant and ansible-playbook would do",
 		Text: []string{
 			"Runs playbooks in check mode with Volant and with ansible-playbook (ansible-core 2.16 to 2.22). For each task and host, it compares the status, loop items, rendered arguments, file content, facts and registered results. The report has the file and line of each difference, and lists every task that could not be compared or that no run reached. Its last line counts the tasks that ran and were the same.",
+			"The verdict is same only if every task that would run was compared. Otherwise it is incomplete, as with a command that check mode skips. Converged hosts let more tasks be compared.",
 			"ansible-playbook uses your installed roles, collections and Python packages, and those of volant.lock only where none is installed. Known differences can be accepted in volant-compare.yml; the report shows the entry to add.",
 			"No task changes a host: under both engines, tasks with check_mode: false are skipped unless they only read. Lookups, inventory scripts and plugins still run on the controller. A host continues after a failed task, so that later tasks are compared.",
 			"Without --limit, one host is used for each distinct set of groups. No agent is installed, and the runs are not recorded.",
 		},
 		Environment: cli.ConfigEnvironment,
 		Exit: []manual.Item{
-			{Term: "0", Text: "Everything that was compared is the same, or an accepted difference."},
+			{Term: "0", Text: "Every task that would run was compared, and is the same or has an accepted difference."},
 			{Term: "1", Text: "There is a difference."},
 			{Term: "2", Text: "An error occurred, a host is unreachable, nothing could be compared, or the command was interrupted."},
+			{Term: "3", Text: "The comparison is incomplete: nothing differs, but some tasks could not be compared. With --allow-incomplete, the exit code is 0."},
 		},
 		Examples: []manual.Item{
 			{Term: "volant compare -i inventory site.yml", Text: "compare with the ansible-playbook on PATH"},
@@ -50,7 +52,7 @@ var CompareCommand = &cli.Command{
 		See: []string{"volant check", "volant playbook", "volant bench"},
 	},
 	Common: map[string][]string{
-		"": {"--inventory", "--format", "--ansible", "--limit", "--tags", "--extra-vars", "--become", "--ask-vault-password", "--verbose"},
+		"": {"--inventory", "--format", "--ansible", "--allow-incomplete", "--limit", "--tags", "--extra-vars", "--become", "--ask-vault-password", "--verbose"},
 	},
 	Grammar: planGrammar(), Deprecated: Command.Deprecated,
 }
@@ -60,7 +62,8 @@ type compareOptions struct {
 	Format  string `enum:"text,markdown,json" default:"text" help:"Output format: text, markdown or json. Only text shows values."`
 	Ansible string `placeholder:"PATH" help:"The ansible-playbook to compare with. Default: the one on PATH, or else that of the ansible-core that Volant uses."`
 
-	RunReadOnly bool `help:"Also run the commands that have changed_when: false and are known to only read."`
+	AllowIncomplete bool `help:"Exit with 0 if some tasks could not be compared. Differences and errors still fail."`
+	RunReadOnly     bool `help:"Also run the commands that have changed_when: false and are known to only read."`
 
 	cli.VerbosityOptions
 	cli.InventoryOptions
@@ -95,9 +98,11 @@ type comparer struct {
 	request run.Request
 	modules *union.Union
 	omitted []string // the hosts that are not in the sample
-	sampled bool
-	outline *compare.Outline // of the first run
-	sources *compare.Sources // nil without a lock
+	// representatives are the hosts that stand for those.
+	representatives map[string]bool
+	sampled         bool
+	outline         *compare.Outline // of the first run
+	sources         *compare.Sources // nil without a lock
 	// environ and path are the environment and its PATH before a lock has changed them.
 	environ []string
 	path    string
@@ -105,14 +110,17 @@ type comparer struct {
 	cachePlugin string
 }
 
+// compareCodes are the exit codes by verdict.
+var compareCodes = map[string]int{compare.VerdictSame: 0, compare.VerdictDifferent: 1, compare.VerdictError: 2, compare.VerdictIncomplete: 3}
+
 // compareMain is the command `volant compare`.
 func compareMain(ctx context.Context, p *cli.Process, args []string) error {
-	different := false
+	failure := compare.VerdictError // also that of any error without a report
 	p.ExitCode = func(code int) int {
-		if code == 0 || code == 1 && different {
-			return code
+		if code == 0 {
+			return 0
 		}
-		return 2
+		return compareCodes[failure]
 	}
 	var opt compareOptions
 	if err := cli.Parse(p, &opt, "Compare what Volant and ansible-playbook would do.", args); err != nil {
@@ -140,10 +148,11 @@ func compareMain(ctx context.Context, p *cli.Process, args []string) error {
 	default:
 		err = report.WriteText(stdout, opt.Verbose > 0)
 	}
-	if err != nil || report.Verdict == compare.VerdictSame {
+	allowed := opt.AllowIncomplete && report.Verdict == compare.VerdictIncomplete
+	if err != nil || report.Verdict == compare.VerdictSame || allowed {
 		return err
 	}
-	different = report.Verdict == compare.VerdictDifferent
+	failure = report.Verdict
 	return &cli.Exit{Code: run.CodeError}
 }
 
@@ -231,7 +240,10 @@ func (c *comparer) compare(ctx context.Context, program string) (*compare.Report
 	if in.Volant.Len() == 0 && in.Volant.Err != nil {
 		return nil, in.Volant.Err
 	}
-	in.Omitted, in.Outline = len(c.omitted), c.outline
+	in.Omitted, in.Representatives, in.Outline = len(c.omitted), c.representatives, c.outline
+	if in.Unconverged = in.Volant.Unconverged(); in.Unconverged > 0 {
+		c.Display.Print(compare.UnconvergedNotice(in.Unconverged), "")
+	}
 	in.Ansible = c.record(ctx, "ansible-playbook "+core.Version, in.Volant.Len(), c.ansible(core, in.Volant).Run)
 	report := compare.Compare(in)
 	if report.Verdict == compare.VerdictDifferent || ctx.Err() != nil {
@@ -437,17 +449,20 @@ func (c *comparer) sample(l *playbook.Loader) error {
 			}
 		}
 	}
-	seen := map[string]bool{}
+	first := map[string]string{} // by kind
+	c.representatives = map[string]bool{}
 	for _, name := range names {
 		parts := []string{plays[name]}
 		for _, g := range c.Inventory.Seen(name).SortedGroups() {
 			parts = append(parts, g.Name)
 		}
 		kind := strings.Join(parts, "\x00")
-		if seen[kind] {
-			c.omitted = append(c.omitted, name)
+		if first[kind] == "" {
+			first[kind] = name
+			continue
 		}
-		seen[kind] = true
+		c.omitted = append(c.omitted, name)
+		c.representatives[first[kind]] = true
 	}
 	return nil
 }
