@@ -67,8 +67,8 @@ m.exit_json(changed=True)
 
 func TestUndoDataOfABecomeUserOutlastsANewUID(t *testing.T) {
 	l := harness.ParallelHost(t)
-	hostOutput(t, l, "useradd -m -u 4300 app && useradd old && install -d -o app /srv/app && echo old >/srv/app/note && chown app /srv/app/note")
-	for _, command := range []string{"usermod -u 4301 app && usermod -u 4300 app", "usermod -u 4301 app && usermod -u 4300 app && userdel old"} {
+	hostOutput(t, l, "useradd -m -u 4300 app && useradd old && install -d -o app /srv/app && echo old >/srv/app/note && chown app: /srv/app/note")
+	for _, command := range []string{"usermod -u 4400 app && usermod -u 4300 app", "usermod -u 4400 app && usermod -u 4300 app && userdel old"} {
 		out, code := l.Playbook("- {hosts: all, gather_facts: false, become: true, become_user: app, tasks: [copy: {dest: /srv/app/note, content: new}]}")
 		l.Want(out, code, 0, "changed=1")
 		out, code = newOperator(l, "root").Run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.Dir, "inventory-root.ini"), "all", "-m", "shell", "-a", command)
