@@ -41,7 +41,10 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.noteAnswer(ans)
 	h.started = h.started || ans != nil
 	wall := time.Since(begin)
-	h.Silent = h.Silent || errors.Is(err, fleet.ErrNotStopped)
+	if errors.Is(err, fleet.ErrNotStopped) {
+		h.Silent = true
+		h.warnStillRunning()
+	}
 	h.untrustedAnswer = h.untrustedAnswer || !h.ownAnswer(ctx)
 	ev := events.SubTask{Host: h.Host, Action: h.Shown.Action, Module: req.Task.Module, Union: h.resolving, Wire: wall, Err: err}
 	h.resolving = 0
