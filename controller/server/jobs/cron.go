@@ -2,13 +2,17 @@ package jobs
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/netresearch/go-cron"
+
+	"volant/internal/lazyregexp"
 )
 
-// Days says how the day of month and the day of week of a cron expression combine. Unset means DaysBoth.
+// Days says how the day of month and the day of week of a cron expression combine. Unset means DaysAny.
 type Days string
 
 // The values of Days.
@@ -39,20 +43,52 @@ func NeedsDays(expression string) bool {
 
 // parseCron returns the times of the schedule's cron expression.
 func (s *Schedule) parseCron() (cron.Schedule, error) {
-	times, err := parser.Parse(s.Cron)
-	if err != nil || s.Days != DaysAny || !NeedsDays(s.Cron) {
+	fields := withoutLongSteps(strings.Fields(s.Cron))
+	times, err := parser.Parse(strings.Join(fields, " "))
+	if err != nil || s.Days == DaysBoth || !NeedsDays(s.Cron) {
 		return times, err
 	}
 	// The library's own option for this decides differently which fields count as starred.
 	var either earliest
 	for i, ignored := range []int{dayField, weekdayField} {
-		f := strings.Fields(s.Cron)
+		f := slices.Clone(fields)
 		f[ignored] = "*"
 		if either[i], err = parser.Parse(strings.Join(f, " ")); err != nil {
 			return nil, err
 		}
 	}
 	return either, nil
+}
+
+// steppedRange matches a range of numbers with a step, such as 10-40/15 or */5.
+var steppedRange = lazyregexp.New(`^(?:\*|(\d{1,2})-(\d{1,2}))/(\d{1,9})$`)
+
+// withoutLongSteps replaces each range whose step leads past its end, such as */60 for minutes, by
+// its first value. crontab accepts such a step, but the library does not.
+func withoutLongSteps(fields []string) []string {
+	bounds := [][2]int{{0, 59}, {0, 23}, {1, 31}, {1, 12}, {0, 7}}
+	if len(fields) != len(bounds) {
+		return fields
+	}
+	for i, field := range fields {
+		parts := strings.Split(field, ",")
+		for k, part := range parts {
+			m := steppedRange.FindStringSubmatch(part)
+			if m == nil {
+				continue
+			}
+			first, last := bounds[i][0], bounds[i][1]
+			if m[1] != "" { // the pattern allows only small numbers
+				first, _ = strconv.Atoi(m[1])
+				last, _ = strconv.Atoi(m[2])
+			}
+			if step, _ := strconv.Atoi(m[3]); first <= last && last <= bounds[i][1] && first+step > last {
+				parts[k] = strconv.Itoa(first)
+			}
+		}
+		fields[i] = strings.Join(parts, ",")
+	}
+	return fields
 }
 
 // earliest has the times of two schedules.
@@ -76,11 +112,11 @@ func (s *Schedule) namesHours() bool {
 	return !strings.HasPrefix(f[hourField], "*")
 }
 
-// Warning describes a valid schedule that probably does not do what its author expects, or is "".
+// Warning describes a valid schedule that may not do what its author expects, or is "".
 func (s *Schedule) Warning() string {
 	if s.Days == "" && NeedsDays(s.Cron) {
-		return fmt.Sprintf("The schedule %q runs only on days that match both its day of month and its day of week; crontab would run it on days that match either. "+
-			"Set `days: both` to keep this, or `days: any` to follow crontab.", s.Cron)
+		return fmt.Sprintf("The schedule %q runs on days that match either its day of month or its day of week, as in crontab. Volant 0.5.0 required both. "+
+			"Set `days: both` to keep that, or `days: any` to confirm the new meaning.", s.Cron)
 	}
 	if interval, ok := strings.CutPrefix(strings.TrimSpace(s.Cron), "@every "); ok {
 		if d, err := time.ParseDuration(strings.TrimSpace(interval)); err == nil && d < time.Duration(minInterval) {

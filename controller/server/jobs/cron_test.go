@@ -30,7 +30,7 @@ func TestCronTimesIn2027(t *testing.T) {
 		{"0 3 1 * *", 12, 12},
 		{"@weekly", 52, 52},
 	} {
-		for days, want := range map[Days]int{"": c.both, DaysBoth: c.both, DaysAny: c.any} {
+		for days, want := range map[Days]int{"": c.any, DaysBoth: c.both, DaysAny: c.any} {
 			s := &Schedule{Cron: c.cron, Zone: "Europe/Berlin", Days: days}
 			got := 0
 			for at := s.Next("", time.Date(2026, 12, 31, 12, 0, 0, 0, time.UTC)); at.Year() == 2027; at = s.Next("", at) {

@@ -22,7 +22,7 @@ type Schedule struct {
 
 	Every   yamlfile.Duration `yaml:"every" doc:"Run at this interval, such as 10m"`
 	Cron    string            `yaml:"cron" doc:"A cron expression (minute, hour, day of month, month, day of week), such as \"30 3 * * *\""`
-	Days    Days              `yaml:"days" doc:"If cron has both a day of month and a day of week: any (one must match, as in crontab) or both; default: both, with a warning"`
+	Days    Days              `yaml:"days" doc:"If cron has both a day of month and a day of week: any (one must match, as in crontab) or both; default: any"`
 	Zone    string            `yaml:"zone" doc:"The time zone of cron or at, such as Europe/Berlin"`
 	Check   bool              `yaml:"check" doc:"Run in check mode, to detect drift"`
 	Spread  yamlfile.Duration `yaml:"spread" doc:"Delay the start by a fixed offset of up to this duration, so that jobs do not all start at once"`

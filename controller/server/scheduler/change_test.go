@@ -20,8 +20,8 @@ func TestSettingDaysRepeatsNothing(t *testing.T) {
 	f := newFixture(t, twoDayFields+"}")
 	// As 0.2.0 left it, with the name that it uses.
 	storetest.Exec(t, f.DB, "INSERT INTO schedules (name, seen) VALUES ('infra/site 0s30 0 5,10,12 * sat UTC false', $1)", start.UnixMilli())
-	f.schedule(twoDayFields + ", days: any}")
 	f.expect(3*day, 0) // 5 January has passed under the old meaning
+	f.schedule(twoDayFields + ", days: any}")
 	f.expect(7*day, 1)
 	f.schedule(twoDayFields + ", days: both}")
 	f.expect(7*day+time.Second, 1)
@@ -35,7 +35,7 @@ func TestSettingDaysRepeatsNothing(t *testing.T) {
 }
 
 func TestSettingDaysLosesNothing(t *testing.T) {
-	f := newFixture(t, twoDayFields+"}")
+	f := newFixture(t, twoDayFields+", days: both}")
 	f.expect(time.Hour, 0)
 	f.schedule(twoDayFields + ", days: any}")
 	f.expect(7*day+time.Second, 1) // the change is noticed just after a time

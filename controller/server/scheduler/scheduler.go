@@ -10,6 +10,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,8 +120,14 @@ func (e entry) run(reason string) model.ScheduledRun {
 	return run
 }
 
+// cursorAt spells out the default of days. A stored cursor without it is from a release that
+// required both day fields, so the days that only one of them matches were not missed.
 func (e entry) cursorAt(at time.Time) store.ScheduleCursor {
-	return store.ScheduleCursor{Time: at, Days: string(e.Days), Spread: time.Duration(e.Spread).Truncate(time.Millisecond)}
+	days := e.Days
+	if days == "" && jobs.NeedsDays(e.Cron) {
+		days = jobs.DaysAny
+	}
+	return store.ScheduleCursor{Time: at, Days: string(days), Spread: time.Duration(e.Spread).Truncate(time.Millisecond)}
 }
 
 // Run fires schedules until ctx is canceled.
@@ -224,7 +231,7 @@ func (s *Scheduler) advance(ctx context.Context, e entry, c store.ScheduleCursor
 		return s.fireLatest(ctx, e, c.Time, now, s.runningSince)
 	}
 	old, settings := e, *e.Schedule
-	old.Schedule, settings.Days, settings.Spread = &settings, jobs.Days(c.Days), yamlfile.Duration(c.Spread)
+	old.Schedule, settings.Days, settings.Spread = &settings, cmp.Or(jobs.Days(c.Days), jobs.DaysBoth), yamlfile.Duration(c.Spread)
 	if _, err := s.fireLatest(ctx, old, c.Time, now, s.runningSince); err != nil {
 		return time.Time{}, err
 	}
