@@ -98,7 +98,7 @@ func pluginTables(w io.Writer) {
 	row(w, "connection", codes(run.Connections), "Others run in ansible-core on the controller, which is slower.")
 	row(w, "become", codes(run.Becomes), "Others run as [Python plugins](plugins.md#become-plugins).")
 	row(w, "strategy", codes(run.Strategies), "Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` are aliases of these. "+
-		"A Python strategy that derives from a built-in one runs as that one.")
+		"A Python strategy is refused, unless it only renames a built-in one.")
 	row(w, "cache", codes(run.Caches), "Others run as Python plugins.")
 	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "Others run as Python plugins.")
 	row(w, "vars", code("host_group_vars"), "")

@@ -69,7 +69,9 @@ func coreSettingsText(w io.Writer) {
 // ignoredText lists the settings without effect, grouped by the reason.
 func ignoredText(w io.Writer) {
 	fmt.Fprint(w, "\n## Settings without effect\n\n`volant config` validates and shows these settings, but runs ignore them. "+
-		"Those marked *yes* cause a warning when set.\n\n| settings | reason | warning |\n| --- | --- | --- |\n")
+		"Those marked *yes* cause a warning when set.\n\n"+
+		"A playbook is refused where ignoring one would change a result without an error: with `collections_on_ansible_version_mismatch = error`, `old_plugin_cache_clear`, "+
+		"a Jinja2 extension that is not part of Jinja2, or `allow_unsafe_lookups` before `core_behavior` 2.19.\n\n| settings | reason | warning |\n| --- | --- | --- |\n")
 	for _, warned := range []bool{true, false} {
 		names := map[string][]string{}
 		for _, s := range config.Settings() {

@@ -14,6 +14,8 @@ import (
 func TestNamedBeforeConnecting(t *testing.T) {
 	files := map[string]string{
 		"plugins/loud_linear.py": "", "plugins/mild.py": "from ansible.plugins.strategy.free import StrategyModule as Free\n\nclass StrategyModule(Free):\n    pass\n", "connection_plugins/tin.py": "", "become_plugins/up.py": "",
+		"plugins/picky.py":     "from ansible.plugins.strategy.free import StrategyModule as Free\n\nclass StrategyModule(Free):\n    def run(self, iterator, context):\n        return 0\n",
+		"replacing/linear.py":  "from ansible.plugins.strategy import StrategyBase\n\nclass StrategyModule(StrategyBase):\n    pass\n",
 		"shell_plugins/odd.py": "", "terminal_plugins/box.py": "",
 		"hosts":  "h1\n",
 		"p.yml":  "- hosts: all\n  gather_facts: false\n  tasks: [{debug: {msg: one}}]\n",
@@ -24,6 +26,14 @@ func TestNamedBeforeConnecting(t *testing.T) {
 		want                      string // "" where it runs
 	}{
 		{"strategy", "strategy_plugins = plugins\nstrategy = loud_linear", "", "p.yml", "The strategy 'loud_linear' (setting DEFAULT_STRATEGY, DIR/ansible.cfg)"},
+		{"derived strategy with code", "strategy_plugins = plugins\nstrategy = picky", "", "p.yml", "The strategy 'picky' (setting DEFAULT_STRATEGY, DIR/ansible.cfg)"},
+		{"replaced default strategy", "strategy_plugins = replacing", "", "p.yml", "The strategy 'linear'"},
+		{"qualified built-in strategy", "strategy_plugins = replacing\nstrategy = ansible.builtin.linear", "h1 ansible_connection=local", "p.yml", ""},
+		{"extension of Jinja2", "jinja2_extensions = jinja2.ext.do", "h1 ansible_connection=local", "p.yml", ""},
+		{"foreign extension", "jinja2_extensions = jinja2.ext.do, acme.Rewrite", "", "p.yml", "The setting 'DEFAULT_JINJA2_EXTENSIONS' (DIR/ansible.cfg)"},
+		{"version check", "collections_on_ansible_version_mismatch = error", "", "p.yml", "The setting 'COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH' (DIR/ansible.cfg)"},
+		{"rendered lookups", "allow_unsafe_lookups = true\n[volant]\ncore_behavior = 2.18", "", "p.yml", "The setting 'DEFAULT_ALLOW_UNSAFE_LOOKUPS' (DIR/ansible.cfg)"},
+		{"obsolete setting", "allow_unsafe_lookups = true", "h1 ansible_connection=local", "p.yml", ""},
 		{"connection", "transport = tin", "", "p.yml", ""},
 		{"connection of a host", "", "h1\nh2 ansible_connection='{{ c }}' c=tin", "p.yml", ""},
 		{"connection without ansible-core", "", "h1 ansible_connection=tin", "p.yml", "The connection 'tin' (ansible_connection of h1)"},

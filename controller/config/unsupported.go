@@ -1,17 +1,16 @@
 package config
 
 // ignored are unsupported settings that users may rely on. Setting one gives a warning, which ends
-// with the reason.
+// with the reason. Refusals has the values with which a playbook does not run.
 var ignored = map[string]string{
 	"ANSIBLE_COW_ACCEPTLIST":                  noCows,
 	"ANSIBLE_COW_PATH":                        noCows,
 	"ANSIBLE_COW_SELECTION":                   noCows,
 	"COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH": "the requires_ansible key of collections is not checked",
 	"DEFAULT_JINJA2_EXTENSIONS":               "Jinja2 extensions are not supported",
-	"MODULE_IGNORE_EXTS":                      "the default is built in",
+	"OLD_PLUGIN_CACHE_CLEARING":               "Volant has no such plugin cache",
 	"PARAMIKO_HOST_KEY_AUTO_ADD":              "Volant does not use paramiko",
 	"PARAMIKO_LOOK_FOR_KEYS":                  "Volant does not use paramiko",
-	"PLAYBOOK_VARS_ROOT":                      "group_vars and host_vars are always read from the playbook's directory",
 	"_TEMPLAR_SANDBOX_MODE":                   "templates cannot access Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_CONVERSION":        "templates cannot access Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates cannot access Python objects",
@@ -47,7 +46,6 @@ var withoutEffect = map[string]string{
 	"GALAXY_ROLE_SKELETON_IGNORE":                  noGalaxy,
 	"GALAXY_SERVER":                                noGalaxy,
 	"GALAXY_TOKEN_PATH":                            noGalaxy,
-	"OLD_PLUGIN_CACHE_CLEARING":                    "Volant has no such plugin cache",
 	"SYSTEM_WARNINGS":                              "Volant has no system warnings",
 	"USE_PERSISTENT_CONNECTIONS":                   "every connection is persistent",
 	"WORKER_SHUTDOWN_POLL_COUNT":                   noWorkers,

@@ -100,7 +100,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 		NoSysPath:       !p.Config.Bool("COLLECTIONS_SCAN_SYS_PATH"),
 		ModulePath:      append(dirs, p.Config.Strings("DEFAULT_MODULE_PATH")...),
 		ModuleUtilsPath: p.Config.Strings("DEFAULT_MODULE_UTILS_PATH"), CacheDir: cache,
-		Metadata: p.Config.Bool("_MODULE_METADATA"),
+		Metadata: p.Config.Bool("_MODULE_METADATA"), IgnoredExts: p.Config.Strings("MODULE_IGNORE_EXTS"),
 	})
 	p.modules.Store(u)
 	return u, nil

@@ -70,9 +70,13 @@ func (u *RequiredPlugins) Uses(p *playbook.Play, n compile.Needs) []compile.Use 
 	return out
 }
 
-// settings are the plugins that the configuration names for every play.
+// settings are the plugins that the configuration names for every play, and its refused settings.
 func (u *RequiredPlugins) settings(p *playbook.Play) []compile.Use {
 	var out []compile.Use
+	for _, r := range u.p.Config.Refusals() {
+		from := strings.TrimPrefix(u.p.Config.Lookup(r.Setting).Origin, "env: ")
+		out = append(out, compile.Use{Kind: "setting", Name: r.Setting, From: from, Refused: r.Why})
+	}
 	if p.Values == nil || p.Values.Strategy == "" {
 		if s := u.p.Config.String("DEFAULT_STRATEGY"); s != "" {
 			out = append(out, compile.Use{Kind: "strategy", Name: s, From: u.origin("DEFAULT_STRATEGY", "")})

@@ -77,6 +77,7 @@ type Options struct {
 	Adjacent        []string // library directories beside the playbook: searched first
 	ModulePath      []string // configured library directories (ANSIBLE_LIBRARY, library in ansible.cfg), after those of roles
 	ModuleUtilsPath []string // module_utils directories, before the core's
+	IgnoredExts     []string // the endings of files that are not modules; nil: those of ansible-core
 	// Python says of a builtin module, by its short name, that its Python file is
 	// run though a native could stand in; nil: of none.
 	Python   func(short string) bool

@@ -29,8 +29,8 @@ type found struct {
 	deprecated []usererr.Deprecation
 }
 
-// ignoredExts are files beside modules that are never modules.
-var ignoredExts = []string{".pyo", ".pyc", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".yaml", ".yml", ".ini", ".ps1"}
+// ignoredExts is the default of Options.IgnoredExts.
+var ignoredExts = []string{".pyo", ".pyc", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".yaml", ".yml", ".ini"}
 
 // Resolve finds the module a task's name stands for and what it needs. The
 // error wraps ErrNotFound when there is none, or is a *RemovedError. The module is
@@ -343,13 +343,18 @@ func (u *Union) inDir(dir, name string) string {
 	defer u.mu.Unlock()
 	names, ok := u.dirs[dir]
 	if !ok {
-		names = listModules(dir)
+		names = listModules(dir, u.opt.IgnoredExts)
 		u.dirs[dir] = names
 	}
 	return names[name]
 }
 
-func listModules(dir string) map[string]string {
+// listModules returns the files of a directory by module name. ignored is Options.IgnoredExts.
+func listModules(dir string, ignored []string) map[string]string {
+	if ignored == nil {
+		ignored = ignoredExts
+	}
+	ignored = append(slices.Clip(ignored), ".ps1") // agents run no PowerShell
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil
@@ -357,7 +362,7 @@ func listModules(dir string) map[string]string {
 	names := make(map[string]string, 2*len(entries))
 	for _, e := range entries {
 		file := e.Name()
-		if file == "__init__.py" || slices.ContainsFunc(ignoredExts, func(x string) bool { return strings.HasSuffix(file, x) }) {
+		if file == "__init__.py" || slices.ContainsFunc(ignored, func(x string) bool { return strings.HasSuffix(file, x) }) {
 			continue
 		}
 		path := filepath.Join(dir, file)

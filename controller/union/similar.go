@@ -45,7 +45,7 @@ func (u *Union) Candidates(name string, scope Scope) []string {
 func moduleNames(prefix string, dirs ...string) []string {
 	var names []string
 	for _, dir := range dirs {
-		for name := range listModules(dir) {
+		for name := range listModules(dir, nil) {
 			if !strings.Contains(name, ".") {
 				names = append(names, prefix+name)
 			}

@@ -95,7 +95,7 @@ func TestCloneRunsTheLockedVersions(t *testing.T) {
 
 	t.Run("compare uses what is installed", func(t *testing.T) { testCompareUsesInstalledCopies(t, u) })
 
-	t.Run("a stale lock is a warning or an error", func(t *testing.T) {
+	t.Run("a stale lock is an error", func(t *testing.T) {
 		for name, addition := range map[string]string{
 			"requirements.txt":             "acme-client<2\n",
 			"collections/requirements.yml": "  - acme.base\n",
@@ -104,8 +104,8 @@ func TestCloneRunsTheLockedVersions(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				u.edit(t, name, u.read(t, name)+addition)
 				u.refused(t, "lock --check", "volant lock")
-				u.refused(t, play+" --locked", "volant lock")
-				u.run(t, play, "WARNING", "volant lock").wantVersions(t, versions("1.0.0"))
+				u.refused(t, "lock --install", "volant lock")
+				u.refused(t, play, "out of date", "volant lock")
 				if u.read(t, "volant.lock") != locked {
 					t.Error("expected the lock to stay as it is")
 				}

@@ -14,6 +14,7 @@ type Use struct {
 	Kind, Name string
 	From       string // "ansible_connection of web1"
 	Pos        value.Pos
+	Refused    string // why it cannot run, if it is a setting and no plugin
 }
 
 // Needs are the plugin choices that the tasks of a play leave to settings and variables.
@@ -73,11 +74,14 @@ func (f *preflight) elsewhere(p *playbook.Play) {
 		return
 	}
 	for _, u := range r.Uses(p, f.needs) {
-		if u.Kind == "strategy" {
+		switch {
+		case u.Refused != "":
+			f.from(u.From, func() { f.report(nil, u.Kind, u.Name, u.Refused, false, u.Pos) })
+		case u.Kind == "strategy":
 			f.strategy(u.Name, u.From, u.Pos)
-			continue
+		default:
+			f.from(u.From, func() { f.plugin(nil, u.Kind, u.Name, nil, u.Pos) })
 		}
-		f.from(u.From, func() { f.plugin(nil, u.Kind, u.Name, nil, u.Pos) })
 	}
 }
 
@@ -97,22 +101,25 @@ func Strategy(name string) string {
 
 // strategy checks a strategy, and reports which built-in one replaces it, if any.
 func (f *preflight) strategy(name, from string, pos value.Pos) {
-	if own := Strategy(name); own != name && !f.seen["strategy "+name] {
+	if f.seen["strategy "+name] {
+		return
+	}
+	if own := Strategy(name); own != name {
 		f.report(nil, "strategy", name, "", true, pos)
 		f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' runs as '%s', using Volant's agent.", name, own)
 		return
 	}
-	if d, ok := f.support.(Deriver); ok && !f.seen["strategy "+name] {
+	if d, ok := f.support.(Deriver); ok {
 		if base := d.StrategyBase(name); base != "" {
 			f.report(nil, "strategy", name, "", true, pos)
-			f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' runs as '%s', from which it derives. Its own changes to that strategy are ignored.", name, base)
+			f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' runs as '%s', from which it derives without a change.", name, base)
 			return
 		}
 	}
 	f.from(from, func() { f.plugin(nil, "strategy", name, nil, pos) })
 }
 
-// Deriver is a Support that knows which built-in strategy one in Python derives from.
+// Deriver is a Support that knows which built-in strategy one in Python is equal to.
 type Deriver interface {
 	// StrategyBase is the name of the built-in strategy, "" for none.
 	StrategyBase(name string) string

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"volant/actions"
 	"volant/internal/lazyregexp"
 )
 
@@ -15,20 +14,40 @@ var (
 	// strategyImport is how a strategy names a built-in one; strategyClass is what its own
 	// class derives from.
 	strategyImport = lazyregexp.New(`(?m)^\s*from\s+ansible\.plugins\.strategy(?:\.(\w+)\s+import\s+StrategyModule|\s+import\s+(\w+))(?:\s+as\s+(\w+))?`)
-	strategyClass  = lazyregexp.New(`(?m)^class\s+StrategyModule\s*\(\s*([\w.]+)`)
+	strategyClass  = lazyregexp.New(`(?m)^class\s+StrategyModule\s*\(\s*([\w.]+)\s*\)`)
+
+	// pythonProse matches comments and strings that may span lines.
+	pythonProse = lazyregexp.New(`(?s)r?""".*?"""|r?'''.*?'''|#[^\n]*`)
+	// inertLine matches the lines that add no behavior to a strategy, once each pythonProse is "".
+	inertLine = lazyregexp.New(`^(` + strings.Join([]string{
+		`from\s+(__future__|ansible\.plugins\.strategy(\.\w+)?)\s+import\s[\w\s,()]+`,
+		`__metaclass__\s*=\s*type`,
+		`(DOCUMENTATION|EXAMPLES)\s*=`,
+		`class\s+StrategyModule\s*\([\w.\s]+\)\s*:(\s*pass)?`,
+		`pass`,
+		`\.\.\.`,
+	}, "|") + `)?(\s*"")*$`)
 )
+
+// onlyRenames reports whether the source of a strategy has nothing but imports, documentation and
+// an empty class. Any other code may order or skip tasks, which the built-in strategy would not do.
+func onlyRenames(source []byte) bool {
+	for line := range strings.Lines(pythonProse.Regexp().ReplaceAllString(string(source), `""`)) {
+		if !inertLine.MatchString(strings.TrimSpace(line)) {
+			return false
+		}
+	}
+	return true
+}
 
 // StrategyBase implements Deriver. It reads the plugin's file; nothing of it is run.
 func (h *Have) StrategyBase(name string) string {
-	if has(h.Strategies, actions.Short(name)) {
-		return ""
-	}
 	file := h.strategyFile(name)
 	if st, err := os.Stat(file); file == "" || err != nil || st.Size() > maxPlugin {
 		return ""
 	}
 	text, err := os.ReadFile(file)
-	if err != nil {
+	if err != nil || !onlyRenames(text) {
 		return ""
 	}
 	class := strategyClass.FindSubmatch(text)
@@ -52,8 +71,13 @@ func (h *Have) StrategyBase(name string) string {
 	return ""
 }
 
-// strategyFile is the file of a strategy in Python, "" for none.
+// strategyFile is the file of a strategy in Python, "" for none. As in ansible-core, a file of the
+// project replaces a built-in strategy, unless that is named with ansible.builtin.
 func (h *Have) strategyFile(name string) string {
+	if strings.HasPrefix(name, "ansible.builtin.") {
+		return ""
+	}
+	name = strings.TrimPrefix(name, "ansible.legacy.")
 	if ns := strings.SplitN(name, ".", 3); len(ns) == 3 {
 		if h.Catalog.plugin("strategy", name, nil) == "" {
 			return ""

@@ -33,7 +33,7 @@ var _ Support = (*Have)(nil)
 
 var builtInActions = sync.OnceValue(actions.Names)
 
-const notLoaded = "Volant does not load this type of Python plugin"
+const notLoaded = "Volant does not load strategies in Python, and this one has code of its own; use linear, free or host_pinned"
 
 // Action implements Support.
 func (h *Have) Action(resolved string, collections []string) string {
@@ -97,6 +97,8 @@ func (h *Have) Plugin(kind, name string, collections []string) (string, bool) {
 	short := actions.Short(name)
 	own := map[string]func(string) bool{"filter": h.Filter, "test": h.Test, "lookup": h.Lookup}[kind]
 	switch {
+	case kind == "strategy" && h.strategyFile(name) != "": // it may replace a built-in one
+		return notLoaded, true
 	case own != nil && (own(name) || own(short)):
 		return "", true
 	case kind == "connection" && (has(h.Connections, short) || has(h.Connections, name)), kind == "become" && has(h.Becomes, name[strings.LastIndexByte(name, '.')+1:]),

@@ -115,7 +115,7 @@ func (c *Context) bind(basedir string) error {
 	}
 	c.state = c.store.host(c.host)
 	c.facts = c.state.facts.Load()
-	l, err := c.store.layersOf(c.state, basedir)
+	l, err := c.store.layersOf(c.state, basedir, c.store.rootsOf(c.task))
 	if err != nil {
 		return err
 	}

@@ -95,7 +95,7 @@ func (c *Context) levels() map[*value.Dict]Level {
 	}
 	label(RoleDefaults, c.step.below...)
 	if c.state != nil {
-		_, _ = c.store.buildHost(c.host, c.layer.basedir, levels) // bind has reported errors
+		_, _ = c.store.buildHost(c.host, c.layer.basedir, c.layer.roots, levels) // bind has reported errors
 	}
 	label(HostFacts, c.facts.top)
 	if c.play != nil {

@@ -26,6 +26,8 @@ type hostState struct {
 
 	building sync.Mutex // one builds the layers
 	built    atomic.Pointer[builtLayers]
+	// builtForTask has the layers with varsRoots. hostvars needs the others at the same time.
+	builtForTask atomic.Pointer[builtLayers]
 }
 
 // builtLayers are a host's layers with what they hold for.
@@ -50,14 +52,19 @@ type hostLayers struct {
 	hostFiles  int           // how many of dicts are from host_vars
 	groupNames *value.List
 	basedir    string // of the plays that they hold for
-	known      bool   // the inventory has the host
+	roots      varsRoots
+	known      bool // the inventory has the host
 }
 
 // layersOf returns the host's layers for plays in basedir.
-func (s *Store) layersOf(h *hostState, basedir string) (*hostLayers, error) {
+func (s *Store) layersOf(h *hostState, basedir string, roots varsRoots) (*hostLayers, error) {
+	built := &h.built
+	if roots != "" {
+		built = &h.builtForTask
+	}
 	gen := [2]uint64{s.gen.Load(), s.opt.Dirs.Generation()}
 	current := func() *hostLayers {
-		if b := h.built.Load(); b != nil && b.gen == gen && b.basedir == basedir {
+		if b := built.Load(); b != nil && b.gen == gen && b.basedir == basedir && b.roots == roots {
 			return b.hostLayers
 		}
 		return nil
@@ -70,11 +77,11 @@ func (s *Store) layersOf(h *hostState, basedir string) (*hostLayers, error) {
 	if l := current(); l != nil {
 		return l, nil
 	}
-	l, err := s.buildHost(h.name, basedir, nil)
+	l, err := s.buildHost(h.name, basedir, roots, nil)
 	if err != nil {
 		return nil, err
 	}
-	h.built.Store(&builtLayers{gen, l})
+	built.Store(&builtLayers{gen, l})
 	return l, nil
 }
 
@@ -85,11 +92,11 @@ var precedenceDefault = []string{
 }
 
 // buildHost stacks the inventory variables of a host. levels, unless nil, gets the level of each layer.
-func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*hostLayers, error) {
+func (s *Store) buildHost(name, basedir string, roots varsRoots, levels map[*value.Dict]Level) (*hostLayers, error) {
 	s.invMu.RLock()
 	defer s.invMu.RUnlock()
 	inv := s.opt.Inventory
-	l := &hostLayers{groupNames: value.ListOf(), basedir: basedir}
+	l := &hostLayers{groupNames: value.ListOf(), basedir: basedir, roots: roots}
 	if inv == nil {
 		return l, nil
 	}
@@ -140,10 +147,7 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 	if g := inv.Group("all"); g != nil {
 		all = []*inventory.Group{g}
 	}
-	var play []string
-	if basedir != "" {
-		play = []string{basedir}
-	}
+	play := roots.dirs(basedir)
 	order := precedenceDefault
 	if s.opt.Config != nil {
 		if o := s.opt.Config.Strings("VARIABLE_PRECEDENCE"); len(o) > 0 {

@@ -68,10 +68,11 @@ type Options struct {
 type Store struct {
 	opt             Options
 	extra           *value.Dict
-	quiet           bool // what there is to be said of a file is left to the next reader
-	merge           bool // DEFAULT_HASH_BEHAVIOUR is merge
-	inject          bool // INJECT_FACTS_AS_VARS
-	injectByDefault bool // nobody set it
+	quiet           bool   // what there is to be said of a file is left to the next reader
+	merge           bool   // DEFAULT_HASH_BEHAVIOUR is merge
+	inject          bool   // INJECT_FACTS_AS_VARS
+	injectByDefault bool   // nobody set it
+	varsRoot        string // PLAYBOOK_VARS_ROOT
 	invMu           sync.RWMutex
 	gen             atomic.Uint64 // of the inventory: host layers of an older one are stale
 	hosts           sync.Map      // of *hostState by name: with a lock, hosts that read each other's variables wait in turns
@@ -97,6 +98,7 @@ func New(opt Options) *Store {
 	}
 	if opt.Config != nil {
 		s.merge = opt.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge"
+		s.varsRoot = opt.Config.String("PLAYBOOK_VARS_ROOT")
 		s.inject = opt.Config.Bool("INJECT_FACTS_AS_VARS")
 		s.injectByDefault = !opt.Config.IsSet("INJECT_FACTS_AS_VARS")
 	}
