@@ -65,7 +65,7 @@ func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *
 	c := &checker{Project: p, dir: dir, seen: map[string]bool{}, hasAllVariables: true, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
 	s := &scanner{c: c, texts: splitTexts}
 	if scan.Sequential {
-		s.texts.serial = ""
+		s.texts = waveTexts
 	}
 	if scan.Converge != nil {
 		s.texts = convergeTexts

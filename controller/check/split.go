@@ -26,8 +26,12 @@ type hazardTexts struct{ serial, runOnce, hostvars, playHosts string }
 var (
 	splitTexts = hazardTexts{
 		serial:   "serial forms its batches within each slice, and slices run side by side",
-		runOnce:  "run_once runs once in each wave or slice; with a plan, it makes changes only on the planned host",
+		runOnce:  "run_once stops a slice if it would change something (with a plan, only in a handler); move it into a step without slices",
 		hostvars: "hostvars lacks the facts and results of hosts in other waves or slices",
+	}
+	waveTexts = hazardTexts{
+		runOnce:  "run_once makes changes only on the planned host, whose wave comes first; a handler runs once in each wave that notifies it",
+		hostvars: splitTexts.hostvars,
 	}
 	convergeTexts = hazardTexts{
 		serial:    "serial makes convergence runs wait for each other, and a percentage refers to the hosts of one run",

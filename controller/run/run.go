@@ -255,6 +255,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	converge, _ := p.Getenv(jobenv.Converge)
 	opt.GuardRunOnce = converge == jobenv.ConvergeGuard || (rollsBack(p) && q.Plan == nil)
 	opt.RollsBack = rollsBack(p)
+	_, opt.Slice = p.Getenv(jobenv.Slice)
 	_, opt.AutomaticLimit = p.Getenv(jobenv.AutomaticLimit)
 	opt.FindOffline = p.HostsComeAndGo() && (q.Hold == nil || q.Check) // an apply has reached its hosts in its check
 	if r.modules != nil {

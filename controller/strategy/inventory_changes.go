@@ -32,6 +32,7 @@ func (b *batch) addToInventory(host string, it *task.Outcome, request *value.Dic
 	if len(it.UntrustedArgs) == 0 { // no managed host had a say in the names: they are the operator's
 		add, _ = trust.KeepAll(add).(*value.Dict)
 	}
+	b.runner.tasksChangedInventory.Store(true)
 	b.runner.opt.Store.Change(func(inv *inventory.Inventory) {
 		if isHost {
 			name, _ := add.Str("host_name")

@@ -44,7 +44,7 @@ type Options struct {
 	// ExpectHosts is told the size of each batch before it begins. It may be nil.
 	ExpectHosts func(hosts int)
 
-	// StrategyBase is the built-in strategy that one in Python derives from, "" for none.
+	// StrategyBase is the built-in strategy that one in Python is equal to, "" for none.
 	// May be nil.
 	StrategyBase func(name string) string
 
@@ -57,6 +57,9 @@ type Options struct {
 
 	// AutomaticLimit fails the tasks that read what hosts outside the limit would produce.
 	AutomaticLimit bool
+
+	// Slice says that other runs have the other hosts of the job at the same time.
+	Slice bool
 
 	Forks   int // 0: as many as the machine drives
 	StartAt string

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/events"
@@ -51,6 +52,10 @@ type Runner struct {
 	playNames   map[string]int // see beginPlay
 	playKey     string
 	selection   selection
+
+	// These are for spansSlices.
+	tasksChangedInventory atomic.Bool
+	playSpansSlices       bool
 }
 
 // selection is the latest result of patternHosts, which each batch of a play needs.
@@ -169,6 +174,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if err != nil {
 		return true, 0, err
 	}
+	r.playSpansSlices = r.spansSlices(v, hosts)
 	r.reveal(hosts)
 	if r.opt.AutomaticLimit {
 		if err := r.noteLeftOut(p, v, hosts); err != nil {

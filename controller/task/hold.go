@@ -60,7 +60,7 @@ func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
 	if it.runner.opt.Check {
 		hold.Note(it.planned, it.useKeywords().Local(ctx) && it.Step.Keywords.Has(playbook.Connection))
 	}
-	if readOnly, _ := compile.ReadOnly(it.Task); readOnly || !it.keywords.runOnce {
+	if readOnly, _ := compile.ReadOnly(it.Task); readOnly || !it.runsOnce(ctx) {
 		return nil
 	}
 	host := hold.RunOnce(it.planned, it.runner.opt.Check)
@@ -73,41 +73,49 @@ func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
 		without := func(places string) plan.Terms { return it.termsWithout(ctx, places) }
 		it.out.ChangedEarlier = hold.ChangesOn(host, it.planned, it.runner.opt.Check, without)
 	}
-	effect := skippedOnceEffect(it.Task.Handler, register, it.out.ChangedEarlier)
+	effect := skippedOnceEffect(register, it.out.ChangedEarlier)
 	it.warn(events.Warning{Msg: "Skipping " + value.Repr(it.Shown.Name) + ". " + reason + effect})
 	return value.DictOf("changed", false, "skipped", true, "skip_reason", reason)
 }
 
 // skippedOnceEffect returns the sentences that say what a wave lacks without a run_once task.
-func skippedOnceEffect(isHandler bool, register string, changed bool) (effect string) {
-	if isHandler {
-		effect += " This handler does not stay due, so run it yourself if the changes of this wave need it."
-	}
+func skippedOnceEffect(register string, changed bool) string {
 	switch {
 	case changed:
-		effect += " Later tasks of this wave see " + value.Repr(register) + " as changed, without its output."
+		return " Later tasks of this wave see " + value.Repr(register) + " as changed, without its output."
 	case register != "":
-		effect += " Later tasks of this wave see " + value.Repr(register) + " as skipped and unchanged."
+		return " Later tasks of this wave see " + value.Repr(register) + " as skipped and unchanged."
 	}
-	return effect
+	return ""
 }
 
-// startHeld is start for a run that may be held to a plan. An item without a binding runs too, since
-// it may change nothing: its sub-tasks then have NoChange.
+// cannotChange reports whether the item is in check mode, or is certain to only read.
+func (it *item) cannotChange() bool {
+	readOnly, certain := compile.ReadOnly(it.Task)
+	reads := (readOnly && certain) || actions.Short(it.resolved) == "async_status"
+	return it.keywords.check || (reads && !it.foreign)
+}
+
+// startHeld is start, unless something holds the item back.
 func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
-	hold, h := it.runner.opt.Hold, &it.held
 	if err := it.inputs.Missing(); err != nil {
 		return nil, false, err
 	}
 	if guard := (onceGuard{it}); guard.applies(ctx) {
 		return guard.startGuarded(ctx, run)
 	}
+	return it.startPlanned(ctx, run)
+}
+
+// startPlanned is start for a run that may be held to a plan. An item without a binding runs too,
+// since it may change nothing: its sub-tasks then have NoChange.
+func (it *item) startPlanned(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
+	hold, h := it.runner.opt.Hold, &it.held
 	if hold == nil {
 		return it.start(ctx, run)
 	}
 	if !h.decided {
-		readOnly, certain := compile.ReadOnly(it.Task)
-		h.decided, h.free = true, it.runner.opt.Check || it.keywords.check || (readOnly && certain || actions.Short(it.resolved) == "async_status") && !it.foreign
+		h.decided, h.free = true, it.runner.opt.Check || it.cannotChange()
 		if !h.free {
 			readContent := func() { _, _ = it.trial(ctx, run) } // the real run reports errors
 			h.binding, h.why = hold.Allow(it.planned, readContent, func(places string) plan.Terms { return it.termsWithout(ctx, places) })

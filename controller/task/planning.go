@@ -99,7 +99,11 @@ func (it *item) newTrial() *plan.Trial {
 	it.takeUncertainty()
 	t := &plan.Trial{Loop: it.loopUncertainty, When: it.around(it.planned), LoopVariables: it.localUncertainties, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
 	t.Postponed = it.Postponed
-	t.StandbyFor = cmp.Or(it.runner.opt.Hold.StandbyFor(it.planned), it.StandbyFor)
+	// A wave may divide the batches of serial differently, which only moves a handler to another host.
+	hold := it.runner.opt.Hold
+	if t.StandbyFor = hold.StandbyFor(it.planned); hold == nil || !it.Task.Handler {
+		t.StandbyFor = cmp.Or(t.StandbyFor, it.StandbyFor)
+	}
 	if t.StandbyFor != "" {
 		t.When.Level, t.When.Reason, t.When.False = plan.Unknown, plan.CaveatStandby, true
 	}
@@ -228,7 +232,7 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 		t.Known = it.knownTerms(ctx)
 		p.Module = it.resolved
 	}
-	t.RunOnce, t.Ignored, t.Reached = o.RunOnce, o.IgnoreErrors, it.host != nil && (it.host.sent > 0 || it.changes.ran)
+	t.RunOnce, t.Ignored, t.Reached = it.runsOnce(ctx), o.IgnoreErrors, it.host != nil && (it.host.sent > 0 || it.changes.ran)
 	if k := it.keywords; k != nil {
 		t.Notify, t.NoLog = k.notify, k.noLog
 	} else if status == events.Failed {

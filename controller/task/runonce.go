@@ -9,26 +9,31 @@ import (
 
 	"volant/actions"
 	"volant/controller/change/plan"
-	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
-// onceGuard enforces Shared.GuardRunOnce on an item.
-type onceGuard struct{ *item }
+// A job can divide its hosts among several runs, each of which would repeat a run_once task.
+//
+// With a plan, such a task runs only on its planned host (see plannedElsewhere). A handler belongs
+// to the changes that notify it, so it runs once in each wave, as in each batch of serial.
+//
+// Wherever else it would be repeated, onceGuard stops the run before it changes something: in
+// convergence runs, in rollbacks and in slices.
 
-// applies reports whether the item runs on one host for all, and could change something.
-func (it onceGuard) applies(ctx context.Context) bool {
-	if !it.runner.opt.GuardRunOnce || it.keywords.check {
-		return false
+// runsOnce reports whether one host runs the item for all.
+func (it *item) runsOnce(ctx context.Context) bool {
+	if it.out.RunOnce {
+		return true
 	}
-	readOnly, certain := compile.ReadOnly(it.Task)
-	if (readOnly && certain || actions.Short(it.resolved) == "async_status") && !it.foreign {
-		return false
+	if python := it.runner.opt.Actions; python != nil {
+		if spec, ok := python(it.resolved); ok && spec.Once { // it has BYPASS_HOST_LOOP
+			return true
+		}
 	}
 	// Tasks do not inherit the keyword of a dynamic include, but only one host includes them.
-	return it.keywords.runOnce || slices.ContainsFunc(it.Task.Includes(), func(outer *playbook.Task) bool {
+	return slices.ContainsFunc(it.Task.Includes(), func(outer *playbook.Task) bool {
 		k := outer.Keywords.Setting(playbook.RunOnce)
 		if k == nil || outer.Include == playbook.NotInclude {
 			return false
@@ -38,13 +43,23 @@ func (it onceGuard) applies(ctx context.Context) bool {
 	})
 }
 
-// startGuarded is start for an item with run_once that must not change anything. Unless it is
+// onceGuard enforces Shared.GuardRunOnce and HostTask.SpansSlices on an item.
+type onceGuard struct{ *item }
+
+// applies reports whether other runs would repeat the item, and it could change something.
+func (it onceGuard) applies(ctx context.Context) bool {
+	runsOnPlannedHost := it.runner.opt.Hold != nil && !it.Task.Handler
+	repeated := it.runner.opt.GuardRunOnce || (it.SpansSlices && !runsOnPlannedHost)
+	return repeated && !it.cannotChange() && it.runsOnce(ctx)
+}
+
+// startGuarded is startPlanned for an item with run_once that must not change anything. Unless it is
 // declared to only read, it runs in check mode alone, and stops the run if that is not enough.
 func (it onceGuard) startGuarded(ctx context.Context, run *actions.Run) (_ actions.Result, onAgent bool, _ error) {
 	declared := &plan.Item{Task: it.Task, Module: it.resolved, Args: it.args.Dict}
 	switch {
 	case declared.DeclaredReader(false):
-		return it.start(ctx, run)
+		return it.startPlanned(ctx, run)
 	case it.keywords.async > 0: // check mode refuses it
 		return nil, false, it.stop("may make a change")
 	}
@@ -61,7 +76,7 @@ func (it onceGuard) startGuarded(ctx context.Context, run *actions.Run) (_ actio
 	case !skipped || unneeded:
 		return res, false, err
 	case declared.DeclaredReader(true):
-		return it.start(ctx, run)
+		return it.startPlanned(ctx, run)
 	}
 	return nil, false, it.stop("may make a change")
 }
@@ -70,7 +85,10 @@ func (it onceGuard) startGuarded(ctx context.Context, run *actions.Run) (_ actio
 func (it onceGuard) stop(effect string) error {
 	at := it.Task.Pos
 	why := "which convergence would repeat in each of its runs. List one of its tags in converge.skip_tags, or allow it with converge.run_once: true."
-	if it.runner.opt.RollsBack {
+	switch {
+	case it.SpansSlices:
+		why = "which each slice would repeat, side by side. Move it into a step without slices, or remove slices from the job."
+	case it.runner.opt.RollsBack:
 		why = "which a rollback does not repeat. Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags."
 	}
 	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d %s, %s", filepath.Base(at.File), at.Line, effect, why)

@@ -83,6 +83,9 @@ const DepartedHosts = "VOLANT_DEPARTED_HOSTS"
 // be reached fails by itself, and does not make the plan stale for the others.
 const PartOfPlan = "VOLANT_PART_OF_PLAN"
 
+// Slice is the environment variable that is set for one of several slices, which run side by side.
+const Slice = "VOLANT_SLICE"
+
 // HostsComeAndGo is the environment variable that is set for every run of a job with converge. There, a
 // host that the run never reaches is pending and fails nothing, and a plan outlasts changes to the inventory.
 const HostsComeAndGo = "VOLANT_HOSTS_COME_AND_GO"

@@ -39,6 +39,7 @@ type Collector struct {
 	written  pending        // to the files of the controller
 	local    bool           // a change is pending on the controller
 	order    map[string]int // of task IDs, as they were first seen
+	leaders  []leader       // see Report.LeadingHosts
 	entries  map[entryKey]*entryHosts
 	bindings map[Binding]map[*host]int // how often each host has it
 }
@@ -190,6 +191,7 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 		}
 	}
 	report.Entries = c.report(report.Hosts)
+	report.LeadingHosts = c.leadingHosts()
 	c.files.digests(c.key, c.sources, c.inputs.Files)
 	return &Plan{
 		Report: report, Salt: c.key.salt, KeyCheck: c.key.Digest(nil, false), Options: opt, Inputs: c.inputs, Bindings: c.sortedBindings(),

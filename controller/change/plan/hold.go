@@ -104,8 +104,8 @@ func (h *Hold) Unfit(host, why string) {
 
 // RunOnce is called for an item with run_once. A limit can give it to another host than the plan
 // did. It then returns the plan's host if the item is to be skipped, so that it acts only once over
-// all runs. An item that only reads is allowed again, and a delegated change must be made already.
-// The check before an apply evaluates a standby as the plan did.
+// all runs. A handler and an item that only reads are allowed again, and a delegated change must be
+// made already. The check before an apply evaluates a standby as the plan did.
 func (h *Hold) RunOnce(it *Item, check bool) (plannedOn string) {
 	if !check && h.leavesToOtherWave(it) {
 		return h.StandbyFor(it)
@@ -119,13 +119,13 @@ func (h *Hold) RunOnce(it *Item, check bool) (plannedOn string) {
 	if len(planned) == 0 {
 		return ""
 	}
-	if it.Delegate != "" && !slices.ContainsFunc(planned, func(b *Binding) bool { return b.Class != ClassChange }) {
+	if it.Delegate != "" && !it.Task.Handler && !slices.ContainsFunc(planned, func(b *Binding) bool { return b.Class != ClassChange }) {
 		return ""
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.borrowed[[2]string{it.Host, it.ID}] = true
-	if slices.ContainsFunc(planned, func(b *Binding) bool { return !b.ReadsOnly }) {
+	if !it.Task.Handler && slices.ContainsFunc(planned, func(b *Binding) bool { return !b.ReadsOnly }) {
 		return other
 	}
 	return ""

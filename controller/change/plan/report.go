@@ -40,6 +40,10 @@ type Report struct {
 	// Failures are the hosts that could not be planned. Apply changes nothing on them.
 	Failures []Failure `json:"failures,omitempty"`
 
+	// LeadingHosts are the planned hosts of run_once tasks that would or may change something, in
+	// the order of the tasks. Other waves skip those tasks, so a rollout begins with these hosts.
+	LeadingHosts []string `json:"leading_hosts,omitempty"`
+
 	// Unfolded has Text and Markdown list every entry (see Fold), and Text print whole scripts.
 	Unfolded bool `json:"-"`
 

@@ -8,6 +8,8 @@ import (
 
 // A task with run_once runs on the first host that reaches it. If the plan cannot tell which one
 // that is, it also lists the task for the other candidates: the standbys of the expected host.
+//
+// A handler with run_once runs in each wave that notifies it, so all its other hosts are standbys.
 
 // CaveatStandby is that of a task with run_once on a standby.
 const CaveatStandby = "has run_once, and runs here only if no earlier host reaches it"
@@ -19,7 +21,7 @@ func (c *Collector) Standbys(it *Item, step *compile.Step, later []string) map[s
 	mayBeFirst := c.mayMiss(it, step)
 	for _, name := range later {
 		other := &Item{Identity: it.Identity, Host: name}
-		if mayBeFirst || c.inUnknownLoop(other) {
+		if it.Task.Handler || mayBeFirst || c.inUnknownLoop(other) {
 			standbys[name] = true
 		}
 		mayBeFirst = mayBeFirst && c.mayMiss(other, step)
@@ -74,11 +76,11 @@ func standbyFor(bindings []*Binding) (host string) {
 	return host
 }
 
-// leavesToOtherWave reports whether a standby skips an item. It may act only in the wave of the
-// expected host, or each wave would repeat the task.
+// leavesToOtherWave reports whether a standby skips an item. Unless that is a handler, it may act
+// only in the wave of the expected host, or each wave would repeat the task.
 func (h *Hold) leavesToOtherWave(it *Item) bool {
 	own := h.bindings[it.Host][it.ID]
 	expected := standbyFor(own)
 	hasWork := slices.ContainsFunc(own, func(b *Binding) bool { return !b.ReadsOnly && !b.Converged })
-	return expected != "" && hasWork && !h.Covers(expected)
+	return expected != "" && !it.Task.Handler && hasWork && !h.Covers(expected)
 }

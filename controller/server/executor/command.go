@@ -88,6 +88,11 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 			env = append(env, jobenv.Rollout+"="+id)
 		}
 	}
+	if sliced, err := e.hasSiblingSlices(ctx, s); err != nil {
+		return nil, nil, err
+	} else if sliced {
+		env = append(env, jobenv.Slice+"=true")
+	}
 	if s.Converges() && !s.Options.Limited() && s.Options.Plan == nil {
 		hasHosts, err := e.hasConvergedHosts(ctx, s)
 		if err != nil {

@@ -36,7 +36,7 @@ func (ro *Service) requireTestedVersions(ctx context.Context, q *model.Request, 
 	for host := range changed {
 		isCanary[host] = false
 	}
-	for _, host := range waves.First(*q.Definition.Rollout, changed, planned.Report.Packages(), domains) {
+	for _, host := range waves.First(*q.Definition.Rollout, changed, planned.Report.Packages(), domains, planned.Report.LeadingHosts...) {
 		isCanary[host] = true
 	}
 	if c := planned.ConflictWithCanaries(isCanary); c != nil {

@@ -112,7 +112,7 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domai
 
 	domains, err := domainsOf(hosts)
 	if err == nil {
-		prepared.Stages, err = waves.Split(r, changed, report.Packages(), domains)
+		prepared.Stages, err = waves.Split(r, changed, report.Packages(), domains, report.LeadingHosts...)
 	}
 	if err == nil && report.ChangesPackages() && q.Options.Rollback == nil {
 		err = ro.requireTestedVersions(ctx, q, changed, domains)

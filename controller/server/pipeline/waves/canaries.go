@@ -31,10 +31,10 @@ func subjects(tasks []string, packages []transaction.Change) iter.Seq[subject] {
 	}
 }
 
-// canaries picks at most limit hosts that together have every subject: each time the first host
-// with the most that are not covered yet. Both lists keep the order of hosts, which must not be
-// empty.
-func canaries(hosts []string, changed map[string][]string, packages map[string][]transaction.Change, limit int) (picked, rest []string, message string) {
+// canaries picks at most limit hosts that together have every subject. It takes the leaders, which
+// are at the front of hosts, and then each time the first host with the most that are not covered
+// yet. Both lists keep the order of hosts, which must not be empty.
+func canaries(hosts []string, leaders int, changed map[string][]string, packages map[string][]transaction.Change, limit int) (picked, rest []string, message string) {
 	uncovered := map[subject][]int{} // the hosts of each
 	gain := make([]int, len(hosts))
 	for i, h := range hosts {
@@ -48,8 +48,11 @@ func canaries(hosts []string, changed map[string][]string, packages map[string][
 	tasks, _ := byKind(uncovered)
 
 	chosen := map[int]bool{}
-	for len(chosen) == 0 || len(uncovered) > 0 && len(chosen) < limit {
-		best := slices.Index(gain, slices.Max(gain))
+	for len(chosen) == 0 || ((len(chosen) < leaders || len(uncovered) > 0) && len(chosen) < limit) {
+		best := len(chosen)
+		if best >= leaders {
+			best = slices.Index(gain, slices.Max(gain))
+		}
 		chosen[best] = true
 		for s := range subjects(changed[hosts[best]], packages[hosts[best]]) {
 			for _, i := range uncovered[s] {

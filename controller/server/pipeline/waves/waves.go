@@ -25,7 +25,7 @@ import (
 const MaxStages = 1000
 
 // First returns the hosts of the first wave of Split, before failure domains divide it.
-func First(r model.Rollout, changed map[string][]string, packages map[string][]transaction.Change, domain map[string]string) []string {
+func First(r model.Rollout, changed map[string][]string, packages map[string][]transaction.Change, domain map[string]string, leading ...string) []string {
 	i := slices.IndexFunc(r.Waves, func(size model.WaveSize) bool { return size.Approve == "" })
 	if i < 0 || len(changed) == 0 {
 		return nil
@@ -33,25 +33,25 @@ func First(r model.Rollout, changed map[string][]string, packages map[string][]t
 	if r.By == "" {
 		domain = nil
 	}
-	hosts := order(slices.Collect(maps.Keys(changed)), domain, r.MaxPerDomain > 0)
+	hosts, leaders := lead(order(slices.Collect(maps.Keys(changed)), domain, r.MaxPerDomain > 0), leading)
 	if !r.Waves[i].Canary {
 		return hosts[:reached(r.Waves[i].Amount, len(hosts))]
 	}
-	hosts, _, _ = canaries(hosts, changed, packages, cmp.Or(r.MaxCanaries, defaultCanaries))
+	hosts, _, _ = canaries(hosts, leaders, changed, packages, cmp.Or(r.MaxCanaries, defaultCanaries))
 	return hosts
 }
 
 // Split returns the stages of a rollout. changed has the tasks that would change each host, and
-// packages its planned packages. domain is the result of Domains. Every host of changed is in
-// exactly one wave, and no wave is empty. An approval that no wave follows is left out. Errors are
-// model.UserError.
-func Split(r model.Rollout, changed map[string][]string, packages map[string][]transaction.Change, domain map[string]string) (stages []model.Stage, err error) {
+// packages its planned packages. domain is the result of Domains, and the hosts of leading come
+// first. Every host of changed is in exactly one wave, and no wave is empty. An approval that no
+// wave follows is left out. Errors are model.UserError.
+func Split(r model.Rollout, changed map[string][]string, packages map[string][]transaction.Change, domain map[string]string, leading ...string) (stages []model.Stage, err error) {
 	if r.By == "" {
 		domain = nil
 	} else if len(domain) == 0 && len(changed) > 0 {
 		return nil, noDomains(r.By)
 	}
-	left := order(slices.Collect(maps.Keys(changed)), domain, r.MaxPerDomain > 0)
+	left, leaders := lead(order(slices.Collect(maps.Keys(changed)), domain, r.MaxPerDomain > 0), leading)
 	for i, size := range r.Waves {
 		var hosts []string
 		var message string
@@ -64,11 +64,12 @@ func Split(r model.Rollout, changed map[string][]string, packages map[string][]t
 			}
 			continue
 		case size.Canary:
-			hosts, left, message = canaries(left, changed, packages, cmp.Or(r.MaxCanaries, defaultCanaries))
+			hosts, left, message = canaries(left, leaders, changed, packages, cmp.Or(r.MaxCanaries, defaultCanaries))
 		default:
 			n := max(0, reached(size.Amount, len(changed))-(len(changed)-len(left)))
 			hosts, left = left[:n], left[n:]
 		}
+		leaders = max(0, leaders-len(hosts))
 		parts := byDomain(hosts, domain, r.MaxPerDomain)
 		if len(stages)+len(parts) > MaxStages {
 			return nil, model.UserError(fmt.Sprintf("The rollout would have more than %d waves. Use fewer failure domains, or raise max_per_domain.", MaxStages))
@@ -113,6 +114,14 @@ func order(hosts []string, domain map[string]string, alternate bool) []string {
 		return slices.Concat(byDomain(hosts, domain, 1)...)
 	}
 	return hosts
+}
+
+// lead moves the hosts of leading to the front, and returns how many of them there are. Without
+// that, an earlier wave would get the new code before the run_once task has migrated the database.
+func lead(hosts, leading []string) (_ []string, leaders int) {
+	front := slices.DeleteFunc(slices.Clone(leading), func(h string) bool { return !slices.Contains(hosts, h) })
+	rest := slices.DeleteFunc(hosts, func(h string) bool { return slices.Contains(front, h) })
+	return append(front, rest...), len(front)
 }
 
 // byDomain divides hosts into the fewest parts with at most limit hosts of each domain. With the

@@ -177,3 +177,20 @@ func TestCanariesCoverPackageVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestLeadingHostsComeFirst(t *testing.T) {
+	changed := map[string][]string{"a1": {"x", "y"}, "a2": {"x"}, "b1": {"x"}, "b2": {"once"}}
+	domain := map[string]string{"a1": "a", "a2": "a", "b1": "b", "b2": "b"}
+	for _, r := range []model.Rollout{
+		{Waves: []model.WaveSize{count(1), percent(100)}},
+		{Waves: []model.WaveSize{{Canary: true}, percent(100)}, MaxCanaries: 1},
+		{Waves: []model.WaveSize{{Canary: true}, percent(100)}, By: "zone"},
+		{Waves: []model.WaveSize{percent(100)}, By: "zone"},
+		{Waves: []model.WaveSize{percent(100)}, By: "zone", MaxPerDomain: 1},
+	} {
+		stages, err := Split(r, changed, nil, domain, "held", "b2")
+		if err != nil || !slices.Contains(stages[0].Hosts, "b2") || !slices.Contains(First(r, changed, nil, domain, "held", "b2"), "b2") {
+			t.Errorf("%+v: got %+v, %v; want b2 in the first wave", r, stages, err)
+		}
+	}
+}
