@@ -4,6 +4,7 @@
 package change
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -59,13 +60,14 @@ type Tracker struct {
 
 	opt   Options
 	scope wire.UndoScope // the fields that all sub-tasks share
+	noKey error          // why the default identity is unusable, if no other one replaces it
 
 	programs atomic.Bool // see wire.UndoScope.Programs
 	silenced silencedTasks
 }
 
 // NewTracker validates the settings and loads the undo identity. Its errors are configuration
-// errors. If the default identity is unusable, it warns instead.
+// errors. If the default identity is unusable, Unwritable reports that instead.
 func NewTracker(opt Options) (*Tracker, error) {
 	t := &Tracker{opt: opt}
 	if !opt.Config.Bool("VOLANT_UNDO") {
@@ -83,8 +85,7 @@ func NewTracker(opt Options) (*Tracker, error) {
 		}
 	} else if keys, err = DefaultKeys(opt.StateDir); err != nil {
 		if len(s.Recipients) == 0 {
-			opt.Warn("This run cannot be undone: %s", err)
-			t.Off = reasonNoKey
+			t.Off, t.noKey = reasonNoKey, err
 			return t, nil
 		}
 		opt.Warn("Only the identities of undo_recipients can undo this run: %s", err)
@@ -97,6 +98,15 @@ func NewTracker(opt Options) (*Tracker, error) {
 		Tracked: s.Tracked, MaxAge: int64(s.MaxAge / time.Second), MaxBytes: s.MaxBytes, Rollout: opt.Rollout,
 	}
 	return t, nil
+}
+
+// Unwritable returns why a change that the run makes now could not be undone for lack of the record
+// or the undo identity, or nil. t may be nil.
+func (t *Tracker) Unwritable() error {
+	if t == nil {
+		return nil
+	}
+	return cmp.Or(t.opt.Record.Unwritable(), t.noKey)
 }
 
 // programActions are the actions of ansible.builtin that start a program even on a converged host, or that include unknown tasks.

@@ -112,8 +112,8 @@ func TestSettingsAreValidated(t *testing.T) {
 	}
 }
 
-func TestUnusableStateDirectoryWarns(t *testing.T) {
-	for recipients, want := range map[string]string{"": "cannot be undone", testRecipient: "Only the identities of undo_recipients"} {
+func TestUnusableIdentity(t *testing.T) {
+	for recipients, want := range map[string]string{"": "", testRecipient: "Only the identities of undo_recipients"} {
 		dir := t.TempDir()
 		opt := testOptions(t, dir, map[string]string{"VOLANT_UNDO_RECIPIENTS": recipients})
 		opt.StateDir = filepath.Join(dir, "file")
@@ -125,6 +125,9 @@ func TestUnusableStateDirectoryWarns(t *testing.T) {
 		tracker, err := NewTracker(opt)
 		if err != nil || !strings.Contains(warning, want) || (tracker.Scope("web1", Task{}) == nil) != (recipients == "") {
 			t.Errorf("recipients %q: error %v, warning %q; want the warning %q, and undo data only with recipients", recipients, err, warning, want)
+		}
+		if err := tracker.Unwritable(); (err != nil) != (recipients == "") {
+			t.Errorf("recipients %q: Unwritable = %v, want an error only without recipients", recipients, err)
 		}
 	}
 }

@@ -48,12 +48,12 @@ func (o *output) add(lines []byte) (dropped int) {
 	return dropped
 }
 
-// flush writes segments for as long as reserve bytes can be allocated behind them. The first
-// segment of a file is written regardless: without it the end is of no use.
+// flush writes segments for as long as reserve bytes can be allocated behind them. A record that
+// has a beginning therefore has room for its end, without which it would look interrupted.
 func (o *output) flush(reserve int) error {
 	for len(o.backlog) > 0 {
 		data := o.backlog[0].data
-		if err := o.allocate(len(data) + reserve); err != nil && o.offset > 0 {
+		if err := o.allocate(len(data) + reserve); err != nil {
 			return err
 		}
 		if _, err := o.f.WriteAt(data, o.offset); err != nil {

@@ -277,12 +277,24 @@ func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) 
 	if w == nil {
 		return r.failed
 	}
-	return w.close(func(l loss) []byte {
+	err = w.close(func(l loss) []byte {
 		if l.lines > 0 {
 			end.Lost, end.LostCause = l.lines, l.cause
 		}
 		return encoded(end)
 	})
+	if err != nil && r.run.Request == 0 { // a server finds the process of a request by this file
+		removeEmpty(w.f.Name())
+	}
+	return err
+}
+
+// removeEmpty removes a record of which nothing could be written. Its run has changed nothing, but
+// would be listed as interrupted.
+func removeEmpty(path string) {
+	if st, err := os.Stat(path); err == nil && st.Size() == 0 {
+		_ = os.Remove(path) // the caller reports why the record is missing
+	}
 }
 
 // grade is the state of a run that came to its end.

@@ -43,8 +43,10 @@ type writer struct {
 	lost    loss
 	failure error // of the last flush
 	closed  bool
-	late    bool     // a flush has taken longer than writtenWithin
-	waiting []func() // called after the next flush
+	late    bool      // a flush has taken longer than writtenWithin
+	waiting []func()  // called after the next flush
+	asked   time.Time // when the file system last said whether it is full
+	full    bool
 
 	wake chan struct{}          // enough is buffered
 	last chan func(loss) []byte // see close
@@ -73,7 +75,8 @@ func newWriter(f *os.File) (*writer, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("creating the run record: %w", err), f.Close())
 	}
-	go w.run() // ends with close
+	w.failure = w.allocate(endReserve) // a task may ask before the first flush
+	go w.run()                         // ends with close
 	return w, nil
 }
 
@@ -109,13 +112,18 @@ func (w *writer) lose(lines int, cause error) {
 	if w.lost.lines == 0 {
 		w.lost.cause = "the disk was too slow"
 		if cause != nil {
-			if failed, ok := errors.AsType[*fs.PathError](cause); ok {
-				cause = failed.Err
-			}
-			w.lost.cause = cause.Error()
+			w.lost.cause = withoutPath(cause).Error()
 		}
 	}
 	w.lost.lines += lines
+}
+
+// withoutPath returns the cause of an error of a file.
+func withoutPath(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
 }
 
 // soon requests that the buffer be written without waiting for more lines.

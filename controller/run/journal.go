@@ -35,6 +35,8 @@ type Journal struct {
 	header *journal.Header
 	w      *journal.Writer // nil: nothing is kept
 	past   *journal.Past   // of a run that is resumed
+	// notCreated is why a run that should have a journal has none.
+	notCreated error
 
 	mu    sync.Mutex // guards files
 	files map[string]wire.Hash
@@ -118,7 +120,7 @@ func (j *Journal) seen(path string, data []byte) {
 	j.w.Put(f)
 }
 
-// begin creates the journal of a new run. If that fails, the run continues without one.
+// begin creates the journal of a new run. If that fails, the run may only read.
 func (j *Journal) begin(p *Project, playbooks []string) error {
 	behavior := p.Config.Behavior.String()
 	if j.past != nil {
@@ -152,15 +154,15 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 		h.Behavior = behavior
 	}
 	_, _ = rand.Read(h.SessionKey) // never fails, see crypto/rand
-	if err = os.MkdirAll(dir, 0o700); err == nil {
-		err = journal.Prune(dir, keep-1, time.Now())
-	}
 	var w *journal.Writer
-	if err == nil {
+	if err = os.MkdirAll(dir, 0o700); err == nil {
+		if err := journal.Prune(dir, keep-1, time.Now()); err != nil {
+			p.tell().Verbose(1, "Old journals were not removed: "+err.Error())
+		}
 		w, err = journal.Create(filepath.Join(dir, journal.Name(j.Begun, h.Run, j.Request)+journal.Suffix), key, h)
 	}
 	if err != nil {
-		p.tell().Verbose(1, "This run cannot be resumed: "+err.Error())
+		j.notCreated = err
 		return nil
 	}
 	j.mu.Lock()

@@ -252,6 +252,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,
 		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger, Playbooks: q.Playbooks,
 	}
+	opt.Unwritable = unwritable(q.Changes, j)
 	converge, _ := p.Getenv(jobenv.Converge)
 	opt.GuardRunOnce = converge == jobenv.ConvergeGuard || (rollsBack(p) && q.Plan == nil)
 	opt.RollsBack = rollsBack(p)

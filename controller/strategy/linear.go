@@ -514,6 +514,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
 		x.Rescue, x.Rescuable, x.Reading = exploring, rescuable, &b.reading
 		x.StandbyFor, x.Postponed, x.SpansSlices = j.standbyFor, postponed, spansSlices
+		x.Unwritable = b.runner.opt.Unwritable
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
 			say(message{taken: taken})

@@ -58,6 +58,9 @@ type Options struct {
 	// AutomaticLimit fails the tasks that read what hosts outside the limit would produce.
 	AutomaticLimit bool
 
+	// Unwritable is task.HostTask.Unwritable.
+	Unwritable func() error
+
 	// Slice says that other runs have the other hosts of the job at the same time.
 	Slice bool
 

@@ -101,6 +101,9 @@ func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Re
 	if err := it.inputs.Missing(); err != nil {
 		return nil, false, err
 	}
+	if err := it.requireStorage(); err != nil {
+		return nil, false, err
+	}
 	if guard := (onceGuard{it}); guard.applies(ctx) {
 		return guard.startGuarded(ctx, run)
 	}

@@ -12,10 +12,10 @@ import (
 	"volant/internal/jobenv"
 )
 
-// Changes returns the tracker for run.Request.Changes. It is nil if the run is not recorded: undo
+// Changes returns the tracker for run.Request.Changes. It is nil if recording is turned off: undo
 // needs the record, so such a run leaves no undo data. Call it before Hosts.
 func (c *Recording) Changes(j *run.Project) (*change.Tracker, error) {
-	if c == nil || c.off {
+	if c == nil || (c.off && !c.notCreated) {
 		if cfg := j.Config; cfg.IsSet("VOLANT_UNDO") && cfg.Bool("VOLANT_UNDO") && !cfg.Bool("VOLANT_RECORD") {
 			j.Display.Note("The setting undo has no effect while record is off.")
 		}

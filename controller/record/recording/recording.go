@@ -44,6 +44,7 @@ type Recording struct {
 	keep             record.Keep
 	dir              record.Dir // "" before the configuration is known
 	off              bool
+	notCreated       bool     // it is off because its file could not be made
 	lent             *os.File // of a server, which has made it for this run; nil: the run makes its own
 	recap            *events.Stats
 	git              context.CancelFunc // ends the look at the project's repository
@@ -154,8 +155,8 @@ func (c *Recording) Open(j *run.Project) {
 		c.r.Controller = session.Fingerprint(key.Public().(ed25519.PublicKey))
 	}
 	if err := c.make(); err != nil {
-		c.off = true
-		j.Display.Note("This run is not recorded and cannot be undone: %s", err)
+		c.off, c.notCreated = true, true
+		j.Display.Note("This run is not recorded, so it cannot change hosts: %s", err)
 		return
 	}
 	ref, _ := j.Getenv(record.RefVariable)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/klauspost/compress/s2"
@@ -147,6 +148,18 @@ func (w *Writer) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
+}
+
+// Unwritable is Err if the file system has caused it. It is nil if the run has only exceeded a
+// limit of the journal, which no free space would help.
+func (w *Writer) Unwritable() error {
+	if w.On() {
+		return nil
+	}
+	if err := w.Err(); errors.As(err, new(syscall.Errno)) {
+		return err
+	}
+	return nil
 }
 
 // fail ends the writing and removes the file. Agents may forget results from here on

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/record"
+	"volant/internal/platform"
 )
 
 // Entries that exist in the directory while a command is unfinished.
@@ -75,12 +76,8 @@ const minFree = 256 << 10
 // Full reports whether the directory's file system has no space for another record.
 func Full(dir string) bool {
 	var disk unix.Statfs_t
-	if unix.Statfs(dir, &disk) != nil || disk.Blocks == 0 { // its size is unknown
+	if unix.Statfs(dir, &disk) != nil {
 		return false
 	}
-	free := disk.Bavail
-	if os.Geteuid() == 0 {
-		free = disk.Bfree
-	}
-	return free*uint64(disk.Bsize) < minFree || disk.Files > 0 && disk.Ffree == 0 //nolint:gosec // a block size is positive
+	return platform.Lacks(&disk, minFree) || (disk.Files > 0 && disk.Ffree == 0)
 }
