@@ -96,8 +96,12 @@ func answersOf(report *updates.Report) record.UpdateAnswers {
 	for _, service := range report.Services.Outdated {
 		services = append(services, service.Name)
 	}
+	packages := report.Packages.Status
+	if report.Packages.Incomplete != "" && !slices.ContainsFunc(report.Packages.Updates, updates.Update.Due) {
+		packages = updates.Status{Reason: report.Packages.Incomplete}
+	}
 	return record.UpdateAnswers{
-		Updates:  answer(report.Packages.Status, nil),
+		Updates:  answer(packages, nil),
 		Security: answer(report.Packages.Security, nil),
 		Reboot:   answer(report.Reboot.Status, report.Reboot.Reasons),
 		Services: answer(report.Services.Status, services),

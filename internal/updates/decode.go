@@ -60,10 +60,11 @@ func (p *Packages) validate() {
 	}
 	p.Status.validate(len(p.Updates), MaxUpdates)
 	if !p.Known {
-		p.Security, p.Updates = p.Status, nil
+		p.Security, p.Incomplete, p.Updates = p.Status, "", nil
 		return
 	}
 	p.Security.validate(0, 0)
+	p.Incomplete = clean(p.Incomplete)
 	for i := range p.Updates {
 		u := &p.Updates[i]
 		u.Name, u.Arch, u.Replaces = clean(u.Name), clean(u.Arch), clean(u.Replaces)

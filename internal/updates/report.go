@@ -2,7 +2,8 @@
 // requires a reboot, and its outdated services. The agent fills in a [Report] in
 // hostagent/modules/pending, and the controller fetches it with ask.FetchUpdates.
 //
-// The zero value of an answer is unknown. An empty list means "none" only if its Status is Known.
+// The zero value of an answer is unknown. An empty list means "none" only if its Status is Known,
+// and, for updates, if it is not [Packages.Incomplete].
 package updates
 
 import "time"
@@ -32,6 +33,9 @@ type Packages struct {
 	// Security says whether all security updates are marked as such. It is unknown if the host has
 	// no source of security updates or advisories. The marks that Updates has are valid even then.
 	Security Status `json:"security,omitzero"`
+	// Incomplete says why the host may lack updates that are not listed, as when a source is frozen.
+	// The listed ones are valid, but the absence of an update is then unknown.
+	Incomplete string `json:"incomplete,omitempty"`
 	// ListsTime is when the least recently refreshed package list was refreshed, by the host's
 	// clock. It may be set although the answer is unknown.
 	ListsTime time.Time `json:"lists_time,omitzero"`

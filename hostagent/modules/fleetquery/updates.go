@@ -63,8 +63,12 @@ func (q *patchQuery) updates(found updates.Packages, onlySecurity bool, part str
 	selected := slices.DeleteFunc(slices.Clone(found.Updates), func(u updates.Update) bool {
 		return (onlySecurity && !u.Security) || !selectsUpdate(part, u)
 	})
-	if onlySecurity && len(selected) == 0 && !found.Security.Known {
-		return termResult{}, unknown("%s", found.Security.Reason)
+	doubt := found.Incomplete
+	if onlySecurity {
+		doubt = found.Security.Reason
+	}
+	if doubt != "" && !slices.ContainsFunc(selected, updates.Update.Due) {
+		return termResult{}, unknown("%s", doubt)
 	}
 	found.Updates = slices.Concat(q.details.Packages.Updates, selected) // the controller removes duplicates
 	q.details.Packages = found
@@ -102,6 +106,9 @@ func (q *patchQuery) updates(found updates.Packages, onlySecurity bool, part str
 	}
 	if days := int(q.call.LocalNow().Sub(found.ListsTime) / (24 * time.Hour)); days > 0 {
 		text += "; lists are " + plural.Count(days, "day") + " old"
+	}
+	if doubt != "" {
+		text += "; there may be others: " + doubt
 	}
 	return termResult{text, len(due) > 0}, nil
 }

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
 	"volant/internal/py/shlex"
 	"volant/internal/updates"
@@ -35,11 +33,7 @@ func (h *Host) aptUpdates(ctx context.Context) (updates.Packages, error) {
 	if err != nil {
 		return updates.Packages{}, err
 	}
-	var expiry time.Time
-	if checksExpiry(settings) {
-		expiry = h.call.LocalNow()
-	}
-	lists, err := readAptLists(string(targets.Stdout), expiry)
+	lists, err := readAptLists(string(targets.Stdout))
 	if err != nil {
 		return updates.Packages{}, err
 	}
@@ -57,6 +51,7 @@ func (h *Host) aptUpdates(ctx context.Context) (updates.Packages, error) {
 	if len(lists.security) == 0 {
 		found.Security = updates.Status{Reason: "apt has no source of security updates, or it is empty"}
 	}
+	aptDoubts(lists.sources, h.call.LocalNow()).apply(&found)
 	return found, err
 }
 
@@ -64,7 +59,6 @@ func (h *Host) aptUpdates(ctx context.Context) (updates.Packages, error) {
 func (h *Host) aptSettings(ctx context.Context) (map[string]string, error) {
 	ran, err := h.run(ctx, []string{
 		"apt-config", "shell", "status", "Dir::State::status/f", "lists", "Dir::State::lists/d", "etc", "Dir::Etc/d",
-		"expiry", "Acquire::Check-Valid-Until/b", "date", "Acquire::Check-Date/b",
 	})
 	if err != nil {
 		return nil, err
@@ -79,19 +73,6 @@ func (h *Host) aptSettings(ctx context.Context) (map[string]string, error) {
 		settings[name] = text
 	}
 	return settings, nil
-}
-
-// checksExpiry reports whether apt obeys the Valid-Until of all sources. Users of snapshots turn
-// that off.
-func checksExpiry(settings map[string]string) bool {
-	if settings["expiry"] == "false" || settings["date"] == "false" {
-		return false
-	}
-	files, _ := filepath.Glob(settings["etc"] + "sources.list.d/*")
-	return !slices.ContainsFunc(append(files, settings["etc"]+"sources.list"), func(path string) bool {
-		text, _ := readHead(path)
-		return strings.Contains(strings.ToLower(text), "valid-until")
-	})
 }
 
 // askApt compares the installed packages with their candidates, and simulates an upgrade to find

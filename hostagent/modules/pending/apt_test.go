@@ -53,20 +53,19 @@ func TestPartlyInstalledPackageIsAnError(t *testing.T) {
 	}
 }
 
-func TestAptListsMustBeCompleteAndValid(t *testing.T) {
+func TestAptListsMustBeCompleteAndConfirmed(t *testing.T) {
 	const (
 		release, list = "m_dists_s_InRelease", "m_dists_s_main_binary-amd64_Packages"
 		announced     = "Suite: stable-security\nSHA256:\n ab 20 main/binary-amd64/Packages.xz\n"
 	)
 	read := func(dir string) (aptLists, error) {
-		return readAptLists("MetaKey: main/binary-amd64/Packages\nDescription: d\nURI: http://user:secret@m/token\nRelease: s\n"+
-			"Identifier: Packages\nFilename: "+dir+"/"+list+"\n\n", time.Now())
+		return readAptLists("MetaKey: main/binary-amd64/Packages\nDescription: d\nURI: http://user:secret@m/token\nRelease: s\n" +
+			"Identifier: Packages\nFilename: " + dir + "/" + list + "\n\n")
 	}
 	for want, files := range map[string][]string{
-		"the package list of m (s) is missing":  {release, announced},
-		"of m (s) is missing":                   nil,
-		"the package list of m (s) has expired": {release, "Valid-Until: Sat, 01 Jan 2022 00:00:00 UTC\n", list, ""},
-		"apt has no package sources":            {release, announced + " cd 0 main/binary-amd64/Packages\n"},
+		"the package list of m (s) is missing": {release, announced},
+		"of m (s) is missing":                  nil,
+		"apt has no package sources":           {release, announced + " cd 0 main/binary-amd64/Packages\n"},
 	} {
 		if _, err := read(tree(t, files...)); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -96,8 +95,9 @@ func TestAptListsMustBeCompleteAndValid(t *testing.T) {
 	if err := os.Rename(dir+"/"+release, dir+"/m_dists_s_Release"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := read(dir); err != nil {
-		t.Errorf("with an unsigned source: got %v, want no error", err)
+	lists, err := read(dir)
+	if got := aptDoubts(lists.sources, time.Now()).security; err != nil || !strings.HasPrefix(got, "m (s) is not signed") {
+		t.Errorf("with an unsigned source: got %q, %v, want a doubt that names it", got, err)
 	}
 }
 

@@ -19,21 +19,24 @@ const maxFile = 4 << 20
 // maxRefreshDuration is the assumed duration of a refresh whose start is unknown.
 const maxRefreshDuration = time.Hour
 
+// listSuffixes are the endings that the file of a package list may have.
+var listSuffixes = []string{"", ".lz4", ".zst", ".gz", ".xz", ".bz2", ".lzma"}
+
 // aptLists describes the package lists of all of apt's sources.
 type aptLists struct {
 	refreshed time.Time       // of the least recently refreshed source
 	security  map[string]bool // the lists of security updates, named as by apt-cache policy
+	sources   []aptSource     // one for each list
 }
 
 // readAptLists examines the lists that `apt-get indextargets --no-release-info` names. It fails if
-// one is missing, if the last refresh did not confirm one, or, unless expiry is the zero time, if a
-// Release file had expired by then.
+// one is missing, or if the last refresh did not confirm a signed one.
 //
-// apt gives its files the mirror's modification time. But it sets the owner of a Release file
-// whenever the mirror delivers or confirms it, so its ctime is that of the last successful refresh.
+// apt gives its files the mirror's modification time. But it sets the owner of a signed Release
+// file whenever the mirror delivers or confirms it, so its ctime is that of the last success.
 // Copying or unpacking a system sets the ctime too. The modification time of the directory
 // "partial", which is that of the last attempt, covers that case.
-func readAptLists(targets string, expiry time.Time) (aptLists, error) {
+func readAptLists(targets string) (aptLists, error) {
 	lists := aptLists{security: map[string]bool{}}
 	releases := map[string]string{}
 	dir := ""
@@ -52,7 +55,7 @@ func readAptLists(targets string, expiry time.Time) (aptLists, error) {
 			}
 			releases[releasePath] = release
 		}
-		listPath := firstFile(path, "", ".lz4", ".zst", ".gz", ".xz", ".bz2", ".lzma")
+		listPath := firstFile(path, listSuffixes...)
 		if listPath == "" {
 			optional := field(paragraph, "Architecture") == "all"
 			if optional || (releasePath != "" && !hasIndex(release, key)) {
@@ -60,20 +63,23 @@ func readAptLists(targets string, expiry time.Time) (aptLists, error) {
 			}
 			return lists, fmt.Errorf("the package list of %s is missing", sourceName(paragraph))
 		}
-		if until := validUntil(release); !until.IsZero() && until.Before(expiry) {
-			return lists, fmt.Errorf("the package list of %s has expired", sourceName(paragraph))
-		}
-		if isSecurity(release) {
+		source := newAptSource(sourceName(paragraph), release)
+		if source.security {
 			lists.security[field(paragraph, "Description")] = true
 		}
-		if !strings.HasPrefix(field(paragraph, "URI"), "cdrom:") { // it is never refreshed
-			lists.refreshed = older(lists.refreshed, changeTime(cmp.Or(releasePath, listPath)))
-			if missedLastRefresh(releasePath) {
-				return lists, fmt.Errorf("the last refresh of the package lists failed for %s or skipped it", sourceName(paragraph))
-			}
+		switch {
+		case strings.HasPrefix(field(paragraph, "URI"), "cdrom:"): // it is never refreshed
+			continue
+		case !isSigned(releasePath):
+			source.unverified = checkUnsigned(paragraph, cmp.Or(releasePath, listPath))
+		case changeTime(releasePath).Before(refreshStart(dir)):
+			return lists, fmt.Errorf("the last refresh of the package lists failed for %s or skipped it", source.name)
+		default:
+			lists.refreshed = older(lists.refreshed, changeTime(releasePath))
 		}
+		lists.sources = append(lists.sources, source)
 	}
-	if lists.refreshed.IsZero() {
+	if len(lists.sources) == 0 {
 		return lists, errors.New("apt has no package sources")
 	}
 	if attempt, err := os.Stat(firstFile(dir, "/partial", "")); err == nil {
@@ -82,15 +88,10 @@ func readAptLists(targets string, expiry time.Time) (aptLists, error) {
 	return lists, nil
 }
 
-// missedLastRefresh reports whether apt has refreshed its lists without confirming a Release file.
-// An unsigned one gives no evidence, because apt does not touch it while it is unchanged.
-func missedLastRefresh(release string) bool {
-	if release == "" {
-		return false
-	}
-
-	signed := strings.HasSuffix(release, "_InRelease") || firstFile(release, ".gpg") != ""
-	return signed && changeTime(release).Before(refreshStart(filepath.Dir(release)))
+// isSigned reports whether apt has verified a Release file. It stores the content of an InRelease
+// file under the plain name if it cannot verify the signature.
+func isSigned(release string) bool {
+	return strings.HasSuffix(release, "_InRelease") || (release != "" && firstFile(release, ".gpg") != "")
 }
 
 // refreshStart returns when the last refresh of the lists in dir began, or the zero time.
@@ -170,15 +171,6 @@ func hasIndex(release, key string) bool {
 		found = true
 	}
 	return found
-}
-
-func validUntil(release string) time.Time {
-	text := field(release, "Valid-Until")
-	if until, err := time.Parse("Mon, 2 Jan 2006 15:04:05 MST", text); err == nil {
-		return until
-	}
-	until, _ := time.Parse("Mon, 2 Jan 2006 15:04:05 -0700", text)
-	return until
 }
 
 // isSecurity reports whether a Release file is that of a security archive, such as Debian's

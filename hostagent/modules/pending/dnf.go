@@ -17,9 +17,12 @@ import (
 // dnfDialect holds what differs between dnf 4 and dnf5.
 type dnfDialect struct {
 	cache      string   // the default directory of the lists
+	log        string   // the default path of the log
 	options    []string // for every command
 	unlocked   []string // options that turn off excludes, version locks and priorities
 	advisories []string // the command that lists security advisories with their dates
+	// omitsRenamed is set if check-update may leave out a package that replaces one of another name.
+	omitsRenamed bool
 }
 
 // samePriority keeps a preferred repository from hiding the newer versions of the others.
@@ -28,16 +31,19 @@ const samePriority = "--setopt=*.priority=99"
 var dnfDialects = map[string]dnfDialect{
 	"dnf": {
 		cache: "/var/cache/dnf",
+		log:   "/var/log/dnf.log",
 		// These plugins write files or contact a server on every run.
 		options:    []string{"--disableplugin=subscription-manager,product-id,upload-profile,generate_completion_cache", "--color=never"},
 		unlocked:   []string{"--disableexcludes=all", "--disableplugin=versionlock", samePriority},
 		advisories: []string{"--verbose", "updateinfo", "list", "--security"},
 	},
 	"dnf5": {
-		cache:      "/var/cache/libdnf5",
-		options:    []string{"--disable-plugin=rhsm,actions"},
-		unlocked:   []string{"--setopt=disable_excludes=*", samePriority},
-		advisories: []string{"advisory", "list", "--security"},
+		cache:        "/var/cache/libdnf5",
+		log:          "/var/log/dnf5.log",
+		options:      []string{"--disable-plugin=rhsm,actions"},
+		unlocked:     []string{"--setopt=disable_excludes=*", samePriority},
+		advisories:   []string{"advisory", "list", "--security"},
+		omitsRenamed: true,
 	},
 }
 
@@ -46,14 +52,19 @@ const updatesFound = 100
 
 func (h *Host) dnfUpdates(ctx context.Context) (updates.Packages, error) {
 	config, _ := readHead("/etc/dnf/dnf.conf") // dnf reports it if that is an error
-	cache := dnfCacheDir(config, dnfDialects[h.manager].cache)
-	failures := failedRefreshes(dnfLogs...)
+	dialect := dnfDialects[h.manager]
+	cache := dnfCacheDir(config, dialect.cache)
+	failures := failedRefreshes(dialect.log+".1", dialect.log)
 	state := func() string {
 		_, database := packages.RPMStamp()
-		files := identities(cache+"/*/repodata/*", "/etc/dnf/*", "/etc/dnf/*/*", "/etc/yum/*/*", "/etc/*.repos.d/*", "/usr/share/dnf5/*/*")
+		files := identities(cache+"/*/repodata/*", cache+"/*/attrs/*", "/etc/dnf/*", "/etc/dnf/*/*", "/etc/yum/*/*", "/etc/*.repos.d/*", "/usr/share/dnf5/*/*")
 		return fmt.Sprint(database[0].Key(), database[1].Key(), database[2].Key(), files, failures)
 	}
-	return h.cached(state, func(dir string) (updates.Packages, error) { return h.askDnf(ctx, dir, cache, failures) })
+	found, err := h.cached(state, func(dir string) (updates.Packages, error) { return h.askDnf(ctx, dir, cache, failures) })
+	if lock := releaseLock(""); lock != "" {
+		doubts{updates: lock, security: lock}.apply(&found)
+	}
+	return found, err
 }
 
 // askDnf runs dnf on a view of its cache in dir, which also gets its logs, locks and history.
@@ -80,29 +91,37 @@ func (h *Host) askDnf(ctx context.Context, dir, cache string, failures map[strin
 	if err := checkAge(lists.refreshed, h.call.LocalNow()); err != nil {
 		return found, err
 	}
-	all, err := h.checkUpdate(ctx, slices.Concat(dnf, dialect.unlocked))
-	if err != nil || len(all) == 0 {
-		found.Security.Known = true
-		return found, err
-	}
-	allowed, err := h.checkUpdate(ctx, dnf)
-	if err != nil {
-		return found, err
-	}
 	database, err := h.run(ctx, []string{"rpm", "-qa", "--qf", `%{NAME}\t%{ARCH}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\t%{VENDOR}\n`})
 	if err != nil {
 		return found, err
 	}
 	installed := parseInstalled(string(database.Stdout))
+	unlocked := slices.Concat(dnf, dialect.unlocked)
+	ofDistribution, err := h.distributionRepos(ctx, unlocked)
+	if err != nil {
+		return found, err
+	}
+	all, err := h.offers(ctx, unlocked)
+	if err != nil {
+		return found, err
+	}
+
+	var allowed []rpmPackage
+	if len(all) > 0 {
+		if allowed, err = h.offers(ctx, dnf); err != nil {
+			return found, err
+		}
+	}
 	var advisories []advisory
-	if len(lists.advisories) > 0 {
-		advisories, err = h.securityAdvisories(ctx, slices.Concat(dnf, dialect.unlocked), all, installed)
-		if err != nil {
+	if len(all) > 0 && len(lists.advisories) > 0 {
+		if advisories, err = h.securityAdvisories(ctx, unlocked, all, installed); err != nil {
 			return found, err
 		}
 	}
 	found.Updates = mergeUpdates(allowed, all, installed, advisories)
 	found.Security = securityStatus(all, installed, lists.advisories)
+	frozen := frozenDistribution(lists, ofDistribution, installed, h.call.LocalNow())
+	doubts{updates: frozen, security: frozen}.apply(&found)
 	return found, nil
 }
 
@@ -118,11 +137,25 @@ func (h *Host) securityAdvisories(ctx context.Context, dnf []string, offers []rp
 	}
 
 	// dnf lists advisories only for the names and architectures of installed packages.
-	fixes, err := h.checkUpdate(ctx, dnf, "--security")
+	fixes, err := h.securityFixes(ctx, dnf, offers)
 	if err != nil {
 		return nil, err
 	}
 	return append(advisories, replacementAdvisories(fixes, installed)...), nil
+}
+
+// securityFixes returns the offered packages that a security advisory names.
+func (h *Host) securityFixes(ctx context.Context, dnf []string, offers []rpmPackage) ([]rpmPackage, error) {
+	if !dnfDialects[h.manager].omitsRenamed {
+		return h.checkUpdate(ctx, dnf, "--security")
+	}
+
+	ran, err := h.run(ctx, slices.Concat(dnf, []string{"--quiet", "repoquery", "--security", `--qf=%{name}.%{arch}\n`}))
+	if err != nil {
+		return nil, err
+	}
+	names := strings.Fields(string(ran.Stdout))
+	return slices.DeleteFunc(slices.Clone(offers), func(p rpmPackage) bool { return !slices.Contains(names, p.name+"."+p.arch) }), nil
 }
 
 // isReplacement reports whether an update has another name or architecture than what it replaces.
@@ -140,6 +173,26 @@ func replacementAdvisories(fixes []rpmPackage, installed map[string][]rpmPackage
 		}
 	}
 	return advisories
+}
+
+// offers returns the packages that update or replace installed ones.
+func (h *Host) offers(ctx context.Context, dnf []string) ([]rpmPackage, error) {
+	offered, err := h.checkUpdate(ctx, dnf)
+	if err != nil || !dnfDialects[h.manager].omitsRenamed {
+		return offered, err
+	}
+
+	ran, err := h.run(ctx, slices.Concat(dnf, []string{"--quiet", "list", "--obsoletes"}))
+	if err != nil {
+		return nil, err
+	}
+	renamed, ok := parseCheckUpdate(string(ran.Stdout))
+	if !ok {
+		return nil, errors.New("the output of dnf list has an unknown format")
+	}
+	// It lists every version of a replacement, and mergeUpdates takes the first.
+	slices.SortStableFunc(renamed, func(a, b rpmPackage) int { return packages.CompareRPM(b.version, a.version) })
+	return append(offered, renamed...), nil
 }
 
 func (h *Host) checkUpdate(ctx context.Context, dnf []string, filters ...string) ([]rpmPackage, error) {

@@ -8,12 +8,16 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"volant/internal/lazyregexp"
 )
 
 // dnfLists describes the cached metadata of the enabled repositories.
 type dnfLists struct {
 	refreshed  time.Time       // of the least recently refreshed repository
 	advisories map[string]bool // the repositories that have advisories
+	// published has the date that each repository gives its own list, or the zero time.
+	published map[string]time.Time
 }
 
 // dnfCacheDir returns the directory in which root's dnf keeps its lists, given dnf.conf.
@@ -31,24 +35,26 @@ func dnfCacheDir(config, standard string) string {
 	return standard
 }
 
-// dnfLogs are the logs of dnf 4, the older first. A failed refresh leaves no trace in the cache.
-var dnfLogs = []string{"/var/log/dnf.log.1", "/var/log/dnf.log"}
+// failedRefresh matches the lines of a log that report a failed refresh of a repository. dnf has
+// no other record of it. Only the first text is translated.
+var failedRefresh = lazyregexp.New(`(?:Failed to download metadata.* for repo(?:sitory)?|` +
+	`Errors during downloading metadata for repository|Error loading repo) ['"]([^'"]+)['"]`)
 
 // failedRefreshes returns when the refresh of each repository last failed, according to logs.
+// The older log comes first.
 func failedRefreshes(logs ...string) map[string]time.Time {
 	failures := map[string]time.Time{}
 	for _, path := range logs {
 		text, _ := readHead(path) // without it, only the age of the lists counts
 		for line := range strings.Lines(text) {
-			_, rest, failed := strings.Cut(line, "Failed to download metadata for repo '")
-			if !failed {
+			match := failedRefresh.FindStringSubmatch(line)
+			if match == nil {
 				continue
 			}
 
-			repo, _, _ := strings.Cut(rest, "'")
 			stamp, _, _ := strings.Cut(line, " ")
 			if at, err := time.Parse("2006-01-02T15:04:05Z0700", stamp); err == nil {
-				failures[repo] = at.UTC()
+				failures[match[1]] = at.UTC()
 			}
 		}
 	}
@@ -58,7 +64,7 @@ func failedRefreshes(logs ...string) map[string]time.Time {
 // linkDnfLists makes the lists of the repositories in cache available in view. dnf writes to its
 // cache even with --cacheonly, but it replaces files and so does not follow the links.
 func linkDnfLists(repos []string, cache, view string, failures map[string]time.Time) (dnfLists, error) {
-	lists := dnfLists{advisories: map[string]bool{}}
+	lists := dnfLists{advisories: map[string]bool{}, published: map[string]time.Time{}}
 	if len(repos) == 0 {
 		return lists, errors.New("dnf has no enabled repositories")
 	}
@@ -85,10 +91,12 @@ func linkDnfLists(repos []string, cache, view string, failures map[string]time.T
 		if dir == "" {
 			return lists, fmt.Errorf("the package list of the repository %s is missing", repo)
 		}
-		if failures[repo].After(refreshed) {
-			return lists, fmt.Errorf("the last refresh of the package lists failed for the repository %s", repo)
+		// dnf5 marks a list as expired before a requested refresh, and removes the mark after it.
+		if failures[repo].After(refreshed) || firstFile(filepath.Join(cache, dir), "/attrs/expired") != "" {
+			return lists, fmt.Errorf("the last refresh of the package lists failed for the repository %s or skipped it", repo)
 		}
 		lists.refreshed = older(lists.refreshed, refreshed)
+		lists.published[repo] = publicationTime(filepath.Join(cache, dir))
 		if !metadataTime(filepath.Join(cache, dir), "updateinfo").IsZero() {
 			lists.advisories[repo] = true
 		}

@@ -31,6 +31,8 @@ type Host struct {
 	manager  string
 	packages *updates.Packages
 	services *updates.Services
+	// unitErr is why it is unknown whether an outdated service can be restarted.
+	unitErr error
 }
 
 // NewHost returns the host on which call runs.
@@ -95,7 +97,6 @@ func (h *Host) Packages(ctx context.Context) updates.Packages {
 
 // checkAge returns an error unless lists that were refreshed at the given time can be used.
 func checkAge(refreshed, now time.Time) error {
-	const day = 24 * time.Hour
 	switch age := now.Sub(refreshed); {
 	case age >= updates.MaxListAge:
 		return fmt.Errorf("the package lists are %d days old", age/day)
@@ -110,7 +111,7 @@ func checkAge(refreshed, now time.Time) error {
 func (h *Host) cached(state func() string, find func(dir string) (updates.Packages, error)) (updates.Packages, error) {
 	var found updates.Packages
 	before := state()
-	saved := native.NewUnitAnswer(h.call.Answers(), "updates", h.call.LocalNow().Format(time.DateOnly)+before)
+	saved := native.NewUnitAnswer(h.call.Answers(), "pending updates", h.call.LocalNow().Format(time.DateOnly)+before)
 	if text, ok := saved.Load(); ok && json.Unmarshal([]byte(text), &found) == nil {
 		return found, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,12 +12,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/modules/packages"
 	"volant/internal/updates"
 )
 
 // bootPackages are the packages of rpm systems, other than kernels, that take effect at a boot.
-// Debian's packages create /run/reboot-required instead.
-var bootPackages = []string{"dbus", "dbus-broker", "dbus-daemon", "glibc", "linux-firmware", "microcode_ctl", "systemd"}
+var bootPackages = []string{"amd-ucode-firmware", "dbus", "dbus-broker", "dbus-daemon", "glibc", "linux-firmware", "microcode_ctl", "systemd"}
+
+// debBootPackages are the patterns of the Debian and Ubuntu packages that take effect at a boot,
+// but may not create /run/reboot-required.
+var debBootPackages = []string{"amd64-microcode", "intel-microcode", "firmware-*", "linux-firmware*"}
 
 // reason is a reason to reboot. The zero value stands for none.
 type reason struct {
@@ -46,7 +51,9 @@ func (h *Host) Reboot(ctx context.Context) updates.Reboot {
 		if err == nil {
 			add(running.outdated("", h.manager))
 		}
-		if err == nil && h.manager != "apt" {
+		if err == nil && h.manager == "apt" {
+			add(unpackedSince(filepath.Dir(packages.DpkgStatus), running.booted))
+		} else if err == nil {
 			add(h.installedSince(ctx, running.booted))
 		}
 	}
@@ -55,6 +62,7 @@ func (h *Host) Reboot(ctx context.Context) updates.Reboot {
 	if !services.Known && answer.Reason == "" {
 		answer.Reason = services.Reason
 	}
+	add(reason{}, h.unitErr)
 	var stuck []string
 	for _, service := range services.Outdated {
 		if service.NeedsReboot {
@@ -114,11 +122,46 @@ func (h *Host) installedSince(ctx context.Context, booted time.Time) (reason, er
 			names, since = append(names, name), older(since, at)
 		}
 	}
+	return updatedReason(names, since), nil
+}
+
+// unpackedSince returns the reason if one of debBootPackages was unpacked after the boot. dpkg
+// then rewrites the list of the package's files in its database.
+func unpackedSince(database string, booted time.Time) (reason, error) {
+	entries, err := os.ReadDir(filepath.Join(database, "info"))
+	if err != nil {
+		return reason{}, fmt.Errorf("reading the database of dpkg: %w", err)
+	}
+	var names []string
+	var since time.Time
+	for _, entry := range entries {
+		name, isList := strings.CutSuffix(entry.Name(), ".list")
+		name, _, _ = strings.Cut(name, ":") // the architecture
+		matchesName := func(pattern string) bool {
+			matches, _ := filepath.Match(pattern, name) // the patterns are valid
+			return matches
+		}
+		if !isList || !slices.ContainsFunc(debBootPackages, matchesName) {
+			continue
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return reason{}, fmt.Errorf("reading the database of dpkg: %w", err)
+		}
+		if info.ModTime().After(booted) {
+			names, since = append(names, name), older(since, info.ModTime())
+		}
+	}
+	return updatedReason(names, since), nil
+}
+
+// updatedReason returns the reason for the packages that were updated after the boot, if any were.
+func updatedReason(names []string, since time.Time) reason {
 	if len(names) == 0 {
-		return reason{}, nil
+		return reason{}
 	}
 	slices.Sort(names)
-	return reason{"updated since the boot: " + strings.Join(slices.Compact(names), ", "), since}, nil
+	return reason{"updated since the boot: " + strings.Join(slices.Compact(names), ", "), since}
 }
 
 func runningKernel() (kernel, error) {

@@ -57,7 +57,11 @@ func (h *Host) findServices(ctx context.Context) ([]updates.Service, error) {
 		if filepath.Ext(service.Name) != ".service" || strings.Contains(service.Name, "/") {
 			continue
 		}
-		if unit, err := dbus.Unit(service.Name); err == nil && unit["RefuseManualStop"] == dbusTrue {
+		unit, err := dbus.Unit(service.Name)
+		if err != nil {
+			h.unitErr = fmt.Errorf("asking systemd whether %s can be restarted: %w", service.Name, err)
+		}
+		if unit["RefuseManualStop"] == dbusTrue {
 			outdated[i].NeedsReboot = true
 		}
 	}
