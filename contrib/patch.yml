@@ -1,7 +1,8 @@
 # Installs updates with apt or dnf, restarts outdated services or reboots, and fails if a unit is
 # failed, keeps restarting, has stopped or still runs old code afterward. It also fails if a hold,
-# pin, exclude or dependency blocks a security update or a named one. It runs under Volant and
-# ansible-core. Set these variables in the inventory or with -e:
+# pin, exclude or dependency blocks a security update or a named one, or if it cannot verify that
+# nothing is left to do. It runs under Volant and ansible-core. Set these variables in the inventory
+# or with -e:
 #
 #   patch_packages       a list of names or patterns: update only these packages (default: all)
 #   patch_security_only  update only packages that have a security update (default: false)
@@ -12,6 +13,8 @@
 #   patch_ignore_edited  a list of names of units that may restart with untested edits of their
 #                        configuration (default: cups and redis-sentinel, which write their own)
 #   patch_ignore_held    a list of names of packages that may be blocked, or that dnf left partly installed
+#   patch_ignore_unknown a list of what may stay unverified: frozen (an old, expired or locked source),
+#                        unsigned (a source of apt), kernel (the one that would boot) or processes
 #   patch_serial         the batch sizes; only with -e (default: one host, then 25%; all in a check)
 #   patch_ignore_vars    a list of your own variables that start with patch_; any other is an error
 - name: Patch
@@ -30,6 +33,7 @@
     may_be_edited: "{{ patch_ignore_edited | default(['cups', 'redis-sentinel']) }}"
     servers: [nginx, openresty, haproxy, apache2, httpd, ssh, sshd, "*php*-fpm.service", named, named-chroot, squid, freeradius, radiusd, varnish]
     ignored_packages: "{{ patch_ignore_held | default([]) }}"
+    ignored_doubts: "{{ patch_ignore_unknown | default([]) }}"
     lists: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}\n{{ dnf_left.stdout | default('') }}"
     held: "{{ lists | regex_findall('held (.+)') | difference(ignored_packages) }}"
     held_fixes: "{{ lists | regex_findall('security (.+)') | intersect(held) }}"
@@ -37,7 +41,9 @@
     withheld: "{{ (held if names and not security_only | bool else held_fixes) | intersect(selected) }}"
     incomplete: "{{ lists | regex_findall('incomplete (.+)') | difference(ignored_packages) }}"
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + incomplete }}"
-    found: "{{ needs.stdout_lines | default([]) }}"  # strict_check skips the commands
+    evidence: "{{ lists }}\n{{ after_reboot.stdout | default('') }}"
+    doubts: "{{ evidence | regex_findall('(?m)^unknown ([a-z]+): (.+)') | map('list') | rejectattr(0, 'in', ignored_doubts) | list }}"
+    found: "{{ needs.stdout_lines | default([]) | reject('match', 'unknown ') | list }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
     user_managers: "{{ needs.stdout | default('') | regex_findall('(?m)^manager user@([0-9]+)') }}"
     leftovers: "{{ after_reboot.stdout | default('') | regex_findall('(?m)^(?:leftover|manual|manager) (.+)') | unique }}"
@@ -59,7 +65,7 @@
         fail_msg: "Unknown variables: {{ misspelled | sort | join(', ') }}. Correct them, or add them to patch_ignore_vars."
         quiet: true
       vars:
-        supported_regex: patch_(packages|security_only|reboot|no_restart|ignore_failed|ignore_edited|ignore_held|ignore_vars|serial)$
+        supported_regex: patch_(packages|security_only|reboot|no_restart|ignore_failed|ignore_edited|ignore_held|ignore_unknown|ignore_vars|serial)$
         misspelled: "{{ query('ansible.builtin.varnames', '(?i)^patch[_-]') | reject('match', supported_regex) | list | difference(patch_ignore_vars | default([])) }}"
 
     - name: Check the host and the variables
@@ -68,7 +74,7 @@
         fail_msg: "{{ broken | join(' ') }}"
         quiet: true
       vars:
-        list_vars: "{{ [names, no_restart, ignored_units, may_be_edited, ignored_packages] }}"
+        list_vars: "{{ [names, no_restart, ignored_units, may_be_edited, ignored_packages, ignored_doubts] }}"
         switches: ["{{ patch_security_only | default(false) }}", "{{ patch_reboot | default(true) }}"]
         broken: "{{ rules | rejectattr('holds') | map(attribute='text') | list }}"
         rules:
@@ -78,6 +84,8 @@
             holds: "{{ list_vars | select('sequence') | reject('string') | reject('mapping') | list == list_vars }}"
           - text: The items of patch_no_restart must not have commas.
             holds: "{{ no_restart is not sequence or no_restart | select('search', ',') | list | length == 0 }}"
+          - text: The items of patch_ignore_unknown must be frozen, unsigned, kernel or processes.
+            holds: "{{ ignored_doubts is not sequence or ignored_doubts | difference(['frozen', 'unsigned', 'kernel', 'processes']) | length == 0 }}"
           - text: patch_security_only and patch_reboot must be true or false.
             holds: "{{ switches | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length == 0 }}"
           - text: patch_packages must have one or more names without versions.
@@ -415,9 +423,13 @@
       check_mode: false
       when: uses_apt | bool and security_only | bool and names | length > 0
 
+    # Without force_apt_get, the module prefers aptitude, which removes unused packages.
+    # fail_on_autoremove keeps apt-get from doing the same where APT::Get::AutomaticRemove is set.
     - name: Install all updates with apt
       ansible.builtin.apt:
         upgrade: safe
+        force_apt_get: true
+        fail_on_autoremove: true
       environment: &without_needrestart  # its hook would ignore patch_no_restart
         NEEDRESTART_SUSPEND: "1"
       register: all_apt
@@ -475,6 +487,7 @@
             name: "{{ names }}"
             state: latest
             only_upgrade: true
+            force_apt_get: true  # the name "*" is an upgrade of all packages
             fail_on_autoremove: true
           environment: *without_needrestart
           register: named_apt
@@ -488,8 +501,59 @@
 
     - name: Find what apt has left out
       ansible.builtin.shell: |
-        # Prints "held NAME" for a blocked update, also "security NAME", and "unfinished NAME".
+        # Prints "held NAME" for a blocked update, also "security NAME", "unfinished NAME", and
+        # "unknown KIND: REASON" if the sources cannot show that there is no other update.
         export LC_ALL=C
+        sources() {  # prints the start of the file names, the scheme and the name of each; takes options of apt
+          apt-get "$@" indextargets --no-release-info --format '$(FILENAME) $(METAKEY) $(REPO_URI) $(RELEASE)' 'Identifier: Packages' |
+            while read -r prefix key uri release; do
+              for _ in $(echo "$key" | tr / ' '); do prefix=${prefix%_*}; done
+              site=$(echo "$uri" | sed -nE 's,^[^/]*://([^/]*@)?([^/:]+).*,\2,p')  # the rest may have credentials
+              echo "$prefix ${uri%%:*} ${site:-a local repository} ($release)"
+            done | sort -u
+        }
+        describe() {  # reads sources, and prints their properties and names
+          field() { sed -n "s/^$1: *//p" "$file" 2>/dev/null | head -n 1; }
+          seconds() { [ -z "$1" ] || date -d "$1" +%s; }
+          while read -r prefix scheme name; do
+            file=${prefix}_InRelease signed=1
+            [ -e "$file" ] || { file=${prefix}_Release; [ -e "$file.gpg" ] || signed=0; }
+            case $scheme in cdrom) continue ;; file | copy) signed=1 ;; esac
+            fixes=$({ field Suite; field Codename; field Label; } | grep -ciE '(^|-)security$')
+            echo "$signed|$fixes|$(seconds "$(field Date)")|$(seconds "$(field Valid-Until)")|$(field Origin)|$(field Suite)|$name"
+          done
+        }
+        doubts() {  # a release or a third party is old by design, so only some suites must be recent
+          sources "$@" | describe | awk -F '|' -v now="$(date +%s)" '
+            function doubt(kind, reason, of_fixes) {
+              if (index(ENVIRON["IGNORED"], kind) || (ENVIRON["SECURITY_ONLY"] == "yes" && !of_fixes)) return
+              print "unknown " kind ": " reason "."
+            }
+            function check_age(i, limit) {
+              if (date[i] == 0) doubt("frozen", "The package list of " name[i] " has no date", fixes[i])
+              else if (days[i] >= limit) doubt("frozen", "The package list of " name[i] " was published " days[i] " days ago", fixes[i])
+            }
+            { fixes[NR] = $2 + 0; date[NR] = $3 + 0; days[NR] = int((now - $3) / 86400); origin[NR] = $5; suite[NR] = $6; name[NR] = $7 }
+            !$1 { doubt("unsigned", "The package list of " $7 " has no verified signature", $2) }
+            $4 != "" && $4 < now { doubt("frozen", "The package list of " $7 " has expired", $2) }
+            date[NR] > date[newest] { newest = NR }
+            $2 && date[NR] >= date[newest_fixes] { newest_fixes = NR }
+            $2 && days[NR] < 30 { maintained[$5] = 1 }
+            END {
+              if (newest_fixes) check_age(newest_fixes, 30); else if (newest) check_age(newest, 180)
+              for (i = 1; i <= NR; i++) if (maintained[origin[i]] && suite[i] ~ /^[a-z]+-updates$/) check_age(i, 30)
+            }'
+        }
+        if [ -z "$(sources)" ]; then echo 'apt has no package sources' >&2; exit 1; fi
+        copy=$(mktemp -d -p /var/tmp) || exit
+        trap 'rm -rf "$copy"' EXIT
+        if [ -n "$(doubts)" ]; then  # a plan does not refresh the lists of the host, so try a fresh copy
+          cp -a /var/lib/apt/. "$copy"
+          fresh="-o Dir::State::Lists=$copy/lists -o Dir::Cache=$copy"
+          echo '#clear APT::Update;' | apt-get -c /dev/stdin $fresh -qq -o APT::Update::Error-Mode=any update >/dev/null || exit
+          doubts $fresh
+        fi
+
         LISTS=$(apt-get indextargets --format '$(DESCRIPTION)|$(SUITE)|$(CODENAME)|$(LABEL)|' | grep -iE '[-|]security\|' | cut -d '|' -f 1)
         simulation=$(apt-get --simulate --with-new-pkgs -o APT::Get::Always-Include-Phased-Updates=true upgrade) || exit
         POSSIBLE=$(printf '%s\n' "$simulation" | awk '$1 == "Inst" { printf " %s ", $2 }')
@@ -505,6 +569,9 @@
             if (security) print "security", name
           }
           NF > 2 && sub(/^ +-?[0-9]+ /, "") { newer = 1; if (index(ENVIRON["LISTS"], $0)) security = 1 }'
+      environment:
+        IGNORED: "{{ ignored_doubts | join(' ') }}"
+        SECURITY_ONLY: "{{ 'yes' if security_only | bool else 'no' }}"
       register: apt_lists
       changed_when: false
       check_mode: false
@@ -513,7 +580,8 @@
     # This uses a copy of the cache, because a plan does not refresh that of the host.
     - name: Examine the package lists of dnf
       ansible.builtin.shell: |
-        # Checks the names, and prints "named NAME", "held NAME", "security NAME" and "no advisories".
+        # Checks the names, and prints "named NAME", "held NAME", "security NAME", "no advisories"
+        # and "unknown frozen: REASON".
         export LC_ALL=C
         case $MANAGER in
           dnf5) own=/var/cache/libdnf5 unlocked='--setopt=disable_excludes=*' ;;
@@ -523,7 +591,9 @@
         trap 'rm -rf "$copy"' EXIT
         cd "$own" 2>/dev/null && cp -a --parents ./*/repodata ./*/solv ./*.solv* "$copy" 2>/dev/null
         set -f
-        query() { dnf -qy --setopt=cachedir="$copy" --setopt=system_cachedir="$copy" --setopt=logdir="$copy" "$@"; }
+        private="--setopt=cachedir=$copy --setopt=system_cachedir=$copy --setopt=logdir=$copy"
+        if [ "$MANAGER" = dnf5 ]; then private="$private --setopt=persistdir=$copy"; fi  # it has the lock of the system
+        query() { dnf -qy $private "$@"; }
         upgrades() { query repoquery --upgrades --qf='%{name}\n' "$@"; }
         possible=$(upgrades --refresh '--setopt=*.skip_if_unavailable=False') || exit
 
@@ -541,9 +611,27 @@
           echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/\1/p' | grep -xF "$held" | sed 's/^/security /'
         fi
 
+        # The newest repository of the distribution must be recent. Others may be old by design.
+        cached() { find "$copy" -path "$copy/$1-????????????????/repodata/*$2*" -printf '%T@ %h\n' | sort -n | tail -n 1 | cut -d ' ' -f 2; }
+        published() { tr '<' '\n' <"$(cached "$1" primary)/repomd.xml" | awk -F '[>.]' '/^data / { own = /type=.primary. *>/ } own && /^timestamp>/ { print $2 }'; }
+        core=$(query $unlocked repoquery --qf='%{repoid}\n' rpm glibc kernel) || exit
+        dated=$core
+        if [ -z "$core" ] && rpm -q glibc >/dev/null; then
+          echo 'unknown frozen: No enabled repository has the packages of the distribution.'
+        elif [ -z "$core" ]; then
+          enabled=$(query repolist | awk 'NR > 1 { print $1 }')
+          dated=$(for repo in $enabled; do [ -z "$(cached "$repo" updateinfo)" ] || echo "$repo"; done | grep .) || dated=$enabled
+        fi
+        for repo in $dated; do echo "0$(published "$repo") $repo"; done | sort -n | tail -n 1 | awk -v now="$(date +%s)" '
+          { days = int((now - $1) / 86400) }
+          days >= 30 { print "unknown frozen: The package list of the repository " $2 ($1 > 0 ? " was published " days " days ago." : " has no date.") }'
+        if grep -qsE '^ID=.?amzn.?$' /etc/os-release && [ "$(cat /etc/dnf/vars/releasever /etc/yum/vars/releasever 2>/dev/null | head -n 1)" != latest ]; then
+          echo 'unknown frozen: Amazon Linux is locked to one release, because /etc/dnf/vars/releasever does not contain latest.'
+        fi
+
         # Without advisories, as on CentOS Stream, dnf finds no security update and reports success.
         [ "$SECURITY_ONLY" = yes ] || exit 0
-        repos=$(query repoquery --qf='--repo=%{repoid}\n' rpm glibc kernel) || exit
+        repos=$(for repo in $core; do echo "--repo=$repo"; done)
         if query $repos updateinfo list --all | grep -qE '/Sec\.| (security|bugfix|enhancement) '; then exit 0; fi
         query $repos check-update >/dev/null
         case $? in 0) ;; 100) echo no advisories ;; *) exit 1 ;; esac
@@ -580,7 +668,12 @@
         export LC_ALL=C
         dnf -qy --disablerepo='*' repoquery --duplicates --qf='incomplete %{name}\n' || exit
         # dnf succeeds although a script of a package has failed. Reinstalling the package repeats it.
-        dnf -q history info last | sed -nE 's/.*%post(trans)?[(](.+)-[^-]+-[^-]+[)] scriptlet failed.*/incomplete \2/p'
+        last_transaction() {  # the history of dnf5 lacks the output of scripts
+          if [ "$MANAGER" != dnf5 ]; then dnf -q history info last; return; fi
+          cat /var/log/dnf5.log.1 /var/log/dnf5.log 2>/dev/null |
+            awk '/RPM callback transaction start/ { failed = "" } /scriptlet failed/ { failed = failed $0 "\n" } END { printf "%s", failed }'
+        }
+        last_transaction | sed -nE 's/.*%post(trans)?[(](.+)-[^-]+-[^-]+[)] scriptlet failed.*/incomplete \2/p'
         pending=$(dnf -qy repoquery --upgrades --qf='%{name}\n') || exit
         # An exclude may have allowed one update, and block the next.
         case $MANAGER in
@@ -614,7 +707,8 @@
     # its restart would affect a unit in patch_no_restart, or its old process is a job or a session.
     - name: Find what still runs old code
       ansible.builtin.shell: &find_outdated |
-        # Prints "reboot REASON", "restart UNIT", "manual UNIT", "leftover UNIT", "manager UNIT" and "reexec".
+        # Prints "reboot REASON", "restart UNIT", "manual UNIT", "leftover UNIT", "manager UNIT", "reexec"
+        # and "unknown KIND: REASON".
         export LC_ALL=C
         flavor() { echo "$1" | sed -E 's/^([0-9][^-]*-)+//; s/^[0-9][^+]*(uek|\.rt|elrepo)[^+]*/\1/; s/^[0-9][^+]*//'; }
         started() { sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20; }
@@ -803,32 +897,50 @@
 
         if [ ! -e /run/systemd/container ] && [ ! -e /run/.containerenv ] && [ ! -e /.dockerenv ]; then
           running=$(uname -r)
-          newest=$(for image in /boot/vmlinu[xz]-*; do
-            if [ -e "$image" ] && [ "$(flavor "${image#*-}")" = "$(flavor "$running")" ]; then echo "$image"; fi
-          done | grep -v rescue | sort -V | tail -n 1)
-          if [ -n "$newest" ]; then
-            new=false
+          images=$(for image in /lib/modules/*/vmlinuz /boot/vmlinu[xz]-*; do
+            if [ -e "$image" ]; then echo "$image" | sed -E 's,^/(lib/modules/|boot/vmlinu.-)([^/]+).*,\2 &,'; fi
+          done | grep -v rescue)
+          kernel=$(echo "$images" | while read -r release image; do
+            if [ -n "$image" ] && [ "$(flavor "$release")" = "$(flavor "$running")" ]; then echo "$release $image"; fi
+          done | sort -s -V -k 1,1 | tail -n 1)
+          if [ -n "$kernel" ]; then
+            release=${kernel%% *} newest=${kernel#* } new=false
             if [ "$(stat -c %W "$newest")" -gt "$booted" ]; then new=true; fi
-            if [ "${newest#*-}" != "$running" ] && $new; then
+            if [ "$release" != "$running" ] && $new; then
               current=false
             elif head -c 1024 "$newest" | grep -aq HdrS; then  # an x86 image names its build
               current=false
               if head -c 66560 "$newest" | grep -aF "$running " | grep -aqF "$(uname -v)"; then current=true; fi
-            elif [ "${newest#*-}" != "$running" ] || $new; then
+            elif [ "$release" != "$running" ] || $new; then
               current=false
             else
               current=true
             fi
             $current || echo "reboot $newest is not the running kernel"
+          elif [ -n "$images" ] || [ -e "/lib/modules/$running" ]; then  # otherwise the hypervisor supplies the kernel
+            echo "unknown kernel: No image of the running kernel $running was found."
           fi
-          if [ ! -s /var/lib/dpkg/status ]; then
-            rpm -qa --qf '%{INSTALLTIME} %{NAME}\n' dbus dbus-broker dbus-daemon glibc linux-firmware microcode_ctl systemd |
-              while read -r at name; do [ "$at" -le "$booted" ] || echo "reboot $name was updated"; done
+          if [ -s /var/lib/dpkg/status ]; then  # these may not create /run/reboot-required
+            updated=$(find /var/lib/dpkg/info -name '*.list' -newermt "@$booted" -printf '%f\n') || exit
+            echo "$updated" | sed -nE 's/^((amd64|intel)-microcode|firmware-[^:]*|linux-firmware[^:]*)(:.*)?[.]list$/reboot \1 was updated/p'
+          else
+            times=$(rpm -qa --qf '%{INSTALLTIME} %{NAME}\n' amd-ucode-firmware dbus dbus-broker dbus-daemon glibc linux-firmware microcode_ctl systemd) || exit
+            echo "$times" | awk -v booted="$booted" '$1 > booted { print "reboot", $2, "was updated" }'
           fi
         fi
 
-        [ -d /run/systemd/system ] || exit 0
-        { with_old_program; with_old_script; } | sort -u | while read -r pid; do
+        if [ ! -e /proc/1/maps ] || head -qc 1 /proc/[0-9]*/maps 2>&1 >/dev/null | grep -qE 'Permission denied|not permitted'; then
+          echo 'unknown processes: The playbook may not examine all processes.'
+        fi
+        old_pids=$({ with_old_program; with_old_script; } | sort -u)
+        if [ ! -d /run/systemd/system ]; then
+          programs=$(for pid in $old_pids; do
+            differs "$pid" ns/pid && differs "$pid" root || cat "/proc/$pid/comm"
+          done 2>/dev/null | grep -v '^volant' | sort -u | paste -sd ' ')
+          [ -z "$programs" ] || echo "unknown processes: Without systemd, the playbook cannot find the services of these outdated programs: $programs."
+          exit 0
+        fi
+        for pid in $old_pids; do
           if [ "$pid" = 1 ]; then echo reexec; fi
           if differs "$pid" ns/pid && differs "$pid" root; then continue; fi  # a container
           unit=$(service_of "$pid")
@@ -950,9 +1062,8 @@
       register: after_reboot
       changed_when: false
       check_mode: false
-      failed_when:  # with "when", a plan would print the script
-        - reboots | bool and not ansible_check_mode
-        - after_reboot.rc != 0 or after_reboot.stdout is search('(?m)^reboot ')
+      failed_when: >-  # with "when", a plan would print the script
+        after_reboot.rc != 0 or (reboots | bool and not ansible_check_mode and after_reboot.stdout is search('(?m)^reboot '))
 
     - name: Report a reboot that was not allowed
       ansible.builtin.debug:
@@ -1023,7 +1134,7 @@
         fail_msg: >-
           Blocked, and not in patch_ignore_held: {{ withheld | sort | join(', ') or 'none' }}.
           Partly installed: {{ unfinished | sort | join(', ') or 'none' }}.
-          {{ 'If dnf history info last shows a failed script, repair its cause and reinstall the package.' if incomplete else '' }}
+          {{ 'If dnf history info last or /var/log/dnf5.log shows a failed script, repair its cause and reinstall the package.' if incomplete else '' }}
         quiet: true
       when: not ansible_check_mode
 
@@ -1035,3 +1146,12 @@
           Restart these units or reboot, or add them to patch_no_restart.
         quiet: true
       when: not ansible_check_mode and units_after.stdout is defined
+
+    # A check fails too, because it would otherwise report that the host needs nothing.
+    - name: Verify that nothing is unknown
+      ansible.builtin.assert:
+        that: doubts | length == 0
+        fail_msg: >-
+          It is unknown whether the host is up to date. {{ doubts | map('last') | join(' ') }}
+          Repair the cause, or add {{ doubts | map('first') | unique | join(' and ') }} to patch_ignore_unknown.
+        quiet: true

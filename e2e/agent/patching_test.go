@@ -541,7 +541,7 @@ func TestServersThatWouldNotStartAreNotRestarted(t *testing.T) {
 		systemctl restart named nginx
 		for f in /usr/sbin/named /usr/sbin/nginx /usr/sbin/apache2; do cp $f $f.new; mv $f.new $f; done`)
 
-	const onlyBind = `{"patch_packages": ["bind9"]}`
+	const onlyBind = `{"patch_packages": ["bind9"], "patch_ignore_unknown": ["frozen"]}` // whatever the age of the mirror
 	for _, c := range []struct{ file, fault, want string }{
 		{"/etc/bind/db.test", "echo 'mail A 10.0.0.300'", "named.service fails its configuration test"},
 		{"/etc/nginx/conf.d/test.conf", "echo 'server { listen 8080; }'", "nginx.service could not listen on port 8080"},
