@@ -45,14 +45,23 @@ func checkUnsigned(target, copied string) string {
 		return sourceName(target) + " is not signed, or its signature cannot be verified"
 	}
 
-	original := firstFile(uri.Path, listSuffixes...)
-	if strings.HasSuffix(copied, "_Release") {
-		original = firstFile(strings.TrimSuffix(uri.Path, field(target, "MetaKey")), "Release", "InRelease")
-	}
-	if info, err := os.Stat(original); err != nil || info.ModTime().After(changeTime(copied)) {
+	if !isCopyOf(uri.Path, field(target, "MetaKey"), copied) {
 		return sourceName(target) + " has changed or disappeared since its package list was read"
 	}
 	return ""
+}
+
+// isCopyOf reports whether copied is still current. list is the path of the list in a directory of
+// the host, and key is its path below the Release file.
+func isCopyOf(list, key, copied string) bool {
+	if !strings.HasSuffix(copied, "_Release") { // apt copies a list without one at every refresh
+		info, err := os.Stat(firstFile(list, listSuffixes...))
+		return err == nil && !info.ModTime().After(changeTime(copied))
+	}
+
+	original, err := readHead(firstFile(strings.TrimSuffix(list, key), "InRelease", "Release"))
+	content, copyErr := readHead(copied)
+	return err == nil && copyErr == nil && strings.Contains(original, strings.TrimSpace(content))
 }
 
 // aptDoubts examines the signatures and dates of the sources. contrib/patch.yml has the same rules.
