@@ -41,8 +41,6 @@
     withheld: "{{ (held if names and not security_only | bool else held_fixes) | intersect(selected) }}"
     incomplete: "{{ lists | regex_findall('incomplete (.+)') | difference(ignored_packages) }}"
     unfinished: "{{ lists | regex_findall('unfinished (.+)') + incomplete }}"
-    evidence: "{{ lists }}\n{{ after_reboot.stdout | default('') }}"
-    doubts: "{{ evidence | regex_findall('(?m)^unknown ([a-z]+): (.+)') | map('list') | rejectattr(0, 'in', ignored_doubts) | list }}"
     found: "{{ needs.stdout_lines | default([]) | reject('match', 'unknown ') | list }}"  # strict_check skips the commands
     restarts: "{{ found | select('match', 'restart ') | map('replace', 'restart ', '', 1) | list }}"
     user_managers: "{{ needs.stdout | default('') | regex_findall('(?m)^manager user@([0-9]+)') }}"
@@ -1148,10 +1146,20 @@
       when: not ansible_check_mode and units_after.stdout is defined
 
     # A check fails too, because it would otherwise report that the host needs nothing.
-    - name: Verify that nothing is unknown
-      ansible.builtin.assert:
+    - name: Verify that the sources are current
+      ansible.builtin.assert: &without_doubts
         that: doubts | length == 0
         fail_msg: >-
           It is unknown whether the host is up to date. {{ doubts | map('last') | join(' ') }}
           Repair the cause, or add {{ doubts | map('first') | unique | join(' and ') }} to patch_ignore_unknown.
         quiet: true
+      vars:
+        evidence: "{{ apt_lists.stdout | default(dnf_lists.stdout) | default('') }}"
+        doubts: &doubts "{{ evidence | regex_findall('(?m)^unknown ([a-z]+): (.+)') | map('list') | rejectattr(0, 'in', ignored_doubts) | list }}"
+
+    # This is a separate task because a plan can evaluate only the previous one.
+    - name: Verify that the kernel and the processes were examined
+      ansible.builtin.assert: *without_doubts
+      vars:
+        evidence: "{{ after_reboot.stdout | default('') }}"
+        doubts: *doubts
