@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
@@ -119,6 +120,20 @@ func TestFailedStepShowsItsTaskOnlyToThoseWhoMayViewIt(t *testing.T) {
 			r.record(step, []string{"web1"}, []string{"web1"})
 			if p := r.is(id, model.PipelineFailed, want); access != nil && strings.Contains(p.Message, "web1") {
 				t.Errorf("expected nothing of the step's run, got %q", p.Message)
+			}
+
+			// A right that is granted after the failure does not show the step either.
+			rights := model.ProjectRights{Jobs: map[string]model.Rights{"site": model.RightView}}
+			later := model.WithPermissions(t.Context(), &model.Permissions{Projects: map[string]model.ProjectRights{"infra": rights}})
+			p, pipelineErr := e.DB.Pipeline(later, id)
+			list, listErr := e.DB.Pipelines(later, model.PipelineQuery{Limit: 1})
+			latest, latestErr := e.DB.LatestPipelines(later)
+			q, requestErr := e.DB.Request(later, id)
+			must(t, errors.Join(pipelineErr, listErr, latestErr, requestErr))
+			for _, got := range []string{p.Message + p.Stages[0].Message, list[0].Message, latest["infra/site"].Message, q.Error} {
+				if want := "build failed. Request 2 has the error."; got != want {
+					t.Errorf("expected %q for a user who may not view the step, got %q", want, got)
+				}
 			}
 		}
 	})

@@ -17,11 +17,17 @@ import (
 // view, so read a pipeline with model.Unrestricted to change it.
 func (r Reader) Pipeline(ctx context.Context, id int64) (*model.Pipeline, error) {
 	p, err := selectOne(ctx, r, scanJSON[model.Pipeline], "SELECT body FROM pipelines WHERE id = $1", id)
-	if p != nil {
-		p.Stages, err = selectAll(ctx, r, scanJSON[model.Stage], "SELECT body FROM pipeline_stages WHERE pipeline = $1 ORDER BY place", id)
-		r.hideSteps(ctx, p)
+	if p == nil {
+		return nil, err
 	}
-	return p, err
+	if p.Stages, err = r.stages(ctx, id); err != nil {
+		return p, err
+	}
+	return p, r.hideSteps(ctx, p)
+}
+
+func (r Reader) stages(ctx context.Context, pipeline int64) ([]model.Stage, error) {
+	return selectAll(ctx, r, scanJSON[model.Stage], "SELECT body FROM pipeline_stages WHERE pipeline = $1 ORDER BY place", pipeline)
 }
 
 // PipelineVersion returns the Version of a pipeline, or 0 if there is none.
@@ -47,7 +53,13 @@ func (r Reader) Pipelines(ctx context.Context, q model.PipelineQuery) ([]*model.
 	if q.Before != 0 {
 		f.add("id < ?", q.Before)
 	}
-	return selectAll(ctx, r, scanJSON[*model.Pipeline], fmt.Sprintf("SELECT body FROM pipelines%s ORDER BY id DESC LIMIT %d OFFSET %d", f.where(), q.Limit, max(0, q.Offset)), f.args...)
+	list, err := selectAll(ctx, r, scanJSON[*model.Pipeline], fmt.Sprintf("SELECT body FROM pipelines%s ORDER BY id DESC LIMIT %d OFFSET %d", f.where(), q.Limit, max(0, q.Offset)), f.args...)
+	for _, p := range list {
+		if err := r.hideSteps(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	return list, err
 }
 
 // UpdatePipeline stores after with the next Version, and those of its stages that differ from before.
@@ -107,8 +119,17 @@ func (r Reader) PipelineCounts(ctx context.Context) ([]PipelineCount, error) {
 
 // LatestPipelines returns the newest pipeline of each PROJECT/JOB, without its stages.
 func (r Reader) LatestPipelines(ctx context.Context) (map[string]*model.Pipeline, error) {
-	return selectKeyed(ctx, r, func(rows *sql.Rows, job *string, p **model.Pipeline) error { return rows.Scan(job, jsonColumn{p}) },
+	latest, err := selectKeyed(ctx, r, func(rows *sql.Rows, job *string, p **model.Pipeline) error { return rows.Scan(job, jsonColumn{p}) },
 		"SELECT project || '/' || job, body FROM pipelines WHERE id IN (SELECT max(id) FROM pipelines GROUP BY project, job)")
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range latest {
+		if err := r.hideSteps(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	return latest, nil
 }
 
 // RunsByID returns those of the runs that are in the index.
@@ -139,7 +160,7 @@ func (r Reader) SetParents(ctx context.Context, runs []*model.Run) error {
 	}
 	var f filter
 	addIn(&f, "r.id", ids)
-	list, err := selectAll(ctx, r, r.requestScanner(ctx), selectRequests+"id IN (SELECT r.request FROM runs r"+f.where()+`) AND spec LIKE '%"parent":%'`, f.args...)
+	list, err := r.requests(ctx, selectRequests+"id IN (SELECT r.request FROM runs r"+f.where()+`) AND spec LIKE '%"parent":%'`, f.args...)
 	for _, q := range list {
 		if i := slices.Index(ids, q.Run); i >= 0 {
 			runs[i].Parent = q.Options.Parent

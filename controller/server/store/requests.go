@@ -81,7 +81,7 @@ func decodeStrictly(text string, spec any) error {
 }
 
 func (r Reader) oneRequest(ctx context.Context, where string, args ...any) (*model.Request, error) {
-	list, err := selectAll(ctx, r, r.requestScanner(ctx), selectRequests+where, args...)
+	list, err := r.requests(ctx, selectRequests+where, args...)
 	if len(list) == 0 {
 		return nil, err
 	}
@@ -100,12 +100,12 @@ func (r Reader) RetriedRequest(ctx context.Context, q *model.Request) (*model.Re
 
 // OpenRequests returns the pending and running requests, oldest first.
 func (r Reader) OpenRequests(ctx context.Context) ([]*model.Request, error) {
-	return selectAll(ctx, r, r.requestScanner(ctx), selectRequests+requestIsOpen+" ORDER BY id")
+	return r.requests(ctx, selectRequests+requestIsOpen+" ORDER BY id")
 }
 
 // RunningRequests returns the running requests, oldest first.
 func (r Reader) RunningRequests(ctx context.Context) ([]*model.Request, error) {
-	return selectAll(ctx, r, r.requestScanner(ctx), selectRequests+requestIsOpen+" AND state IN ('running', 'pipeline') ORDER BY id")
+	return r.requests(ctx, selectRequests+requestIsOpen+" AND state IN ('running', 'pipeline') ORDER BY id")
 }
 
 // Concatenation keeps SQLite from choosing requests_job, which has the job's whole history.
@@ -113,17 +113,17 @@ const selectOpenRequestsOfJob = selectRequests + requestIsOpen + " AND project |
 
 // OpenRequestsOfJob returns the pending and running requests of a job, oldest first.
 func (r Reader) OpenRequestsOfJob(ctx context.Context, project, job string) ([]*model.Request, error) {
-	return selectAll(ctx, r, r.requestScanner(ctx), selectOpenRequestsOfJob, project, job)
+	return r.requests(ctx, selectOpenRequestsOfJob, project, job)
 }
 
 // RequestsWithoutRun returns the last five requests of a job that have no run, newest first.
 func (r Reader) RequestsWithoutRun(ctx context.Context, project, job string) ([]*model.Request, error) {
-	return selectAll(ctx, r, r.requestScanner(ctx), selectRequests+"project = $1 AND job = $2 AND run = '' ORDER BY id DESC LIMIT 5", project, job)
+	return r.requests(ctx, selectRequests+"project = $1 AND job = $2 AND run = '' ORDER BY id DESC LIMIT 5", project, job)
 }
 
 // RecentRequests returns those of a job's last 100 requests that were made after a time, oldest first.
 func (r Reader) RecentRequests(ctx context.Context, project, job string, after time.Time) ([]*model.Request, error) {
-	return selectAll(ctx, r, r.requestScanner(ctx), selectRequests+`id IN (SELECT id FROM requests WHERE project = $1 AND job = $2 ORDER BY id DESC LIMIT 100)
+	return r.requests(ctx, selectRequests+`id IN (SELECT id FROM requests WHERE project = $1 AND job = $2 ORDER BY id DESC LIMIT 100)
 		AND asked > $3 ORDER BY id`, project, job, after.UnixMilli())
 }
 
@@ -206,7 +206,7 @@ func (r Reader) Requests(ctx context.Context, q model.RequestQuery) ([]*model.Re
 	if q.After != 0 {
 		f.add(after, q.After)
 	}
-	return selectAll(ctx, r, r.requestScanner(ctx), fmt.Sprintf("%s%s ORDER BY %s LIMIT %d OFFSET %d", selectRequests, f.and(), order, q.Limit, max(0, q.Offset)), f.args...)
+	return r.requests(ctx, fmt.Sprintf("%s%s ORDER BY %s LIMIT %d OFFSET %d", selectRequests, f.and(), order, q.Limit, max(0, q.Offset)), f.args...)
 }
 
 // CountRequests returns the number of requests that match the filters of q.

@@ -59,7 +59,7 @@ func (r Reader) RequestsByID(ctx context.Context, ids []int64) ([]*model.Request
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	return selectAll(ctx, r, r.requestScanner(ctx), selectRequests+"id IN "+idList(ids))
+	return r.requests(ctx, selectRequests+"id IN "+idList(ids))
 }
 
 // ChangingRequestsAfter returns the first requests after q in its job whose runs may have changed a
@@ -67,7 +67,7 @@ func (r Reader) RequestsByID(ctx context.Context, ids []int64) ([]*model.Request
 func (r Reader) ChangingRequestsAfter(ctx context.Context, q *model.Request, limit int) ([]*model.Request, error) {
 	const where = `project = $1 AND job = $2 AND id > $3 AND who NOT IN ($4, $5)
 		AND EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND NOT r.checked AND r.state <> 'ok')`
-	return selectAll(ctx, r, r.requestScanner(ctx), fmt.Sprintf("%s%s ORDER BY id LIMIT %d", selectRequests, where, limit),
+	return r.requests(ctx, fmt.Sprintf("%s%s ORDER BY id LIMIT %d", selectRequests, where, limit),
 		q.Project, q.Job, q.ID, string(model.ByConverge), string(model.ByRemediation))
 }
 
@@ -76,7 +76,7 @@ func (r Reader) ChangingRequestsAfter(ctx context.Context, q *model.Request, lim
 func (r Reader) LastConvergenceRequests(ctx context.Context, project, job string, limit int) ([]*model.Request, error) {
 	const where = `project = $1 AND job = $2 AND who = $3
 		AND EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND NOT r.checked AND r.state <> 'ok')`
-	return selectAll(ctx, r, r.requestScanner(ctx), fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectRequests, where, limit),
+	return r.requests(ctx, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectRequests, where, limit),
 		project, job, string(model.ByConverge))
 }
 

@@ -2,7 +2,7 @@ package store
 
 import (
 	"context"
-	"database/sql"
+	"fmt"
 
 	"volant/controller/server/model"
 )
@@ -19,36 +19,74 @@ func (r Reader) visibleJobs(ctx context.Context, project string) func(job string
 	return func(job string) bool { return p.May(model.RightView, project, job) }
 }
 
-// hideSteps removes from the stages of a pipeline what the caller may not view.
-func (r Reader) hideSteps(ctx context.Context, p *model.Pipeline) {
+// hideSteps removes from a pipeline, which may lack its stages, what the caller may not view.
+func (r Reader) hideSteps(ctx context.Context, p *model.Pipeline) (err error) {
 	visible := r.visibleJobs(ctx, p.Project)
 	if visible == nil || p.Kind != model.PipelineSteps {
-		return
+		return nil
 	}
 	for i := range p.Stages {
 		s := &p.Stages[i]
 		s.Results = s.Results.Only(visible)
-		if s.Job == "" || visible(s.Job) {
-			continue
-		}
-		s.Message = ""
-		for n, a := range s.Attempts {
-			s.Attempts[n] = model.Attempt{Request: a.Request, NotRun: a.NotRun}
+		if s.Job != "" && !visible(s.Job) {
+			s.Message = ""
+			for n, a := range s.Attempts {
+				s.Attempts[n] = model.Attempt{Request: a.Request, NotRun: a.NotRun}
+			}
+		} else if hasFailed(*s) { // its job may have steps too
+			if s.Message, err = r.shownFailure(ctx, lastRequest(*s), s.Message, visible); err != nil {
+				return err
+			}
 		}
 	}
+	if p.State == model.PipelineFailed {
+		p.Message, err = r.shownFailure(ctx, p.ID, p.Message, visible)
+	}
+	return err
 }
 
-// requestScanner returns scanRequest for a caller. The spec stays whole, because an approval has
-// its digest.
-func (r Reader) requestScanner(ctx context.Context) func(*sql.Rows, **model.Request) error {
-	return func(rows *sql.Rows, into **model.Request) error {
-		if err := scanRequest(rows, into); err != nil {
-			return err
+func hasFailed(s model.Stage) bool {
+	return s.Kind == model.StageStep && s.State == model.StageFailed && len(s.Attempts) > 0
+}
+
+func lastRequest(s model.Stage) int64 { return s.Attempts[len(s.Attempts)-1].Request }
+
+// shownFailure returns the message of a failed request, or another one if a hidden step is the
+// cause. The message has that step's error if the caller got the right on the pipeline afterward.
+func (r Reader) shownFailure(ctx context.Context, request int64, message string, visible func(job string) bool) (string, error) {
+	stages, err := r.stages(model.Unrestricted(ctx), request)
+	if err != nil {
+		return "", err
+	}
+	for _, s := range stages {
+		switch {
+		case !hasFailed(s):
+		case !visible(s.Job):
+			return fmt.Sprintf("%s failed. Request %d has the error.", s.Name, lastRequest(s)), nil
+		case lastRequest(s) > request: // true for all but damaged rows, which could form a cycle
+			return r.shownFailure(ctx, lastRequest(s), message, visible)
 		}
-		q := *into
-		if visible := r.visibleJobs(ctx, q.Project); visible != nil && q.Options.Step != nil {
+	}
+	return message, nil
+}
+
+// requests returns the requests of a query that begins with selectRequests. Their specs stay whole,
+// because an approval has the digest of the spec.
+func (r Reader) requests(ctx context.Context, query string, args ...any) ([]*model.Request, error) {
+	list, err := selectAll(ctx, r, scanRequest, query, args...)
+	for _, q := range list {
+		visible := r.visibleJobs(ctx, q.Project)
+		if visible == nil {
+			continue
+		}
+		if q.Options.Step != nil {
 			q.Options.Step.ShowOnly(visible)
 		}
-		return nil
+		if q.Pipeline == model.PipelineFailed {
+			if q.Error, err = r.shownFailure(ctx, q.ID, q.Error, visible); err != nil {
+				return nil, err
+			}
+		}
 	}
+	return list, err
 }
