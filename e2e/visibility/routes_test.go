@@ -70,7 +70,8 @@ func (s *site) pageRoutes() (all []route) {
 		source, err := os.ReadFile(file)
 		must(s.t, err)
 		for _, m := range registration.FindAllStringSubmatch(string(source), -1) {
-			switch method, pattern := m[1], strings.TrimSuffix(m[2], "{$}"); {
+			method, pattern := m[1], strings.TrimSuffix(m[2], "{$}")
+			switch {
 			case m[3] != "":
 				s.t.Errorf("%s: expected a literal pattern with a method, got %s", file, m[3])
 			case method == "GET":
