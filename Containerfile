@@ -11,7 +11,7 @@ RUN export DEBIAN_FRONTEND=noninteractive \
  && apt-get update -q \
  && apt-get upgrade -qy \
  && apt-get install -qy --no-install-recommends \
-      ansible-core ca-certificates git libnss-extrausers openssh-client python3-venv rsync tini tzdata \
+      ansible-core ca-certificates git git-lfs libnss-extrausers openssh-client python3-venv rsync tini tzdata \
  && apt-get clean \
  && rm -rf /var/lib/apt/lists/* /var/log/apt/* \
  && groupadd --gid 10001 volant \

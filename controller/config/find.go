@@ -73,6 +73,8 @@ func (c *Config) path(p, base string) string {
 			}
 		}
 		p = filepath.Join(dir, p)
+	} else if base != "" && !strings.HasPrefix(p, c.src.Dir+"/") {
+		p = c.inCopy(p)
 	}
 	return filepath.Clean(p)
 }

@@ -17,6 +17,7 @@ import (
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
 	"volant/internal/fileio"
+	"volant/internal/lfs"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
 	"volant/stage"
@@ -180,6 +181,9 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 		return src, nil
 	}
 	if !known {
+		if err := lfs.CheckFile(path); err != nil {
+			return actions.Source{}, err
+		}
 		if f, sum, err = hashes.file(path); err != nil {
 			return actions.Source{}, err
 		}

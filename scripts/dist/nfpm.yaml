@@ -15,12 +15,16 @@ description: |
   there natively or in a warm Python. It uses the ansible-core that is installed,
   or brings its own with "volant setup".
 recommends:
+  - git
+  - git-lfs
   - openssh-client
 suggests:
   - ansible-core
 overrides:
   rpm:
     recommends:
+      - git
+      - git-lfs
       - openssh-clients
 rpm:
   group: System Environment/Base

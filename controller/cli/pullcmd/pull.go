@@ -21,6 +21,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/usererr"
+	"volant/internal/lfs"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
@@ -165,6 +166,9 @@ func pull(ctx context.Context, p *cli.Session, opt *pullOptions, host *Host) err
 	case opt.OnlyIfChanged && !bytes.Contains(said.Bytes(), []byte(`"changed": true`)):
 		p.Display.Print("Repository has not changed, quitting: b"+value.Repr(said.String()), "")
 		return nil
+	}
+	if err := lfs.Find(opt.Directory); err != nil {
+		return fmt.Errorf("checking the files in %s: %w", opt.Directory, err)
 	}
 	playbooks := pulledPlaybooks(p, opt, host)
 	if playbooks == nil {

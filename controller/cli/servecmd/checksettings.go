@@ -60,7 +60,7 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 	if failed {
 		return &cli.Exit{Code: run.CodeOptions}
 	}
-	for _, text := range accessWarnings(set) {
+	for _, text := range slices.Concat(accessWarnings(set), sourceWarnings(set, filepath.Dir(path))) {
 		_, _ = fmt.Fprintf(j.Stdout, "%s: warning: %s\n", path, record.Cell(text)) // the next write reports a failure
 	}
 	_, err = fmt.Fprintf(j.Stdout, "%s: no errors\n", path)

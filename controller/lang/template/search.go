@@ -10,6 +10,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
+	"volant/internal/lfs"
 	"volant/internal/py"
 	"volant/internal/py/value"
 	"volant/internal/source"
@@ -138,6 +139,9 @@ func (s *Scope) readFile(path string) ([]byte, error) {
 	}
 	if len(data) > maxFile {
 		return nil, failf("the file '%s' is larger than the limit of %d bytes", path, maxFile)
+	}
+	if err := lfs.Check(path, data); err != nil {
+		return nil, failf("%s", err)
 	}
 	if s.e.opt.Read != nil {
 		s.e.opt.Read(path, func() [32]byte { return blake3.Sum256(data) })

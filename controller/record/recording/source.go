@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -10,11 +11,13 @@ import (
 
 	"volant/controller/record"
 	"volant/internal/forge"
+	"volant/internal/jobenv"
 )
 
 // source notes the commit of the project, where it is in a git repository. ref names it if no
 // branch is checked out. combined is as in jobenv.CombinedCheckout.
 func (c *Recording) source(dir, ref string, combined bool) {
+	dir = cmp.Or(os.Getenv(jobenv.CopyOf), dir) // git would take the links around a copy for changes
 	root := dir
 	for ; ; root = filepath.Dir(root) {
 		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {

@@ -159,6 +159,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 		lost = "Its server stopped answering before a record arrived. The run may have started."
 	}
 
+	dq.keepOutput(q)
 	endLost := incomplete(p) && dq.Executor.Processes.Get(q).MayHaveFinished
 	hold, err := dq.Holds.FinishStep(ctx, q)
 	if err != nil {

@@ -40,6 +40,10 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 		return nil, err
 	}
 
+	if err := dq.syncForSchedule(ctx, q); err != nil {
+		return nil, err
+	}
+
 	spec, p, err := dq.Requests.Admit(ctx, q)
 	if model.Refusal(err) != "" {
 		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseNotAdmitted, err)
@@ -94,6 +98,11 @@ func (dq *Queue) confirm(ctx context.Context, q *model.Request) error {
 func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.RunSpec, p *projects.Project) (*prepared, error) {
 	if datadir.Full(dq.Dir) {
 		return nil, model.Errorf("The run was not started because the server's disk is full.")
+	}
+
+	p, err := dq.filesFor(ctx, q, spec, p)
+	if err != nil {
+		return nil, err
 	}
 
 	if spec.UsesKeptSecrets() {

@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 
@@ -91,4 +92,28 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 			wrong("plan_private_diffs", "requires a plan and an approval. Set plan: true or rollout, and approve")
 		}
 	}
+}
+
+// UnderApproval reports whether a job has anything that needs approval, or is a step of such a job.
+// all are the jobs of its project.
+func UnderApproval(all []*Job, name string) bool {
+	var covered []string
+	for _, j := range all {
+		if j.Approve != "" || len(j.Approvals()) > 0 {
+			covered = append(covered, j.Name)
+		}
+	}
+	for i := 0; i < len(covered); i++ {
+		for _, j := range all {
+			if j.Name != covered[i] {
+				continue
+			}
+			for _, step := range j.StepJobs() {
+				if !slices.Contains(covered, step.Value) {
+					covered = append(covered, step.Value)
+				}
+			}
+		}
+	}
+	return slices.Contains(covered, name)
 }

@@ -11,7 +11,7 @@ const (
 	FailureCommit        FailureKind = "commit"        // the newest commit has no valid volant.yml
 	FailureRequirements  FailureKind = "requirements"  // roles, collections or packages cannot be installed
 	FailureConfiguration FailureKind = "configuration" // a directory has no valid volant.yml, or the project's user is unusable
-	FailureLFS           FailureKind = "lfs"           // the checkout has Git LFS pointers in place of files
+	FailureLFS           FailureKind = "lfs"           // the newest commit has files in Git LFS that the server cannot fetch
 	FailureInventory     FailureKind = "inventory"     // the last run had no hosts, or lacked a part of its inventory
 	FailurePush          FailureKind = "push"          // the run for the last push was rejected
 	FailureConvergence   FailureKind = "convergence"   // the hosts of the released revision cannot be listed

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"volant/internal/lazyregexp"
@@ -30,6 +29,12 @@ const (
 )
 
 var commitForm = lazyregexp.New(`^[0-9a-f]{40,64}$`)
+
+// CurrentCheckout returns the link to the checkout that the runs of a git project use. stateDir is
+// the data directory, or that of the project's user.
+func CurrentCheckout(stateDir, project string) string {
+	return filepath.Join(stateDir, "projects", project, current)
+}
 
 // linkedCommit returns the commit of the current checkout, or "".
 func (w *workspace) linkedCommit() (commit string) {
@@ -79,8 +84,21 @@ func (w *workspace) checkoutInto(ctx context.Context, parent, commit string) (cr
 	w.locks.files.Lock()
 	defer w.locks.files.Unlock()
 	dir, url := filepath.Join(parent, commit), parseRemote(w.Git).url
-	if w.user.Exists(dir) {
+	refusal, known := w.locks.verified.Load(dir)
+	exists := w.user.Exists(dir)
+	if exists && known && refusal == nil {
 		return false, nil
+	}
+	filters, err := w.otherFilters(ctx)
+	if err != nil {
+		return false, err
+	}
+	if exists { // an earlier release may have left pointers in it
+		err := w.verifyCheckout(ctx, dir, filters)
+		if ctx.Err() == nil {
+			w.locks.verified.Store(dir, err)
+		}
+		return false, err
 	}
 	fresh := filepath.Join(w.directory(), "checkout.new")
 	if err := w.remove(fresh); err != nil {
@@ -97,10 +115,14 @@ func (w *workspace) checkoutInto(ctx context.Context, parent, commit string) (cr
 		{"-C", fresh, "checkout", "--quiet", "--detach", commit},
 		{"-C", fresh, "submodule", "--quiet", "update", "--init", "--recursive"},
 	} {
-		if _, err := w.git(ctx, args...); err != nil {
+		if _, err := w.git(ctx, append(requireFilters(filters), args...)...); err != nil {
 			return false, err
 		}
 	}
+	if err := w.verifyCheckout(ctx, fresh, filters); err != nil {
+		return false, err
+	}
+	w.locks.verified.Store(dir, nil)
 	return true, w.user.Do(func() error { return cmp.Or(os.MkdirAll(parent, 0o700), os.Rename(fresh, dir)) })
 }
 
@@ -161,33 +183,8 @@ func (w *workspace) prune(ctx context.Context, newest string) {
 	slices.SortFunc(unused, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	for _, st := range unused[min(keptCheckouts, len(unused)):] {
 		if time.Since(st.ModTime()) > 24*time.Hour { // a run whose request names no commit may still use it
+			w.locks.verified.Delete(filepath.Join(top, st.Name()))
 			_ = w.remove(filepath.Join(top, st.Name()))
 		}
 	}
-}
-
-// lfsPointers returns an error if a checkout has Git LFS pointers in place of the files' contents.
-func (w *workspace) lfsPointers(ctx context.Context, p *Project) error {
-	dirs := []string{"."}
-	if w.user.Exists(filepath.Join(p.root, ".gitmodules")) {
-		out, _ := w.git(ctx, "-C", p.root, "submodule", "--quiet", "foreach", "--recursive", `printf '%s\0' "$displaypath"`) // it worked for the checkout
-		dirs = append(dirs, splitNames(out)...)
-	}
-	var files []string
-	for _, dir := range dirs {
-		out, _ := w.git(ctx, "-C", filepath.Join(p.root, dir), "grep", "-z", "-l", "-I", "-F", // it fails if nothing matches
-			"-e", "version https://git-lfs.github.com/spec/v1", "--", ":(attr:filter=lfs)")
-		for _, name := range splitNames(out) {
-			files = append(files, filepath.Join(dir, name))
-		}
-	}
-	if len(files) == 0 {
-		return nil
-	}
-	return fmt.Errorf("runs get Git LFS pointers in place of these files: %s; install git-lfs on the server and push a new commit",
-		strings.Join(files[:min(len(files), 10)], ", "))
-}
-
-func splitNames(out string) []string {
-	return strings.FieldsFunc(out, func(r rune) bool { return r == 0 })
 }

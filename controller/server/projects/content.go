@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -66,7 +67,7 @@ func (m *Manager) Content(p *Project) (c model.Content, newest string, err error
 					digests[e.id] = digestFile(filepath.Join(w.root, e.path), e.size)
 				}
 			}
-			_, _ = fmt.Fprintf(sum, "%q %o %q %x\n", e.path, uint32(e.mode), e.target, digests[e.id]) // a hash never fails
+			e.describe(sum, digests[e.id])
 		}
 		return nil
 	})
@@ -103,6 +104,7 @@ type walk struct {
 	outputs []string
 	visited map[[2]uint64]bool // directories, by device and inode
 	entries []entry
+	ignored []string // except for caches
 	bytes   int64
 
 	newest     string
@@ -116,9 +118,20 @@ type entry struct {
 	id           fileid.ID // of a regular file
 }
 
+// describe adds an entry to the digest of a directory. content is the result of digestFile.
+func (e entry) describe(sum hash.Hash, content []byte) {
+	_, _ = fmt.Fprintf(sum, "%q %o %q %x\n", e.path, uint32(e.mode), e.target, content) // a hash never fails
+}
+
+const pythonCache = "__pycache__"
+
 func (w *walk) visit(path string) error {
 	name, full := filepath.Base(path), filepath.Join(w.root, path)
-	if name == ".git" || name == "__pycache__" || strings.HasSuffix(name, ".retry") || slices.Contains(w.outputs, path) {
+	if name == pythonCache {
+		return nil
+	}
+	if name == ".git" || strings.HasSuffix(name, ".retry") || slices.Contains(w.outputs, path) {
+		w.ignored = append(w.ignored, path)
 		return nil
 	}
 	e := entry{path: path}

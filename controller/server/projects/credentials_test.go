@@ -137,33 +137,6 @@ func TestParseRemote(t *testing.T) {
 	}
 }
 
-func TestLFSPointersAreReported(t *testing.T) {
-	g, bin := gittest.New(t), t.TempDir()
-	pointer := "version https://git-lfs.github.com/spec/v1\noid sha256:" + strings.Repeat("a", 64) + "\nsize 100000\n"
-	for name, text := range map[string]string{".gitattributes": "*.bin filter=lfs\n", "app.bin": pointer, "example.txt": pointer} {
-		must(t, os.WriteFile(filepath.Join(g.Dir, name), []byte(text), 0o600))
-	}
-	g.Git("add", ".")
-	inner := g.Commit(siteJob)
-	want := addSubmodule(t, g, gitHost(t, g, "oauth2", func() {}), inner)
-	for _, name := range []string{"git", "sh", "cat", "basename", "sed", "uname"} { // a PATH without git-lfs
-		path, err := exec.LookPath(name)
-		must(t, err, os.Symlink(path, filepath.Join(bin, name)))
-	}
-	url := g.Git("config", "-f", ".gitmodules", "submodule.roles.url")
-	m := newManager(t, infra(t, settings.Project{Git: url, Branch: "main", Token: "secret"}, token), "PATH="+bin)
-	t.Setenv("PATH", bin)
-	if out, _ := exec.Command("git", "config", "--system", "filter.lfs.required").Output(); len(out) > 0 { // it fails for a key that is not set
-		home, _ := lookup(m.Env, "HOME")
-		must(t, os.WriteFile(filepath.Join(home, ".gitconfig"), []byte("[filter \"lfs\"]\n\tprocess =\n\tsmudge =\n\tclean =\n\trequired = false\n"), 0o600))
-	}
-	must(t, m.Sync(t.Context(), "infra"))
-	expect(t, m, want, "lfs")
-	if failures, err := m.Failures(t.Context()); err != nil || !strings.Contains(failures[0].Message, ": app.bin, roles/app.bin; ") {
-		t.Errorf("expected app.bin and roles/app.bin to be named, got %+v, %v", failures, err)
-	}
-}
-
 func TestOnlyAllowedVariablesArePassed(t *testing.T) {
 	dir := t.TempDir()
 	m := newManager(t, infra(t, settings.Project{Path: dir}, ""),

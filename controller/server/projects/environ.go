@@ -49,7 +49,7 @@ func (w *workspace) environ() []string {
 
 // installEnviron returns the environment of the programs that fetch requirements.
 func (w *workspace) installEnviron(p *Project) []string {
-	out := slices.Concat(w.environ(), w.ansibleEnviron(p, ""), []string{"GIT_TERMINAL_PROMPT=0"})
+	out := slices.Concat(w.environ(), w.ansibleEnviron(p, ""), lfsEnviron(), []string{"GIT_TERMINAL_PROMPT=0"})
 	for _, name := range passedToInstall {
 		if value := w.getenv(name); value != "" {
 			out = append(out, name+"="+value)
@@ -86,7 +86,7 @@ func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 	if err != nil {
 		return nil, model.Errorf("The project's requirements are not installed. %s", err)
 	}
-	return s.ansibleEnviron(p, dir), nil
+	return append(s.ansibleEnviron(p, dir), p.copyEnviron()...), nil
 }
 
 // SpecEnviron is AwaitEnviron for the run of a spec. p has its content.
@@ -106,7 +106,7 @@ func (m *Manager) SpecEnviron(ctx context.Context, spec model.RunSpec, p *Projec
 
 // config returns the settings of a project, or nil if the server cannot run as its user.
 func (w *workspace) config(p *Project) *config.Config {
-	environ := w.environ()
+	environ := append(w.environ(), p.copyEnviron()...)
 	home, _ := lookup(environ, "HOME")
 	var c *config.Config
 	_ = w.user.Do(func() error {

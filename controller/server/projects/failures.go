@@ -49,7 +49,7 @@ func (s *state) setErrors(r results) {
 	p := *s.current
 	p.Errors, p.Outdated = nil, false
 	for _, kind := range model.FailureKinds {
-		if text := r[kind].Message; text != "" && kind != model.FailureLFS {
+		if text := r[kind].Message; text != "" {
 			p.Errors = append(p.Errors, strings.Split(text, "\n")...)
 			p.Outdated = p.Outdated || r[kind].Commit != p.Commit
 		}

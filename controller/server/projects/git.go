@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/url"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -20,6 +21,7 @@ import (
 const (
 	gitTimeout = 10 * time.Minute
 	maxOutput  = 64 << 10
+	maxListing = 64 << 20 // of the standard output of git, which may name every file
 )
 
 // remote is the address of a repository.
@@ -85,26 +87,23 @@ func (w *workspace) git(ctx context.Context, args ...string) (string, error) {
 		return "", err
 	}
 	env := append(w.environ(), "GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C",
-		"GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh")
+		"GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh", "GIT_ATTR_NOSYSTEM=1")
 	config := []string{
 		"protocol.ext.allow=never", "core.hooksPath=/dev/null", "advice.detachedHead=false", "http.lowSpeedLimit=1", "http.lowSpeedTime=120",
 	}
-	if _, err := exec.LookPath("git-lfs"); err == nil { // also without `git lfs install`
-		config = append(config, "filter.lfs.process=git-lfs filter-process", "filter.lfs.required=true")
-	}
 	var options []string
-	for _, c := range config {
+	for _, c := range slices.Concat(config, exactCheckout, lfsConfig()) {
 		options = append(options, "-c", c)
 	}
 	cmd := w.command(ctx, "git", append(options, args...)...)
-	out, stderr := capped.Tail{Max: maxOutput}, capped.Tail{Max: maxOutput}
+	out, stderr := capped.Head{Max: maxListing, Err: errors.New("the output is too large")}, capped.Tail{Max: maxOutput}
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = w.directory(), append(env, credentials...), &out, &stderr
 	err = files.Run(cmd)
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
 		text := strings.TrimSpace(hidden.Masker.Hide(stderr.String())) // the host may echo a password
 		return "", fmt.Errorf("git: %s (%w)", text, cmp.Or(context.Cause(ctx), err))
 	}
-	return strings.TrimSpace(out.String()), nil
+	return strings.TrimSpace(out.Buf.String()), nil
 }
 
 // command returns a command that runs as the project's user. The end of ctx also ends its children.

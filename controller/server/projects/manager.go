@@ -89,9 +89,6 @@ type state struct {
 	// validLock is the last lock that was complete and up to date. Parsing one takes milliseconds.
 	validLock atomic.Pointer[lock.File]
 
-	lfsCommit string // that was last searched for Git LFS pointers
-	lfsErr    error
-
 	scans   scanCache
 	commits commitCache
 

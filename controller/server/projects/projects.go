@@ -33,6 +33,7 @@ type Project struct {
 	Outdated bool     // the head of Ref could not be fetched, or cannot be used
 
 	root         string   // the checkout
+	copyOf       string   // the directory of which Path is a copy; see Copy
 	text         []byte   // the volant.yml that has Jobs
 	requirements []string // files, relative to Path
 	branches     string   // see WithBranches

@@ -22,6 +22,8 @@ import (
 type locks struct {
 	syncing sync.Mutex // held during a sync
 	files   sync.Mutex // held while the mirror or the checkouts change
+	// verified has the result of verifyCheckout, by the path of the checkout.
+	verified sync.Map
 }
 
 // Reload applies the current settings. A project whose settings have changed gets a new state, and

@@ -16,6 +16,7 @@ import (
 
 	"volant/controller/lock"
 	"volant/controller/server/model"
+	"volant/internal/lfs"
 	"volant/internal/panics"
 	"volant/internal/wait"
 )
@@ -241,7 +242,12 @@ func (w *workspace) installFiles(ctx context.Context, p *Project, dir string, lo
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return nil
+	// With git-lfs, a pointer can only be part of a published archive. It may be an image of the
+	// role's manual, so only a task that uses it fails.
+	if hasGitLFS() {
+		return nil
+	}
+	return w.user.Do(func() error { return lfs.Find(dir) })
 }
 
 // pruneRequirements removes the installations that are not in use and were replaced, or are old.

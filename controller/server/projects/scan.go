@@ -36,7 +36,8 @@ type cachedScan struct {
 	expires time.Time // zero: when the content changes
 }
 
-// Scan returns the tasks of a job that run for real in check mode. A failure is a gap in the result.
+// Scan returns the tasks of a job that check runs keep from running for real. A failure is a
+// gap in the result.
 func (m *Manager) Scan(ctx context.Context, project string, j *jobs.Job) *jobs.ScanResult {
 	p := m.Get(project)
 	content, _, contentErr := m.Content(p)

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/lfs"
 	"volant/internal/wait"
 )
 
@@ -23,13 +24,24 @@ const (
 	// A sync that failed is retried after firstRetry, and then after twice as long, up to lastRetry.
 	firstRetry = 2 * time.Second
 	lastRetry  = 5 * time.Minute
-	// webhookPoll is the default of poll for a project with a webhook, whose calls may get lost.
+	// The defaults of poll. A project with a webhook needs it only for calls that get lost.
+	defaultPoll = time.Minute
 	webhookPoll = 5 * time.Minute
 	never       = 100 * 365 * 24 * time.Hour
 )
 
 // errMoved means that another server has changed the project's commit during a sync.
 var errMoved = errors.New("another server has changed the commit")
+
+// unreachableError means that a sync could not learn the head of the project's ref.
+type unreachableError string
+
+func (e unreachableError) Error() string { return string(e) }
+
+// checkoutError means that a sync could not check out a commit.
+type checkoutError string
+
+func (e checkoutError) Error() string { return string(e) }
 
 // follow syncs a project whenever that is due, until ctx ends.
 func (s *state) follow(ctx context.Context) {
@@ -93,7 +105,7 @@ func (s *state) syncAfter(d time.Duration) {
 }
 
 // Sync fetches a git project and switches to its newest commit, unless that is unusable. It
-// returns an error if the fetch fails. Failures reports everything else.
+// returns an error if the fetch or the checkout fails. Failures reports everything else.
 func (m *Manager) Sync(ctx context.Context, name string) error {
 	s, may := m.state(name), model.PermissionsFrom(ctx)
 	if s.Git == "" || !may.SeesProject(name) {
@@ -118,16 +130,47 @@ func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
 	return commit != "" && commit != m.Commit(project), err
 }
 
+// SyncForRun fetches a git project for a run that must not use a commit which has been reverted.
+// It reports whether the project now has another commit, or is about to get one. If the repository
+// cannot be fetched, the error is for the user.
+func (m *Manager) SyncForRun(ctx context.Context, name string) (moved bool, _ error) {
+	s := m.state(name)
+	if s.Git == "" {
+		return false, nil
+	}
+	ctx, cancel := s.whileCurrent(model.Unrestricted(ctx))
+	defer cancel()
+	before := s.get().Commit
+	err := s.sync(ctx)
+	if unreachable, ok := errors.AsType[unreachableError](err); ok {
+		return false, model.Errorf("The run was not started because the repository cannot be fetched, so the commit %.12s may have been reverted: %s", before, unreachable)
+	}
+	if err != nil && !errors.As(err, new(checkoutError)) {
+		return false, err
+	}
+	behind, err := m.Behind(ctx, name)
+	return behind || s.get().Commit != before, err
+}
+
+// pollInterval returns the time from one sync to the next, unless something calls for it earlier.
+func (s *state) pollInterval() time.Duration {
+	switch {
+	case s.Git == "":
+		return never
+	case s.Poll != 0:
+		return time.Duration(s.Poll)
+	case s.Webhook != "":
+		return webhookPoll
+	}
+	return defaultPoll
+}
+
 // sync brings a project up to date, records the results and schedules the next sync.
 func (s *state) sync(ctx context.Context) error {
 	s.locks.syncing.Lock()
 	defer s.locks.syncing.Unlock()
-	poll := time.Duration(s.Poll)
-	if poll == 0 && s.Webhook != "" {
-		poll = webhookPoll
-	}
 	s.mu.Lock()
-	s.due = time.Now().Add(cmp.Or(poll, never))
+	s.due = time.Now().Add(s.pollInterval())
 	s.mu.Unlock()
 
 	r := results{}
@@ -153,7 +196,7 @@ func (s *state) sync(ctx context.Context) error {
 
 	// The failure of another server is retried here too, in case that server is gone.
 	retry := err != nil || slices.ContainsFunc(failures, func(f model.Failure) bool {
-		return f.Kind == model.FailureFetch || f.Kind == model.FailureRequirements
+		return f.Kind == model.FailureFetch || f.Kind == model.FailureRequirements || f.Kind == model.FailureLFS
 	})
 	s.mu.Lock()
 	delay := min(lastRetry, firstRetry<<min(s.retries, 10))
@@ -166,8 +209,11 @@ func (s *state) sync(ctx context.Context) error {
 	if errors.Is(err, errMoved) {
 		return nil
 	}
-	if text := r[model.FailureFetch].Message; err == nil && text != "" {
-		return errors.New(text)
+	if f := r[model.FailureFetch]; err == nil && f.Message != "" && f.Commit == "" {
+		return unreachableError(f.Message)
+	}
+	if text := cmp.Or(r[model.FailureFetch].Message, r[model.FailureLFS].Message); err == nil && text != "" {
+		return checkoutError(text)
 	}
 	return cmp.Or(err, s.userErr)
 }
@@ -237,13 +283,6 @@ func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 		if err := s.install(ctx, p); err != nil || head != "" && r[model.FailureRequirements].Message == "" {
 			r.set(model.FailureRequirements, p.Commit, err)
 		}
-		if s.lfsCommit != p.Commit {
-			s.lfsErr = s.lfsPointers(ctx, p)
-		}
-		r.set(model.FailureLFS, p.Commit, s.lfsErr)
-		if ctx.Err() == nil {
-			s.lfsCommit = p.Commit
-		}
 	}
 	s.setErrors(r)
 	return good, nil
@@ -256,6 +295,11 @@ func (s *state) candidate(ctx context.Context, head, good string, r results) *Pr
 		return nil
 	}
 	p, err := s.checkout(ctx, head)
+	if errors.As(err, new(*lfs.Error)) {
+		r.set(model.FailureLFS, head, err)
+		return nil
+	}
+	r.set(model.FailureLFS, head, nil)
 	r.set(model.FailureFetch, head, err)
 	if err != nil {
 		return nil

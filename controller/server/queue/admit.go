@@ -56,7 +56,9 @@ func Admit(q *model.Request, c Conditions) Decision {
 	groups := ApproverGroups(q, c)
 	// Check mode does not restrain code that nobody has reviewed.
 	unreviewed := q.Options.Ref != "" && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.Approve != "" || len(r.Windows) > 0 || r.CheckOnly })
-	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: (changes || unreviewed) && len(groups) > 0 && q.Approver == "" && !automatic && !converges}
+	// Nor does it restrain an ad hoc command, which can read any file with slurp.
+	approvable := changes || unreviewed || q.Options.Command != nil
+	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: approvable && len(groups) > 0 && q.Approver == "" && !automatic && !converges}
 
 	switch {
 	case d.Refusal != "":

@@ -1,0 +1,50 @@
+//go:build linux && !portable
+
+package servecmd
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/osuser"
+	"volant/controller/server/projects"
+	"volant/controller/server/settings"
+	"volant/internal/lfs"
+)
+
+// sourceWarnings describes what keeps the projects of a server.yml from running, and what starts
+// their jobs although it may not be meant to. It reads the current checkouts, and fetches nothing.
+func sourceWarnings(set *settings.Settings, dataDir string) (out []string) {
+	for _, name := range slices.Sorted(maps.Keys(set.Projects)) {
+		p := set.Projects[name]
+		dir := p.Path
+		if p.Git != "" {
+			dir = currentCheckout(dataDir, name, p)
+		}
+		if err := lfs.Find(dir); err != nil {
+			out = append(out, fmt.Sprintf("The project %s does not run: %s.", name, err))
+		}
+		if p.Git != "" && p.Poll == 0 && p.Webhook == "" && hasPushJob(filepath.Join(dir, string(p.Directory))) {
+			out = append(out, fmt.Sprintf("The project %s is fetched every minute, so its jobs with push start without a sync. "+
+				"Set poll to confirm that, or remove push from those jobs.", name))
+		}
+	}
+	return out
+}
+
+func currentCheckout(dataDir, name string, p settings.Project) string {
+	if p.User != "" {
+		if u, err := osuser.Find(p.User); err == nil { // otherwise its files cannot be read either
+			dataDir = u.StateDir()
+		}
+	}
+	return projects.CurrentCheckout(dataDir, name)
+}
+
+func hasPushJob(dir string) bool {
+	f, errs, err := jobs.Read(dir)
+	return err == nil && len(errs) == 0 && slices.ContainsFunc(f.Jobs, func(j *jobs.Job) bool { return j.Push != "" })
+}

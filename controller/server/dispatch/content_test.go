@@ -1,0 +1,72 @@
+package dispatch
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"volant/controller/server/model"
+	"volant/controller/server/settings"
+	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/storetest"
+)
+
+func TestScheduleDoesNotApplyARevertedCommit(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		g := gittest.New(t)
+		g.Commit("jobs: {site: {playbook: site.yml, limit: wrong}}\n")
+		e, ana, _ := newExecutor(t, settings.Project{Git: g.Dir, Branch: "main"})
+		must(t, e.Projects.Sync(ana, "infra"))
+		revert := g.Commit("jobs: {site: {playbook: site.yml}}\n")
+		submit(t, e, model.ScheduledRun{})
+		steps(t, e)
+		steps(t, e)
+		if q := e.expect(t, 1, model.RequestRunning, ""); q.Content.Commit != revert {
+			t.Errorf("expected a run of %s, got %s", revert, q.Content.Commit)
+		}
+	})
+}
+
+func TestUnreachableRepositoryStopsOnlySchedulesThatChangeHosts(t *testing.T) {
+	for _, name := range []string{"schedule", "scheduled check", "user"} {
+		storetest.Simulate(t, func(t *testing.T) {
+			e, ana, _, _ := inGit(t, "")
+			must(t, os.RemoveAll(filepath.Join(e.Settings.Projects["infra"].Git, ".git")))
+			if name == "user" {
+				ask(ana, t, e, model.Options{})
+			} else {
+				submit(t, e, model.ScheduledRun{Check: name == "scheduled check"})
+			}
+			steps(t, e)
+			if name == "schedule" {
+				e.expect(t, 1, model.RequestFailed, "the repository cannot be fetched")
+			} else {
+				e.expect(t, 1, model.RequestRunning, "")
+			}
+		})
+	}
+}
+
+func TestAdhocCheckNeedsApproval(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		for yml, want := range map[string]model.RequestState{"adhoc: {approve: leads}": model.RequestAwaitingApproval, "adhoc: {}": model.RequestQueued} {
+			e, _, _ := inDirectory(t, yml)
+			command := &model.Command{Pattern: "web", Module: "slurp", Args: "src=/etc/motd", Become: true}
+			q, err := e.Requests.Submit(as(t, "carla"), "infra", "adhoc", model.Options{Command: command, Check: true}, "")
+			must(t, err)
+			e.expect(t, q.ID, want, "")
+		}
+	})
+}
+
+func TestDirectoryWithAnLFSPointerDoesNotRun(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs: {site: {playbook: site.yml}}\n")
+		e.write(t, ".gitattributes", "*.bin filter=lfs\n")
+		e.write(t, "files/app.bin", "version https://git-lfs.github.com/spec/v1\noid sha256:"+strings.Repeat("a", 64)+"\nsize 9\n")
+		q := ask(ana, t, e, model.Options{})
+		steps(t, e)
+		e.expect(t, q.ID, model.RequestFailed, "files/app.bin is a Git LFS pointer")
+	})
+}

@@ -1,0 +1,161 @@
+package projects
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"volant/controller/server/model"
+	"volant/internal/atomicfile"
+	"volant/internal/jobenv"
+)
+
+// A run that must have exactly the approved files of a directory project uses a private copy of
+// them. The runs of one digest share the copy, as those of one commit share a checkout.
+//
+//	projects/NAME/copies/DIGEST/root/srv/shop/    the copy of /srv/shop; see tree
+//	projects/NAME/copies/DIGEST/manifest          the files as they were copied
+const (
+	copiesDir    = "copies"
+	copyRoot     = "root"
+	copyManifest = "manifest"
+)
+
+// ErrChanged means that a directory project no longer has the requested files.
+var ErrChanged = errors.New("the project has changed")
+
+// Copy returns a directory project at a private copy of its files, which have the digest of the
+// request's content. Otherwise it returns ErrChanged.
+func (m *Manager) Copy(ctx context.Context, p *Project, digest string) (*Project, error) {
+	s := m.state(p.Name)
+	if !commitForm.MatchString(digest) {
+		return nil, ErrChanged
+	}
+	s.locks.files.Lock()
+	defer s.locks.files.Unlock()
+	open, err := s.DB.OpenRequests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	open = slices.DeleteFunc(open, func(q *model.Request) bool { return q.Project != p.Name })
+	inUse := slices.ContainsFunc(open, func(q *model.Request) bool {
+		return q.Content.Directory == digest && q.State == model.RequestRunning && !q.Delegated
+	})
+
+	s.pruneCopies(digest, open)
+	dir, copied := s.copyDir(digest), *p
+	err = s.user.Do(func() error {
+		t := tree{root: filepath.Join(dir, copyRoot)}
+		original, err := filepath.EvalSymlinks(p.Path)
+		if err != nil {
+			return err
+		}
+		copied.Path, copied.copyOf = t.at(original), p.Path
+
+		// What an earlier run has written to the copy is not part of the digest.
+		files, err := readManifest(dir)
+		if err != nil || (!inUse && !t.unchanged(files)) {
+			if files, err = s.makeCopy(p, original, digest); err != nil {
+				return err
+			}
+		}
+		return t.linkSurroundings(files)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("copying the project's files: %w", err)
+	}
+	return &copied, nil
+}
+
+func (w *workspace) copyDir(digest string) string {
+	return filepath.Join(w.directory(), copiesDir, digest)
+}
+
+// makeCopy runs as the project's user. It computes the digest from the bytes that it has written,
+// so an edit during the copying cannot get in.
+func (w *workspace) makeCopy(p *Project, original, digest string) (*manifest, error) {
+	dir := w.copyDir(digest)
+	t := tree{root: filepath.Join(dir, copyRoot)}
+	list := &walk{root: original, outputs: w.outputs(p), visited: map[[2]uint64]bool{}}
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(t.root, 0o700), list.visit(".")); err != nil {
+		return nil, err
+	}
+	files, got, err := t.fill(list)
+	if err == nil && got != digest {
+		err = ErrChanged
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	return files, writeManifest(dir, files)
+}
+
+func readManifest(dir string) (*manifest, error) {
+	text, err := os.ReadFile(filepath.Join(dir, copyManifest))
+	if err != nil {
+		return nil, err
+	}
+	files := &manifest{}
+	return files, json.Unmarshal(text, files)
+}
+
+func writeManifest(dir string, files *manifest) error {
+	text, err := json.Marshal(files)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Replace(filepath.Join(dir, copyManifest), text, 0o600)
+}
+
+// KeepOutput gives a directory project the files that runs have written to its copy with a digest,
+// if there is one. Otherwise the lookup password would make up a new password for every run.
+func (m *Manager) KeepOutput(project, digest string) error {
+	s := m.state(project)
+	if s.Path == "" || !commitForm.MatchString(digest) {
+		return nil
+	}
+	s.locks.files.Lock()
+	defer s.locks.files.Unlock()
+	return s.keepOutput(s.copyDir(digest))
+}
+
+func (w *workspace) keepOutput(dir string) error {
+	return w.user.Do(func() error {
+		files, err := readManifest(dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		kept, err := tree{root: filepath.Join(dir, copyRoot)}.writeBack(files)
+		if kept > 0 {
+			err = errors.Join(err, writeManifest(dir, files))
+		}
+		return err
+	})
+}
+
+// pruneCopies removes the copies that no open request needs. What it cannot remove stays until the
+// next time.
+func (w *workspace) pruneCopies(wanted string, open []*model.Request) {
+	for _, st := range w.subdirectories(filepath.Join(w.directory(), copiesDir)) {
+		needed := slices.ContainsFunc(open, func(q *model.Request) bool { return q.Content.Directory == st.Name() })
+		if !needed && st.Name() != wanted {
+			_ = w.remove(w.copyDir(st.Name()))
+		}
+	}
+}
+
+// copyEnviron returns the variables that tell a run about the original of its directory.
+func (p *Project) copyEnviron() []string {
+	if p.copyOf == "" {
+		return nil
+	}
+	return []string{jobenv.CopyOf + "=" + p.copyOf}
+}

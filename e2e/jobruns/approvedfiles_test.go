@@ -1,0 +1,43 @@
+package jobruns_test
+
+import (
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"volant/e2e/harness"
+)
+
+func TestEditDuringAnApprovedRunHasNoEffect(t *testing.T) {
+	f, out := newFixture(t), t.TempDir()
+	_, page := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
+	f.join("ben", harness.ServerInvitation(page))
+	f.write(map[string]string{
+		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, approve: leads}}\n",
+		"site.yml": `- hosts: all
+  gather_facts: false
+  tasks:
+    - {name: Wait, wait_for: {path: ` + out + `/edited}}
+    - include_tasks: later.yml
+    - debug: {msg: "{{ lookup('password', 'credentials/db') | length }}"}
+`,
+		"later.yml": "- template: {src: motd.j2, dest: " + out + "/motd}\n",
+		"motd.j2":   "approved {{ template_fullpath }}\n",
+	})
+	f.says("/jobs/infra/site", "site.yml")
+	at, _ := f.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
+	f.post("ben", at+"/approve", nil)
+	f.during(at, "Wait")
+
+	f.write(map[string]string{"later.yml": "- copy: {content: edited, dest: " + out + "/motd}\n", "motd.j2": "edited\n"})
+	write(t, filepath.Join(out, "edited"), "")
+	f.says("/api/v2"+at, `"status":"finished"`)
+	if text, err := os.ReadFile(filepath.Join(out, "motd")); !strings.HasPrefix(string(text), "approved") {
+		t.Errorf("expected the approved content, got %q and %v", text, err)
+	}
+	if _, err := os.Stat(filepath.Join(f.project, "credentials", "db")); err != nil {
+		t.Errorf("expected the generated password in the project: %v", err)
+	}
+}
