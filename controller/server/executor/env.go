@@ -161,7 +161,7 @@ func (e *Executor) WatchEnviron(ctx context.Context, s model.RunSpec) ([]string,
 		return nil, nil
 	}
 	if o.Variant() { // it clears no finding, so what it repairs has to cause a check
-		if drifted, err := e.DB.JobHasDrift(ctx, s.FullName()); drifted || err != nil {
+		if drifted, err := e.DB.JobHasStatus(ctx, s.FullName(), model.HostDrifted); drifted || err != nil {
 			return nil, err
 		}
 	}

@@ -67,7 +67,8 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 			lines = append(lines, cause)
 		}
 	}
-	if outcome == "changed" || outcome == "drifted" && findings == nil { // a later run may have replaced the results
+	// A later run may have replaced the results, and an unknown host need not have failed.
+	if outcome == "changed" || (findings == nil && (outcome == "drifted" || outcome == "unknown")) {
 		findings = changed
 	}
 	seen := map[string]bool{}

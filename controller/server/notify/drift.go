@@ -41,7 +41,7 @@ func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, chang
 		reported := slices.ContainsFunc(changes, func(c change) bool { return c.Target == target && c.notification != nil && c.Outcome == "drifted" })
 		if outcome == "drifted" && last != outcome && !reported {
 			c.notification = n.describe(ctx, o, outcome)
-			c.notification.Before = cmp.Or(last, "ok")
+			c.notification.Before = sentAs(cmp.Or(last, "ok"))
 		}
 		masked = append(masked, c)
 	}
@@ -97,7 +97,8 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 	}
 	job, outcome := o.FullName(), "drifted"
 	if o.Drifted == 0 || len(n.drift(ctx, o.Run)) == 0 { // or it is silenced
-		if drifted, err := n.DB.JobHasDrift(ctx, job); drifted || err != nil {
+		// A check that fails does not show that the drift has ended.
+		if drifted, err := n.DB.JobHasStatus(ctx, job, model.HostDrifted); drifted || o.Failed > 0 || err != nil {
 			return nil, err
 		}
 		outcome = "ok"
@@ -117,7 +118,7 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 		c := change{Notified: store.Notified{Subject: job + " drift", Check: true, Target: target, Outcome: outcome}}
 		if outcome == "drifted" || last == "drifted" && to.Wants("ok") {
 			c.notification = n.describe(ctx, o, outcome)
-			c.notification.Before = last
+			c.notification.Before = sentAs(last)
 		}
 		changes = append(changes, c)
 		if last == "ok" || last == "drifted" { // another outcome stands until a check of all hosts

@@ -126,6 +126,8 @@ var (
 	edited  = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
 )
 
+const cannotEvaluate = "infra/site: check mode could not evaluate some hosts|Install <nginx> on web1: no space"
+
 // TestEachOutcomeChangeNotifiesOnce: each change of the outcome sends one notification, and an unchanged outcome none.
 func TestEachOutcomeChangeNotifiesOnce(t *testing.T) {
 	f := newFixture(t)
@@ -140,7 +142,7 @@ func TestEachOutcomeChangeNotifiesOnce(t *testing.T) {
 		{nil, `{"limit":"web2"}`, ""}, // tells nothing of the others
 		{nil, `{"check":true}`, ""},
 		{edited, `{"check":true}`, "infra/site: hosts have drifted|Install <nginx> on web1"},
-		{failed, `{"check":true}`, ""}, // check mode cannot judge
+		{failed, `{"check":true}`, cannotEvaluate},
 		{lost, "{}", "infra/site: some hosts were unreachable|Install <nginx> on web1: no route"},
 		{edited, "{}", "infra/site has recovered|"},
 		{nil, "{}", ""},
@@ -163,7 +165,7 @@ func TestEachOutcomeChangeNotifiesOnce(t *testing.T) {
 		t.Errorf("a run that did not begin: %q", got)
 	}
 	list, err := f.List(t.Context(), 0, 100)
-	if err != nil || len(list) != 6 || list[0].State != model.DeliverySent || len(list[0].Attempts) != 1 || list[0].Notification.URL != "https://volant.example.com/requests/14" || list[5].Notification.Number != 1 {
+	if err != nil || len(list) != 7 || list[0].State != model.DeliverySent || len(list[0].Attempts) != 1 || list[0].Notification.URL != "https://volant.example.com/requests/14" || list[6].Notification.Number != 1 {
 		t.Errorf("on record: %+v, %v", list, err)
 	}
 	for job, want := range map[string]int{"site": len(list), "other": 0} {
@@ -216,7 +218,15 @@ func TestTargetGetsOnlyWantedOutcomes(t *testing.T) {
 		{nil, "", "ok", false, "ok"},
 		{nil, "", "changed", false, "ok"},
 		{nil, "failed", "changed", true, "ok"},
-		{nil, "failed", "unknown", false, "failed"},
+		{nil, "failed", "unknown", true, "unknown"},
+		{nil, "unknown", "unknown", false, "unknown"},
+		{nil, "unknown", onlyPending, true, "ok"},
+		{nil, "drifted", onlyPending, false, "drifted"},
+		{nil, "ok", unevaluated, true, unevaluated},
+		{nil, unevaluated, unevaluated, false, unevaluated},
+		{nil, unevaluated, "unknown", true, "unknown"},
+		{[]string{"failed"}, "ok", "unknown", true, "unknown"},
+		{[]string{"drifted"}, "ok", "unknown", false, "ok"},
 		{nil, "failed", "", false, "failed"},
 		{nil, "failed", "unreachable", true, "unreachable"},
 		{[]string{"failed"}, "failed", "ok", false, "ok"},

@@ -18,6 +18,31 @@ import (
 // batch is how many requests are evaluated at a time.
 const batch = 100
 
+// These outcomes are tracked, but no notification has them.
+const (
+	// unevaluated is that of a check whose only differences depend on tasks that it has skipped.
+	// It is sent as "unknown". It can last forever, and must not hide a later check that fails.
+	unevaluated = "unevaluated"
+	// onlyPending is that of a check which has found only changes of the project.
+	onlyPending = "pending"
+)
+
+// sentAs returns the outcome that a notification has for a tracked one.
+func sentAs(outcome string) string {
+	if outcome == unevaluated {
+		return "unknown"
+	}
+	return outcome
+}
+
+// wants reports whether a target is notified of a tracked outcome.
+func wants(to settings.Notify, outcome string) bool {
+	if sentAs(outcome) == "unknown" {
+		return to.Wants("unknown", "failed")
+	}
+	return to.Wants(outcome)
+}
+
 // evaluate creates the notifications for closed requests and for failures.
 func (n *Notifier) evaluate(ctx context.Context) error {
 	for {
@@ -87,6 +112,8 @@ func outcomeOf(o store.RequestResult) string {
 			return "failed"
 		}
 		return ""
+	case o.Failed > 0 && o.Options.PlanFor != 0: // the request that needed the plan fails
+		return ""
 	case o.Failed > 0 && o.Options.Check:
 		return "unknown"
 	case o.Failed == 0 && o.Unreachable > 0 && !state.Succeeded():
@@ -94,14 +121,22 @@ func outcomeOf(o store.RequestResult) string {
 	case state == record.StateFailed || state == record.StateSomeFailed:
 		return "failed"
 	case state == record.StateChanged && o.Options.Check:
-		if o.Drifted == 0 { // the hosts have pending changes
-			return ""
-		}
-		return "drifted"
+		return outcomeOfDifferences(o)
 	case state == record.StateOK, state == record.StateChanged, state == record.StateNoHosts, state == record.StateInterrupted:
 		return string(state)
 	}
 	return ""
+}
+
+// outcomeOfDifferences returns the outcome of a check that would change hosts.
+func outcomeOfDifferences(o store.RequestResult) string {
+	switch {
+	case o.Drifted > 0:
+		return "drifted"
+	case o.Unknown > 0 && o.Options.PlanFor == 0:
+		return unevaluated
+	}
+	return onlyPending
 }
 
 // inventoryError returns why a run had no hosts or lacked a part of its inventory, or "".
@@ -126,10 +161,14 @@ func next(to settings.Notify, last, outcome string) (notify bool, knows string) 
 	if general, ok := map[string]string{"changed": "ok", "no hosts": "failed"}[outcome]; ok && !to.Wants(outcome) {
 		outcome = general
 	}
+	// Pending changes may hide drift, but they show that checks work again.
+	if outcome == onlyPending && last != "drifted" {
+		outcome = "ok"
+	}
 	switch last = cmp.Or(last, "ok"); {
-	case outcome == "" || outcome == last:
+	case outcome == "" || outcome == onlyPending || outcome == last:
 		return false, last
-	case to.Wants(outcome):
+	case wants(to, outcome):
 		return true, outcome
 	case outcome == "ok": // so that it is notified of the next failure
 		return false, outcome
@@ -165,7 +204,7 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	if inventory != "" && outcome != "no hosts" && reportable(o) {
 		outcome = "failed"
 	}
-	if outcome != "" && outcome != "ok" && o.Run != "" && inventory == "" {
+	if outcome != "" && outcome != "ok" && outcome != onlyPending && o.Run != "" && inventory == "" {
 		if silenced, err := n.History.Quiet(ctx, o.Run, n.Now()); err != nil {
 			return err
 		} else if silenced {
@@ -191,10 +230,10 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 		if notify, c.Outcome = next(to, last, outcome); notify {
 			notification, ok := described[c.Outcome]
 			if !ok {
-				notification = *n.describe(ctx, o, c.Outcome)
+				notification = *n.describe(ctx, o, sentAs(c.Outcome))
 				described[c.Outcome] = notification
 			}
-			notification.Before, c.notification = cmp.Or(last, "ok"), &notification
+			notification.Before, c.notification = sentAs(cmp.Or(last, "ok")), &notification
 		}
 		changes = append(changes, c)
 	}
@@ -206,7 +245,11 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	if err != nil {
 		return err
 	}
-	changes = slices.Concat(changes, drift, watched)
+	unknown, err := n.watchedFailure(ctx, o, watched)
+	if err != nil {
+		return err
+	}
+	changes = slices.Concat(changes, drift, watched, unknown)
 	events, err := n.undoEvents(ctx, o)
 	if err != nil {
 		return err

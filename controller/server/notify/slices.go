@@ -41,6 +41,9 @@ func (n *Notifier) combineSlices(ctx context.Context, o store.RequestResult) (st
 			if r.Status == model.HostDrifted {
 				o.Drifted++
 			}
+			if r.Status == model.HostUnknown {
+				o.Unknown++
+			}
 		}
 		if o.Drifted > before || run.State != record.StateOK && run.State != record.StateChanged {
 			quiet, err := n.History.Quiet(ctx, run.ID, n.Now())

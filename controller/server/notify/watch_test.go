@@ -8,7 +8,7 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-func TestWatchedDriftIsReportedOnce(t *testing.T) {
+func TestWatchedDriftAndFailuresAreReportedOnce(t *testing.T) {
 	const drifted = "infra/site: hosts have drifted|Install <nginx> on web1"
 	f := newFixture(t)
 	f.run(nil, "{}")
@@ -26,6 +26,13 @@ func TestWatchedDriftIsReportedOnce(t *testing.T) {
 		{true, lost, ""},
 		{false, edited, drifted},
 		{true, edited, ""},
+		{false, nil, "infra/site has recovered|"},
+		{true, failed, cannotEvaluate},
+		{true, failed, ""},
+		{false, failed, ""},
+		{true, nil, "infra/site has recovered|"},
+		{false, failed, cannotEvaluate},
+		{false, failed, ""},
 	} {
 		if !c.watch {
 			f.run(c.ends, `{"check": true}`)

@@ -66,7 +66,7 @@ var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "in
 var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
 
 // DefaultOutcomes are notified if the settings name none.
-var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnConvergence}
+var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnConvergence}
 
 // NoNotify returns those of the names that are not notification targets.
 func (s *Settings) NoNotify(names []string) string {

@@ -52,10 +52,10 @@ func (r Reader) LastRequests(ctx context.Context, job string) (map[string]int64,
 		JOIN hosts o ON o.id = h.host WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND `+currentResult, job)
 }
 
-// JobHasDrift reports whether PROJECT/JOB has drifted on any host.
-func (r Reader) JobHasDrift(ctx context.Context, job string) (bool, error) {
+// JobHasStatus reports whether PROJECT/JOB has a status on any host.
+func (r Reader) JobHasStatus(ctx context.Context, job string, status model.HostStatus) (bool, error) {
 	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1"+hostJobsWithInventories+`
-		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.state = $2 AND `+currentResult+")", job, string(model.HostDrifted))
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.state = $2 AND `+currentResult+")", job, string(status))
 }
 
 // PutWatchStatus adds or replaces a status.
