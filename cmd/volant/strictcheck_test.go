@@ -99,12 +99,10 @@ func TestServeCheckListsTasksThatLeaveCheckMode(t *testing.T) {
   site.yml:19:7: handler (command)
   roles/web/tasks/main.yml:1:3: role (command)
 `
-	const gaps = "  site.yml:14:7: The target of this dynamic include is known only during a run.\n"
 	dir := writeEscapingProject(t)
 	for keys, want := range map[string]string{
-		"":                                     "",
-		"approve: leads":                       tasks + gaps,
-		"check: true":                          tasks + gaps,
+		"":                                     tasks,
+		"approve: leads":                       tasks,
 		"approve: leads, strict_check: true":   tasks,
 		"windows: 01:00-02:00 UTC, tags: rare": "  site.yml:16:7: tagged (command)\n  site.yml:19:7: handler (command)\n",
 	} {
@@ -125,9 +123,9 @@ func TestServeCheckShowsNoContentOfAVault(t *testing.T) {
 	for name, text := range map[string]string{
 		"volant.yml": "jobs:\n  site: {playbook: [site.yml, broken.yml], approve: leads}\n",
 		"password":   "password\n",
-		"site.yml":   "- {hosts: all, tasks: [{name: public, command: id, check_mode: false}, {import_tasks: tasks.yml}]}\n",
+		"site.yml":   "- {hosts: all, tasks: [{name: public, command: migrate, check_mode: false}, {import_tasks: tasks.yml}]}\n",
 		"broken.yml": "- {hosts: all, vars_files: [vault.yml], tasks: [{import_tasks: '{{ secret | upper }}.yml'}]}\n",
-		"tasks.yml":  "- {name: halibut, command: id, check_mode: false}\n",
+		"tasks.yml":  "- {name: halibut, command: migrate, check_mode: false}\n",
 		"vault.yml":  "secret: swordfish\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -144,9 +142,22 @@ func TestServeCheckShowsNoContentOfAVault(t *testing.T) {
 			t.Errorf("expected no %q in:\n%s", secret, out)
 		}
 	}
-	for _, want := range []string{"site.yml:1:24: public (command)", "tasks that depend on the content of a vault", "A part that depends on the content of a vault"} {
+	for _, want := range []string{"site.yml:1:24: public (command)", "tasks that depend on the content of a vault"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("expected %q in:\n%s", want, out)
 		}
+	}
+}
+
+// Otherwise its checks on a server would miss updates.
+func TestChecksOfTheServerRunAllReadersOfThePatchPlaybook(t *testing.T) {
+	playbook, err := os.ReadFile("../../contrib/patch.yml")
+	dir := t.TempDir()
+	jobs := []byte("jobs: {patch: {playbook: patch.yml}}\n")
+	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "patch.yml"), playbook, 0o600), os.WriteFile(filepath.Join(dir, "volant.yml"), jobs, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if out, code := called(t, "serve", "check", dir); code != 0 || strings.Contains(out, "check_mode") {
+		t.Errorf("expected no note, got code %d and:\n%s", code, out)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"volant/controller/change/plan"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/run"
@@ -22,7 +23,7 @@ const (
 	hiddenGaps  = "A part that depends on the content of a vault could not be searched."
 )
 
-// Scan loads the playbooks of a job in dir, and finds the tasks that escape check mode.
+// Scan loads the playbooks of a job in dir, and finds the tasks that must stay in check mode.
 // open returns the project with its vault secrets. Errors are reported as gaps.
 //
 // No remark has content of a vault: as in Project, they come from a second scan that sees none.
@@ -63,7 +64,7 @@ func publicRemarks(full, public []jobs.Remark, hidden string) []jobs.Remark {
 // scanOnce scans a project with whatever its files and its engine can decrypt.
 func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *jobs.ScanResult {
 	c := &checker{Project: p, dir: dir, seen: map[string]bool{}, hasAllVariables: true, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
-	s := &scanner{c: c, texts: splitTexts}
+	s := &scanner{c: c, strict: scan.Strict, texts: splitTexts}
 	if scan.Sequential {
 		s.texts = waveTexts
 	}
@@ -113,6 +114,7 @@ func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *
 type scanner struct {
 	c      *checker
 	result jobs.ScanResult
+	strict bool
 
 	texts     hazardTexts
 	variables *variableWalker // nil unless the job is split
@@ -139,7 +141,7 @@ func (s *scanner) Step(t *playbook.Task, kw playbook.Keywords) {
 		s.splitTask(t, kw)
 	}
 	escapes, always := compile.EscapesCheckMode(t, kw)
-	if !escapes {
+	if !escapes || (!s.strict && plan.RunsInCheck(t, kw, t.Args, nil, s.c.names)) {
 		return
 	}
 	text := t.ActionName()

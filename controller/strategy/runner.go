@@ -70,7 +70,7 @@ func New(opt Options) *Runner {
 	return &Runner{
 		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, aborted: map[string]bool{}, named: taskNames{},
 		playNames: map[string]int{}, offline: map[string]bool{}, completion: completion{},
-		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
+		checkMode: task.CheckModeOf(opt.Shared), tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
 	}
 }
 

@@ -51,6 +51,7 @@ type item struct {
 	try       *plan.Trial // nil unless the run makes a plan
 
 	stopped      error // why a plan or strict check has skipped the action; see readOnlyItem
+	heldInCheck  bool  // it has `check_mode: false`, which applies only if releaseReader agrees
 	withoutAgent bool  // admitToExecutor is running
 	conditionErr error // of changed_when or failed_when, which the result has only as text
 }
@@ -216,6 +217,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	if err := it.validate(ctx); err != nil {
 		return nil, err
 	}
+	it.releaseReader()
 	comparedItem{it}.noteCall(ctx)
 	if it.out.NotEvaluated {
 		noteNotEvaluated(it)

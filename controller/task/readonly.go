@@ -15,8 +15,8 @@ import (
 )
 
 // This file stops the action plugins and modules that would change a host in check mode, in the
-// runs that must change nothing: plans and strict checks. compare_guard.go has the stricter rules
-// of volant compare.
+// runs that must change nothing: plans, strict checks and the checks of a server.
+// compare_guard.go has the stricter rules of volant compare.
 
 // readOnlyItem is an item with the operations that only those runs need.
 type readOnlyItem struct{ *item }
@@ -29,8 +29,8 @@ const (
 	stoppedCreator   = "its module would create a missing file in check mode."
 )
 
-// applies reports whether the run is a plan or a strict check.
-func (it readOnlyItem) applies() bool { return it.try != nil || it.runner.strictCheck }
+// applies reports whether the run must change nothing.
+func (it readOnlyItem) applies() bool { return it.try != nil || it.runner.readOnlyCheck }
 
 // stop returns the error that skips the item, and reports the item as not evaluated.
 func (it readOnlyItem) stop(why string) error {
@@ -113,11 +113,11 @@ func (it readOnlyItem) admitToExecutor(ctx context.Context) (diff bool, err erro
 	return it.admitModule(ctx, it.resolved, m, it.args.Dict)
 }
 
-// isDeclaredReader reports whether a plan runs a module of the item because the task says that it
-// only reads, as it does for a command.
+// isDeclaredReader reports whether the run allows a module of the item because the task says that
+// it only reads, as it does for a command.
 func (it readOnlyItem) isDeclaredReader(module string, args *value.Dict) bool {
 	declared := &plan.Item{Task: it.Task, Module: module, Args: args}
-	leavesCheckMode := it.try != nil && it.try.Forced && !it.try.Strict
+	leavesCheckMode := it.heldInCheck || (it.try != nil && it.try.Forced && !it.try.Strict)
 	return leavesCheckMode && len(it.Task.RegisteredNames()) > 0 && declared.DeclaredReader(true)
 }
 

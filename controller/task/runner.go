@@ -165,6 +165,7 @@ type Runner struct {
 	suggestions   suggestions
 	noFastPaths   bool
 	strictCheck   bool
+	readOnlyCheck bool // it is a check run of the server, or has strictCheck
 }
 
 // NewRunner returns the Runner of a run.
@@ -178,6 +179,8 @@ func NewRunner(opt Shared) *Runner {
 
 		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),
 		strictCheck: opt.Check && opt.Config != nil && opt.Config.Bool("VOLANT_STRICT_CHECK"),
+
+		readOnlyCheck: opt.Check && opt.Config != nil && (opt.Config.ReadOnlyCheck() || opt.Config.Bool("VOLANT_STRICT_CHECK")),
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// enforceCheckMode applies strict_check to an item whose keywords turn check mode off. It
-// returns true if the item must not run.
+// enforceCheckMode puts an item back in check mode if its keywords turn that off, in a run that
+// must change nothing. It returns true if the item must not run.
 func (it *item) enforceCheckMode(f *keywords) (skip bool) {
 	if t := it.try; t != nil { // startTrial decides
 		t.Forced, f.check = !f.check, true
@@ -20,21 +20,61 @@ func (it *item) enforceCheckMode(f *keywords) (skip bool) {
 			it.takeUncertainty()
 		}
 	}
-	if f.check || !it.runner.strictCheck {
+	if f.check || !it.runner.readOnlyCheck {
 		return false
 	}
 	readOnly, certain := compile.ReadOnly(it.Task)
 	f.check = !readOnly || !certain // a module that only reads does the same in check mode
+	if !it.runner.strictCheck {
+		it.heldInCheck = !readOnly
+		return false
+	}
 	it.out.NotEvaluated = !readOnly
 	return !readOnly
 }
 
-// notEvaluated returns the result of an item that strict_check skips.
+// releaseReader lets an item with heldInCheck run for real if its rendered arguments show that it
+// only reads. It skips any other one that check mode cannot run: the made-up result of a command
+// would let later tasks find the host in sync.
+func (it *item) releaseReader() {
+	if !it.heldInCheck {
+		return
+	}
+	k, kw, names := it.keywords, it.Step.Keywords, it.runner.opt.Names
+	environment := value.NewDict(len(k.environment))
+	for _, variable := range k.environment {
+		environment.Set(variable.Name, variable.Value)
+	}
+	if !plan.RunsInCheck(it.Task, kw, it.args.Dict, environment, names) {
+		it.out.NotEvaluated = k.async > 0 || compile.LacksCheckMode(names, it.Task, kw)
+		return
+	}
+	shown := *it.out.Shown
+	k.check, shown.Check = false, false
+	it.out.Shown = &shown
+}
+
+// CheckModeOf returns what finds the tasks that a check run cannot evaluate.
+func CheckModeOf(opt Shared) compile.CheckMode {
+	mode := compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}
+	if opt.Config.ReadOnlyCheck() && opt.Plan == nil {
+		mode.RunsInCheck = func(t *playbook.Task, kw playbook.Keywords) bool {
+			return plan.RunsInCheck(t, kw, t.Args, nil, opt.Names)
+		}
+	}
+	return mode
+}
+
+// notEvaluated returns the result of an item that is skipped although it has `check_mode: false`.
 func (x *HostTask) notEvaluated() *value.Dict {
 	at := x.Task.Pos
 	if at.IsZero() {
 		at = x.Step.Keywords.PosOf(playbook.CheckMode)
 	}
-	x.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", compile.NotEvaluatedReason, filepath.Base(at.File), at.Line)})
-	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", compile.NotEvaluatedReason)
+	reason := compile.MayChangeReason
+	if x.runner.strictCheck {
+		reason = compile.NotEvaluatedReason
+	}
+	x.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", reason, filepath.Base(at.File), at.Line)})
+	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", reason)
 }

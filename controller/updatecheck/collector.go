@@ -40,7 +40,7 @@ type Collector struct {
 	mu         sync.Mutex // guards the fields below
 	logins     map[string]login
 	upgradable map[string][]transaction.Change // the upgrades that a plan has found, by host
-	skippedAt  map[string]time.Time            // when strict_check first skipped a refresh, by host
+	skippedAt  map[string]time.Time            // when a check first skipped a refresh, by host
 }
 
 // login is a way to run a module on a host. It implements ask.Host.
@@ -88,7 +88,7 @@ func (c *Collector) Upgradable(host string, upgrades []transaction.Change) {
 	c.upgradable[host] = append(c.upgradable[host], upgrades...)
 }
 
-// RefreshSkipped notes that strict_check has skipped a task that refreshes a host's package lists.
+// RefreshSkipped notes that a check has skipped a task that refreshes a host's package lists.
 func (c *Collector) RefreshSkipped(host string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -104,7 +104,7 @@ func (c *Collector) checkRefreshed(host string, answer updates.Packages) updates
 	if !listsAreStale || !answer.Known {
 		return answer
 	}
-	unknown := updates.Unknown("strict_check skipped the refresh of the package lists").Packages
+	unknown := updates.Unknown("the check skipped the refresh of the package lists").Packages
 	if !slices.ContainsFunc(answer.Updates, updates.Update.Due) {
 		return unknown
 	}

@@ -11,45 +11,74 @@ import (
 	"volant/controller/server/settings"
 )
 
-// TestStrictCheck: the page of a guarded job lists what its check runs would change, and
-// strict_check keeps them from it.
-func TestStrictCheck(t *testing.T) {
-	f := newFixture(t)
-	outside := t.TempDir()
-	const play = "- hosts: all\n  gather_facts: false\n  tasks:\n"
-	task := "    - {name: Leave <a> mark, command: touch " + outside + "/mark, check_mode: false}\n"
-	const job = "jobs:\n  site: {playbook: site.yml, inventory: hosts, approve: leads, schedules: {cron: 0 3 1-7 * 5, zone: UTC, check: true}"
-	// Loading the playbook appends a line to the file "loads".
-	counted := `- import_playbook: "{{ lookup('pipe', 'echo >>` + outside + `/loads; echo play.yml') }}"`
-	f.write(map[string]string{"site.yml": counted, "play.yml": play + task, "volant.yml": job + "}\n"})
+// Each task that must not run for real would create a file in OUT.
+const escapingTasks = `- hosts: all
+  gather_facts: false
+  check_mode: false
+  tasks:
+    - {name: Leave <a> mark, command: touch OUT/plain}
+    - {command: touch OUT/silenced, changed_when: false, register: silenced}
+    - {shell: "{{ 'echo a >OUT/rendered' }}", changed_when: false, register: rendered}
+    - {command: sh OUT/../write.sh unused, changed_when: false}
+    - {command: sh OUT/../write.sh undeclared, register: undeclared}
+    - {command: sh OUT/../write.sh creates, args: {creates: OUT/creates}}
+    - {command: sh OUT/../write.sh background, async: 10}
+    - {copy: {content: a, dest: OUT/copy}, changed_when: false, register: copied}
+    - {tempfile: {path: OUT}, changed_when: false, register: temporary}
+    - {file: {path: OUT/delegated, state: touch}, delegate_to: localhost}
+    - {command: sh OUT/../read.sh, changed_when: false, register: declared}
+    - {command: cat OUT/../read.sh, register: known}
+    - {stat: {path: OUT}, register: directory}
+    - debug: {msg: "read {{ declared.stdout | default('nothing') }}, {{ known.stdout | default('nothing') }}, {{ directory.stat.isdir }}"}
+`
+
+func TestChecksRunOnlyTheTasksThatRead(t *testing.T) {
+	f, outside := newFixture(t), t.TempDir()
+	out := filepath.Join(outside, "out")
+	write(t, filepath.Join(outside, "write.sh"), "touch "+out+"/$1\n")
+	write(t, filepath.Join(outside, "read.sh"), "echo 42\n")
+	if err := os.Mkdir(out, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	f.write(map[string]string{"site.yml": strings.ReplaceAll(escapingTasks, "OUT", out), "volant.yml": `defaults: {playbook: site.yml, inventory: hosts}
+jobs: {plain: {}, approved: {approve: leads}, strict: {strict_check: true}}
+`})
+	f.says("/api/v2/jobs/infra/plain/scan", "site.yml")
+	for job, want := range map[string]string{"plain": "read 42, echo 42, True", "approved": "read 42, echo 42, True", "strict": "read nothing, nothing, True"} {
+		at, _ := f.post("ana", "/jobs/infra/"+job, url.Values{"what": {"check"}})
+		run := f.until(at, "<h2>Not evaluated</h2>")
+		f.says("/api/v2/runs/"+run, `"exit_code":0`)
+		f.says("/api/v2/runs/"+run+"/results", `"outcome":"not_evaluated"`)
+		f.says("/runs/"+run+"/text", "Not evaluated", want)
+		if created, err := os.ReadDir(out); len(created) > 0 || err != nil {
+			t.Errorf("%s: a check must create nothing, got %v and %v", job, created, err)
+		}
+	}
+}
+
+func TestScanIsCachedUntilTheProjectChanges(t *testing.T) {
+	f, log := newFixture(t), filepath.Join(t.TempDir(), "loads")
+	const play, scan = "- hosts: all\n  tasks:\n", "/api/v2/jobs/infra/site/scan"
+	f.write(map[string]string{
+		"site.yml":   `- import_playbook: "{{ lookup('pipe', 'echo >>` + log + `; echo play.yml') }}"`,
+		"play.yml":   play + "    - {name: Migrate, command: migrate, check_mode: false}\n",
+		"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: hosts}\n",
+	})
 	loads := func() int {
-		text, err := os.ReadFile(filepath.Join(outside, "loads"))
+		text, err := os.ReadFile(log)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(text)
 	}
-	f.says("/jobs/infra/site", "Check runs can change hosts", "Leave &lt;a&gt; mark (command)", "play.yml:4:7", "days: any")
+	f.says(scan, "Migrate (command)")
 	before := loads()
-	f.get("ana", "/jobs/infra/site")
+	f.get("ana", scan)
 	if loads() != before {
-		t.Error("a second view must not load the playbook")
+		t.Error("a second request must not load the playbook")
 	}
 	f.write(map[string]string{"play.yml": play + "    - include_tasks: '{{ file }}'\n"})
-	f.says("/jobs/infra/site", "Check runs might change hosts", "dynamic include")
-
-	f.write(map[string]string{"play.yml": play + task, "volant.yml": job + ", strict_check: true}\n"})
-	f.says("/jobs/infra/site", "Tasks that check runs do not evaluate", "play.yml:4:7")
-	at, _ := f.post("ana", "/jobs/infra/site", url.Values{"what": {"check"}})
-	run := f.until(at, "<h2>Not evaluated</h2>")
-	f.says("/api/v2/runs/"+run, `"exit_code":0`)
-	f.says("/api/v2/runs/"+run+"/results", `"outcome":"not_evaluated"`)
-	if _, text := f.get("ana", "/runs/"+run+"/text"); !strings.Contains(text, "Not evaluated") {
-		t.Errorf("want the skipped task reported in:\n%s", text)
-	}
-	if _, err := os.Stat(filepath.Join(outside, "mark")); err == nil {
-		t.Error("the check run must not run the task")
-	}
+	f.says(scan, "dynamic include")
 }
 
 // TestScanAsProjectUser: loading a playbook evaluates templates, so it must not happen as the server's user.
@@ -64,7 +93,7 @@ func TestScanAsProjectUser(t *testing.T) {
 	for name, text := range map[string]string{
 		"volant.yml":  "jobs: {site: {playbook: site.yml, check: true}}\n",
 		"site.yml":    `- import_playbook: "{{ lookup('pipe', 'id -un') }}.yml"`,
-		user + ".yml": "- hosts: all\n  tasks: [{name: Found, command: 'true', check_mode: false}]\n",
+		user + ".yml": "- hosts: all\n  tasks: [{name: Found, command: migrate, check_mode: false}]\n",
 	} {
 		path := filepath.Join(project, name)
 		write(t, path, text)
@@ -75,5 +104,5 @@ func TestScanAsProjectUser(t *testing.T) {
 	f.with = func(set *settings.Settings) { set.Projects["infra"] = settings.Project{Path: project, User: user} }
 	f.start()
 	t.Cleanup(func() { f.stop() })
-	f.says("/jobs/infra/site", "Found (command)", user+".yml:2")
+	f.says("/api/v2/jobs/infra/site/scan", "Found (command)", user+".yml")
 }

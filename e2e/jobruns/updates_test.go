@@ -82,5 +82,5 @@ func TestAJobCollectsAndInstallsUpdates(t *testing.T) {
 	})
 	at, _ = f.post("ana", "/jobs/infra/patch", url.Values{"what": {"check"}})
 	f.until(at, "")
-	f.says("/updates/hosts", "strict_check skipped the refresh")
+	f.says("/updates/hosts", "the check skipped the refresh")
 }

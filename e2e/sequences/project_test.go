@@ -13,16 +13,21 @@ import (
 )
 
 // Each host appends a line to the file "ran": the request, the number of hosts in the run, the host
-// and what it was asked to do. It then waits while the test holds the lock of its job.
+// and what it was asked to do. It then waits while the test holds the lock of its job. The task
+// claims to only read, so that checks run it too.
 const playbook = `- hosts: all
   gather_facts: false
   tasks:
     - shell: >-
         echo {{ lookup('env', 'VOLANT_REQUEST') }} {{ ansible_play_hosts_all | length }} {{ inventory_hostname }} {{ job }} playbook=%d
-        revision={{ revision }} check={{ ansible_check_mode | lower }} tags={{ ansible_run_tags | join(',') }} note={{ note }} >> %s/ran;
+        revision={{ revision }} check={{ ansible_check_mode | lower }} tags={{ ansible_run_tags | join(',') }} note={{ note }} |
+        awk -v file=%s/ran '{ print >> file }';
         exec flock --shared %[2]s/{{ job }}.lock true
       check_mode: false
+      changed_when: false
+      register: logged
       tags: always
+    - {debug: {msg: logged}, changed_when: true, tags: always}
 `
 
 // Both jobs follow pushes, and the first has a schedule. With parallel, only runs of the same job

@@ -49,7 +49,8 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	return err
 }
 
-// jobWarnings describes doubtful schedules, what waves, slices and convergence affect, and what check runs of guarded jobs can change.
+// jobWarnings describes doubtful schedules, what waves, slices and convergence affect, and the
+// tasks that check runs keep from running for real.
 func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 	var b strings.Builder
 	p.Dir = filepath.Dir(f.Path)
@@ -73,7 +74,7 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 		if _, set := j.Vars[jobenv.TriggerVariable]; set {
 			fmt.Fprintf(&b, "%s: warning: job %s: the variable %s is ignored, because the server sets it\n", f.Path, j.Name, jobenv.TriggerVariable)
 		}
-		if !j.Guarded() && !j.Split() && !j.Converge.On {
+		if len(j.Playbook) == 0 {
 			continue
 		}
 		list := func(remarks []jobs.Remark, heading string) {
@@ -101,14 +102,11 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 		if j.Split() || j.Converge.On {
 			list(found.Gaps, "warning: job %s: these parts could not be searched for run_once, serial and hostvars:")
 		}
-		if !j.Guarded() {
-			continue
-		}
 		if j.StrictCheck {
 			list(found.Tasks, "note: job %s: check runs skip these tasks and report them as not evaluated:")
 		} else {
-			list(found.Tasks, "warning: job %s: check runs need no approval or open window, but these tasks have check_mode: false and run for real. Set strict_check: true to skip them:")
-			list(found.Gaps, "warning: job %s: these parts could not be searched for check_mode: false. strict_check: true covers them:")
+			list(found.Tasks, "note: job %s: check runs ignore check_mode: false on these tasks, because they may change hosts. "+
+				"Give a command that only reads changed_when: false and register. Guard what needs another task with when: not ansible_check_mode:")
 		}
 	}
 	return b.String()

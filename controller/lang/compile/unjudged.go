@@ -18,6 +18,8 @@ import (
 type CheckMode struct {
 	Names  *Catalog
 	Strict bool // strict_check is set
+	// RunsInCheck, unless nil, selects the tasks for which `check_mode: false` has an effect.
+	RunsInCheck func(*playbook.Task, playbook.Keywords) bool
 	// unsure are the variables that have another value in check mode, each with the task
 	// that is skipped.
 	unsure map[string]string
@@ -48,6 +50,8 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 		why = c.skipped(t, kw)
 	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {
 		why = "strict_check skips it, because it has `check_mode: false`."
+	} else if escapes && c.RunsInCheck != nil && !c.RunsInCheck(t, kw) {
+		why = c.skipped(t, kw)
 	}
 	if playbook.Is(t.ActionName(), "set_fact") {
 		for k := range t.Args.All() {
@@ -98,6 +102,11 @@ func (c *CheckMode) skipped(t *playbook.Task, kw playbook.Keywords) string {
 		return fmt.Sprintf("Check mode skips it: the module %s does not support it.", name)
 	}
 	return ""
+}
+
+// LacksCheckMode reports whether check mode skips a task. names may be nil.
+func LacksCheckMode(names *Catalog, t *playbook.Task, kw playbook.Keywords) bool {
+	return (&CheckMode{Names: names}).skipped(t, kw) != ""
 }
 
 // depends is a variable that the task uses and that check mode does not know, or "".

@@ -98,7 +98,7 @@ type Rules struct {
 
 // Scan lists what check mode cannot keep from changing hosts.
 type Scan struct {
-	Tasks List[Remark] `json:"tasks" doc:"Tasks with check_mode: false that do more than read"`
+	Tasks List[Remark] `json:"tasks" doc:"Tasks with check_mode: false that may do more than read"`
 	Gaps  List[Remark] `json:"gaps" doc:"Parts of the playbooks that could not be scanned"`
 }
 
@@ -142,10 +142,10 @@ func (v *v2) jobs() {
 		return &list[0], v.addJobState(ctx, list)
 	})
 	listInOrder(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
-	respond(v, op("GET /jobs/{project}/{job}/scan", "scan-job", "Find the tasks of a job that change hosts in check mode"), func(ctx context.Context, in *JobInput) (*Scan, error) {
+	respond(v, op("GET /jobs/{project}/{job}/scan", "scan-job", "Find the tasks of a job whose check_mode: false has no effect"), func(ctx context.Context, in *JobInput) (*Scan, error) {
 		j, err := v.job(ctx, *in)
-		if err != nil || !j.Guarded() {
-			return nil, cmp.Or[error](err, model.Conflict("Only jobs with approve, windows or check are scanned."))
+		if err != nil || len(j.Playbook) == 0 {
+			return nil, cmp.Or[error](err, model.Conflict("Only jobs with playbooks are scanned."))
 		}
 		scan, remark := v.Services.Projects.Scan(ctx, in.Project, j), func(r jobs.Remark) Remark { return Remark(r) }
 		return &Scan{each(scan.Tasks, remark), each(scan.Gaps, remark)}, nil

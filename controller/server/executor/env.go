@@ -108,6 +108,9 @@ func (e *Executor) RequestEnviron(q *model.Request) []string {
 		"VOLANT_JOB=" + q.FullName(), "VOLANT_REQUEST=" + id, "VOLANT_REQUESTED_BY=" + q.Initiator(), "VOLANT_RUN_URL=" + url,
 		jobenv.AnsibleVariables + "=" + string(text),
 	}
+	if q.Options.Check {
+		environ = append(environ, jobenv.ReadOnlyCheck+"=true")
+	}
 	if q.Requester.Kind == model.ByWatch { // an uninstall causes such a check
 		environ = append(environ, jobenv.NoInstall+"=true")
 	}

@@ -7,17 +7,13 @@ import (
 	"volant/controller/server/model"
 )
 
-// Guarded reports whether the job restricts runs that change hosts. Check runs are exempt from
-// these restrictions.
-func (j *Job) Guarded() bool {
-	return j.Adhoc == nil && j.Steps == nil && (j.Approve != "" || len(j.Approvals()) > 0 || len(j.Windows) > 0 || j.Check)
-}
-
 // Scan is the part of a job that determines which tasks it has. It is the input of the hidden
 // command `volant scan`, which prints a ScanResult.
 type Scan struct {
 	Playbooks, Tags, SkipTags []string
 	Vars                      map[string]any
+	// Strict says that the job has strict_check.
+	Strict bool `json:",omitempty"`
 	// Split asks for ScanResult.Split. It covers the variables of Inventories too.
 	Split       bool     `json:",omitempty"`
 	Inventories []string `json:",omitempty"`
@@ -29,7 +25,7 @@ type Scan struct {
 
 // Scan returns the input for a scan of the job's playbooks.
 func (j *Job) Scan() Scan {
-	s := Scan{Tags: j.Tags, SkipTags: j.SkipTags, Vars: j.Vars}
+	s := Scan{Tags: j.Tags, SkipTags: j.SkipTags, Vars: j.Vars, Strict: j.StrictCheck}
 	for _, p := range j.Playbook {
 		s.Playbooks = append(s.Playbooks, p.Value)
 	}
@@ -54,9 +50,9 @@ func (j *Job) ConvergeScan() Scan {
 	return s
 }
 
-// ScanResult lists what can change hosts in a check run.
+// ScanResult lists the tasks that behave differently on the server.
 type ScanResult struct {
-	// Tasks set or inherit `check_mode: false`, and their modules do more than read.
+	// Tasks set or inherit `check_mode: false`, which check runs ignore for them.
 	Tasks []Remark
 	// Gaps are the parts of the playbooks that could not be scanned.
 	Gaps []Remark

@@ -52,7 +52,7 @@ type Job struct {
 	Tags        []string              `yaml:"tags" doc:"Run only tasks with one of these tags"`
 	SkipTags    []string              `yaml:"skip_tags" doc:"Skip tasks with one of these tags"`
 	Check       bool                  `yaml:"check" doc:"Always run in check mode"`
-	StrictCheck bool                  `yaml:"strict_check" doc:"Check runs skip tasks with check_mode: false, except those that only read"`
+	StrictCheck bool                  `yaml:"strict_check" doc:"Check runs and plans run no command, even if its task says that it only reads"`
 	Diff        bool                  `yaml:"diff" doc:"Show differences"`
 	Forks       int                   `yaml:"forks" doc:"The number of hosts to run on in parallel"`
 	Vars        map[string]any        `yaml:"vars" doc:"Extra variables, as with -e"`

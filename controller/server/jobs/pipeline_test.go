@@ -61,7 +61,7 @@ jobs:
 	if got["audit"].Rollout != nil || got["sliced"].Rollout != nil || got["sliced"].Slices != 4 {
 		t.Errorf("got %+v and %+v, want no rollouts and 4 slices", got["audit"], got["sliced"])
 	}
-	if j := got["release"]; j.Playbook != nil || j.SSHKey != "" || j.Rollout != nil || j.Approve != "leads" || len(j.StepJobs()) != 3 || j.Guarded() || len(j.Vars) != 1 {
+	if j := got["release"]; j.Playbook != nil || j.SSHKey != "" || j.Rollout != nil || j.Approve != "leads" || len(j.StepJobs()) != 3 || len(j.Vars) != 1 {
 		t.Errorf("got %+v, want three step jobs, and only approve of the defaults", j)
 	}
 }

@@ -46,7 +46,6 @@ type jobPage struct {
 	Skipped    []model.Firing
 	Holds      []holdView
 	Revisions  []revisionView
-	Scan       *jobs.ScanResult // nil unless the job is guarded
 	Approves   []string
 	Restricted bool // the project has access
 	May        bool // the reader may run it
@@ -137,9 +136,6 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	page.Open, page.Restricted = runspec.RulesOf(page.Job).InWindow(p.Services.Now()), p.Services.Settings.Current().Policy().Restricts(project)
 	if who := auth.From(r.Context()); who != nil {
 		page.May, page.Admin = p.Services.Requests.MayRun(r.Context(), project, name), who.Role.May(model.Administrator)
-	}
-	if page.Job.Guarded() {
-		page.Scan = p.Services.Projects.Scan(r.Context(), project, page.Job)
 	}
 	full := project + "/" + name
 	if err = p.addJobHistory(r.Context(), page); err == nil {
