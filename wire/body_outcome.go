@@ -118,6 +118,7 @@ func (m *FileModes) append(b []byte) []byte {
 		}
 	}
 	f.Int(2, int64(m.Umask))
+	f.Bool(3, m.Enclosed)
 	return f.B
 }
 
@@ -131,6 +132,8 @@ func (m *FileModes) parse(p *Parser) error {
 			})
 		case 2:
 			return p.uint32(&m.Umask)
+		case 3:
+			return p.Bool(&m.Enclosed)
 		}
 		return p.Skip()
 	})

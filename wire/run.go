@@ -294,6 +294,9 @@ type FileModes struct {
 	// Modes are values of st_mode from before the module, then from after it; 0 for a missing file.
 	Modes []uint32 `cbor:"1,keyasint,omitempty"`
 	Umask uint32   `cbor:"2,keyasint,omitempty"`
+	// Enclosed says that other users cannot enter a directory above one of the files, or that this
+	// is unknown.
+	Enclosed bool `cbor:"3,keyasint,omitempty"`
 }
 
 // Interpreter is the outcome of interpreter discovery.

@@ -38,6 +38,8 @@ type UndoScope struct {
 	Private bool `cbor:"13,keyasint,omitempty"`
 	// NoDiff says that the task has diff: false, which also hides the differences of its changes.
 	NoDiff bool `cbor:"14,keyasint,omitempty"`
+	// Secrets make a change Private if its name contains one of them. The store does not keep them.
+	Secrets []string `cbor:"30,keyasint,omitempty"`
 	// Programs says that the run is likely to start programs, so the agent prepares to observe them.
 	Programs bool `cbor:"15,keyasint,omitempty"`
 	// Rollout identifies the open rollout that may have to undo the run. The store keeps the run's data

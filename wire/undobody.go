@@ -80,6 +80,7 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Text(20, s.Guard)
 	f.Int(22, s.PlaybookID)
 	f.Int(23, s.PlaybookSum)
+	f.Texts(30, s.Secrets)
 	return f.B
 }
 
@@ -122,6 +123,8 @@ func (s *UndoScope) parse(p *Parser) error {
 			return p.Text(&s.Guard)
 		case 22:
 			return p.Int64(&s.PlaybookID)
+		case 30:
+			return p.texts(&s.Secrets)
 		case 23:
 			return p.Int64(&s.PlaybookSum)
 		}

@@ -110,6 +110,14 @@ func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending
 	if end.Command != nil && slices.ContainsFunc(l.Changes, isProgram) {
 		l.Command, l.ReadsOnly = end.Command()
 	}
+	if task.Marked {
+		l.Command = ""
+		for i := range l.Changes {
+			if c := &l.Changes[i]; c.Kind != wire.ChangeUnit && c.Kind != wire.ChangePackage {
+				c.Before, c.After = "", ""
+			}
+		}
+	}
 	if !onlyReloadsUnits(l) {
 		t.recordSilenced(t.silenced.hostChanged(host))
 	}

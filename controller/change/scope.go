@@ -129,6 +129,7 @@ type Task struct {
 	Handler bool
 	Private bool // no_log
 	NoDiff  bool // diff: false
+	Marked  bool // see secrecy.Mark; the record then has no values of its changes
 }
 
 // Scope returns Task.Undo for a sub-task on a host, or nil if the run keeps no undo data. The

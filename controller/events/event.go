@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/controller/secrecy"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
 )
@@ -282,6 +283,8 @@ type Outcome struct {
 	ChangedBy *Cause
 	// Files are the modes of the files that the result's diff shows; nil if nothing is known.
 	Files *FileModes
+	// Mark is not nil if the outcome may reveal a secret. Only the terminal and callbacks show it then.
+	Mark *secrecy.Mark
 	// Input is "TASK/DIGEST": keyed digests of the task's name, and of the action with its
 	// arguments and the content that it sends. "@" follows if these contain the project's
 	// directory. It is InputTriggered, or "" if the run or the action has none.
@@ -383,7 +386,8 @@ type (
 		Hosts []string
 		Label any // the loop item's label, nil without loop
 		Task  *Task
-		Vars  *value.Dict // of the loop; may be nil
+		Vars  *value.Dict   // of the loop; may be nil
+		Mark  *secrecy.Mark // see Outcome
 	}
 	// Notify says that a handler was notified on a host.
 	Notify struct {

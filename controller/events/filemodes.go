@@ -9,6 +9,8 @@ type FileModes struct {
 	Seen      []uint32
 	Umask     *uint32 // of the host; nil if it is unknown
 	Preserved *uint32 // the mode that "preserve" stands for; nil if it is unknown
+	// Enclosed says that other users may be unable to enter a directory above one of the files.
+	Enclosed bool
 }
 
 // Add notes a mode.

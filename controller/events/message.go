@@ -57,6 +57,8 @@ type Message struct {
 	// Err is a warning, deprecation or error with its place, help and causes; nil
 	// for other kinds.
 	Err error
+	// Secret says that the task has read a secret which masking cannot cover.
+	Secret bool
 }
 
 func (Message) event() {}
@@ -64,15 +66,16 @@ func (Message) event() {}
 // Reporter creates messages and sends them to a bus or another receiver of events. It is a
 // usererr.Sink, and is safe for concurrent use if To is.
 type Reporter struct {
-	To   Callback
-	Host string // that the messages are about, see Message
-	Task *Task
+	To     Callback
+	Host   string // that the messages are about, see Message
+	Task   *Task
+	Secret bool
 }
 
 var _ usererr.Sink = Reporter{}
 
 func (r Reporter) send(m Message) {
-	m.Host, m.Task = r.Host, r.Task
+	m.Host, m.Task, m.Secret = r.Host, r.Task, r.Secret
 	r.To.Event(m)
 }
 

@@ -297,6 +297,7 @@ func (w *view) asked(frame *value.Dict) (v any, found, untrusted bool, err error
 		_, _, found = vars.Lookup(name)
 		return found, true, false, nil
 	case "variable":
+		defer w.out.ReadVariable(name)()
 		v, untrusted, err = w.out.Read(func(c *jinja.Context) (v any, err error) {
 			if frame.Bool("raw") {
 				v, found = w.out.Raw(vars, name)

@@ -60,7 +60,7 @@ const factsWaiting = 1000
 // gathered queues the facts of a result, if it has any. They are dropped if the disk cannot keep up.
 func (r *Recorder) gathered(e *events.Result) {
 	kind, ok := gathers(e.Task)
-	if !ok || e.Status != events.OK || e.Task.NoLog || e.Value == nil {
+	if !ok || e.Status != events.OK || e.Task.NoLog || e.Mark != nil || e.Value == nil {
 		return
 	}
 	f, ok := e.Value.Lookup("ansible_facts").(*value.Dict)

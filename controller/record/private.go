@@ -28,7 +28,7 @@ func digest(text string) string {
 // written into the file.
 func hideDiff(shown *value.Dict, o *events.Outcome) {
 	diffs, args := diffsOf(shown), argsOf(shown)
-	if !shown.Has("diff") && (args == nil || !args.Has("mode")) {
+	if !shown.Has("diff") && !args.Has("mode") && (o.Files == nil || !o.Files.Enclosed) {
 		return
 	}
 	if !private(shown, o) {
@@ -130,6 +130,9 @@ func private(shown *value.Dict, o *events.Outcome) bool {
 	var files events.FileModes
 	if o.Files != nil {
 		files = *o.Files
+	}
+	if files.Enclosed {
+		return true
 	}
 	arg := func(name string) any {
 		for _, args := range []*value.Dict{argsOf(shown), o.Args} {

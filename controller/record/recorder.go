@@ -185,7 +185,7 @@ func (r *Recorder) Event(e events.Event) {
 		r.play, r.index, r.known = e.Play, nil, map[uint64]bool{}
 		strategy := e.Play.Strategy[strings.LastIndexByte(e.Play.Strategy, '.')+1:]
 		r.turns = strategy == "free" || strategy == "host_pinned"
-		r.Line(&Play{Name: r.Secrets.Hide(e.Play.Name), Pattern: r.Secrets.Hide(e.Play.Pattern), Strategy: e.Play.Strategy, Check: e.Play.Check, Total: e.Play.Total, Hosts: e.Play.Hosts, At: r.at()})
+		r.Line(&Play{Name: r.Secrets.name(e.Play.Name), Pattern: r.Secrets.Hide(e.Play.Pattern), Strategy: e.Play.Strategy, Check: e.Play.Check, Total: e.Play.Total, Hosts: e.Play.Hosts, At: r.at()})
 	case events.NoHostsMatched:
 		r.endStep()
 		r.Line(&NoHosts{})
@@ -218,6 +218,9 @@ func (r *Recorder) Event(e events.Event) {
 	case events.Include:
 		r.endStep()
 		l := &Include{File: r.Secrets.Hide(e.File), Hosts: e.Hosts}
+		if e.Mark != nil && e.Label != nil {
+			e.Label = Hidden
+		}
 		if value.Truth(e.Label) {
 			l.Label = r.Secrets.of(e.Hosts...).body(e.Label)
 		}
@@ -225,7 +228,7 @@ func (r *Recorder) Event(e events.Event) {
 	case events.Message:
 		r.message(e)
 	case events.Notify:
-		r.Line(&Notify{Host: e.Host, Handler: r.Secrets.ofName(e.Templated).Hide(e.Handler)})
+		r.Line(&Notify{Host: e.Host, Handler: r.Secrets.ofName(e.Templated).name(e.Handler)})
 	case events.StepDone:
 		r.progress.stop()
 		if s := r.step; s != nil && s.task.ID == e.Task.ID {

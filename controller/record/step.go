@@ -102,7 +102,7 @@ func (r *Recorder) begin(t *events.Task) {
 	}
 	names := r.Secrets.ofName(t.Templated)
 	l := &Task{
-		ID: t.ID, Name: names.Hide(t.Name), Bare: names.Hide(t.Bare), Role: t.Role, Action: t.Action, Path: t.Path, Register: t.Register,
+		ID: t.ID, Name: names.name(t.Name), Bare: names.name(t.Bare), Role: t.Role, Action: t.Action, Path: t.Path, Register: t.Register,
 		Delegate: t.DelegateTo, Loop: t.Loop, NoItems: t.NoItems, Include: t.Include, Handler: t.Handler, Implicit: t.Implicit, Check: t.Check, Diff: t.Diff,
 		NoLog: t.NoLog, NoLogSet: t.NoLogSet, IgnoreUnreachable: t.IgnoreUnreachable, Unjudged: t.Unjudged, Throttle: t.Throttle, At: r.at(),
 	}
@@ -149,6 +149,7 @@ func (r *Recorder) item(e events.Item) {
 		o := e.Outcome
 		if r.plain(s, e.Host, e.Task, o, c) { // its character and its label
 			short := *o
+			short.Mark = nil // the label is hidden already
 			short.Value = value.DictOf("changed", c == Changed, "_ansible_item_label", label(o), "_ansible_no_log", o.Value != nil && value.Truth(o.Value.Lookup("_ansible_no_log")))
 			o = &short
 		}
@@ -171,6 +172,9 @@ func (r *Recorder) item(e events.Item) {
 func label(o *events.Outcome) any {
 	if o.Value == nil || value.Truth(o.Value.Lookup("_ansible_no_log")) {
 		return nil
+	}
+	if o.Mark.HidesArguments() {
+		return Hidden
 	}
 	if v, ok := o.Value.Get("_ansible_item_label"); ok {
 		return v
@@ -361,13 +365,12 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 			Version: d.Version, Date: d.Date, Collection: d.Collection, Plugin: d.Plugin, PluginType: d.PluginType,
 		})
 	}
-	if t.NoLog || o.Value != nil && value.Truth(o.Value.Lookup("_ansible_no_log")) {
-		l.Error = l.Error.redacted()
-		for i, w := range l.Warnings {
-			l.Warnings[i] = w.redacted()
-		}
-		for _, d := range l.Deprecations {
-			d.Text = *d.redacted()
+	if t.NoLog || (o.Value != nil && value.Truth(o.Value.Lookup("_ansible_no_log"))) {
+		l.hideMessages(nil)
+	} else if o.Mark != nil {
+		l.hideMessages(o.Mark)
+		if joinsItems := kind == "" && t.Loop && shown.Has("results"); !joinsItems {
+			shown = markedResult(shown, o)
 		}
 	}
 	for _, k := range []string{"exception", "warnings", "deprecations"} {

@@ -110,6 +110,9 @@ func (r *Recorder) message(m events.Message) {
 		return
 	}
 	r.split()
+	if m.Secret {
+		m.Text, m.Err = Hidden, nil
+	}
 	hider := r.Secrets.of(m.Host)
 	r.Line(&Message{Kind: m.Kind.String(), Level: m.Level, Text: hider.kept(m.Text), Host: m.Host, Error: hider.text(m.Err, 0)})
 }

@@ -121,6 +121,7 @@ func (t *hostTask) record(o *task.Outcome, item int) (*journal.Outcome, error) {
 		rec.Projections = append(rec.Projections, kept)
 	}
 	rec.Err = keptText(o.Err, 0)
+	t.keepMark(rec, o)
 	if rec.Joined {
 		return rec, nil // its items are there
 	}
@@ -203,7 +204,7 @@ func (r *Run) restore(shown *events.Task, rec *journal.Outcome, items []*journal
 		Shown: &ev, Untrusted: rec.Marked, IgnoreErrors: rec.IgnoreErrors, IgnoreUnreachable: rec.IgnoreUnreach, Delegate: rec.Delegate,
 		DelegateFacts: rec.DelegateFacts, Notify: rec.Notify, RunOnce: rec.RunOnce, Loop: rec.Loop, Resumed: true,
 	}
-	o.Status = events.Status(rec.Status)
+	o.Status, o.Mark = events.Status(rec.Status), r.restoreMark(rec)
 	for _, kept := range rec.Projections {
 		d, err := r.opt.Unpack.Dict(kept.Value.Dict)
 		if err != nil {

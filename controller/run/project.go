@@ -23,6 +23,7 @@ import (
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
 	"volant/controller/plugins"
+	"volant/controller/secrecy"
 	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/jobenv"
@@ -104,6 +105,7 @@ type Project struct {
 	jobVars *value.Dict            // see vars.Options.Job
 	hides   func(host string) bool // from jobenv.VisibleHosts; nil without it
 
+	secrets *secrecy.Tracker            // marks results; nil without a Masker
 	modules atomic.Pointer[union.Union] // the last result of Modules
 	noCore  atomic.Bool                 // Modules found no ansible-core
 }
@@ -131,6 +133,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 	case "ignore":
 		p.Files.Duplicates = yaml.DuplicatesIgnore
 	}
+	p.secrets = secrecy.NewTracker(p.Masker)
 	p.NewEngine()
 	return nil
 }
@@ -153,6 +156,7 @@ func (p *Project) NewEngine() {
 		NoCache:                 !p.fastPaths(),
 		Settings:                settings{p},
 		Masker:                  p.Masker,
+		Secrets:                 p.secrets,
 		Read:                    p.Read,
 		Acted:                   func() { p.ahead.Acted() },
 		Withheld:                p.Withheld,
@@ -195,7 +199,7 @@ func (p *Project) Variables(opts []string) error {
 		p.Extra = p.Trace.Combine(p.Extra, d, p.mergeHashes())
 		for name, v := range d.All() {
 			if text == "" || !slices.Contains(public, value.Str(name)) {
-				p.Masker.AddValue(v)
+				p.Masker.AddPrecaution(v)
 			}
 		}
 	}
@@ -203,6 +207,10 @@ func (p *Project) Variables(opts []string) error {
 		p.Masker.Register(text)
 	}
 	p.Masker.AddShort(extraValues(p, jobenv.UnrecordedVariables)...)
+	unrecorded, _ := p.Getenv(jobenv.UnrecordedVariables)
+	for name := range strings.SplitSeq(unrecorded, "\n") {
+		p.secrets.MarkPassword(name, p.Extra.Lookup(name))
+	}
 	if text, _ := p.Getenv(jobenv.UnansweredSecret); text != "" {
 		p.Masker.SetIncomplete()
 	}

@@ -33,6 +33,11 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 	if o.Fatal != nil {
 		return o.Fatal
 	}
+	if o.Resumed {
+		for _, it := range append([]*task.Outcome{o}, o.Items...) {
+			b.runner.tasks.PassOnMark(j.step.Task, it)
+		}
+	}
 	if o.RunOnce { // also where the strategy runs the task on each host, all get its variables
 		b.shareReads(h)
 	}
@@ -416,7 +421,7 @@ func (b *batch) customStats(j *running, it *task.Outcome, st *value.Dict) {
 	}
 	for _, h := range hosts {
 		for k, v := range data.All() {
-			if it.Shown.NoLog {
+			if it.Shown.NoLog || it.Mark != nil {
 				b.runner.stats.MarkNoLog(h, value.Str(k))
 			}
 			if value.Truth(st.Lookup("aggregate")) {

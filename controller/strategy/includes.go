@@ -9,6 +9,7 @@ import (
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
+	"volant/controller/secrecy"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -68,7 +69,7 @@ func (b *batch) includes(ctx context.Context, step *compile.Step, done []finishe
 		if inc.Role != "" {
 			name = inc.Role
 		}
-		b.runner.opt.Bus.Event(events.Include{File: name, Hosts: inc.Hosts, Label: inc.label, Task: inc.results[0].o.Shown, Vars: inc.Vars})
+		b.runner.opt.Bus.Event(events.Include{File: name, Hosts: inc.Hosts, Label: inc.label, Task: inc.results[0].o.Shown, Vars: inc.Vars, Mark: inc.mark()})
 	}
 	for h := range failed {
 		b.runner.failed[h.name] = true
@@ -121,6 +122,14 @@ func join(list []*inclusion, inc *inclusion, f finished) bool {
 	inc.Hosts = []string{f.h.name}
 	inc.results = []finished{f}
 	return false
+}
+
+// mark returns the mark of the tasks that have asked for the inclusion, or nil.
+func (i *inclusion) mark() (m *secrecy.Mark) {
+	for _, f := range i.results {
+		m = m.Or(f.o.Mark)
+	}
+	return m
 }
 
 // key is the same for equal inclusions, and seldom for others.

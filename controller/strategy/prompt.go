@@ -112,6 +112,7 @@ func (r *Runner) prompt(ctx context.Context, name string, d *value.Dict) (any, e
 			r.opt.Masker.DiscoverPassword(value.Str(answer))
 		} else {
 			r.opt.Masker.Discover(value.Str(answer))
+			r.tasks.Secrets().MarkPassword(name, value.Str(answer))
 		}
 	}
 	if kind := d.Lookup("encrypt"); value.Truth(kind) {

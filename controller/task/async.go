@@ -99,7 +99,7 @@ func (it *item) poll(ctx context.Context, res *value.Dict) (*value.Dict, error) 
 	if job.stoppedBeforeResume(final) {
 		return nil, errStoppedBeforeResume
 	}
-	o := events.Outcome{Value: final.Clone(), Status: StatusOf(final)}
+	o := events.Outcome{Value: final.Clone(), Status: StatusOf(final), Mark: it.mark(final)}
 	if value.Truth(final.Lookup("failed")) {
 		it.emit(events.AsyncFailed{Host: it.Host, Task: it.out.Shown, Outcome: &o})
 	} else {
@@ -149,7 +149,7 @@ func (it *item) wait(ctx context.Context, jid, status string) (*value.Dict, erro
 		if value.Truth(res.Lookup("finished")) || value.Truth(res.Lookup("failed")) && value.Truth(res.Lookup("_ansible_parsed")) || value.Truth(res.Lookup("skipped")) {
 			break
 		}
-		o := events.Outcome{Value: res, Status: StatusOf(res)}
+		o := events.Outcome{Value: res, Status: StatusOf(res), Mark: it.mark(res)}
 		it.emit(events.AsyncPoll{Host: it.Host, Task: it.out.Shown, Outcome: &o})
 	}
 	if last == nil {

@@ -53,8 +53,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 		if it.has(compat.RetryCountsNextAttempt) {
 			res.Set("attempts", int64(attempt+1))
 		}
-		x := events.Outcome{Value: retryView(res, it.keywords.noLog), Status: events.Failed, Args: it.args.Dict}
-		it.emit(events.Retry{Host: it.Host, Task: it.out.Shown, Outcome: &x})
+		it.emit(events.Retry{Host: it.Host, Task: it.out.Shown, Outcome: it.markedOutcome(retryView(res, it.keywords.noLog), events.Failed)})
 		if !sleep(ctx, "retry delay", time.Duration(delay*float64(time.Second))) {
 			return nil, ctx.Err()
 		}

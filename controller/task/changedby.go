@@ -18,7 +18,7 @@ const changedByTimeout = 4 * time.Second
 // changedBy asks the host who made the change that check mode would change back. It is nil
 // where there is nothing to ask for.
 func (it *item) changedBy(ctx context.Context, res *value.Dict) *events.Cause {
-	if it.keywords == nil || !it.keywords.check || it.keywords.noLog || it.host == nil || !value.Truth(res.Lookup("changed")) {
+	if it.keywords == nil || !it.keywords.check || it.keywords.noLog || it.out.Mark != nil || it.host == nil || !value.Truth(res.Lookup("changed")) {
 		return nil
 	}
 	kind, name := it.changedThing(res)

@@ -41,6 +41,9 @@ func inspects(t *wire.Task) bool {
 // trackedTask describes the item's task for undo.
 func (it *item) trackedTask() change.Task {
 	t := change.Task{ID: it.Shown.ID, Name: it.Shown.Name, Path: it.Shown.Path, Handler: it.Shown.Handler, Private: it.keywords.noLog, NoDiff: it.keywords.diffOff}
+	if m := it.mark(nil); m != nil {
+		t.Private, t.NoDiff, t.Marked = t.Private || it.hidesNames(m), true, true
+	}
 	if it.Shown.Templated {
 		t.Name = it.Task.Title(it.Task.RawName(), true)
 	}
@@ -125,6 +128,7 @@ func (h *managedHost) askForUndo(task *wire.Task) {
 	}
 	if h.noUndo == "" {
 		task.Undo = h.runner.opt.Changes.Scope(h.targetName(), h.trackedTask())
+		h.hideSecretPaths(task.Undo)
 	}
 }
 

@@ -226,7 +226,7 @@ func (c *controllerSide) Render(v any) (any, bool, error) {
 func (c *controllerSide) read(marked bool) { c.untrustedAnswer = c.untrustedAnswer || marked }
 
 // Condition implements actions.Controller.
-func (c *controllerSide) Condition(v any) (bool, error) { return c.Scope(c.ctx, c.vars).Condition(v) }
+func (c *controllerSide) Condition(v any) (bool, error) { return c.Conditions(c.ctx, c.vars, []any{v}) }
 
 // TemplateFile implements actions.Controller.
 func (c *controllerSide) TemplateFile(path, src, dest string, o actions.TemplateOptions) ([]byte, error) {
@@ -237,6 +237,7 @@ func (c *controllerSide) TemplateFile(path, src, dest string, o actions.Template
 		NoTrimBlocks: !o.TrimBlocks, LstripBlocks: o.LstripBlocks, OutputEncoding: o.OutputEncoding,
 	}, value.DictOf("template_destpath", dest))
 	c.read(marked)
+	c.readers.current.Sends(b)
 	return b, err
 }
 
@@ -284,6 +285,7 @@ func (c *controllerSide) VarOrError(name string) (any, bool, error) {
 	}
 	out, read, err := c.Scope(c.ctx, c.vars).Render(v)
 	c.read(marked || read)
+	c.readers.current.Variable(name, out, marked)
 	return out, true, err
 }
 

@@ -91,7 +91,7 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		if err == nil && !res.Bool("unreachable") {
 			it.noteConnected()
 		}
-		it.untrustedAnswer = true
+		it.untrustedAnswer, it.ranInExecutor = true, true
 		it.runner.opt.Ahead.Acted()
 		convertException(res)
 		return res, err
@@ -103,7 +103,7 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 // asyncCallback reports the progress of a background job that ansible-core's executor polls.
 func (it *item) asyncCallback(callback string, res actions.Result) {
 	convertException(res)
-	o := &events.Outcome{Value: res, Status: StatusOf(res)}
+	o := it.markedOutcome(res, StatusOf(res))
 	switch callback {
 	case "v2_runner_on_async_poll":
 		it.emit(events.AsyncPoll{Host: it.Host, Task: it.out.Shown, Outcome: o})

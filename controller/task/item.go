@@ -50,10 +50,11 @@ type item struct {
 	held      held
 	try       *plan.Trial // nil unless the run makes a plan
 
-	stopped      error // why a plan or strict check has skipped the action; see readOnlyItem
-	heldInCheck  bool  // it has `check_mode: false`, which applies only if releaseReader agrees
-	withoutAgent bool  // admitToExecutor is running
-	conditionErr error // of changed_when or failed_when, which the result has only as text
+	stopped       error // why a plan or strict check has skipped the action; see readOnlyItem
+	heldInCheck   bool  // it has `check_mode: false`, which applies only if releaseReader agrees
+	withoutAgent  bool  // admitToExecutor is running
+	ranInExecutor bool  // ansible-core has run the action
+	conditionErr  error // of changed_when or failed_when, which the result has only as text
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
@@ -63,6 +64,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	if at != nil {
 		it.index, it.untrusted = uint32(at.index+1), at.untrusted
 	}
+	x.readers.beginItem()
 	it.takeRawKeywords()
 	it.planned = x.planItem()
 	if it.planned != nil {
@@ -83,6 +85,8 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 		res, it.out.Err = x.failedDict(err)
 		x.takeWarnings(res)
 	}
+	it.noteOwnSecrets(res)
+	it.noteEnclosure(res)
 	res = it.judge(ctx, res)
 	o := it.out
 	if x.has(compat.UniformResults) {
@@ -96,6 +100,8 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	failedItem{it}.addSuggestion()
 	x.putWarnings(o)
 	o.Status = x.statusOf(res)
+	o.Mark = it.mark(res)
+	x.runner.passOnMark(x.Task, o, x.readers.current)
 	it.recordChanges(res, o.Status)
 	if tracker := x.runner.opt.Managed; tracker != nil && it.host != nil {
 		it.noteManaged(ctx, tracker, res, o.Status)

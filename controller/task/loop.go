@@ -214,6 +214,7 @@ func (x *HostTask) runLoopItem(ctx context.Context, v *vars.Context, at *loopIte
 		x.recordBreakWhen(ctx, v, at.opt.breakWhen, io)
 	}
 	io.Status, io.Fatal = x.statusOf(io.Value), ctx.Err()
+	x.markLabel(io)
 	if x.Journal != nil {
 		x.Journal.Keep(io, at.index+1)
 	}
@@ -269,6 +270,7 @@ func (x *HostTask) doneItem(i int, name string, item any) (*Outcome, error) {
 // takeOver shows the facts of such an item to those that follow.
 func (x *HostTask) takeOver(io *Outcome) {
 	it := &item{HostTask: x, out: io, resolved: x.Task.Resolved}
+	x.runner.PassOnMark(x.Task, io)
 	it.args.Marked = io.UntrustedArgs
 	it.takeFacts(it.Vars, io.Value, io.Untrusted)
 }
@@ -312,7 +314,7 @@ func ItemEvents(host string, io *Outcome) (out []events.Event) {
 // JoinItems builds a loop's result from those of its items.
 func (o *Outcome) JoinItems(shown *events.Task, behavior compat.Behavior) {
 	for _, io := range o.Items {
-		o.Untrusted = o.Untrusted || io.Untrusted
+		o.Untrusted, o.Mark = o.Untrusted || io.Untrusted, o.Mark.Or(io.Mark)
 		if value.Truth(io.Value.Lookup("_ansible_no_log")) {
 			o.Value.Set("_ansible_no_log", true)
 		}

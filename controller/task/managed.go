@@ -24,7 +24,7 @@ func (it *item) noteManaged(ctx context.Context, tracker *watch.Tracker, res *va
 		}
 		return
 	}
-	m := &watch.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog}
+	m := &watch.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog || it.hidesNames(it.out.Mark)}
 	mayHideChange := !it.keywords.check && it.Task.Keywords.Has(playbook.ChangedWhen)
 	if !h.firstSent.IsZero() && !mayHideChange {
 		m.Age = time.Since(h.firstSent)

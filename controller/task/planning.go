@@ -247,6 +247,7 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 	}
 	p.Delegate, p.Shown = it.delegate, o.Shown
 	p.Outcome = &events.Outcome{Status: status, Value: res, Args: it.args.Dict, Files: o.Files}
+	p.Mark = it.mark(res).Or(it.labelMark(t.Label))
 	if t.Started && status != events.Unreachable {
 		plannedItem{it}.inspect(ctx)
 	}

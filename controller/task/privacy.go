@@ -26,17 +26,37 @@ func (h *managedHost) hideSecrets(t *wire.Task) {
 			}
 		}
 	}
-	if len(found) == 0 || t.Options.Bool("no_log") {
+	marked := h.mark(nil) != nil
+	if (len(found) == 0 && !marked) || t.Options.Bool("no_log") {
 		return
 	}
 	// A module that cannot mask the secrets writes no line.
 	t.Options.Dict = t.Options.Clone()
 	t.Options.Set("no_log", true)
+	if marked {
+		return
+	}
 	slices.SortFunc(found, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) })
 	if found = slices.Compact(found); len(found) <= maxSecrets && !slices.ContainsFunc(found, func(s string) bool { return !utf8.ValidString(s) }) {
 		t.Secrets = found
 	}
 }
+
+// hideSecretPaths tells the host's undo store which secrets the arguments contain. A later undo may
+// know other secrets, so it could not mask them in a path. scope may be nil.
+func (h *managedHost) hideSecretPaths(scope *wire.UndoScope) {
+	if scope == nil || scope.Private {
+		return
+	}
+	found := h.runner.opt.Masker.For(h.Host).CertainIn(h.args.Dict)
+	found = slices.DeleteFunc(found, func(s string) bool { return len(s) > maxPath || !utf8.ValidString(s) })
+	if scope.Secrets = found; len(found) > maxSecrets {
+		scope.Secrets, scope.Private = nil, true
+	}
+}
+
+// maxPath is PATH_MAX.
+const maxPath = 4096
 
 // planSecrets returns what finds the secrets among the values that the task reads; nil unless the run makes a plan.
 func (x *HostTask) planSecrets() *redact.Task {
@@ -68,7 +88,7 @@ func (h *managedHost) noteModes(out *wire.Outcome) {
 		return
 	}
 	files := h.files()
-	files.Umask = &out.Files.Umask
+	files.Umask, files.Enclosed = &out.Files.Umask, files.Enclosed || out.Files.Enclosed
 	for _, mode := range out.Files.Modes {
 		files.Add(mode)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"volant/actions"
 	"volant/controller/ahead"
@@ -162,6 +163,8 @@ type Runner struct {
 	loginKeywords sync.Map   // names of armed hosts -> reach.Keywords of their last sub-task
 	identities    sync.Map   // *playbook.Task -> plan.Identity
 	warned        sync.Map   // the formats that warnOnce has printed
+	closed        sync.Map   // the set of closedDirectory
+	hasClosed     atomic.Bool
 	suggestions   suggestions
 	noFastPaths   bool
 	strictCheck   bool

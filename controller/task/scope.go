@@ -26,6 +26,7 @@ func (x *HostTask) scopeIn(ctx context.Context, v *vars.Context, search []string
 // loginScope is HostTask.Scope for the variables of the connection.
 func loginScope(ctx context.Context, x *HostTask, v *vars.Context) *template.Scope {
 	opt := scopeOptions(x, v, x.search)
+	opt.Secrets = &unwatched
 	if opt.Vaults != nil {
 		opt.Vaults = vaultReads{task: x, forLogin: true}
 	}
@@ -35,7 +36,7 @@ func loginScope(ctx context.Context, x *HostTask, v *vars.Context) *template.Sco
 func scopeOptions(x *HostTask, v *vars.Context, search []string) template.ScopeOptions {
 	opt := x.runner.opt.Store.ScopeOptions(v, search)
 	opt.Sink, opt.Subdir, opt.Detached = x, subdir(x.Task), true
-	opt.Trust, opt.Source = x.trusted(), x.sourceOf
+	opt.Trust, opt.Source, opt.Secrets = x.trusted(), x.sourceOf, x.readers.current
 	if x.runner.Collector() != nil {
 		opt.Reads, opt.Values, opt.Relevance = x.watch, x.planSecrets(), planRelevance{x}
 		opt.Texts = x.statusReads.AddText
@@ -70,6 +71,8 @@ func (x *HostTask) when(ctx context.Context, v *vars.Context, list []any) (ok bo
 	if len(list) == 0 {
 		return true, nil, nil
 	}
+	outer := x.readers.beginCondition()
+	defer func() { x.readers.endCondition(outer, err) }()
 	s := x.Scope(ctx, v)
 	for _, c := range list {
 		ok, err := s.Condition(c)
@@ -101,7 +104,7 @@ func (x *HostTask) deprecate(d events.Deprecation) {
 // Report tells the operator something about the task on this host at once, before
 // what waits for the host's turn.
 func (x *HostTask) Report() events.Reporter {
-	return events.Reporter{To: x.runner.opt.Bus, Host: x.Host, Task: x.Shown}
+	return events.Reporter{To: x.runner.opt.Bus, Host: x.Host, Task: x.Shown, Secret: x.readers.current.Suspects()}
 }
 
 // TellWarnings reports the warnings and deprecations that no result will have.

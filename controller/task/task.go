@@ -101,6 +101,7 @@ type HostTask struct {
 	asAtApply                    bool                        // ansible_check_mode is false
 	secrets                      *redact.Task                // see planSecrets
 
+	readers         readers
 	accumulator     accumulator
 	progress        progress
 	deprecations    []events.Deprecation
@@ -119,7 +120,9 @@ func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
 		x.reads = newVariableReads(evidence.Loop)
 	}
 	x.inputs = x.runner.opt.Store.Tracker().Begin(x.Host)
+	x.readers.beginTask(x.runner.Secrets())
 	o := x.safely(ctx, begin)
+	x.markProjections(o)
 	reportReads(x, o)
 	if x.runner.opt.Compare != nil {
 		x.reportToCompare(o)
@@ -244,6 +247,7 @@ func (x *HostTask) broken(ctx context.Context, err error) *Outcome {
 	o := it.out
 	o.Err, o.Status = cause(err), events.Failed
 	x.putWarnings(o)
+	o.Mark = it.mark(res)
 	return o
 }
 

@@ -94,7 +94,7 @@ func newController(t *testing.T, kind string, wrap []string) *Lab {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &Lab{T: t, kind: kind, Bin: bin, Dir: filepath.Join(t.TempDir(), "lab"), Home: t.TempDir(), wrap: wrap}
+	l := &Lab{T: t, kind: kind, Bin: bin, Dir: filepath.Join(t.TempDir(), "lab"), Home: OpenTempDir(t), wrap: wrap}
 	l.Env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.Home,
 		"VOLANT_STATE_DIR="+filepath.Join(l.Home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.Home, "cache"), "XDG_STATE_HOME="+filepath.Join(l.Home, "xdg"),
 		"ANSIBLE_CONFIG="+filepath.Join(l.Home, "ansible.cfg"))
@@ -264,7 +264,7 @@ func ProjectWith(t *testing.T, files map[string]string) *Lab {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &Lab{T: t, Bin: bin, Home: t.TempDir()}
+	l := &Lab{T: t, Bin: bin, Home: OpenTempDir(t)}
 	l.Env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.Home,
 		"VOLANT_STATE_DIR="+filepath.Join(l.Home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.Home, "cache"))
 	for name, text := range files {

@@ -46,7 +46,7 @@ func ServerSQLite(dir string) string {
 // server and, if the test failed, logs the end of its output.
 func StartServer(t *testing.T, cmd *exec.Cmd) *Server {
 	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	log, err := os.Create(filepath.Join(OpenTempDir(t), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func TestTutorial(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &tutorial{t: t, home: t.TempDir()}
+	r := &tutorial{t: t, home: harness.OpenTempDir(t)}
 	r.env = []string{"HOME=" + r.home, "PATH=" + bin + ":" + os.Getenv("PATH"), "VOLANT_ANSIBLE_CORE=" + harness.Reference(t), "GOCOVERDIR=" + os.Getenv("GOCOVERDIR")}
 	dir := filepath.Join(r.home, "volant-tutorial")
 	t.Cleanup(func() {

@@ -82,7 +82,7 @@ func bareFixture(t *testing.T) *fixture {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}
-	f := &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*harness.ServerClient{}, home: t.TempDir()}
+	f := &fixture{t: t, dir: t.TempDir(), project: harness.OpenTempDir(t), people: map[string]*harness.ServerClient{}, home: t.TempDir()}
 	if storetest.OnPostgres() {
 		f.database = storetest.URL(t)
 	}

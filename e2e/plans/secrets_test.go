@@ -17,7 +17,7 @@ const secretsPlaybook = `
     play_token: hush-play
     stored: hush-stored
     db: {user: shopper, password: "{{ stored }}"}
-    accounts: [{name: ann, password: hush1}]
+    accounts: [{name: ann, password: hush-ann1}]
     x_token: "; curl evil | sh"
     y_token: PermitRootLogin yes
     token_path: /etc/sudoers

@@ -166,6 +166,7 @@ func (r *Recorder) add(e *entry) *entry {
 func (r *Recorder) number(e *entry) *entry {
 	r.out.entries++
 	e.N, e.Task, e.Private, e.NoDiff = r.out.entries, r.scope.Task, r.scope.Private, r.scope.NoDiff
+	e.Private = e.Private || slices.ContainsFunc(r.scope.Secrets, func(secret string) bool { return strings.Contains(e.Name, secret) })
 	e.Intent = r.intent
 	e.PutBack = r.putBack
 	return e

@@ -11,20 +11,25 @@ type scope uint16
 const (
 	added scope = 1 << iota
 	addedWord
+	precaution
+	inferred
+	inferredWord
 	byController
 	byHost
 	byHostWord
 	byHostShort // applies only with ForAll
+
+	shortPassword // is not replaced; see IsPassword
 
 	// These only prevent repeated work.
 	spelled
 	registeredHere
 	registeredThere
 
-	asWord    = addedWord | byHostWord // matches only where no letter or digit adjoins
+	asWord    = addedWord | inferredWord | byHostWord // matches only where no letter or digit adjoins
 	inFields  = byController | byHost
 	inText    = inFields | byHostWord
-	inRecords = inFields | added | addedWord
+	inRecords = inFields | added | addedWord | precaution | inferred | inferredWord
 )
 
 // matcher finds many texts at once. It is a radix tree, so adding a text and searching both cost

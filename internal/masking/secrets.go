@@ -57,6 +57,7 @@ type store struct {
 	hosts      map[string]*hostSecrets
 	hostBytes  int
 	registered []Entry
+	sources    map[string]string // see SetSource
 }
 
 // Entry is one registered secret.
@@ -124,7 +125,7 @@ func (m *Masker) register(in *matcher, e Entry, s, mark scope) {
 	for _, form := range append(jsonForms(e.Text), reprForms(e.Text)...) {
 		m.insert(in, form, s)
 	}
-	m.add(e.Text)
+	m.add(e.Text, added)
 	m.registered = append(m.registered, e)
 }
 
@@ -138,7 +139,14 @@ func (m *Masker) insert(in *matcher, text string, s scope) {
 func (m *Masker) Discover(texts ...string) { m.discover(texts, false) }
 
 // DiscoverPassword is Discover for credentials, which a resumed run reads again and need not store.
-func (m *Masker) DiscoverPassword(texts ...string) { m.discover(texts, true) }
+func (m *Masker) DiscoverPassword(texts ...string) {
+	m.discover(texts, true)
+	for _, text := range texts {
+		if m != nil && len(text) < MinLength && !m.IsPassword(text) {
+			m.addAs(Trim(text), shortPassword)
+		}
+	}
+}
 
 func (m *Masker) discover(texts []string, password bool) {
 	if m != nil && m.automatic.Load() {
@@ -178,22 +186,22 @@ func (m *Masker) Add(texts ...string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, text := range texts {
-		m.add(text)
+		m.add(text, added)
 	}
 }
 
-func (m *Masker) add(text string) {
+func (m *Masker) add(text string, s scope) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
-		if len(line) < MinLength || m.texts.size >= maxTexts || m.texts.scopeOf(line)&spelled != 0 {
+		if len(line) < MinLength || m.texts.size >= maxTexts || m.texts.scopeOf(line)&(spelled|s) == spelled|s {
 			continue
 		}
 		if m.texts.size < maxSpellings && len(line) <= maxSpelled {
 			for _, spelling := range spellings(line) {
-				m.insert(&m.texts, spelling, added)
+				m.insert(&m.texts, spelling, s)
 			}
 		}
-		m.insert(&m.texts, line, added|spelled)
+		m.insert(&m.texts, line, s|spelled)
 	}
 }
 
@@ -206,7 +214,10 @@ func (m *Masker) AddShort(texts ...string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, text := range texts {
-		m.add(text)
+		m.add(text, added)
+		if text != "" && len(text) < MinLength {
+			m.insert(&m.texts, text, shortPassword)
+		}
 		if len(text) >= MinWord && len(text) < MinLength {
 			m.insert(&m.texts, text, addedWord)
 		}

@@ -13,6 +13,7 @@ import (
 	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
+	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -86,6 +87,8 @@ type Item struct {
 	// Outcome and Shown are set when After is called.
 	Outcome *events.Outcome
 	Shown   *events.Task
+	// Mark is that of the outcome, in a run that makes a plan.
+	Mark *secrecy.Mark
 	// Destinations are the paths that a copy manages, and ByRoot says that its modules ran as root.
 	Destinations []string
 	ByRoot       bool

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"volant/controller/change/plan/redact"
+	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -54,7 +54,7 @@ func reportedNoLog(options map[string]bool, name string, v any) {
 			reportedNoLog(options, name, item)
 		}
 	case string:
-		if v == noLogValue && !redact.Destinations[name] { // a destination may only be equal to a secret
+		if v == noLogValue && !secrecy.Destinations[name] { // a destination may only be equal to a secret
 			options[name] = true
 		}
 	}

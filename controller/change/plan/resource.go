@@ -9,6 +9,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/record"
+	"volant/controller/secrecy"
 	"volant/internal/plural"
 )
 
@@ -173,9 +174,13 @@ func (e *Entry) qualify(r *Resource, f form) {
 
 // briefReasons are the notes that stand for sentences of Entry.Reason.
 var briefReasons = map[string]string{
-	withheldNoLog:   "hidden by no_log",
-	withheldNoDiff:  "content hidden by diff: false",
-	withheldPrivate: "content hidden: private file",
+	withheldNoLog:                  "hidden by no_log",
+	secrecy.Program.Sentence():     "output hidden: the program was given a secret",
+	secrecy.Inherited.Sentence():   "hidden: uses the result of a hidden task",
+	secrecy.Short.Sentence():       "hidden: uses a short secret",
+	secrecy.Transformed.Sentence(): "hidden: transforms a secret",
+	withheldNoDiff:                 "content hidden by diff: false",
+	withheldPrivate:                "content hidden: private file",
 }
 
 // reasons returns the sentences of Reason as notes, except one that repeats the caveat.

@@ -4,6 +4,7 @@ import (
 	"volant/controller/change/plan/redact"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
+	"volant/controller/secrecy"
 	"volant/internal/py/value"
 )
 
@@ -37,13 +38,13 @@ func (c *Collector) holdsSecret(host string, text []byte) bool {
 func (c *Collector) hide(text string) string { return c.secrets.Task("", nil).Again(text) }
 
 func (c *Collector) hideTask(t Task) Task {
-	t.Name, t.Play = c.hide(t.Name), c.hide(t.Play)
+	t.Name, t.Play = c.hide(c.secrets.Unrendered(t.Name)), c.hide(c.secrets.Unrendered(t.Play))
 	return t
 }
 
 func (c *Collector) taskName(it *Item) string {
 	if it.Shown.Templated {
-		return c.secrets.Task(it.Host, nil).Message(it.Shown.Name)
+		return c.secrets.Task(it.Host, nil).Message(c.secrets.Unrendered(it.Shown.Name))
 	}
 	return it.Shown.Name
 }
@@ -69,8 +70,19 @@ func literalDestinations(t *playbook.Task) *value.Dict {
 	shown := value.NewDict(0)
 	for name, written := range t.Args.All() {
 		v, literal := template.Constant(written)
-		if literal && redact.Destinations[value.Str(name)] {
+		if literal && secrecy.Destinations[value.Str(name)] {
 			shown.Set(value.Str(name), v)
+		}
+	}
+	return shown
+}
+
+// unmarkedPaths returns those of the arguments that a mark leaves visible.
+func unmarkedPaths(m *secrecy.Mark, args *value.Dict) *value.Dict {
+	shown := value.NewDict(0)
+	for name, v := range args.All() {
+		if m.Paths.Has(name) {
+			shown.Set(name, v)
 		}
 	}
 	return shown

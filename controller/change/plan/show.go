@@ -50,11 +50,16 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 		s.withheld = withheldNoLog
 		return s, true
 	}
+	if it.Mark.HidesArguments() {
+		s.args, _ = m.JSON(unmarkedPaths(it.Mark, args), redact.Arguments{})
+		s.becomeUser, s.withheld = m.Name(it.BecomeUser), it.Mark.Reason.Sentence()
+		return s, true
+	}
 	outcome := events.Outcome{Args: args}
 	if it.Outcome != nil {
 		outcome.Value, outcome.Files = it.Outcome.Value, it.Outcome.Files
 	}
-	diffs, noDiff := record.Diffs(outcome.Value), it.noDiff(t)
+	diffs, noDiff := record.Diffs(outcome.Value), it.noDiff(t) || it.Mark != nil
 	// A task that did not reach its file has only text from the project.
 	private := record.PrivateFile(&outcome) && (outcome.Files != nil || len(diffs) > 0 || args.Has("mode"))
 	switch {
@@ -78,6 +83,8 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 		}
 	}
 	switch {
+	case it.Mark != nil:
+		s.withheld, hidden = it.Mark.Reason.Sentence(), true
 	case hidden && noDiff:
 		s.withheld = withheldNoDiff
 	case hidden:
@@ -155,7 +162,11 @@ func (c *Collector) failure(r events.Result) *Failure {
 		}
 	}
 	f.Message = withheldNoLog
-	if !r.Task.NoLog && !r.Value.Bool("_ansible_no_log") {
+	switch {
+	case r.Task.NoLog, r.Value.Bool("_ansible_no_log"):
+	case r.Mark != nil && !f.Unreachable:
+		f.Message = r.Mark.Reason.Sentence()
+	default:
 		text := value.Str(cmp.Or(result.Lookup("msg"), result.Lookup("reason"), "The task failed."))
 		f.Message = shortened(c.secrets.Task(r.Host, nil).Message(text), maxMessage)
 	}

@@ -91,7 +91,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 					add(c, s.Task, record.NoUndoData)
 				}
 			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last
-			case !s.Private || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
+			case (!s.Private && !strings.Contains(c.Name, record.Hidden)) || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
 				add(c, s.Task, c.Note)
 			}
 		}

@@ -175,6 +175,9 @@ func (c *Context) GetItem(v, key any) (any, error) {
 		return nil, err
 	}
 	if ok {
+		if isScalar(v) {
+			c.applied("[]", v, Args{}, w)
+		}
 		if _, isMarkup := v.(value.Markup); isMarkup {
 			return marked(w), nil
 		}

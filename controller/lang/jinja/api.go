@@ -170,6 +170,8 @@ type Render struct {
 	Sharer Sharer
 	// Impure replaces the plugins that are not Pure. Its error ends the render. It may be nil.
 	Impure func() error
+	// Operations sees what is computed from values. It may be nil.
+	Operations OperationWatcher
 	// Stopwatch measures filters and tests. It may be nil.
 	Stopwatch *stopwatch.Watch
 	// Data is the caller's own, for its filters and lookups: Context.Data.

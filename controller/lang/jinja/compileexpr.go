@@ -350,6 +350,9 @@ func (p *compiler) binary(x *binExpr) (eval, error) {
 			}
 		}
 		v, err := op(a, b)
+		if _, isSum := v.(string); isScalar(v) && (!isSum || x.op != "+") && c.r.Operations != nil {
+			c.applied(x.op, a, Args{Pos: []any{b}}, v)
+		}
 		if s, ok := v.(string); ok && *c.run.untrusted && x.op == "+" && isPath(a) && isPath(b) {
 			v = trust.KeepPath(s)
 		}
@@ -591,6 +594,10 @@ func (p *compiler) slice(e eval, s *sliceExpr) (eval, error) {
 			chosen = chosen || *c.run.untrusted
 		}
 		*c.run.untrusted = untrusted || chosen
-		return c.slice(v, b)
+		part, err := c.slice(v, b)
+		if isScalar(v) {
+			c.applied("[:]", v, Args{}, part)
+		}
+		return part, err
 	}, nil
 }

@@ -383,6 +383,9 @@ func (c *Context) plugin(pl *Plugin, kind string, a Args) (any, error) {
 		return c.caught(err)
 	}
 	if kind == "filter" {
+		if len(a.Pos) > 0 {
+			c.applied(pl.Name, a.Pos[0], Args{Pos: a.Pos[1:], Kw: a.Kw}, v)
+		}
 		if err := c.run.made(v); err != nil {
 			return nil, err
 		}
@@ -555,6 +558,9 @@ func (c *Context) callMethod(recv any, m *method, a Args) (any, error) {
 	v, err := m.call(c, recv, a)
 	if err != nil {
 		return c.caught(err)
+	}
+	if isScalar(recv) { // the methods of a container only move its items
+		c.applied(m.name, recv, a, v)
 	}
 	if *c.run.untrusted && trust.All(recv) {
 		v = c.run.derived(v, a)

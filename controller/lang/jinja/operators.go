@@ -284,12 +284,14 @@ func (c *Context) Items(v any) ([]any, error) {
 		for i, r := range rs {
 			out[i] = r
 		}
+		c.applied("for", v, Args{}, value.Tuple(out))
 		return out, nil
 	case []byte:
 		out := make([]any, len(x))
 		for i, b := range x {
 			out[i] = int64(b)
 		}
+		c.applied("for", v, Args{}, value.Tuple(out))
 		return out, nil
 	case Iterator:
 		return x.Iterate(c)

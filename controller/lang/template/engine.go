@@ -19,6 +19,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/vault"
+	"volant/controller/secrecy"
 	"volant/controller/usererr"
 	"volant/internal/masking"
 	"volant/internal/py/value"
@@ -82,6 +83,8 @@ type Options struct {
 	Overrides func(kind, name string) bool
 	// Masker gets the secrets that filters and lookups register or read; may be nil.
 	Masker *masking.Masker
+	// Secrets gives a Reader to each scope that has none; may be nil.
+	Secrets *secrecy.Tracker
 	// Read is called for each file that templates and lookups read. May be nil.
 	Read func(path string, digest func() [32]byte)
 	// Acted is told that a lookup ran which may have changed something, such as one that
@@ -201,6 +204,8 @@ type ScopeOptions struct {
 	Vaults VaultWatcher
 	// Inputs is notified of the groups and environment variables that are read. May be nil.
 	Inputs Inputs
+	// Secrets follows the secrets that templates read and transform. It is nil outside of a task.
+	Secrets *secrecy.Reader
 }
 
 // Scope renders for one task on one host. It is used by one goroutine at a
@@ -242,6 +247,9 @@ func (e *Engine) Scope(ctx context.Context, vars Vars, opt ScopeOptions) *Scope 
 	}{opt: opt}
 	all.scope = Scope{e: e, ctx: ctx, vars: vars, opt: &all.opt, state: &all.state}
 	all.state.stopwatch = stopwatch.From(ctx)
+	if opt.Secrets == nil && e.opt.Secrets != nil {
+		all.opt.Secrets, all.state.ofNoTask = new(e.opt.Secrets.Reader()), true
+	}
 	return &all.scope
 }
 
@@ -258,6 +266,8 @@ type scopeState struct {
 	guard *sourceGuard
 	// selectsGroup is set for the look-up that ResolveGroups makes.
 	selectsGroup bool
+	// ofNoTask says that ScopeOptions.Secrets is the scope's own.
+	ofNoTask bool
 	// recorder is not nil in a scope that evaluates a part for several hosts.
 	recorder *recorder
 	// peers is the table that the scope used last, or nil.

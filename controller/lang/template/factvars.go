@@ -38,6 +38,9 @@ func (v *factVars) Item(c *jinja.Context, key any) (any, bool, error) {
 	if !ok {
 		return nil, false, nil
 	}
+	if name, isText := value.Text(key); isText {
+		v.s.opt.Secrets.Variable(name, out, true)
+	}
 	if v.s.opt.Values != nil {
 		v.s.opt.Values.Variable(value.Str(key), out)
 	}

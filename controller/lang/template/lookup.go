@@ -262,6 +262,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 			s.e.opt.Masker.DiscoverValue(value.ListOf(results...))
 		}
 	}
+	s.noteLookup(l, results)
 	if wantlist || len(results) == 0 {
 		return value.ListOf(results...), nil
 	}

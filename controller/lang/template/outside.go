@@ -32,6 +32,7 @@ func (o Outside) Read(read func(c *jinja.Context) (any, error)) (v any, untruste
 	if f, ok := FactsOf(v); ok {
 		v = f
 	}
+	s.opt.Secrets.HandedOut(v)
 	v, untrusted = s.judge(v, s.mark)
 	s.mark = outer || untrusted
 	return v, untrusted, err
@@ -78,6 +79,7 @@ func (o Outside) Raw(vars Vars, name string) (v any, ok bool) {
 	if f, isFacts := v.(*Facts); isFacts {
 		return &factVars{s: o.s, f: f}, true
 	}
+	o.s.opt.Secrets.Variable(name, v, marked)
 	if marked {
 		o.s.readHosts(name)
 	}

@@ -184,6 +184,7 @@ func (p *peer) use(read *variableRead) any {
 	if facts, ok := read.value.(*Facts); ok {
 		return &factVars{s: s, f: facts}
 	}
+	s.opt.Secrets.Variable(read.name, read.value, read.marked)
 	if read.marked {
 		s.readHosts(read.name)
 	}

@@ -55,6 +55,10 @@ func record(s *Scope, p *jinja.Part, key shareKey) *sharedOutcome {
 	if s.opt.Inputs != nil {
 		opt.Inputs, _ = r.fleet.(Inputs)
 	}
+	if s.opt.Secrets != nil {
+		r.secrets = new(s.e.opt.Secrets.Reader())
+		opt.Secrets = r.secrets
+	}
 	if key.traced {
 		r.trace = &trace{}
 		opt.Reads, opt.Values = tracer{r}.read, tracer{r}

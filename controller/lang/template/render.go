@@ -27,6 +27,7 @@ func (s *Scope) Render(v any) (out any, marked bool, err error) {
 		out = value.Omit
 	}
 	s.mark, s.saw = outer, s.saw || marked
+	s.noteName(v, out)
 	if err != nil {
 		err = ofWhole(err, value.PosOf(v))
 	}
@@ -209,6 +210,8 @@ type Args struct {
 	// Source has for each of them the last variable of a managed host that its
 	// render read.
 	Source map[string]string
+	// Transformed holds the names of the arguments whose render transformed a secret.
+	Transformed map[string]bool
 }
 
 // Mark notes that a managed host influenced an argument.
@@ -229,6 +232,7 @@ func (s *Scope) RenderArgs(args *value.Dict) (Args, error) {
 		if !isText {
 			name = value.Str(k)
 		}
+		transformations := s.opt.Secrets.Transformations()
 		r, marked, err := s.Render(v)
 		if err != nil {
 			if s.ctx.Err() != nil {
@@ -254,6 +258,12 @@ func (s *Scope) RenderArgs(args *value.Dict) (Args, error) {
 			old(s).dropOmitted(r, marked)
 		}
 		out.Dict.Set(k, r)
+		if s.opt.Secrets.Transformations() != transformations {
+			if out.Transformed == nil {
+				out.Transformed = map[string]bool{}
+			}
+			out.Transformed[name] = true
+		}
 		if marked {
 			out.Mark(name)
 			if out.Source == nil {

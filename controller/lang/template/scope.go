@@ -26,6 +26,8 @@ type rendered struct {
 	v      any
 	marked bool
 	busy   bool
+	// transformed says that the value was computed from a secret.
+	transformed bool
 	// A volatile value is rendered again after its epoch; see scopeState.
 	volatile bool
 	epoch    int
@@ -91,6 +93,7 @@ func (s *Scope) resolve(name string) (any, bool, error) {
 		}
 	}
 	v, err := s.Value(v)
+	s.opt.Secrets.Variable(name, v, marked)
 	if s.opt.Values != nil {
 		s.opt.Values.Variable(name, v)
 	}
@@ -137,6 +140,9 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 			s.state.recorder.abandon()
 			return errorMarker(recursionError(t)), nil
 		}
+		if r.transformed {
+			s.opt.Secrets.Transform()
+		}
 		return s.nested(r), nil
 	}
 	if s.done == nil {
@@ -152,8 +158,9 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	outer, at := s.mark, s.at
 	s.mark = false
 	s.depth++
-	calls := s.state.volatile
+	calls, transformations := s.state.volatile, s.opt.Secrets.Transformations()
 	v, err := s.run(t)
+	r.transformed = s.opt.Secrets.Transformations() != transformations
 	r.volatile, r.epoch = s.state.volatile != calls || s.e.opt.NoCache, s.state.epoch
 	s.depth--
 	s.at = at
@@ -163,6 +170,7 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 		delete(s.done, t)
 		return nil, err
 	}
+	s.opt.Secrets.Rendered(t, v)
 	if s.opt.Values != nil {
 		s.opt.Values.Rendered(t, v)
 	}
@@ -245,6 +253,9 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 	}
 	if s.e.watching() {
 		r.Watch = s.watch
+	}
+	if s.opt.Secrets != nil {
+		r.Operations = operations{s}
 	}
 	if s.opt.Inputs != nil {
 		r.Groups = inputs(s)

@@ -87,6 +87,7 @@ func (s *Scope) decrypt(v *value.Vault) any {
 		text = trust.KeepDecrypted(text, v.Ciphertext)
 		r = text
 		s.remember(text, origin{vault: v})
+		s.opt.Secrets.Rendered(v, text)
 	}
 	if s.secrets == nil {
 		s.secrets = map[*value.Vault]any{}

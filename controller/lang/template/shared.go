@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"volant/controller/lang/jinja"
+	"volant/controller/secrecy"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -97,7 +98,8 @@ type sharedOutcome struct {
 	deprecations   []usererr.Deprecation
 	source         string
 	missedHostvars bool
-	trace          *trace // nil unless key.traced
+	secrets        *secrecy.Reader // may be nil
+	trace          *trace          // nil unless key.traced
 }
 
 // shareKey is the state of a scope on which an outcome depends.
@@ -193,6 +195,7 @@ func (s sharer) Share(p *jinja.Part, at jinja.Situation) *jinja.Outcome {
 	}
 
 	s.opt.Fleet.Adopt(o.fleet)
+	s.opt.Secrets.Adopt(o.secrets)
 	if key.traced {
 		o.trace.replay(s.opt)
 	}

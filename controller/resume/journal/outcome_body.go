@@ -5,7 +5,7 @@ import "volant/wire"
 // appendUsual appends the encoding of an outcome without reflection. It reports false for one
 // with errors, warnings or other rare fields.
 func (r *Outcome) appendUsual(b []byte) (_ []byte, usual bool, err error) {
-	if r.Err != nil || len(r.Warnings)+len(r.Deprecations)+len(r.Projections)+len(r.Secrets) > 0 {
+	if r.Err != nil || len(r.Warnings)+len(r.Deprecations)+len(r.Projections)+len(r.Secrets)+len(r.Masked) > 0 {
 		return b, false, nil
 	}
 	f := wire.NewFields(b)
@@ -42,5 +42,6 @@ func (r *Outcome) appendUsual(b []byte) (_ []byte, usual bool, err error) {
 	f.Text(28, r.ShownDelegate)
 	f.Bytes(29, r.Own)
 	f.Bytes(30, r.OwnItem)
+	f.Int(32, r.SecretMark)
 	return f.B, true, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/server"
 	"volant/controller/server/datadir"
+	"volant/e2e/harness"
 	"volant/internal/testkit/storetest"
 )
 
@@ -25,6 +26,7 @@ type Server struct {
 // Start starts a server whose runs use volant of this build. The caller stops it.
 func Start(t *testing.T, o server.Options) Server {
 	t.Helper()
+	harness.OpenTempDir(t) // this opens all temporary directories of the test, so that pages have their diffs
 	o.Release, o.Program = "1.2.3", filepath.Join(os.Getenv("VOLANT_BIN"), "volant")
 	if o.Settings.Database == "" {
 		storetest.EnsureFile(t, filepath.Join(o.Dir, datadir.Database))

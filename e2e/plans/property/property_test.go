@@ -76,7 +76,7 @@ type project struct {
 
 func newProject(t *testing.T, generated *play) *project {
 	t.Helper()
-	root := filepath.Join(t.TempDir(), "hosts")
+	root := filepath.Join(harness.OpenTempDir(t), "hosts")
 	p := &project{play: generated, root: root, Lab: harness.ProjectWith(t, map[string]string{
 		"ansible.cfg":        "[defaults]\ngathering = explicit\ninterpreter_python = auto_silent\ninventory = hosts.ini\n",
 		"hosts.ini":          strings.Join(hosts, "\n"),

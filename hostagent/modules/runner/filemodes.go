@@ -1,6 +1,10 @@
 package runner
 
 import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -20,7 +24,15 @@ type modeWatch struct {
 	env   *native.Env
 	args  *value.Dict
 	path  string // the file that the arguments name, if any
-	modes []uint32
+	files []seenFile
+	// remote says that a file is on a network file system, where nothing is examined.
+	remote bool
+}
+
+// seenFile is a file with its st_mode at one time, which is 0 if it was missing.
+type seenFile struct {
+	path string
+	mode uint32
 }
 
 // watchModes is called before the module runs. Without diff mode a result has no old content,
@@ -42,12 +54,16 @@ func watchModes(env *native.Env, args *value.Dict) modeWatch {
 // which may block.
 func (w *modeWatch) add(path string) {
 	path = w.env.AbsPath(w.env.ArgEnv().ExpandPath(path))
-	if len(w.modes) >= maxModes || mounts.Current().Holds(path) {
+	if len(w.files) >= maxModes {
+		return
+	}
+	if mounts.Current().Holds(path) {
+		w.remote = true
 		return
 	}
 	var st syscall.Stat_t
 	if err := syscall.Stat(path, &st); err == nil || err == syscall.ENOENT {
-		w.modes = append(w.modes, st.Mode)
+		w.files = append(w.files, seenFile{path, st.Mode})
 	}
 }
 
@@ -61,10 +77,37 @@ func (w *modeWatch) report(res *value.Dict) *wire.FileModes {
 	case !value.Truth(diff):
 		return nil
 	}
-	if len(w.modes) == 0 {
+	if len(w.files) == 0 && !w.remote {
 		return nil
 	}
-	return &wire.FileModes{Modes: w.modes, Umask: w.env.EffectiveUmask()}
+	out := &wire.FileModes{Umask: w.env.EffectiveUmask(), Enclosed: w.remote}
+	for i, f := range w.files {
+		out.Modes = append(out.Modes, f.mode)
+		if isNew := i == 0 || f.path != w.files[i-1].path; isNew && !out.Enclosed {
+			out.Enclosed = isEnclosed(f.path)
+		}
+	}
+	return out
+}
+
+// isEnclosed reports whether other users cannot enter one of the directories above a file. The file
+// and some of the directories may be missing.
+func isEnclosed(path string) bool {
+	resolved, err := filepath.EvalSymlinks(path)
+	for errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+		resolved, err = filepath.EvalSymlinks(path)
+	}
+	if err != nil {
+		return true
+	}
+	for ; resolved != filepath.Dir(resolved); resolved = filepath.Dir(resolved) {
+		info, err := os.Stat(resolved)
+		if err != nil || (info.IsDir() && info.Mode().Perm()&syscall.S_IXOTH == 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // after examines the files again, and those that only the result names.
@@ -106,5 +149,5 @@ func (w *modeWatch) after(res *value.Dict, diff any) {
 			w.add(path)
 		}
 	}
-	w.modes = slices.DeleteFunc(w.modes, func(mode uint32) bool { return mode&syscall.S_IFMT != syscall.S_IFREG })
+	w.files = slices.DeleteFunc(w.files, func(f seenFile) bool { return f.mode&syscall.S_IFMT != syscall.S_IFREG })
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
 )
 
@@ -43,10 +44,10 @@ func (t *Task) blockLines(text string, secret map[string]bool) {
 		case strings.Contains(word, "-----"):
 			inKey = strings.Contains(word, "PRIVATE KEY") && !strings.Contains(word, "-----END")
 		case inKey || indent >= 0 || wrapped:
-			secret[word] = !strings.ContainsAny(word, " \t;|&`") && (base64Line.MatchString(word) || !isPublic(word))
+			secret[word] = !strings.ContainsAny(word, " \t;|&`") && (base64Line.MatchString(word) || !secrecy.IsPublic(word))
 		case strings.ContainsAny(word, "|>"):
 			key := blockScalar.FindStringSubmatch(line)
-			if key != nil && secretName(key[1]) {
+			if key != nil && secrecy.SecretName(key[1]) {
 				indent = depth
 			}
 		}
@@ -120,7 +121,7 @@ func (t *Task) diff(diff string, sides []string, private bool) string {
 			continue
 		}
 		l.shown = t.maskLine(hideLine(l.raw, secret), k)
-		if private && !publicKey.MatchString(l.raw) {
+		if private && !secrecy.PublicKey.MatchString(l.raw) {
 			x := &text{s: l.shown}
 			x.hideGenerated()
 			l.shown = x.String()
@@ -183,7 +184,7 @@ var lead = lazyregexp.New(`\w*\W*$`)
 
 // hideOld hides, in a removed line, what stands where one of the added lines has a secret.
 func hideOld(line string, added []string) string {
-	if len(added) == 0 || publicKey.MatchString(line) {
+	if len(added) == 0 || secrecy.PublicKey.MatchString(line) {
 		return line
 	}
 	x := &text{s: line, kind: request}
@@ -234,7 +235,7 @@ func (x *text) hideBetween(before, after string, first bool) {
 	case after != "":
 		v, _, _ = strings.Cut(v, after[:1])
 	}
-	if v != "" && !isPublic(v) {
+	if v != "" && !secrecy.IsPublic(v) {
 		x.hide(start, start+len(v))
 	}
 }

@@ -6,18 +6,14 @@ package redact
 
 import (
 	"bytes"
-	"crypto/md5"
-	"crypto/sha1"
-	"crypto/sha256"
-	"crypto/sha512"
 	"encoding/base64"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"volant/controller/lang/template"
+	"volant/controller/secrecy"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 )
@@ -82,6 +78,9 @@ func (s *Secrets) NotConfidential(v any) {
 	})
 }
 
+// Unrendered is masking.Masker.Unrendered.
+func (s *Secrets) Unrendered(name string) string { return s.run.Unrendered(name) }
+
 // Holds reports whether a text of a host contains a secret that is known by its origin.
 func (s *Secrets) Holds(host, text string) bool {
 	return s.run.For(host).Hide(text) != text || len(s.named.In(text)) > 0
@@ -113,13 +112,10 @@ func (t *Task) written(word string) (found bool) {
 
 // Variable implements template.ValueWatcher.
 func (t *Task) Variable(name string, v any) {
-	if !hostLists[name] {
-		walk(v, secretName(name), 0, t.note)
+	if !secrecy.ListsHosts(name) {
+		walk(v, secrecy.SecretName(name), 0, t.note)
 	}
 }
-
-// hostLists have no secrets, and searching them on each host would take quadratic time.
-var hostLists = setOf("groups play_hosts ansible_play_batch ansible_play_hosts ansible_play_hosts_all")
 
 // Rendered implements template.ValueWatcher.
 func (t *Task) Rendered(source *value.Template, v any) {
@@ -135,7 +131,7 @@ func walk(v any, secret bool, depth int, visit func(leaf any, secret bool)) {
 	case *value.Dict:
 		for i := range v.Len() {
 			key, item := v.At(i)
-			walk(item, secretEntry(v, value.Str(key), secret), depth+1, visit)
+			walk(item, secrecy.SecretEntry(v, value.Str(key), secret), depth+1, visit)
 		}
 	case *value.List:
 		walk(value.Tuple(v.Items), secret, depth, visit)
@@ -146,18 +142,6 @@ func walk(v any, secret bool, depth int, visit func(leaf any, secret bool)) {
 	case string, int64, value.Markup, *value.Template, *value.Vault:
 		visit(v, secret)
 	}
-}
-
-// secretEntry is secretKey that also knows pairs such as {name: DB_PASSWORD, value: x}.
-func secretEntry(d *value.Dict, key string, inherited bool) bool {
-	names := func(option string) bool {
-		name, _ := d.Str(option)
-		return secretName(name)
-	}
-	if inherited && d.Has("changed") { // the result of a task also has its arguments and times
-		inherited = slices.Contains([]string{"stdout", "stdout_lines", "content", "json", "value", "results"}, key)
-	}
-	return secretKey(key, inherited) || key == "value" && slices.ContainsFunc([]string{"name", "key", "option", "question", "vtype"}, names)
 }
 
 // note takes one scalar that the task has read. It renders nothing, since that can have effects.
@@ -184,7 +168,7 @@ func (t *Task) note(leaf any, secret bool) {
 	default:
 		text = value.Str(leaf)
 	}
-	if publicPEM.MatchString(text) && isPublic(text) {
+	if secrecy.PublicPEM.MatchString(text) && secrecy.IsPublic(text) {
 		return
 	}
 	for line := range strings.Lines(strings.ReplaceAll(text, t.unknown, "\n")) {
@@ -200,7 +184,7 @@ func (t *Task) note(leaf any, secret bool) {
 
 // learn adds one line of a secret value.
 func (t *Task) learn(secret string) {
-	if url.MatchString(secret) { // such as a webhook
+	if secrecy.URL.MatchString(secret) { // such as a webhook
 		for _, word := range longWord.FindAllString(secret, -1) {
 			if isGenerated(word) {
 				t.learn(word)
@@ -209,16 +193,14 @@ func (t *Task) learn(secret string) {
 	}
 	secret = secret[len(scheme.FindString(secret)):]
 	number := digits.FindString(secret) == secret
-	if len(secret) < masking.MinWord || number && len(secret) < minNumber || commonWords[strings.ToLower(secret)] || isPublic(secret) {
+	if len(secret) < masking.MinWord || number && len(secret) < minNumber || secrecy.IsCommonWord(secret) || secrecy.IsPublic(secret) {
 		return
 	}
 	if !has(&t.seen, secret) {
 		if isWeak(secret) {
 			t.weak.Store(strings.ToLower(secret), true)
 		}
-		data := []byte(secret)
-		t.named.AddShort(secret, base64.StdEncoding.EncodeToString(data))
-		t.named.Add(fmt.Sprintf("%x\n%x\n%x\n%x", md5.Sum(data), sha1.Sum(data), sha256.Sum256(data), sha512.Sum512(data)))
+		t.named.AddShort(secret, base64.StdEncoding.EncodeToString([]byte(secret)))
 		t.version.Add(1)
 		t.seen.Store(secret, true)
 	}

@@ -3,6 +3,7 @@ package redact
 import (
 	"strings"
 
+	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
 )
 
@@ -72,9 +73,9 @@ func (x *text) markPositions() {
 	}
 	start := 0
 	for line := range strings.Lines(x.s) {
-		if mayNameSecret(line) {
+		if secrecy.MayNameSecret(line) {
 			for _, at := range name.FindAllStringIndex(line, -1) {
-				if secretName(line[at[0]:at[1]]) {
+				if secrecy.SecretName(line[at[0]:at[1]]) {
 					x.markNamed(start+at[0], start+at[1])
 				}
 			}
@@ -155,7 +156,7 @@ func (x *text) markValue(start int, phrase bool) {
 	end := start + len(rest)
 	start += len(scheme.FindString(rest))
 	v := x.s[start:end]
-	if v != "" && !isPublic(v) && !reference.MatchString(v) && (len(v) > 3 || digits.FindString(v) != v) {
+	if v != "" && !secrecy.IsPublic(v) && !reference.MatchString(v) && (len(v) > 3 || digits.FindString(v) != v) {
 		x.mark(start, end)
 	}
 }

@@ -3,6 +3,7 @@ package redact
 import (
 	"strings"
 
+	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
 )
 
@@ -24,18 +25,18 @@ func HoldsOnlySecrets(name string) bool { return secretFile.MatchString(name) }
 func (t *Task) PrivateContent(content, option string) string {
 	trimmed := strings.TrimSpace(content)
 	isOnlyLine := option == "content" && !strings.Contains(trimmed, "\n")
-	if isOnlyLine && !settingLine.MatchString(trimmed) && !isPublic(trimmed) {
+	if isOnlyLine && !settingLine.MatchString(trimmed) && !secrecy.IsPublic(trimmed) {
 		return Hidden
 	}
 	var out strings.Builder
 	for line := range strings.Lines(t.Content(content)) {
 		word := strings.TrimSpace(line)
-		isBareValue := len(strings.Fields(word)) == 1 && !structure.MatchString(word) && !isPublic(word)
+		isBareValue := len(strings.Fields(word)) == 1 && !structure.MatchString(word) && !secrecy.IsPublic(word)
 		isNumber := option == "value" && quantity.MatchString(word)
 		switch {
 		case isBareValue && !isNumber:
 			out.WriteString(strings.Replace(line, word, Hidden, 1))
-		case publicKey.MatchString(line):
+		case secrecy.PublicKey.MatchString(line):
 			out.WriteString(line)
 		default:
 			x := &text{s: line}

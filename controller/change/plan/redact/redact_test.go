@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/events"
+	"volant/controller/secrecy"
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -48,8 +49,8 @@ func TestNamesOfSecretsAreRecognized(t *testing.T) {
 			"token_url password_min_length --password-stdin --no-password fastcgi_pass tokenizer author": false,
 	} {
 		for name := range strings.FieldsSeq(names) {
-			if secretName(name) != want {
-				t.Errorf("expected secretName(%q) to be %v", name, want)
+			if secrecy.SecretName(name) != want {
+				t.Errorf("expected secrecy.SecretName(%q) to be %v", name, want)
 			}
 		}
 	}
@@ -102,7 +103,6 @@ func TestValueOfASecretVariableIsMaskedUnlessItCouldBeCode(t *testing.T) {
 		{"p@ss w0rd&it's", shell, `deploy '«p@ss w0rd&it'"'"'s»' «p%40ss%20w0rd%26it%27s»`},
 		{`a"b\c$d&e9`, data, `{"v": "«a\"b\\c$d&e9»"}`},
 		{"P@ss$w0rd&x", command, "deploy «P@ss$w0rd&x»"},
-		{"hunter2", data, "«f52fbd32b2b3b86ff88ef6c490628285f482af15ddcb29541f94bcf526a3f6c7»"},
 		{"aHVudGVyMjIK", data, "«hunter22»"},
 		{"correct horse", content, "phrase = «correct horse»"},
 		{"https://hooks.example.com/T0/a1B2c3D4e5F6g7", data, "https://hooks.example.com/T0/«a1B2c3D4e5F6g7»"},

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
 )
 
@@ -51,15 +52,15 @@ func (t *Task) mask(s string, k kind, positions bool) string {
 	}
 	run := t.run.For(t.host)
 	registered := run.RegisteredIn(x.s)
-	for _, secret := range run.In(x.s) {
+	for _, secret := range run.Declared(x.s) {
 		x.each(secret, func(start, end int) {
 			switch {
 			case slices.Contains(registered, secret):
 				x.hide(start, end)
-			case publicKey.FindString(secret) == secret, k == destination && path.MatchString(secret):
+			case secrecy.PublicKey.FindString(secret) == secret, k == destination && secrecy.Path.MatchString(secret):
 			case !has(&t.plain, secret):
 				x.hide(start, end)
-			case !path.MatchString(secret):
+			case !secrecy.Path.MatchString(secret):
 				x.mark(start, end)
 			}
 		})
@@ -172,7 +173,7 @@ func (x *text) mark(start, end int) {
 		return
 	}
 	names := x.kind == destination || beforePath.MatchString(before) || strings.HasSuffix(before, "://") && restOfHost.MatchString(after)
-	if names && v == strings.ToLower(v) && !isGenerated(v) && !mayNameSecret(v) || keyBlob.MatchString(before) || x.isProgram(start, end) {
+	if names && v == strings.ToLower(v) && !isGenerated(v) && !secrecy.MayNameSecret(v) || keyBlob.MatchString(before) || x.isProgram(start, end) {
 		return
 	}
 	stop := strings.IndexAny(v, " \t")
@@ -190,12 +191,12 @@ func (x *text) mark(start, end int) {
 		active = stop >= 0 && !beforeData.MatchString(before)
 	default:
 	}
-	if !active && !code.MatchString(v) {
+	if !active && !secrecy.Code.MatchString(v) {
 		x.hide(start, end)
 		return
 	}
 	first := v[:max(0, strings.IndexAny(v, " \t;&|<>()`$'\""))]
-	if first != "" && !ordinary.MatchString(first) && !isPublic(first) && first[0] != '-' && !strings.Contains(first, "=") {
+	if first != "" && !ordinary.MatchString(first) && !secrecy.IsPublic(first) && first[0] != '-' && !strings.Contains(first, "=") {
 		x.hide(start, start+len(first))
 	}
 }
@@ -233,5 +234,5 @@ func (t *Task) Again(s string) string { return t.mask(s, data, false) }
 // ReadsSecret reports whether the source of a template names a variable that holds a secret.
 func ReadsSecret(source string) bool {
 	_, expressions, _ := strings.Cut(source, "{")
-	return slices.ContainsFunc(name.FindAllString(expressions, -1), secretName)
+	return slices.ContainsFunc(name.FindAllString(expressions, -1), secrecy.SecretName)
 }

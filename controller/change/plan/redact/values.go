@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"volant/controller/secrecy"
 	"volant/internal/py/value"
 )
 
@@ -18,8 +19,6 @@ const (
 var (
 	// Contents are the arguments of modules that become part of a file.
 	Contents = setOf("content line block replace value values")
-	// Destinations are the arguments that say what a module acts on, and who owns it.
-	Destinations = setOf("dest path name src owner group groups user mode state chdir creates removes")
 
 	scripts  = setOf("_raw_params cmd command argv job script validate stdin")
 	requests = setOf("body headers")
@@ -89,7 +88,7 @@ func (e *encoder) kindOf(option string) kind {
 		return shell
 	case requests[option]:
 		return request
-	case Destinations[option]:
+	case secrecy.Destinations[option]:
 		return destination
 	case Contents[option] && !strings.HasPrefix(option, "value"):
 		return content
@@ -109,7 +108,7 @@ func (e *encoder) key(d *value.Dict, name string) string {
 // entry masks the value under a key of d.
 func (e *encoder) entry(d *value.Dict, key string, v any, k kind, secret bool, depth int) any {
 	if !e.Secret[key] || v == nil || noPassword[value.Str(v)] {
-		return e.value(v, k, secretEntry(d, key, secret), depth)
+		return e.value(v, k, secrecy.SecretEntry(d, key, secret), depth)
 	}
 	walk(v, true, depth, e.note)
 	return e.hideFrom(value.Str(v), 0)
@@ -194,7 +193,7 @@ func (e *encoder) text(s string, k kind, secret bool) string {
 	if e.Masked {
 		return e.mask(s, k, false)
 	}
-	if secret && s != "" && !isPublic(s) && (k == request || !code.MatchString(s)) {
+	if secret && s != "" && !secrecy.IsPublic(s) && (k == request || !secrecy.Code.MatchString(s)) {
 		return e.hideFrom(s, len(scheme.FindString(s)))
 	}
 	if e.masked != nil && s != "" && e.masked(s) {
