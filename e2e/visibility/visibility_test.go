@@ -194,7 +194,8 @@ func (c caller) send(t *testing.T, address string, p probe) (status int, text st
 	return response.StatusCode, fmt.Sprint(response.Header) + highlight.Replace(string(body))
 }
 
-// unpackRecord returns the lines of a record, with the JSON of its plan in place of the encoded one.
+// unpackRecord returns the lines of a record, with the JSON of its plan in place of the encoded
+// one.
 func unpackRecord(t *testing.T, from io.Reader) (text []byte) {
 	decoder, err := zstd.NewReader(from, zstd.WithDecoderConcurrency(1))
 	must(t, err)
@@ -241,7 +242,8 @@ func (s *site) expectCounts(t *testing.T) {
 	}
 }
 
-// expectRerunKeepsPassword submits the form of a rerun as a browser does, with the masked fields empty.
+// expectRerunKeepsPassword submits the form of a rerun as a browser does, with the masked fields
+// empty.
 func (s *site) expectRerunKeepsPassword(t *testing.T) {
 	run := s.list("/api/v2/runs?job=infra/limited", "id")[0]
 	page := s.people["dora"].Get(s.address + "/runs/" + run + "/again/all").Body

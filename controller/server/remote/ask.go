@@ -25,7 +25,8 @@ const (
 )
 
 // AskHosts puts a question to the hosts of a job, as `volant ask` does, with the job's
-// inventory, limit and key. It leaves out hosts that the caller may not view. Nothing changes there.
+// inventory, limit and key. It leaves out hosts that the caller may not view. Nothing changes
+// there.
 func (rm *Service) AskHosts(ctx context.Context, project, job, question string) (*questions.Result, error) {
 	if err := rm.Requests.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
 		return nil, err

@@ -175,7 +175,8 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			ended.Outcome = pipeline.Failed
 			ended.Message = "The results of set_stats cannot be read: " + err.Error()
 		}
-		// The message becomes that of the pipeline, so it names no result that some viewer may not see.
+		// The message becomes that of the pipeline, so it names no result that some viewer may not
+		// see.
 		shared := ended.Results.Only(func(job string) bool { return ro.Policy().SharesViewers(q.Project, parent.Job, job) })
 		ended.Message = strings.TrimSpace(ended.Message + " " + shared.Warning())
 	}

@@ -109,7 +109,8 @@ func evaluateStep(ended *pipeline.Ended, q *model.Request, state record.State) {
 	}
 }
 
-// resultsOf returns what finished runs of a job pass on: that of a step, or its waves or slices in order.
+// resultsOf returns what finished runs of a job pass on: that of a step, or its waves or slices in
+// order.
 func (ro *Service) resultsOf(ctx context.Context, job string, runs ...string) (r model.Results, _ error) {
 	for _, run := range runs {
 		_, s, err := ro.History.Summary(model.Unrestricted(ctx), run)
