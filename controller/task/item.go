@@ -101,6 +101,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	x.putWarnings(o)
 	o.Status = x.statusOf(res)
 	o.Mark = it.mark(res)
+	it.noteMarkedFile()
 	x.runner.passOnMark(x.Task, o, x.readers.current)
 	it.recordChanges(res, o.Status)
 	if tracker := x.runner.opt.Managed; tracker != nil && it.host != nil {

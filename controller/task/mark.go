@@ -96,6 +96,9 @@ func (it *item) mark(res *value.Dict) *secrecy.Mark {
 		}
 		reason = reader.Judge(it.given(), res, loopValue, it.messages(res))
 	}
+	if it.readsMarkedFile() {
+		reason = max(reason, secrecy.Inherited)
+	}
 	ranProgram := res != nil && it.host != nil && !it.runner.opt.Masker.IsEmpty() && it.runsProgram()
 	if reason == secrecy.None && ranProgram && it.runner.Secrets().Reveals(it.given(), it.output(res)) {
 		reason = secrecy.Program

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"volant/actions"
 	"volant/controller/ahead"
@@ -163,8 +162,8 @@ type Runner struct {
 	loginKeywords sync.Map   // names of armed hosts -> reach.Keywords of their last sub-task
 	identities    sync.Map   // *playbook.Task -> plan.Identity
 	warned        sync.Map   // the formats that warnOnce has printed
-	closed        sync.Map   // the set of closedDirectory
-	hasClosed     atomic.Bool
+	closedDirs    hostPaths  // that other users could not enter after the tasks of a check run
+	markedFiles   hostPaths  // see item.noteMarkedFile
 	suggestions   suggestions
 	noFastPaths   bool
 	strictCheck   bool

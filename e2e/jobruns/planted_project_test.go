@@ -251,6 +251,10 @@ func (p *plantedProject) addFixedCases() {
 		p.task(`{copy: {content: "%s %s\n", dest: %s/%[1]s, mode: "0644"}, when: "shop.password | hash('md5') != ''"}`, word, text, p.root)
 	}
 	p.task(`{copy: {content: "key:\n  {{ tls_private_key | indent(2) }}\n", dest: %s/indented, mode: "0644"}}`, p.root)
+	p.task(`{copy: {content: "pin {{ shop.password }}\n", dest: %s/edited, mode: "0644"}}`, p.root)
+	p.task(`{lineinfile: {path: %s/edited, line: another, create: true}}`, p.root)
+	p.task(`{slurp: {src: %s/edited}, register: slurped, when: not ansible_check_mode, tags: end}`, p.root)
+	p.task(`{debug: {msg: "{{ slurped.content | default('') | b64decode }}"}, tags: end}`)
 	p.task(`{copy: {content: "a", dest: "%s/by-{{ shop.password }}", mode: "0644"}}`, p.root)
 	p.task(`{command: "cat %s/absent {{ shop.password }}", register: attempt, until: attempt is success, retries: 1, delay: 0, ignore_errors: true}`, p.root)
 
