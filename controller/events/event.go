@@ -283,7 +283,8 @@ type Outcome struct {
 	ChangedBy *Cause
 	// Files are the modes of the files that the result's diff shows; nil if nothing is known.
 	Files *FileModes
-	// Mark is not nil if the outcome may reveal a secret. Only the terminal and callbacks show it then.
+	// Mark is not nil if the outcome may reveal a secret. Only the terminal and callbacks show it
+	// then.
 	Mark *secrecy.Mark
 	// Input is "TASK/DIGEST": keyed digests of the task's name, and of the action with its
 	// arguments and the content that it sends. "@" follows if these contain the project's

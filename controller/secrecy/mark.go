@@ -1,9 +1,9 @@
 // Package secrecy decides which results of tasks must not be stored or shown.
 //
-// Masking removes a secret wherever its text occurs. That fails if the secret is too short to search
-// for, or if something else was computed from it. So each task has a Reader, which sees what its
-// templates read and compute. If the task has used a secret that masking cannot cover, its result
-// gets a Mark. Records and plans honor the mark, and the terminal of a run does not.
+// Masking removes a secret wherever its text occurs. That fails if the secret is too short to
+// search for, or if something else was computed from it. So each task has a Reader, which sees what
+// its templates read and compute. If the task has used a secret that masking cannot cover, its
+// result gets a Mark. Records and plans honor the mark, and the terminal of a run does not.
 package secrecy
 
 import "volant/internal/py/value"

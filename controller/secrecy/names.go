@@ -74,8 +74,8 @@ func MayNameSecret(text string) bool {
 	return false
 }
 
-// IsCommonWord reports whether a text is a word such as root, which is a secret only in the position
-// of one.
+// IsCommonWord reports whether a text is a word such as root, which is a secret only in the
+// position of one.
 func IsCommonWord(text string) bool { return commonWords[strings.ToLower(text)] }
 
 // SecretName reports whether a variable, key, option or header of this name holds a secret.

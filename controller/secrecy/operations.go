@@ -50,7 +50,7 @@ func (r *Reader) Applied(operation string, operands []any, result any) {
 
 	// A task that reads no secret may later show the hash, as in the diff of the same file.
 	subject, isText := value.Text(operands[0])
-	if text, ok := result.(string); ok && isText && r.isWhole(subject) {
+	if text, ok := result.(string); ok && isText && !IsPublic(text) && r.isWhole(subject) {
 		r.tracker.masker.AddDerived(text)
 	}
 }

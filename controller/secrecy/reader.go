@@ -11,9 +11,9 @@ import (
 // Reader follows what one task, item or condition reads and computes. One goroutine uses it at a
 // time. The methods of a nil or zero Reader do nothing.
 //
-// To read a secret is not enough for a mark: a template may take only the host from a dictionary that
-// also has a password. So a Reader collects the texts that masking cannot cover, and Judge looks for
-// them in what the task sends and returns.
+// To read a secret is not enough for a mark: a template may take only the host from a dictionary
+// that also has a password. So a Reader collects the texts that masking cannot cover, and Judge
+// looks for them in what the task sends and returns.
 type Reader struct {
 	tracker *Tracker
 	parent  *Reader   // what it has found counts here too

@@ -10,8 +10,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// Tracker has what the Readers of one run share. It is safe for concurrent use. The methods of a nil
-// Tracker do nothing.
+// Tracker has what the Readers of one run share. It is safe for concurrent use. The methods of a
+// nil Tracker do nothing.
 type Tracker struct {
 	masker *masking.Masker
 	seed   maphash.Seed

@@ -85,8 +85,8 @@ func countValues(v any, limit int) int {
 	return n
 }
 
-// walker searches one value for secrets and for marked texts. It renders nothing, since that can have
-// effects.
+// walker searches one value for secrets and for marked texts. It renders nothing, since that can
+// have effects.
 type walker struct {
 	into     *Reader
 	marks    *markedValues // may be nil
@@ -98,6 +98,7 @@ func (w *walker) walk(v any, name string, secret bool, depth int) {
 	if depth > value.MaxDepth {
 		return
 	}
+	secret = secret && !isAboutAccounts(name, v)
 	if d, ok := v.(*value.Dict); ok {
 		// The facts about a package that is called passwd are no secrets.
 		inherited := secret && (!w.fromHost || d.Has("changed"))
@@ -133,6 +134,14 @@ func (w *walker) walk(v any, name string, secret bool, depth int) {
 		}
 		w.into.pending[v] = name
 	}
+}
+
+// isAboutAccounts reports whether the word passwd in a name stands for the file or the database of
+// accounts, as in captured_passwd_lines, and not for a password.
+func isAboutAccounts(name string, v any) bool {
+	before, after, found := strings.Cut(name, "passwd")
+	isLastWord := after == ""
+	return found && (!isLastWord || itemsOf(v) != nil) && !SecretName(before+after)
 }
 
 // learn notes a text that stands under the name of a secret. Its long lines are masked from now on.

@@ -241,8 +241,8 @@ func (r *Runner) Secrets() *secrecy.Tracker {
 	return r.opt.Engine.Secrets()
 }
 
-// PassOnMark marks the variables that an item of t sets, if it is marked or has no_log. The strategy
-// calls it for the outcomes of a resumed run.
+// PassOnMark marks the variables that an item of t sets, if it is marked or has no_log. The
+// strategy calls it for the outcomes of a resumed run.
 func (r *Runner) PassOnMark(t *playbook.Task, o *Outcome) { r.passOnMark(t, o, nil) }
 
 // passOnMark is PassOnMark with the item's Reader, which may be nil.

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// OpenTempDir is t.TempDir for a directory that every user may enter. Records and plans have no diffs
-// of the files in any other.
+// OpenTempDir is t.TempDir for a directory that every user may enter. Records and plans have no
+// diffs of the files in any other.
 func OpenTempDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()

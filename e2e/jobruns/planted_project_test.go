@@ -132,7 +132,8 @@ func (p *plantedProject) plant(origin string, n int, secret string) string {
 
 var ways = []string{"direct", "set_fact", "register", "loop", "include loop", "role parameter", "hostvars", "add_host", "include_vars", "template lookup"}
 
-// carry adds the tasks that take the value of an expression to a use, which is a task with VALUE in it.
+// carry adds the tasks that take the value of an expression to a use, which is a task with VALUE in
+// it.
 func (p *plantedProject) carry(way string, n int, expression, use string) {
 	with := func(v string) string { return strings.ReplaceAll(use, "VALUE", v) }
 	name := fmt.Sprintf("c%d", n)
@@ -242,8 +243,10 @@ func (p *plantedProject) addFixedCases() {
 	}
 	p.files["group_vars/all/vault.yml"] += fmt.Sprintf("db_port: 5432\nregion: eu\nshop: {host: db1, password: %s}\nlong_key: \"%s\\n%s\\n\"\ntls_private_key: %q\n",
 		pin, lines[0], lines[1], strings.Join(lines, "\n"))
+	p.files["host_vars/h1.yml"] += "found_passwd_line: ann:x:1000:/bin/bash\nnss: {passwd: [files, sss]}\n"
 	for i, text := range []string{
 		"{{ db_port }} {{ region | upper }} {{ db_port + 1 }}", "{{ shop.host | replace('1', '2') }}", "{{ long_key | indent(4) }}",
+		"{{ found_passwd_line.split(':') | last }}", "{{ nss.passwd | join(' ') }}",
 		"{{ 'yes' if shop.password is defined else 'no' }}",
 	} {
 		word := fmt.Sprintf("fixed%dx", i)

@@ -10,7 +10,8 @@ import (
 	"volant/e2e/harness"
 )
 
-// expectRecorded checks that the records of a lab's controller have the texts, and nothing with "hush".
+// expectRecorded checks that the records of a lab's controller have the texts, and nothing with
+// "hush".
 func expectRecorded(l *harness.Lab, texts ...string) {
 	l.T.Helper()
 	stored := map[string]string{}
@@ -58,7 +59,8 @@ func TestMarksHoldInAResumedRun(t *testing.T) {
 	expectRecorded(l, "visible ********", "uses the result of a hidden task")
 }
 
-// TestUndoDoesNotRecordAFormerSecretInAPath previews an undo that does not know the secret of the run.
+// TestUndoDoesNotRecordAFormerSecretInAPath previews an undo that does not know the secret of the
+// run.
 func TestUndoDoesNotRecordAFormerSecretInAPath(t *testing.T) {
 	t.Parallel()
 	l, root := harness.NewLab(t, "process", "1"), harness.OpenTempDir(t)

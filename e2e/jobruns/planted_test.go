@@ -111,8 +111,8 @@ func TestPlantedSecretsStayOutOfRecordsAndPlans(t *testing.T) {
 
 var pageLink = regexp.MustCompile(`(?:href|src|data-[\w-]+)="(/[^"#]*)`)
 
-// TestPlantedSecretsStayOffTheServer searches the data directory with its database, the pages and API
-// of a check and a run, and the notification of the failure.
+// TestPlantedSecretsStayOffTheServer searches the data directory with its database, the pages and
+// API of a check and a run, and the notification of the failure.
 func TestPlantedSecretsStayOffTheServer(t *testing.T) {
 	t.Parallel()
 	notices := make(chan string, 10)

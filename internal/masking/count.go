@@ -52,10 +52,8 @@ func (m *Masker) AddExact(text string) { m.addAs(text, added) }
 
 // AddDerived hides a text that was computed from a secret, if it is long enough.
 func (m *Masker) AddDerived(text string) {
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); len(line) >= MinLength {
-			m.addAs(line, added)
-		}
+	if text = strings.TrimSpace(text); len(text) >= MinLength {
+		m.addAs(text, added)
 	}
 }
 
@@ -67,8 +65,8 @@ func (m *Masker) addAs(text string, s scope) {
 	}
 }
 
-// Infer hides a line that is a secret only by the name of its variable. Below MinLength, it is hidden
-// where it stands as a word. Declared leaves it out.
+// Infer hides a line that is a secret only by the name of its variable. Below MinLength, it is
+// hidden where it stands as a word. Declared leaves it out.
 func (m *Masker) Infer(line string) {
 	if len(line) < MinLength {
 		m.addAs(line, inferredWord)

@@ -123,7 +123,8 @@ type Outcome struct {
 	Projections []*Variable `cbor:"31,keyasint,omitempty"`
 	// SecretMark is a secrecy.Reason.
 	SecretMark int64 `cbor:"32,keyasint,omitempty"`
-	// Masked are the secrets in Value that records hide. A resumed run may not come upon them again.
+	// Masked are the secrets in Value that records hide. A resumed run may not come upon them
+	// again.
 	Masked [][]byte `cbor:"33,keyasint,omitempty"`
 
 	Secrets []Secret `cbor:"40,keyasint,omitempty"` // registered since the previous record that has some
