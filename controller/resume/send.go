@@ -14,7 +14,7 @@ import (
 // readOnly are the modules that change nothing. One whose result is unknown is run again.
 var readOnly = map[string]bool{
 	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true,
-	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, wire.GetModule: true,
+	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, "wait_for_connection": true, wire.GetModule: true,
 }
 
 // answerFromJournal answers a sub-task from the journal, or prepares req to ask the agent
@@ -113,14 +113,7 @@ func (t *hostTask) Send(ctx context.Context, req *fleet.Request, run func(contex
 	req.Hold = true
 	req.Sending = func(agent *wire.Hello, ends bool) {
 		sent, mortal = true, ends
-		j.Put(&journal.Sent{ID: req.Task.ID, Module: req.Task.Module, BootID: agent.BootID, JournalID: agent.JournalID, Mortal: ends})
-		// A host's first sub-task is on disk before it is sent, so a host without journal entries has
-		// been sent nothing. If the write fails, journaling stops.
-		if _, met := t.r.everSentTo.LoadOrStore(t.host, true); met {
-			_ = j.Commit()
-		} else {
-			j.Sync()
-		}
+		t.keepSent(&journal.Sent{ID: req.Task.ID, Module: req.Task.Module, BootID: agent.BootID, JournalID: agent.JournalID, Mortal: ends})
 	}
 	ans, err = run(ctx, req)
 	if before != nil && ctx.Err() == nil && (errors.Is(err, fleet.ErrLost) && again || cancelled(err)) {
@@ -144,6 +137,33 @@ func (t *hostTask) Send(ctx context.Context, req *fleet.Request, run func(contex
 		t.keepLost(req.Task.ID)
 	}
 	return ans, err
+}
+
+// keepSent journals a sub-task before it is sent.
+func (t *hostTask) keepSent(sent *journal.Sent) {
+	j := t.r.opt.Journal
+	j.Put(sent)
+	// A host's first sub-task is on disk before it is sent, so a host without journal entries has
+	// been sent nothing. If the write fails, journaling stops.
+	if _, met := t.r.everSentTo.LoadOrStore(t.host, true); met {
+		_ = j.Commit()
+	} else {
+		j.Sync()
+	}
+}
+
+// Start implements Journal.
+func (t *hostTask) Start(id wire.TaskID, module string, check bool) bool {
+	if check || readOnly[actions.Short(module)] {
+		return true
+	}
+	if past := t.r.opt.Past; past != nil && past.Sent(id) != nil {
+		return false
+	}
+	if t.r.opt.Journal.On() {
+		t.keepSent(&journal.Sent{ID: id, Module: module, Mortal: true})
+	}
+	return true
 }
 
 // cancelled reports whether a sub-task was ended because its run was interrupted.

@@ -12,6 +12,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
+	"volant/wire"
 )
 
 // elsewhere describes the task for ansible-core's executor, which runs it on a host that gets no
@@ -70,6 +71,9 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 			return nil, err
 		}
 		if !e.Reset {
+			if err := it.journalExecutor(r.Check); err != nil {
+				return nil, err
+			}
 			it.noteExecutor(ctx)
 		}
 		start := time.Now()
@@ -98,6 +102,18 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 	}
 	task.Spec = &spec
 	return actions.Start(ctx, &task)
+}
+
+var errStartedBefore = lostError{errors.New("The task was running without an agent when the run was interrupted; it may or may not have completed.")} //nolint:staticcheck // shown to users as written
+
+// journalExecutor notes in the journal that the executor starts the task. It fails if the task
+// was started before the run was resumed, because a migration must not run twice.
+func (it *item) journalExecutor(check bool) error {
+	id := wire.TaskID{Host: it.Host, Step: it.Seq, Item: it.index, Attempt: it.attempt}
+	if it.Journal != nil && !it.Journal.Start(id, it.resolved, check) {
+		return errStartedBefore
+	}
+	return nil
 }
 
 // asyncCallback reports the progress of a background job that ansible-core's executor polls.

@@ -144,6 +144,9 @@ type Modules interface {
 type Journal interface {
 	// Send runs a sub-task with run, unless its answer is known from before.
 	Send(ctx context.Context, req *fleet.Request, run func(context.Context, *fleet.Request) (*fleet.Answer, error)) (*fleet.Answer, error)
+	// Start notes that a task is about to run without an agent. It reports false if the task may
+	// have changed the host before the run was resumed.
+	Start(id wire.TaskID, module string, check bool) bool
 	// Item is what the item of a loop ended with before, nil when that is not known.
 	// i counts from 0; name is the loop variable's.
 	Item(i int, name string, item any) (*Outcome, error)

@@ -79,3 +79,26 @@ func TestAgentlessDelegate(t *testing.T) {
 	out, code := l.Run(time.Minute, "volant", "playbook", "-i", l.Inventory(), "-i", hosts, site)
 	l.Want(out, code, 0, "changed: [other -> h1")
 }
+
+func TestResumeDoesNotRepeatATaskWithoutAnAgent(t *testing.T) {
+	testneed.Programs(t, "ssh")
+	l := harness.NewLab(t, "process", "1")
+	l.File("ansible.cfg", "[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\npipelining = true\n")
+	log, waiting, proceed := filepath.Join(l.Home, "log"), filepath.Join(l.Home, "waiting"), filepath.Join(l.Home, "proceed")
+	site := l.File("site.yml", `
+- hosts: all
+  gather_facts: false
+  vars: {volant_agent: none}
+  tasks:
+    - raw: echo first >> `+log+`
+    - raw: echo migrate >> `+log+`; touch `+waiting+`; timeout 60 sh -c 'until [ -e `+proceed+` ]; do sleep 0.1; done'
+`)
+	out, code := l.Interrupted(func() bool { return harness.Exists(waiting) }, "playbook", "-i", l.Inventory(), site)
+	l.Want(out, code, 99)
+	l.File("proceed", "")
+	out, code = l.Run(time.Minute, "volant", "playbook", "--resume", "last")
+	l.Want(out, code, 2, "may or may not have completed")
+	if got, _ := os.ReadFile(log); string(got) != "first\nmigrate\n" {
+		t.Errorf("expected each task to run once, got %q", got)
+	}
+}
