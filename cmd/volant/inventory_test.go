@@ -132,3 +132,20 @@ func TestConfigCommand(t *testing.T) {
 		t.Errorf("%d %q", code, errs)
 	}
 }
+
+func TestAnEmptyLimitSelectsAllHostsOnlyUnderTheNamesOfAnsibleCore(t *testing.T) {
+	dir := writeTree(t, map[string]string{"hosts": "web1\n", "empty": ""})
+	for _, limit := range []string{"--limit=", "--limit=@empty"} {
+		for name, selects := range map[string]bool{"ansible": true, "volant adhoc": false} {
+			var out bytes.Buffer
+			p := &cli.Process{
+				App: newApp(), Name: name, Command: "adhoc", Stdout: &out, Stderr: &out, Dir: dir, Home: dir,
+				Getenv: func(string) (string, bool) { return "", false },
+			}
+			code := p.Finish(t.Context(), commands["adhoc"].Run(t.Context(), p, []string{"all", "-i", "hosts", "--list-hosts", limit}))
+			if (code == 0) != selects || strings.Contains(out.String(), "web1") != selects {
+				t.Errorf("%s %s: want all hosts: %t, got exit code %d:\n%s", name, limit, selects, code, &out)
+			}
+		}
+	}
+}
