@@ -25,7 +25,7 @@ type hazardTexts struct{ serial, runOnce, hostvars, playHosts string }
 
 var (
 	splitTexts = hazardTexts{
-		serial:   "serial forms its batches within each slice, and slices run side by side",
+		serial:   "serial keeps the job in one slice",
 		runOnce:  "run_once stops a slice if it would change something (with a plan, only in a handler); move it into a step without slices",
 		hostvars: "hostvars lacks the facts and results of hosts in other waves or slices",
 	}

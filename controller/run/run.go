@@ -258,6 +258,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	opt.RollsBack = rollsBack(p)
 	_, opt.Slice = p.Getenv(jobenv.Slice)
 	_, opt.AutomaticLimit = p.Getenv(jobenv.AutomaticLimit)
+	opt.AutomaticLimit = opt.AutomaticLimit || opt.Slice
 	opt.FindOffline = p.HostsComeAndGo() && (q.Hold == nil || q.Check) // an apply has reached its hosts in its check
 	if r.modules != nil {
 		opt.CoreVersion = r.modules.Core().Version

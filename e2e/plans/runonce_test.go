@@ -83,10 +83,11 @@ func TestConvergenceRunsRunOnceThatChangesNothing(t *testing.T) {
 	}
 }
 
-func TestListingForConvergenceMarksSerial(t *testing.T) {
+func TestListingForAJobMarksSerial(t *testing.T) {
 	t.Parallel()
 	for playbook, want := range map[string]bool{"- hosts: all\n": false, "- hosts: h1\n- {hosts: h2, serial: 50%}\n": true} {
-		_, out, _ := converging(t, jobenv.ConvergeAllow, playbook, "--list-hosts")
+		l := harness.ProjectWith(t, map[string]string{"hosts": "h1\nh2\n", "site.yml": playbook})
+		out, _ := l.RunEnv(append(l.Env, jobenv.MarkSerial+"=true"), time.Minute, "volant", "playbook", "-i", "hosts", "site.yml", "--list-hosts")
 		hosts, err := executor.ParseHosts(bufio.NewScanner(strings.NewReader(out)))
 		if slices.Contains(strings.Split(out, "\n"), jobenv.SerialMark) != want || err != nil || !slices.Equal(hosts, []string{"h1", "h2"}) {
 			t.Errorf("%sexpected h1 and h2, and the mark to be %t; got %q, %v:\n%s", playbook, want, hosts, err, out)

@@ -131,7 +131,7 @@ const (
 // host without an agent.
 const NoInstall = "VOLANT_NO_INSTALL"
 
-// Converge is the environment variable that is set for a convergence run and for the listing of its hosts.
+// Converge is the environment variable that is set for a convergence run.
 // With ConvergeGuard, a run_once task that would change something stops the run.
 const (
 	Converge      = "VOLANT_CONVERGE"
@@ -141,5 +141,9 @@ const (
 	ConvergeAllow = "allow"
 )
 
-// SerialMark is the line that --list-hosts prints under Converge if a play has serial.
-const SerialMark = "serial: true"
+// With the environment variable MarkSerial, --list-hosts prints the line SerialMark if a play has
+// serial.
+const (
+	MarkSerial = "VOLANT_MARK_SERIAL"
+	SerialMark = "serial: true"
+)

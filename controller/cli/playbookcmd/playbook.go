@@ -359,7 +359,7 @@ func (p *runner) list(prepared *run.Prepared, opt *playbookOptions) error {
 			p.Display.Print(text, "")
 		}
 	}
-	if _, converges := p.Getenv(jobenv.Converge); converges && serial {
+	if _, wanted := p.Getenv(jobenv.MarkSerial); wanted && serial {
 		p.Display.Print(jobenv.SerialMark, "")
 	}
 	return nil

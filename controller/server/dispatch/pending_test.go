@@ -51,6 +51,9 @@ func (r *rig) ends(outcomes string, lines ...record.Line) {
 func converging(t *testing.T, keys string) (_ *rig, id int64) {
 	t.Helper()
 	r, _, id := rollingOut(t, "converge: true, "+keys)
+	if strings.Contains(keys, "slices") { // they depend on whether a play has serial
+		r.Executor.System = listing{r.Executor.System, map[string]string{"site.yml": "web1"}, t.Context().Done()}
+	}
 	r.Rollouts.Reachable = func(_ context.Context, q *model.Request) ([]string, error) { return q.Options.Hosts, nil }
 	p := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}}
 	p.Report.Hosts, p.Report.Pending = strings.Fields("web1 web2 web3 web4"), []string{"web5"}

@@ -70,6 +70,19 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 	return executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
 }
 
+// ListPlays returns the Hosts and Serial of a request for playbooks.
+func (rs *Service) ListPlays(ctx context.Context, q *model.Request) (Listed, error) {
+	spec, p, err := rs.Listable(ctx, q)
+	if err != nil {
+		return Listed{}, err
+	}
+	text, err := rs.listOutput(ctx, q, spec, p, false)
+	if err != nil {
+		return Listed{}, err
+	}
+	return parseListed(text)
+}
+
 // WithinPlays returns those of o.Hosts that the plays of a job select in today's inventory, and an
 // error if there are none. If they cannot be listed, it returns all, and leaves the error to
 // Submit or the run.
@@ -127,6 +140,7 @@ func (rs *Service) listOutput(ctx context.Context, q *model.Request, spec model.
 	}
 	cmd.Args = slices.Insert(cmd.Args, 2, "--list-hosts")
 	cmd.Env = append(cmd.Env, "ANSIBLE_FORCE_COLOR=false", "ANSIBLE_NOCOLOR=true", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true")
+	cmd.Env = append(cmd.Env, jobenv.MarkSerial+"=true")
 	cmd.Env = append(cmd.Env, env...)
 	out := &capped.Head{Max: executor.MaxListingSize}
 	cmd.Stdout, cmd.WaitDelay, cmd.SysProcAttr = out, time.Second, &syscall.SysProcAttr{Setsid: true}

@@ -15,20 +15,25 @@ import (
 
 // prepareSlices divides the hosts that the plan of a request has, or that its plays name.
 func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepared pipeline.Prepared, err error) {
-	var hosts, held []string
-	if q.Options.Plan == nil {
-		hosts, err = ro.Requests.ListHosts(ctx, probeOf(q), false)
-	} else if report, planErr := ro.Requests.PlanOf(ctx, q); planErr == nil {
-		hosts = report.Hosts
-		prepared.Pending = report.Pending
-	} else {
-		err = planErr
+	listed, err := ro.Requests.ListPlays(ctx, probeOf(q))
+	hosts := listed.Hosts
+	if err == nil && q.Options.Plan != nil {
+		report, err := ro.Requests.PlanOf(ctx, q)
+		if err != nil {
+			return prepared, err
+		}
+		hosts, prepared.Pending = report.Hosts, report.Pending
 	}
+	var held []string
 	if err == nil && runspec.ObeysHolds(q.Options) {
 		held, err = ro.DB.HeldHosts(ctx, q.Project, q.Job)
 	}
 
-	prepared.Stages = sliceStages(model.Without(hosts, held), q.Definition.Slices)
+	count := q.Definition.Slices
+	if listed.Serial && !q.Options.Check { // with serial: 1, four slices would take four hosts down at once
+		count = 1
+	}
+	prepared.Stages = sliceStages(model.Without(hosts, held), count)
 	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
 
 	wholeJob := q.Definition.Limit == "" && !q.Options.Partial()
