@@ -222,7 +222,8 @@ func (it *item) noteOwnSecrets(res *value.Dict) {
 		it.readers.current.Variable("", res.Lookup("ansible_facts"), false)
 	case "pause":
 		echo, isGiven := playbook.ToBool(it.args.Dict.Lookup("echo"))
-		if input, _ := res.Str("user_input"); isGiven && !echo {
+		if isGiven && !echo {
+			input, _ := res.Str("user_input")
 			it.readers.current.Password(input)
 		}
 	}

@@ -50,7 +50,8 @@ func (h *managedHost) hideSecretPaths(scope *wire.UndoScope) {
 	}
 	found := h.runner.opt.Masker.For(h.Host).CertainIn(h.args.Dict)
 	found = slices.DeleteFunc(found, func(s string) bool { return len(s) > maxPath || !utf8.ValidString(s) })
-	if scope.Secrets = found; len(found) > maxSecrets {
+	scope.Secrets = found
+	if len(found) > maxSecrets {
 		scope.Secrets, scope.Private = nil, true
 	}
 }
