@@ -41,6 +41,9 @@ func TestConvertedTeamsSeeOnlyTheirJobs(t *testing.T) {
 	for _, secret := range o.Settings.Secrets {
 		write(filepath.Join(o.Dir, secret.File), []byte("example"))
 	}
+	for _, password := range r.Passwords {
+		write(filepath.Join(o.Dir, "secrets", filepath.Base(password.Path)), password.Text)
+	}
 	o.Program = "/bin/false"
 	address, server := started(t, o)
 	s := &apiSite{t: t, address: address}

@@ -29,7 +29,7 @@ func convertJobs(_ context.Context, j *cli.Session, _ string, opt *serveOptions)
 	if name == standardStream {
 		name = "standard input"
 	}
-	r, err := importer.Convert(text, time.Now())
+	r, err := importer.Convert(text, time.Now(), opt.Public...)
 	if err != nil {
 		return &cli.Exit{Code: run.CodeOptions, Err: fmt.Errorf("%s cannot be converted: %w", name, err)}
 	}
@@ -82,6 +82,9 @@ func printConverted(j *cli.Session, r *importer.Result) error {
 		_, _ = fmt.Fprintf(j.Stderr, "The export has %s and %s. Specify an output directory to write each to its own file.\n",
 			plural.Count(len(r.Projects), "project"), plural.Count(files, "inventory file"))
 	}
+	if len(r.Passwords) > 0 {
+		_, _ = fmt.Fprintln(j.Stderr, "The password of the encrypted values is not printed. Specify an output directory to get files that can be used.")
+	}
 	_, err := j.Stdout.Write(b.Bytes())
 	return err
 }
@@ -91,19 +94,26 @@ func writeConverted(j *cli.Session, r *importer.Result, dir string) error {
 	type file struct {
 		path string
 		text []byte
+		mode fs.FileMode
 	}
 	var files []file
+	if len(r.Passwords) > 0 { // first, so that git never sees a password
+		files = append(files, file{filepath.Join(dir, importer.PasswordFolder, ".gitignore"), []byte("*\n"), 0o644})
+	}
+	for _, f := range r.Passwords {
+		files = append(files, file{filepath.Join(dir, f.Path), f.Text, 0o600})
+	}
 	for _, p := range r.Projects {
 		home := dir
 		if len(r.Projects) > 1 {
 			home = filepath.Join(dir, p.Name)
 		}
 		for _, f := range p.Files {
-			files = append(files, file{filepath.Join(home, f.Path), f.Text})
+			files = append(files, file{filepath.Join(home, f.Path), f.Text, 0o644})
 		}
 	}
 	if len(r.Server) > 0 {
-		files = append(files, file{filepath.Join(dir, settings.Name), r.Server})
+		files = append(files, file{filepath.Join(dir, settings.Name), r.Server, 0o644})
 	}
 	for _, f := range files {
 		if _, err := os.Lstat(f.path); !errors.Is(err, fs.ErrNotExist) {
@@ -114,7 +124,7 @@ func writeConverted(j *cli.Session, r *importer.Result, dir string) error {
 		}
 	}
 	for _, f := range files {
-		if err := writeNew(f.path, f.text); err != nil {
+		if err := writeNew(f.path, f.text, f.mode); err != nil {
 			return err
 		}
 		if _, err := fmt.Fprintln(j.Stdout, f.path); err != nil {
@@ -125,11 +135,11 @@ func writeConverted(j *cli.Session, r *importer.Result, dir string) error {
 }
 
 // writeNew writes a file that is not there yet.
-func writeNew(path string, text []byte) error {
+func writeNew(path string, text []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ type serveOptions struct {
 	Projects       []string `placeholder:"NAME,..." help:"The projects that can use the secret."`
 	SetPassword    bool     `help:"Prompt for the password, or read it from standard input, instead of printing a link."`
 	PassphraseFile string   `placeholder:"FILE" help:"Read the passphrase from this file instead of prompting."`
+	Public         []string `placeholder:"NAME,..." help:"Variables that are no secrets, and are written in plain text. A name can have the wildcard *."`
 
 	Action    string   `arg:"" optional:""`
 	Subaction string   `arg:"" optional:""` // lets options stand between secret set and its name

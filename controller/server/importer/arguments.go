@@ -83,9 +83,13 @@ func (c *conversion) option(p *project, j *job, name, v string) {
 	case "--extra-vars":
 		c.extraVars(p, j, v)
 	default:
-		if strings.Trim(name, "-v") != "" {
-			j.note("The argument %s is not supported. Settings in ansible.cfg also apply to jobs.", name)
+		if strings.Trim(name, "-v") == "" {
+			return
 		}
+		if !strings.HasPrefix(name, "--") {
+			name = name[:2] // the rest may be its value
+		}
+		j.note("The argument %s is not supported. Settings in ansible.cfg also apply to jobs.", name)
 	}
 }
 

@@ -132,6 +132,9 @@ func (c *credential) variables(list string) {
 			continue
 		}
 		v := c.input(input)
+		if !addressOrName.MatchString(v.Value) && !c.isPublic(strings.TrimLeft(name, "?<")) { // a URL may have a login
+			v = envVar{Secret: c.secret(" "+input, "input "+input)}
+		}
 		v.File = strings.Contains(name, "<")
 		c.set(strings.TrimLeft(name, "?<"), v)
 	}
@@ -198,7 +201,7 @@ func (c *credential) custom(kind *object) {
 	}
 	for _, name := range sortedKeys(env.fields) {
 		if !embedded(name, env.word(name)) {
-			c.set(name, value(name, env.word(name)))
+			c.set(name, c.unlessPlain(name, value(name, env.word(name))))
 		}
 	}
 	if c.source { // AWX gives inventory updates no variables
@@ -215,7 +218,7 @@ func (c *credential) custom(kind *object) {
 		}
 		v := value(name, template)
 		if v.File {
-			c.set("CREDENTIAL_FILE_"+name, v)
+			c.set("CREDENTIAL_FILE_"+name, c.unlessPlain(name, v))
 			v = envVar{Value: "{{ lookup('env', 'CREDENTIAL_FILE_" + name + "') }}"}
 		}
 		delete(c.j.vars, name)
@@ -226,6 +229,15 @@ func (c *credential) custom(kind *object) {
 			put(&c.j.vars, name, any(v.Value))
 		}
 	}
+}
+
+// unlessPlain returns a secret in place of a value that may be a password. The author of a
+// credential type may not have marked it as one, and the environment cannot be encrypted.
+func (c *credential) unlessPlain(name string, v envVar) envVar {
+	if v.Secret != "" || c.isPlain(name, v.Value) {
+		return v
+	}
+	return envVar{Secret: c.secret(" "+name, "rendered template for "+name), File: v.File}
 }
 
 // render fills in a template of an injector. If it needs a secret or more of Jinja than

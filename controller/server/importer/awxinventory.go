@@ -43,7 +43,8 @@ func (a *awx) inventory(p *project, j *job, name, id string) {
 
 // staticInventory gives a job an inventory file with the group all.
 func (a *awx) staticInventory(p *project, j *job, name, id string, all map[string]any) {
-	text, left, err := structured(map[string]any{"all": all})
+	groups := map[string]any{"all": all}
+	text, left, err := structured(groups)
 	if err != nil {
 		j.lack("Its inventory %s was omitted: %s.", name, err)
 		return
@@ -51,7 +52,7 @@ func (a *awx) staticInventory(p *project, j *job, name, id string, all map[strin
 	if len(left) > 0 {
 		a.noteOnce("inventory "+name, "%s: omitted because they look like secrets. Move them to files encrypted with ansible-vault.", quoted(left))
 	}
-	j.inventory = []string{p.file(id, name, ".yml", text)}
+	j.inventory = []string{p.file(id, name, ".yml", text, a.isPlainInventory(groups))}
 }
 
 // hosts reads variables, hosts and groups of an inventory. Groups have their hosts and

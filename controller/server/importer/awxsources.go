@@ -20,7 +20,7 @@ func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 		a.noteOnce(about, "Its sources are not converted, because they would include its disabled hosts. The inventory has the hosts of the export.")
 		return false
 	}
-	configs := make([][]byte, len(sources))
+	configs, plain := make([][]byte, len(sources)), make([]bool, len(sources))
 	for i, s := range sources {
 		_, from := ref(s, "source_project")
 		kind := s.text("source")
@@ -32,7 +32,7 @@ func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 			}
 			var removed []string
 			configs[i], removed, err = structured(vars)
-			ok = err == nil && len(removed) == 0
+			ok, plain[i] = err == nil && len(removed) == 0, a.isPlainSource(vars)
 		}
 		if !ok || s.text("host_filter")+s.text("enabled_var")+s.text("limit") != "" {
 			a.noteOnce(about, "Its source %s (%s) is not converted, because of its type, project, filters or secret variables. The inventory has the hosts of the export.", s.text("name"), kind)
@@ -50,7 +50,7 @@ func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 	for i, s := range sources {
 		title, path := s.text("name"), local(s.text("source_path"))
 		if plugin := sourcePlugins[s.text("source")]; plugin != "" {
-			path = p.file(id+"\x00"+title, name+" "+title, plugin[strings.LastIndex(plugin, "."):]+".yml", configs[i])
+			path = p.file(id+"\x00"+title, name+" "+title, plugin[strings.LastIndex(plugin, "."):]+".yml", configs[i], plain[i])
 			a.noteOnce(about, "Its source %s needs the plugin %s in the project's requirements. Playbooks can read the source's credential.", title, plugin)
 		}
 		j.inventory = append(j.inventory, path)

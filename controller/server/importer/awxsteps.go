@@ -140,6 +140,10 @@ func (a *awx) step(p *project, j *job, w, node *object) string {
 		delete(with.vars, name)
 		put(&with.secrets, name, secret)
 	}
+	maps.DeleteFunc(with.prompts, func(name string, prompt jobs.Prompt) bool { // an encrypted value is no valid answer
+		return !a.isPlain(name, j.vars[name]) || !a.isPlainAnswer(name, prompt, j.prompts[name].Default)
+	})
+	a.answerPrivateDefaults(with)
 	for _, name := range (&jobs.Job{Prompts: with.prompts}).PromptNames() {
 		prompt := with.prompts[name]
 		own, asked := j.prompts[name]

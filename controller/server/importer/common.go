@@ -113,6 +113,7 @@ type timed struct {
 // setSchedule adds a schedule to the job. One that changes more than a schedule can becomes a separate job.
 func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
+	c.answerPrivateDefaults(t.with)
 	for _, s := range t.times {
 		if why := (&jobs.Schedule{Cron: s.Cron, At: s.At, Days: s.Days, Zone: s.Zone}).Mistake(); s.Every == "" && why != "" && t.why == "" {
 			t.times, t.why = nil, why
@@ -150,7 +151,7 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 		}
 		t.with.check = false
 	}
-	if limit, vars, ok := j.overrides(t.with); ok {
+	if limit, vars, ok := j.overrides(t.with); ok && !c.answersPrivately(j, vars) {
 		for _, s := range t.times {
 			s.Limit, s.Vars = limit, vars
 			j.addSchedule(name, s)

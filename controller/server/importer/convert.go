@@ -4,7 +4,8 @@
 //	Convert  detects the format and returns the files to write, with notes
 //	Note     is something that has no counterpart, with the reason
 //
-// Nothing is dropped without a note. Passwords and keys never reach the files: they become
+// Nothing is dropped without a note. The value of a variable is readable in the files only if it
+// cannot be a password (plain.go). Others are encrypted with ansible-vault (encrypt.go), or become
 // names of secrets, which the server's settings map to files.
 //
 // The command line uses this package, and a running server does not. Package jobs defines the
@@ -18,6 +19,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"time"
 
@@ -37,7 +39,9 @@ type Result struct {
 	Projects []Project
 	// Server holds the settings that server.yml needs for the projects.
 	Server []byte
-	Notes  []Note
+	// Passwords are those of the vaults, in PasswordFolder. They must not be committed.
+	Passwords []File
+	Notes     []Note
 }
 
 // Project is a directory or repository with its own volant.yml.
@@ -62,8 +66,14 @@ type Note struct {
 // String formats the note as one line.
 func (n Note) String() string { return n.About + ": " + n.Text }
 
-// Convert reads a backup or an export. now determines which schedules have ended.
-func Convert(text []byte, now time.Time) (*Result, error) {
+// Convert reads a backup or an export. now determines which schedules have ended. public
+// are the names of the variables that are no secrets, as patterns of path.Match.
+func Convert(text []byte, now time.Time, public ...string) (*Result, error) {
+	for _, pattern := range public {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return nil, fmt.Errorf("the pattern %q of --public is not valid: %w", pattern, err)
+		}
+	}
 	if len(text) > MaxSize {
 		return nil, fmt.Errorf("it is larger than %d MiB", MaxSize>>20)
 	}
@@ -86,7 +96,7 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 	if tooDeep(v, maxDepth) {
 		return nil, fmt.Errorf("it is nested more than %d levels deep", maxDepth)
 	}
-	c := &conversion{now: now, secrets: map[string]*secret{}, taken: taken{}, groups: map[string]bool{}, values: maxValues}
+	c := &conversion{now: now, public: public, secrets: map[string]*secret{}, taken: taken{}, groups: map[string]bool{}, values: maxValues}
 	c.teamNames, c.notify, c.noted = taken{}, map[string]settings.Notify{}, map[Note]bool{}
 	top := &object{first: &c.wrong, fields: fields, read: map[string]bool{}}
 	switch {
@@ -108,7 +118,16 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 	if c.wrong != nil {
 		return nil, fmt.Errorf("it is not a valid %s export: %w", c.from, c.wrong)
 	}
-	return c.result()
+	passwords, err := c.encryptProjects()
+	if err != nil {
+		return nil, err
+	}
+	result, err := c.result()
+	if err != nil {
+		return nil, err
+	}
+	result.Passwords = passwords
+	return result, nil
 }
 
 var errUnknown = errors.New("it is neither a Semaphore project backup (with templates and repositories) nor an AWX export (with job_templates)")
@@ -149,6 +168,9 @@ type conversion struct {
 	notes    []Note
 	noted    map[Note]bool // by noteOnce
 
+	public    []string // patterns
+	encrypted int      // the number of values so far
+
 	teams     []*team
 	teamNames taken
 	notify    map[string]settings.Notify
@@ -164,6 +186,7 @@ type project struct {
 	names    taken // of jobs
 	files    []File
 	paths    map[string]string // of inventories, by their keys
+	private  map[string]bool   // the paths of the files to encrypt
 	folder   taken             // names in the folder of inventories
 
 	branches map[string]*project // the projects for other branches of its repository
@@ -357,7 +380,13 @@ func (c *conversion) setVars(p *project, j *job, vars map[string]any, owner stri
 		delete(j.vars, name.path)
 		put(&j.secrets, name.path, c.secretFor(p, key, name.path, "the value of the variable "+name.path+" of "+owner))
 	}
-	for name, v := range vars {
+	for _, name := range sortedKeys(vars) {
+		v := vars[name]
+		if !c.isPublic(name) && !everyScalar(name, v, canEncrypt) {
+			j.lack(templateOmitted, name)
+			delete(j.vars, name)
+			continue
+		}
 		put(&j.vars, name, v)
 		delete(j.secrets, name)
 	}

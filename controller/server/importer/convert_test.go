@@ -20,9 +20,10 @@ var update = flag.Bool("update", false, "write the texts that are expected")
 
 var today = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 
+// convert declares all variables public, so that tests can read them.
 func convert(t *testing.T, text string) *Result {
 	t.Helper()
-	r, err := Convert([]byte(text), today)
+	r, err := Convert([]byte(text), today, "*")
 	if err != nil {
 		t.Fatal(err)
 	}

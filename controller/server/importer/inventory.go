@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"maps"
 	"strings"
 
 	"volant/controller/lang/playbook"
@@ -10,13 +11,15 @@ import (
 // directory does not pick them up.
 const folder = "imported-inventories"
 
-// file adds an inventory to the project, once for each key.
-func (p *project) file(key, title, ending string, text []byte) string {
+// file adds an inventory to the project, once for each key. Unless it is plain, the whole file is
+// encrypted: that keeps types and templates, and no run can get the hosts without their variables.
+func (p *project) file(key, title, ending string, text []byte, plain bool) string {
 	if name, ok := p.paths[key]; ok {
 		return name
 	}
 	name := folder + "/" + p.folder.free(slug(title), "-") + ending
 	p.paths[key] = name
+	put(&p.private, name, !plain)
 	p.files = append(p.files, File{Path: name, Text: text})
 	return name
 }
@@ -27,6 +30,7 @@ func structured(vars map[string]any) (text []byte, out []string, err error) {
 		out = append(out, r.path)
 	}
 	m := newMapping()
+	vars = maps.Clone(vars)         // the caller keeps all
 	if all, ok := vars["all"]; ok { // first, as is customary
 		m.add("all", all)
 		delete(vars, "all")
@@ -40,9 +44,11 @@ func structured(vars map[string]any) (text []byte, out []string, err error) {
 	return text, out, err
 }
 
-// plainInventory removes secrets from an inventory in INI format.
-func plainInventory(text string) (clean string, left []string) {
+// iniInventory removes the known secrets from an inventory in INI format. plain says that the rest
+// has only plain values, and no comment.
+func (c *conversion) iniInventory(text string) (clean string, left []string, plain bool) {
 	var b strings.Builder
+	plain = true
 	variables := false // in a section of variables
 	for raw := range strings.SplitSeq(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		trimmed := strings.TrimSpace(raw)
@@ -53,6 +59,7 @@ func plainInventory(text string) (clean string, left []string) {
 		case trimmed[0] == '#' || trimmed[0] == ';':
 			if !secretNames.MatchString(trimmed) && !secretValues.MatchString(trimmed) {
 				b.WriteString(trimmed + "\n")
+				plain = plain && c.isPublic("#")
 			}
 			continue
 		case trimmed[0] == '[':
@@ -61,11 +68,12 @@ func plainInventory(text string) (clean string, left []string) {
 			b.WriteString(section + "]\n")
 			continue
 		case variables:
-			name, v, _ := strings.Cut(trimmed, "=")
+			name, v, pair := strings.Cut(trimmed, "=")
 			if name = strings.TrimSpace(name); holdsSecret(name, strings.TrimSpace(v)) {
 				left = append(left, name)
 			} else {
 				b.WriteString(trimmed + "\n")
+				plain = plain && pair && c.isPlain(name, strings.Trim(v, ` "'`))
 			}
 			continue
 		}
@@ -85,8 +93,9 @@ func plainInventory(text string) (clean string, left []string) {
 				continue
 			}
 			keep = append(keep, part)
+			plain = plain && (i == 0 || (pair && c.isPlain(name, strings.Trim(v, `"'`))))
 		}
 		b.WriteString(strings.Join(keep, " ") + "\n")
 	}
-	return strings.TrimRight(b.String(), "\n") + "\n", left
+	return strings.TrimRight(b.String(), "\n") + "\n", left, plain
 }

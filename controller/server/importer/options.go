@@ -34,14 +34,14 @@ func (j *job) setEnv(name string, v envVar) {
 	put(&j.env, name, v)
 }
 
-// environ sets the environment variables of a group. Those that look like secrets become secrets.
+// environ sets the environment variables of a group. Those that are not plain become secrets.
 func (c *conversion) environ(p *project, j *job, group string, vars map[string]any) {
 	for _, name := range sortedKeys(vars) {
 		switch v := vars[name].(type) {
 		case nil, []any, map[string]any:
 			j.note("The environment variable %s was omitted: it is not a string.", name)
 		default:
-			if holdsSecret(name, v) && jobs.SettableEnv(name) {
+			if (holdsSecret(name, v) || !c.isPlain(name, v)) && jobs.SettableEnv(name) {
 				j.setEnv(name, envVar{Secret: c.secretFor(p, "env "+group+"\x00"+name, group+" "+name, "the environment variable "+name+" of "+group)})
 			} else {
 				j.setEnv(name, envVar{Value: fmt.Sprint(v)})

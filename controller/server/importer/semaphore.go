@@ -354,11 +354,12 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 				j.lack("Its inventory %s was omitted: %s.", name, err)
 				break
 			}
-			j.inventory = []string{p.file(key, name, ".yml", clean)}
+			j.inventory = []string{p.file(key, name, ".yml", clean, s.isPlainInventory(vars))}
 		} else {
 			var clean string
-			clean, left = plainInventory(text)
-			j.inventory = []string{p.file(key, name, ".ini", []byte(clean))}
+			var plain bool
+			clean, left, plain = s.iniInventory(text)
+			j.inventory = []string{p.file(key, name, ".ini", []byte(clean), plain)}
 		}
 		s.noteNames("inventory "+name, "%s: omitted because they look like secrets. Move them to files encrypted with ansible-vault.", left)
 	default:
