@@ -22,9 +22,6 @@ const choreRetry = time.Hour
 func (s *Server) chores() []chore {
 	const day = 24 * time.Hour
 	chores := []chore{
-		{"checking whether the database was restored", time.Minute, func(ctx context.Context, _ time.Time) error {
-			return s.restores.Check(ctx)
-		}},
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
 		{"deriving the history of hosts", time.Hour, s.history.BackfillStatusChanges},

@@ -257,6 +257,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(func(ctx context.Context) error { return s.serveHTTP(ctx, l) })
 	start(s.serveRelay)
 	start(s.cluster.Run)
+	start(restarting(s.restores.Run))
 	start(s.watchSettings)
 	start(s.live.Watch)
 	start(restarting(s.access.Run))

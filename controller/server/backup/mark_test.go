@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -8,10 +9,13 @@ import (
 	"time"
 
 	"volant/controller/server/datadir"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/testwait"
 )
 
+// The mark is that of 0.5.0, which names an entry of the audit log.
 func TestDetectorNotesOnlyADatabaseThatWentBack(t *testing.T) {
 	const reused = "UPDATE audit SET at = 5000 WHERE id = 2"
 	for name, c := range map[string]struct {
@@ -43,20 +47,80 @@ func TestDetectorNotesOnlyADatabaseThatWentBack(t *testing.T) {
 	}
 }
 
-func TestLosingTheLatestCommitsIsNoRestore(t *testing.T) {
+func TestLosingOneCommitIsARestore(t *testing.T) {
 	d := newDetector(t)
 	checkRestore(t, d)
-	storetest.Exec(t, d.DB, "INSERT INTO audit (at, who, token, address, action, target, detail) VALUES (3000, '', '', '', '', '', '')")
+	pause(t, d.DB)
+
+	// The server was killed before its next check.
+	loseLatestCommit(t, d.DB)
+	if at := checkRestore(t, &Detector{DB: d.DB, Dir: d.Dir, Log: d.Log}); at.IsZero() {
+		t.Error("expected a restore after the loss of a commit that no check has seen")
+	}
+}
+
+func TestNothingIsWrittenBeforeALossIsNoted(t *testing.T) {
+	d := newDetector(t)
+	checkRestore(t, d)
+	pause(t, d.DB)
+	loseLatestCommit(t, d.DB)
+
+	err := d.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.SetPause(t.Context(), nil) })
+	if !errors.Is(err, store.ErrWentBack) {
+		t.Errorf("expected the write to be refused, got %v", err)
+	}
+	if at := checkRestore(t, d); at.IsZero() {
+		t.Error("expected a restore")
+	}
+	pause(t, d.DB)
+}
+
+func TestLostCommitOfAnotherProcessIsNoticedAfterLaterWrites(t *testing.T) {
+	d := newDetector(t)
+	other, err := store.Open(t.Context(), filepath.Join(d.Dir, datadir.Database))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close() //nolint:errcheck // the test is over
+	pause(t, other)
 	checkRestore(t, d)
 
-	storetest.Exec(t, d.DB, "DELETE FROM audit WHERE id = 3")
-	if at := checkRestore(t, &Detector{DB: d.DB, Dir: d.Dir, Log: d.Log}); !at.IsZero() {
-		t.Error("expected no restore after the loss of an entry that only one check has seen")
+	// A new row gets the ID of the lost one, but not its time.
+	loseLatestCommit(t, other)
+	lostAt := time.Now()
+	testwait.Until(t, "the clock to advance", func() bool { return time.Since(lostAt) > time.Millisecond })
+	pause(t, other)
+	pause(t, other)
+	if at := checkRestore(t, d); at.IsZero() {
+		t.Error("expected a restore")
 	}
-	storetest.Exec(t, d.DB, "DELETE FROM audit WHERE id = 2")
-	if at := checkRestore(t, &Detector{DB: d.DB, Dir: d.Dir, Log: d.Log}); at.IsZero() {
-		t.Error("expected a restore after the loss of an entry that two checks have seen")
+}
+
+func TestOnlyChangesMoveTheMark(t *testing.T) {
+	d := newDetector(t)
+	checkRestore(t, d)
+	noChange := d.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.SetPause(t.Context(), nil) })
+	likeALease := d.DB.UpdateUnlocked(t.Context(), func(tx *store.Tx) error { return tx.SetPause(t.Context(), &model.Pause{}) })
+	mark, err := readMark(d.Dir)
+	if err := errors.Join(noChange, likeALease, err); err != nil || mark != d.synced {
+		t.Errorf("expected the mark %v, got %v, %v", d.synced, mark, err)
 	}
+}
+
+// pause makes one commit that changes the database.
+func pause(t *testing.T, db *store.DB) {
+	t.Helper()
+	err := db.Update(t.Context(), func(tx *store.Tx) error {
+		return errors.Join(tx.SetPause(t.Context(), nil), tx.SetPause(t.Context(), &model.Pause{Who: "ana"}))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func loseLatestCommit(t *testing.T, db *store.DB) {
+	t.Helper()
+	storetest.Exec(t, db, "DELETE FROM commits WHERE id = (SELECT max(id) FROM commits)")
 }
 
 // newDetector returns a detector whose database has the audit entries 1 and 2, of the times 1000

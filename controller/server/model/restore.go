@@ -23,10 +23,10 @@ const RestoreAdvice = "The database was restored, so hosts may have a later rele
 	"Until the release is confirmed, only users can change hosts with this job. " +
 	"First set the secrets that were rotated, and remove the hosts that were removed, since the backup."
 
-// DatabaseMark identifies an entry of the audit log. A database that has lost the entry, but
-// still has older ones, was put back to an earlier state.
+// DatabaseMark identifies a transaction. A database that has lost it, but still has older ones, has
+// gone back to an earlier state.
 type DatabaseMark struct {
-	ID int64 // 0 if there is no entry
+	ID int64 // 0 if there is none
 	At time.Time
 }
 

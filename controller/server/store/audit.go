@@ -50,6 +50,7 @@ func (r Reader) LoggedInFrom(ctx context.Context, name, address string, since ti
 
 // AddAuditEntry appends an entry to the audit log.
 func (tx *Tx) AddAuditEntry(ctx context.Context, e model.AuditEntry) error {
+	tx.audited = true
 	return tx.execute(ctx, "INSERT INTO audit (at, who, token, address, action, target, detail) VALUES ($1, $2, $3, $4, $5, $6, $7)",
 		e.At.UnixMilli(), e.Who, e.Token, e.Address, e.Action, e.Target, e.Detail)
 }

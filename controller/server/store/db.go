@@ -20,6 +20,7 @@ type DB struct {
 	version     int64     // of the schema when it was opened
 	topics      topics
 	health      health
+	marker      marker
 }
 
 // Close closes the database.

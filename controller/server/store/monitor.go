@@ -16,7 +16,7 @@ const (
 	reconnectInterval = 250 * time.Millisecond
 )
 
-// outage is a time in which PostgreSQL does not answer.
+// outage is a time in which PostgreSQL does not answer, or is read-only.
 type outage struct {
 	since time.Time
 	err   error
@@ -92,11 +92,26 @@ const endStalledWriter = `SELECT pg_terminate_backend(a.pid) FROM pg_locks l JOI
 	WHERE l.locktype = 'advisory' AND l.classid = 0 AND l.objid = $1 AND l.granted AND a.datname = current_database() AND a.usename = current_user
 	AND a.wait_event_type = 'Client' AND a.state_change < clock_timestamp() - make_interval(secs => $2)`
 
+// turnedReadOnly also reads the settings of the role and the database, because open sessions ignore
+// a change of those, and would continue to write to a primary that was fenced off with them.
+const turnedReadOnly = `SELECT current_setting('transaction_read_only')::boolean OR CASE WHEN (
+		SELECT split_part(c, '=', 2)::boolean FROM pg_db_role_setting, unnest(setconfig) c
+		WHERE starts_with(c, 'default_transaction_read_only=')
+		AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+		AND setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user))
+		ORDER BY setrole DESC, setdatabase DESC LIMIT 1
+	) THEN (SELECT source <> 'client' FROM pg_settings WHERE name = 'default_transaction_read_only') ELSE false END`
+
+// ping fails unless the database answers and is writable. The monitor then looks for the primary.
 func (p *postgres) ping(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if p.waiting.Load() {
 		_, _ = conn.Exec(ctx, endStalledWriter, uint32(writeLock), idleTimeout.Seconds()) // the ping finds a broken connection
 	}
-	return conn.Ping(ctx)
+	readOnly, err := queryText(ctx, conn.PgConn(), turnedReadOnly)
+	if err == nil && readOnly == "t" {
+		return errors.New("it has become read-only")
+	}
+	return err
 }

@@ -29,6 +29,7 @@ func (r Reader) UnconfirmedReleases(ctx context.Context) ([]string, error) {
 // NoteRestore records that the database was restored. The release of every job that has had a
 // request then awaits confirmation.
 func (tx *Tx) NoteRestore(ctx context.Context, at time.Time) error {
+	tx.notesRestore = true
 	err := tx.execute(ctx, "INSERT INTO restores (id, at) VALUES (1, $1) ON CONFLICT (id) DO UPDATE SET at = excluded.at", at.UnixMilli())
 	if err != nil {
 		return err
@@ -48,23 +49,4 @@ func (tx *Tx) ConfirmRelease(ctx context.Context, project, job string) error {
 func (r Reader) LatestRestore(ctx context.Context) (time.Time, error) {
 	restore, err := r.RestoreOf(ctx, "", "")
 	return restore.At, err
-}
-
-// Mark returns the latest entry of the audit log as a mark.
-func (r Reader) Mark(ctx context.Context) (model.DatabaseMark, error) {
-	mark, err := selectOne(ctx, r, func(rows *sql.Rows, mark *model.DatabaseMark) error {
-		return rows.Scan(&mark.ID, unixMillis{&mark.At})
-	}, "SELECT id, at FROM audit ORDER BY id DESC LIMIT 1")
-	if mark == nil {
-		return model.DatabaseMark{}, err
-	}
-	return *mark, err
-}
-
-// LostMark reports whether the database has gone back to a time before a mark, and no restore has
-// been noted since. Retention deletes the oldest entries first, so it never looks like that.
-func (r Reader) LostMark(ctx context.Context, mark model.DatabaseMark) (bool, error) {
-	return selectValue[bool](ctx, r, `SELECT NOT EXISTS (SELECT 1 FROM audit WHERE id = $1 AND at = $2)
-		AND NOT EXISTS (SELECT 1 FROM restores WHERE at > $2) AND EXISTS (SELECT 1 FROM audit WHERE at <= $2)`,
-		mark.ID, mark.At.UnixMilli())
 }

@@ -18,6 +18,9 @@ type Reader struct {
 type Tx struct {
 	Reader
 	sql *sql.Tx
+
+	// The loss of a transaction with one of the first two counts as a restore; see commits.go.
+	changed, audited, notesRestore bool
 }
 
 // Update calls do in a transaction, which is committed if do returns nil. Only one such
@@ -33,15 +36,16 @@ func (d *DB) Update(ctx context.Context, do func(*Tx) error) error {
 				return fmt.Errorf("writing to the database: %w", err)
 			}
 		}
-		return do(tx)
+		return markingChanges(ctx, do)(tx)
 	}))
 }
 
 // UpdateUnlocked is Update, but on PostgreSQL it does not wait for other writers. It is for
-// statements that are correct on their own, such as the renewal of a lease.
+// statements that are correct on their own, such as the renewal of a lease. Their loss counts as a
+// restore only if they add to the audit log.
 func (d *DB) UpdateUnlocked(ctx context.Context, do func(*Tx) error) error {
 	if d.pg == nil {
-		return d.Update(ctx, do)
+		return d.noteDamage(d.transact(ctx, d.write, do))
 	}
 	return d.transact(ctx, d.pg.unlocked, do)
 }
@@ -67,10 +71,11 @@ func (d *DB) transact(ctx context.Context, pool *sql.DB, do func(*Tx) error) err
 		return fmt.Errorf("writing to the database: %w", err)
 	}
 	defer tx.Rollback() //nolint:errcheck // do's error says more; after a commit it does nothing
-	if err := do(&Tx{Reader{tx, d}, tx}); err != nil {
+	t := &Tx{Reader: Reader{tx, d}, sql: tx}
+	if err := do(t); err != nil {
 		return err
 	}
-	if err := tx.Commit(); err != nil {
+	if err := t.commit(ctx); err != nil {
 		return fmt.Errorf("writing to the database: %w", err)
 	}
 	return nil

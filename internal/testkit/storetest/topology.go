@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"volant/internal/freeport"
@@ -23,6 +24,25 @@ func (p *Postgres) Standby(t testing.TB) *Postgres {
 	check(t, s.run("pg_basebackup", "-D", "data", "-h", p.dir, "-p", p.port(), "-U", "postgres", "--write-recovery-conf", "--checkpoint=fast", "--no-sync"))
 	check(t, s.resume())
 	return s
+}
+
+// CatchUp waits until the standby p has applied all that the primary has written.
+func (p *Postgres) CatchUp(t testing.TB, primary *Postgres) {
+	t.Helper()
+	position := primary.Administer(t, "SELECT pg_current_wal_lsn()")
+	testwait.Until(t, "the standby to catch up", func() bool {
+		return p.Administer(t, "SELECT pg_last_wal_replay_lsn() >= '"+position+"'") == "t"
+	})
+}
+
+// Administer runs a statement as the superuser, and returns its output.
+func (p *Postgres) Administer(t testing.TB, statement string) string {
+	t.Helper()
+	out, err := p.command(filepath.Join(p.bin, "psql"), "-XAt", "-h", p.dir, "-p", p.port(), "-U", "postgres", "-c", statement).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", statement, err, out)
+	}
+	return strings.TrimSpace(string(out))
 }
 
 // Promote makes a standby the primary.
