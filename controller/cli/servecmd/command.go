@@ -27,7 +27,7 @@ var Command = &cli.Command{
 			}},
 			{Name: "check", Args: "[PATH]", Options: "dir", Summary: "check a volant.yml or server.yml", Text: "PATH is a project directory or a server.yml. Default: the current directory."},
 			{Name: "schema", Summary: "print the JSON schema of volant.yml"},
-			{Name: "convert", Args: "FILE [DIR]", Summary: "convert an AWX export or Semaphore backup", Text: "Writes the jobs and settings into DIR, or prints them. FILE can be - for standard input."},
+			{Name: "convert", Args: "FILE [DIR]", Options: "public", Summary: "convert an AWX export or Semaphore backup", Text: "Writes the jobs and settings into DIR, or prints them. FILE can be - for standard input. Values that may be passwords are encrypted with ansible-vault."},
 			{Name: "backup", Args: "FILE", Options: "dir passphrase-file", Summary: "write all server data to an encrypted file", Text: "The server can keep running. FILE can be - for standard output."},
 			{Name: "restore", Args: "FILE", Options: "dir passphrase-file", Summary: "restore a backup into a new data directory", Text: "FILE can be - for standard input."},
 			{Name: "mark-restored", Options: "dir", Summary: "declare a restore that Volant did not make", Text: "Use it after a snapshot or an old export was put back, before the server starts. It cancels open requests that change hosts, and each job's release awaits confirmation."},
