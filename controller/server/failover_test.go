@@ -51,12 +51,10 @@ func TestReadOnlyPrimaryIsUnhealthyUntilAnotherTakesOver(t *testing.T) {
 	}
 
 	// Open sessions do not see the setting of a role or a database.
-	const writable = "SET default_transaction_read_only = off"
 	primary.Administer(t, "ALTER ROLE volant SET default_transaction_read_only = on")
 	awaitHealth(http.StatusServiceUnavailable)
-	primary.Administer(t, "ALTER ROLE volant "+writable)
-	awaitHealth(http.StatusOK)
 	primary.Administer(t, "ALTER ROLE volant RESET ALL")
+	awaitHealth(http.StatusOK)
 
 	primary.Administer(t, "ALTER SYSTEM SET default_transaction_read_only = on")
 	primary.Administer(t, "SELECT pg_reload_conf()")

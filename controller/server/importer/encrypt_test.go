@@ -34,7 +34,7 @@ func convertPrivately(t *testing.T, export []byte, public ...string) *Result {
 
 var ciphertext = regexp.MustCompile(`\$ANSIBLE_VAULT;[\w.;-]+(?:(?:\\n|\n *)[0-9a-f]+\b)+`)
 
-// decrypted returns the output of a conversion of one project, with each vault replaced by its text.
+// decrypted returns the output for one project, with each vault replaced by its text.
 func decrypted(t *testing.T, r *Result) string {
 	t.Helper()
 	opener := vault.New(vault.Secret{ID: vault.DefaultID, Key: []byte(strings.TrimSpace(string(r.Passwords[0].Text)))})
