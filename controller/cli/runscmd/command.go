@@ -18,7 +18,7 @@ var Command = &cli.Command{
 		Summary: "list and inspect recorded runs",
 		Text: []string{
 			"Every run of volant playbook and volant adhoc is recorded with its user, directory, start time, commit and the result of each task on each host. Without an action, this command lists the runs, newest first. A RUN in place of the action is shown.",
-			"Records exclude passwords, vaulted values, -e variables and no_log results; values shorter than eight characters are not masked. Task results are kept for record_days (90), up to record_mb (1024) in total. Run summaries are kept for record_runs_days (400). These settings are in the [volant] section of ansible.cfg, where record = no disables recording.",
+			"Records exclude passwords, vaulted values, -e variables and no_log results, and the details of tasks that use a secret which is short or transformed. Task results are kept for record_days (90), up to record_mb (1024) in total. Run summaries are kept for record_runs_days (400). These settings are in the [volant] section of ansible.cfg, where record = no disables recording.",
 		},
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: filters + " host csv on job status", Summary: "list the runs, newest first (the default)", Text: "For a run that can be resumed with volant playbook --resume RUN, TASKS DONE is the number of completed tasks. The state \"broken off\" means that the controller exited before the run finished."},
