@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"volant/controller/server/auth"
 	"volant/internal/panics"
 	"volant/internal/wait"
 )
@@ -39,6 +40,7 @@ func (s *Server) chores() []chore {
 		{"deleting old firings", day, s.scheduler.Prune},
 		{"deleting old servers", day, s.cluster.Forget},
 		{"deleting old notifications", day, s.notifier.Forget},
+		{"refreshing OIDC users", auth.OIDCRefresh, s.access.RefreshOIDC},
 		{"marking the record directory as managed", time.Hour, func(_ context.Context, now time.Time) error {
 			return s.history.Records().Tended(now)
 		}},

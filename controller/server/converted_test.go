@@ -3,6 +3,7 @@ package server_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +36,9 @@ func TestConvertedTeamsSeeOnlyTheirJobs(t *testing.T) {
 	for _, f := range append(r.Projects[0].Files, importer.File{Path: "site.yml", Text: []byte("- hosts: all\n")}) {
 		write(filepath.Join(project, f.Path), f.Text)
 	}
-	if o.Settings, err = settings.Parse(o.Dir, append(r.Server, "listen: 127.0.0.1:0\n"...)); err != nil {
+	// This machine lacks the users of the projects.
+	shared := regexp.MustCompile(`user: volant-\S+`).ReplaceAll(r.Server, []byte("trusted: true"))
+	if o.Settings, err = settings.Parse(o.Dir, append(shared, "listen: 127.0.0.1:0\n"...)); err != nil {
 		t.Fatal(err)
 	}
 	for _, secret := range o.Settings.Secrets {

@@ -27,7 +27,7 @@ const queueJobs = `jobs:
 const queueSettings = `listen: 127.0.0.1:0
 groups: {leads: [ana], staff: [ben]}
 projects:
-  shop: {path: %[1]s, access: {run: [staff], approve: [leads]}}
+  shop: {path: %[1]s, trusted: true, access: {run: [staff], approve: [leads]}}
   vault: {path: %[1]s, access: {run: [leads]}}
 `
 

@@ -19,10 +19,11 @@ const teamsYML = `
 groups: {devs: [dev], leads: [lead, olga]}
 teams: {ops: {users: [%s]}}
 projects:
-  open: {path: project}
+  open: {path: project, trusted: true}
   vault: {path: project, access: {}}
   shop:
     path: project
+    trusted: true
     access: {run: ops, adhoc: ops, approve: leads, jobs: {staging: {run: devs}, gone: {view: devs}}}
 `
 

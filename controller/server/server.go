@@ -31,6 +31,7 @@ import (
 	"volant/controller/server/relay"
 	"volant/controller/server/runindex"
 	"volant/controller/server/scheduler"
+	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/ui"
@@ -123,8 +124,12 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
 		OIDC: o.Settings.OIDC, LDAP: o.Settings.LDAP, URL: o.Settings.URL, BasePath: o.Settings.BasePath(), Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
-		Policy: func() model.Policy { return o.Settings.Current().Policy() },
+		Policy:     func() model.Policy { return o.Settings.Current().Policy() },
+		RefreshKey: secrets.New(o.Dir, o.Settings, o.Environ).In(s.db).RefreshIdentity,
 	}); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	if err := s.access.CheckIssuer(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	if err := s.isolate(); err != nil {

@@ -64,8 +64,8 @@ func newTeamSite(t *testing.T) *teamSite {
 listen: 127.0.0.1:0
 groups: {owners: [owner], others: [member, operator], guests: [guest]}
 projects:
-  %[1]s: {path: %[2]s/%[1]s, access: {run: [owners], jobs: {public: {run: [guests]}}}}
-  shop: {path: %[2]s/shop, access: {run: [others], approve: [others], adhoc: [others]}}
+  %[1]s: {path: %[2]s/%[1]s, trusted: true, access: {run: [owners], jobs: {public: {run: [guests]}}}}
+  shop: {path: %[2]s/shop, trusted: true, access: {run: [others], approve: [others], adhoc: [others]}}
 `, hidden, work), 0o600))
 	var err error
 	o.Settings, err = settings.Read(o.Dir)

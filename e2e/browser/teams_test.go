@@ -108,8 +108,8 @@ ldap: {url: %q, ca_file: %q, bind_dn: %q, bind_password_file: %q, user_base: %q}
 teams: {shop-team: {ldap: [sellers]}, bank-team: {ldap: [bankers]}}
 secrets: {cloud: {file: %q, projects: [shop]}}
 projects:
-  shop: {git: %q, access: {run: [shop-team], approve: [shop-team]}}
-  bank: {git: %q, access: {run: [bank-team], approve: [bank-team]}}
+  shop: {git: %q, trusted: true, access: {run: [shop-team], approve: [shop-team]}}
+  bank: {git: %q, trusted: true, access: {run: [bank-team], approve: [bank-team]}}
 `, c.URLs[0], c.CAFile, c.BindDN, c.PasswordFile, c.UserBase, filepath.Join(secrets, "cloud"), shop.Dir, bank.Dir)})
 	cmd := harness.ServerCommand(dir, "--listen", "127.0.0.1:0")
 	cmd.Env = harness.ServerEnviron(t.TempDir())

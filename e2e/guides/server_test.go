@@ -162,6 +162,7 @@ func (s *site) followRecovery() {
 		s.start(command)
 		return s.serverOutput()
 	})
+	p.through("volant serve confirm-users", 0)
 	p.after("jobs/shop/site", "site.yml", "volant playbook")
 	s.await("queue", `"items":\[\]`)
 	s.stop()

@@ -169,6 +169,7 @@ func (f *fleet) restoreBackup() {
 		f.t.Fatal(err)
 	}
 	f.administer("", append([]string{"restore"}, backup...)...)
+	f.administer("", "confirm-users")
 	cmd := harness.ServerCommand(f.dataDir)
 	cmd.Env = harness.ServerEnviron(f.t.TempDir())
 	f.server = harness.StartServer(f.t, cmd)

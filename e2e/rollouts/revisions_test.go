@@ -165,6 +165,9 @@ func TestBackupKeepsAHaltedRollout(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(restored, "restore")
+	if out, err := harness.ServerCommand(restored, "confirm-users").CombinedOutput(); err != nil {
+		t.Fatalf("expected the users to be confirmed, got %v:\n%s", err, out)
+	}
 	cmd := harness.ServerCommand(restored)
 	cmd.Env = harness.ServerEnviron(t.TempDir())
 	s.url = harness.StartServer(t, cmd).URL

@@ -43,6 +43,7 @@ func TestArchivedServerOnSQLite(t *testing.T) {
 	t.Run("backup", func(t *testing.T) {
 		eachArchive(t, "sqlite", "0.2.0", func(a *archive) {
 			a.restore("Backup restored")
+			a.volant("serve confirm-users --dir data", "work again")
 			a.renewDates(a.open("sqlite", a.path("data/volant.db")))
 			serve(a).checkRestored()
 		})
@@ -82,6 +83,7 @@ func TestArchivedServerOnPostgreSQL(t *testing.T) {
 			a.useDatabase(address)
 			a.volant("serve import data/export.db --dir data", "Import complete")
 			a.must(os.Remove(a.path("data/export.db")))
+			a.volant("serve confirm-users --dir data", "work again")
 			a.renewDates(a.open("pgx", address))
 			serve(a).checkRestored()
 		})

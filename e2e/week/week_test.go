@@ -353,6 +353,7 @@ func (s *story) restore() {
 	export := filepath.Join(s.data, "export.db")
 	s.run(s.volant("serve", "import", export, "--dir", s.data), "Import complete")
 	s.must(os.Remove(export))
+	s.run(s.volant("serve", "confirm-users", "--dir", s.data), "work again")
 	s.serve()
 
 	environment := lock.EnvironmentDir(filepath.Join(s.data, "projects", "shop", "environments"), s.lock)

@@ -8,17 +8,20 @@ import (
 	"fmt"
 
 	"volant/controller/cli"
+	"volant/controller/server/auth"
 	"volant/controller/server/backup"
 	"volant/controller/server/settings"
 )
 
 // afterRestore says what to do once the database has gone back in time.
 const afterRestore = `Hosts may have later releases and secrets than this database. Its open requests that change hosts were canceled.
-Once the server runs:
-  1. Repeat what was done since: set rotated secrets and the groups and variables of enrolled hosts,
-     remove hosts and users, and revoke tokens and enrollment links.
-  2. Run each job whose release has changed.
-  3. Confirm each job's release on the Fleet page, or with: volant jobs confirm PROJECT/JOB --on URL
+Its users and tokens are refused until step 3. Once the server runs:
+  1. Get access with: volant serve admin NAME
+  2. Repeat what was done since: set rotated secrets and the groups and variables of enrolled hosts,
+     remove hosts and users, change roles and passwords, and revoke tokens and enrollment links.
+  3. Let the other users and the tokens in with: volant serve confirm-users
+  4. Run each job whose release has changed.
+  5. Confirm each job's release on the Fleet page, or with: volant jobs confirm PROJECT/JOB --on URL
 Until then, convergence, remediation, schedules, pushes and alerts change no host.
 `
 
@@ -38,5 +41,33 @@ func markRestored(ctx context.Context, j *cli.Session, dir string, _ *serveOptio
 		return fmt.Errorf("recording the restore: %w", err)
 	}
 	_, err = fmt.Fprint(j.Stdout, "The database is marked as restored.\n", afterRestore)
+	return err
+}
+
+// confirmUsers lets the users and tokens of a restored database work again. The server may be running.
+func confirmUsers(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) (err error) {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+
+	access, err := auth.New(db, ServerLog(j), auth.Options{})
+	if err != nil {
+		return err
+	}
+	users, tokens, err := access.ConfirmRestored(ctx)
+	if err != nil {
+		return fmt.Errorf("confirming the users: %w", err)
+	}
+	message := "The restored users and tokens work again."
+	if users+tokens == 0 {
+		message = "No user or token awaits confirmation."
+	}
+	_, err = fmt.Fprintln(j.Stdout, message)
 	return err
 }

@@ -28,7 +28,7 @@ import (
 var serveActions = map[string]action{
 	"": serve, "admin": admitAdministrator, "health": checkHealth, "check": checkFile, "schema": jobsSchema, "convert": convertJobs,
 	"backup": backupServer, "restore": restoreServer, "reindex": reindexServer, "export": exportServer, "import": importToServer,
-	"mark-restored": markRestored,
+	"mark-restored": markRestored, "confirm-users": confirmUsers,
 
 	"secret set":   onSecrets(setSecret),
 	"secret list":  onSecrets(listSecrets),

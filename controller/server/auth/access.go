@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"filippo.io/age"
+
 	"volant/controller/server/auth/directory"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
@@ -33,6 +35,8 @@ type Options struct {
 	Session time.Duration
 	// Policy returns the teams and grants that are in effect. Nil stands for none.
 	Policy func() model.Policy
+	// RefreshKey returns the key that encrypts the refresh tokens of OIDC users. It is required with OIDC.
+	RefreshKey func() (*age.X25519Identity, error)
 }
 
 // Access authenticates users and enforces their roles. It is safe for concurrent use.

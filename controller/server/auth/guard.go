@@ -249,6 +249,10 @@ func (a *Access) who(r *http.Request) (*login, error) {
 			return nil, inputErrorf("This token was deleted or belongs to another server.")
 		case !l.Expires.IsZero() && !l.Expires.After(time.Now()):
 			return nil, inputErrorf("This token expired on %s.", l.Expires.Format(time.DateOnly))
+		case l.User.Restored:
+			return nil, errRestored
+		case unverified(&l.User):
+			return nil, errUnverified
 		case l.User.Role == "" && l.User.Provider == model.ProviderLDAP:
 			return nil, errSuspended
 		case l.User.Role == "":
@@ -267,6 +271,12 @@ func (a *Access) who(r *http.Request) (*login, error) {
 	l, err := a.find(ctx, sum, a.DB.SessionCredential)
 	if err != nil || l == nil || l.User.Role == "" || !l.Expires.After(time.Now()) || time.Since(l.Used) > idle {
 		return nil, err
+	}
+	if l.User.Restored {
+		return nil, errRestored
+	}
+	if unverified(&l.User) {
+		return nil, nil
 	}
 	a.known.touch(sum, addressIn(ctx))
 	return l, nil

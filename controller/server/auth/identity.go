@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -48,6 +50,8 @@ type identity struct {
 	groups  []string
 	// overage is set if the provider left the groups out because there are too many.
 	overage bool
+	// refreshToken is encrypted. It is "" if the provider sent none.
+	refreshToken string
 }
 
 // Limits of the groups that are stored, and that a message lists.
@@ -56,20 +60,36 @@ const (
 	maxListedGroups = 50
 )
 
+// namedGroups returns the groups and domains that give a role or a team.
+func (p *Provider) namedGroups() []string {
+	named := slices.Collect(maps.Keys(p.o.Groups))
+	for _, team := range p.a.Policy().Teams {
+		named = append(named, team.OIDC...)
+	}
+	return named
+}
+
 func (p *Provider) identity(c claims) identity {
-	id := identity{subject: p.o.Issuer + " " + c.text("sub"), role: p.o.Groups["*"]}
+	id := identity{subject: p.o.Issuer + " " + c.text("sub"), role: p.o.Groups[everyone]}
 	sent := c.get(p.o.GroupsClaim)
-	groupsMatter := len(p.o.Groups) > 1 || id.role == ""
-	id.overage = groupsMatter && sent == nil && (c.get("_claim_names."+p.o.GroupsClaim) != nil || c.get("hasgroups") == true)
 	ofTeams := map[string]bool{} // these are stored beyond the limit
 	for _, team := range p.a.Policy().Teams {
 		for _, group := range team.OIDC {
 			ofTeams[group] = true
 		}
 	}
+	groupsMatter := slices.ContainsFunc(p.namedGroups(), func(entry string) bool { return entry != everyone && !isDomain(entry) })
+	tooMany := c.get("_claim_names."+p.o.GroupsClaim) != nil || (p.o.GroupsClaim == "groups" && c.get("hasgroups") == true)
+	id.overage = groupsMatter && sent == nil && tooMany
+
+	groups := []string{p.domainOf(c)}
 	many, _ := sent.([]any)
 	for _, v := range slices.Concat(many, []any{sent}) {
-		group, _ := v.(string)
+		if group, _ := v.(string); !isDomain(record.Cell(clip(group))) { // users may be able to name a group
+			groups = append(groups, group)
+		}
+	}
+	for _, group := range groups {
 		if role := p.o.Groups[group]; group != "" && role.May(id.role) {
 			id.role = role
 		}
@@ -91,7 +111,9 @@ func (p *Provider) identity(c claims) identity {
 	id.nameErr = cmp.Or(id.nameErr, checkNewName(id.name))
 	// Other spellings become the same name, so a value vouches for it only if it is the name itself.
 	is := func(value string) bool { return len(value) == len(id.name) && strings.ToLower(value) == id.name }
-	id.trusted = p.o.TrustNames && text == c.text(p.o.NameClaim) || c.text("sub") == id.name || is(c.text("email")) && c.get("email_verified") == true
+	declared := p.o.TrustNames && text == c.text(p.o.NameClaim)
+	typedAddress := text == c.text("email") && c.get("email_verified") == false
+	id.trusted = (declared && !typedAddress) || c.text("sub") == id.name || is(c.verifiedEmail())
 	return id
 }
 
@@ -119,7 +141,7 @@ func (p *Provider) connect(ctx context.Context, user int64, id identity) (*model
 
 // login finds or creates the account of an identity, and gives it the role of its groups.
 func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) {
-	u := &model.User{Name: id.name, Unconfirmed: !id.trusted, Provider: model.ProviderOIDC, Groups: id.groups}
+	u := &model.User{Name: id.name, Unconfirmed: !id.trusted, Provider: model.ProviderOIDC, Groups: id.groups, OIDCOnly: true}
 	u.Role = p.a.roleOrMember(id.role, u)
 	err := p.a.DB.Update(ctx, func(tx *store.Tx) error {
 		old, err := tx.AccountBySubject(ctx, id.subject)
@@ -128,6 +150,9 @@ func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) 
 			return err
 		case old == nil:
 			return p.create(With(ctx, u), tx, u, id)
+		}
+		if old.Restored {
+			return errRestored
 		}
 		*u = old.User
 		u.Groups = id.groups
@@ -148,6 +173,7 @@ func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) 
 	}
 	if id.overage {
 		p.a.log.Warn("The OIDC provider omitted the groups of a user who has too many", "user", u.Name, "role", u.Role)
+		p.a.Log(With(ctx, u), "groups omitted", u.Name, "by OIDC: the user is in too many (groups overage), and gets no role or team through them")
 	}
 	if groups := p.a.PendingGroups(*u); len(groups) > 0 {
 		p.a.log.Warn("A user joins these groups only after an administrator confirms the name on the Users page", "user", u.Name, "groups", groups)
@@ -162,13 +188,19 @@ func (p *Provider) create(ctx context.Context, tx *store.Tx, u *model.User, id i
 	if u.Role == "" {
 		return p.noRole(u.Name, id)
 	}
-	if taken, err := tx.Account(ctx, u.Name); err != nil || taken != nil {
-		return cmp.Or(err, inputErrorf("The account %s already exists and is not linked to your %s login. Log in with its password, and link the two on your account page.", u.Name, p.o.Name))
+	switch taken, err := tx.Account(ctx, u.Name); {
+	case err != nil:
+		return err
+	case taken == nil:
+	case taken.Password || !p.isFormer(taken):
+		return inputErrorf("The account %s already exists and is not linked to your %s login. Log in with its password, and link the two on your account page.", u.Name, p.o.Name)
+	case taken.Active():
+		return inputErrorf("The account %s belongs to an earlier identity provider. Ask an administrator to remove it, and then log in again.", u.Name)
 	}
 	if err := tx.PutUser(ctx, u, ""); err != nil {
 		return err
 	}
-	return errors.Join(tx.SetUserSubject(ctx, u.ID, id.subject), tx.SetUserOIDCGroups(ctx, u.ID, id.groups),
+	return errors.Join(tx.SetUserSubject(ctx, u.ID, id.subject), storeIdentity(ctx, tx, u, id),
 		Audit(ctx, tx, "account made", u.Name, string(u.Role)+", by OIDC"))
 }
 
@@ -177,7 +209,7 @@ func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old 
 	if !old.Active() {
 		return InputError("An administrator has removed your access to this server.")
 	}
-	if id.overage && !id.role.May(old.Role) { // unknown groups neither take the role away nor prove it
+	if id.overage && p.losesRights(old, id) { // unknown groups neither take rights away nor prove them
 		return p.noRole(u.Name, id)
 	}
 	if u.Unconfirmed && id.trusted && id.name == u.Name {
@@ -193,14 +225,34 @@ func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old 
 	case !errors.Is(err, errLastAdministrator): // who keeps the role, so that wrong groups cannot lock everyone out
 		return err
 	}
-	return tx.SetUserOIDCGroups(ctx, u.ID, id.groups)
+	return storeIdentity(ctx, tx, u, id)
+}
+
+// losesRights reports whether an identity lacks the role or a team of its account.
+func (p *Provider) losesRights(old *model.Account, id identity) bool {
+	next, policy := old.User, p.a.Policy()
+	next.Groups = id.groups
+	teams := policy.TeamsOf(&next)
+	losesTeam := slices.ContainsFunc(policy.TeamsOf(&old.User), func(team string) bool { return !slices.Contains(teams, team) })
+	losesRole := old.Role != "" && !p.a.roleOrMember(id.role, &next).May(old.Role)
+	return losesTeam || losesRole
+}
+
+// storeIdentity records that the provider has just confirmed a user, with these groups.
+func storeIdentity(ctx context.Context, tx *store.Tx, u *model.User, id identity) error {
+	u.Verified = time.Now()
+	err := errors.Join(tx.SetUserOIDCGroups(ctx, u.ID, id.groups), tx.SetUserVerified(ctx, u.ID, u.Verified))
+	if err != nil || id.refreshToken == "" || !u.OIDCOnly { // some providers send one only once
+		return err
+	}
+	return tx.SetRefreshToken(ctx, u.ID, id.refreshToken)
 }
 
 // noRole explains why the groups of an identity grant no role.
 func (p *Provider) noRole(name string, id identity) error {
 	known := fmt.Sprintf("%s authenticated you as %s, but", capital(p.o.Name), name)
 	if id.overage {
-		return inputErrorf("%s it omitted your groups because you are in too many (groups overage), so your role is unknown. "+
+		return inputErrorf("%s it omitted your groups because you are in too many (groups overage), so your role and teams are unknown. "+
 			"Ask its administrator to send only the groups that are assigned to this application.", known)
 	}
 	sent := "no groups"

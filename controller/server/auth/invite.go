@@ -136,6 +136,13 @@ func (a *Access) Invited(ctx context.Context, secret string) (*model.Invitation,
 			return nil, cmp.Or[error](err, errLink)
 		}
 	}
+	// The link would give a suspended administrator another account.
+	switch by, err := a.DB.Account(ctx, i.By); {
+	case err != nil:
+		return nil, err
+	case by != nil && unverified(&by.User):
+		return nil, errLink
+	}
 	return i, nil
 }
 

@@ -42,6 +42,9 @@ func (a *Access) loginLDAP(ctx context.Context, name, password string) (*model.U
 	if err == nil && u.Role == "" { // the loss of the role is committed
 		err = InputError("None of your LDAP groups has a role or a team on this server. Ask its administrator which group you need.")
 	}
+	if err == nil && u.Restored {
+		err = errRestored
+	}
 	if isInputError(err) {
 		a.logFailure(ctx, name, ByLDAP+": "+err.Error())
 	}

@@ -63,6 +63,9 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 		return nil, a.wrongLocalLogin(ctx)
 	}
 	a.giveAttempt(ctx, counted)
+	if u.Restored {
+		return nil, errRestored
+	}
 	return &u.User, nil
 }
 

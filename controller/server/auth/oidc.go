@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,6 +32,10 @@ type OIDC struct {
 	Name string `yaml:"name"`
 	// Issuer is the provider's issuer URL, such as https://sso.example.com/realms/main.
 	Issuer string `yaml:"issuer"`
+	// MovedFrom is an earlier issuer URL of the same provider. Its accounts move to Issuer.
+	MovedFrom string `yaml:"moved_from"`
+	// Replaces is the issuer URL of another provider that was used before. Its accounts do not move.
+	Replaces string `yaml:"replaces"`
 	// ClientID identifies this server at the provider.
 	ClientID string `yaml:"client_id"`
 	// SecretFile contains the client secret. Without it, the client is public.
@@ -45,7 +50,7 @@ type OIDC struct {
 	// GroupsClaim is the claim with the user's groups. Default: groups. Dots select nested fields: realm_access.roles.
 	GroupsClaim string `yaml:"groups_claim"`
 	// Groups maps each group to the role of its members: viewer, operator or administrator. The highest applies.
-	// "*" matches every user of the provider.
+	// "@example.com" matches the users of a domain, and "*" every user of the organization's own provider.
 	Groups map[string]model.Role `yaml:"groups"`
 }
 
@@ -66,16 +71,24 @@ type Provider struct {
 	found *oidc.Provider
 }
 
-// Check refuses settings with which no user could log in.
-func (o *OIDC) Check() error {
+// Check refuses settings with which no user, or anyone, could log in. address is the server's URL, or "".
+func (o *OIDC) Check(address string) error {
 	u, err := url.Parse(o.Issuer)
 	switch {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "":
 		return fmt.Errorf("oidc.issuer: %q is not a URL, such as https://sso.example.com", o.Issuer)
 	case o.ClientID == "":
 		return errors.New("oidc.client_id is missing")
+	case o.MovedFrom != "" && o.MovedFrom == o.Replaces:
+		return errors.New("oidc.moved_from and oidc.replaces name the same issuer; keep one of them")
+	case o.Groups[everyone] != "" && !isOwnProvider(u, address):
+		return fmt.Errorf(`oidc.groups: "*" would give a role to anyone who can get an account at %s, which is not in the domain of this server's url; `+
+			`replace it with a group, or with the domain of your users' email addresses, such as "@example.com"`, u.Hostname())
 	}
 	for group, role := range o.Groups {
+		if err := CheckOIDCGroup(group); err != nil {
+			return fmt.Errorf("oidc.groups: %w", err)
+		}
 		if !role.Valid() {
 			return fmt.Errorf("oidc.groups.%s: unknown role %q; use member, viewer, operator or administrator", group, role)
 		}
@@ -84,7 +97,7 @@ func (o *OIDC) Check() error {
 }
 
 func newProvider(a *Access, o OIDC) (*Provider, error) {
-	if err := o.Check(); err != nil {
+	if err := o.Check(a.o.URL); err != nil {
 		return nil, err
 	}
 	o.Name = cmp.Or(o.Name, "single sign-on")
@@ -107,44 +120,78 @@ type flow struct {
 	Verifier string `json:"v"` // of PKCE
 	Next     string `json:"t"`
 	Connect  int64  `json:"c,omitempty"` // the user whose account it is for, 0 for a login
+	Offline  bool   `json:"o,omitempty"` // it has asked for the scope offline_access
 }
 
 // Start returns the URL of the provider's login page. With connect, the login links the provider to the
 // current user's account.
 func (p *Provider) Start(w http.ResponseWriter, r *http.Request, next string, connect bool) (string, error) {
+	if who := From(r.Context()); connect && who != nil {
+		return p.start(w, r, flow{Next: Local(next), Connect: who.ID})
+	}
+	return p.start(w, r, flow{Next: Local(next), Offline: true})
+}
+
+// start is Start for a flow without its secrets. With f.Offline, it asks for a refresh token that
+// outlives the user's session at the provider.
+func (p *Provider) start(w http.ResponseWriter, r *http.Request, f flow) (string, error) {
 	ctx, cancel := p.context(r.Context())
 	defer cancel()
-	c, _, err := p.config(ctx, r)
+	c, provider, err := p.config(ctx, p.a.Base(r))
 	if err != nil {
 		return "", err
 	}
-	var user int64
-	if who := From(r.Context()); connect && who != nil {
-		user = who.ID
+	f.State, f.Nonce, f.Verifier = newSecret(), newSecret(), oauth2.GenerateVerifier()
+	options := []oauth2.AuthCodeOption{oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)}
+	if f.Offline && p.isGoogle() { // it has no such scope, and sends the token only after a consent
+		options = append(options, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
 	}
-	f := flow{State: newSecret(), Nonce: newSecret(), Verifier: oauth2.GenerateVerifier(), Next: Local(next), Connect: user}
+	if f.Offline = f.Offline && offersOffline(provider) && !slices.Contains(c.Scopes, oidc.ScopeOfflineAccess); f.Offline {
+		c.Scopes = append(c.Scopes, oidc.ScopeOfflineAccess)
+	}
 	b, err := json.Marshal(f)
 	if err != nil {
 		return "", err
 	}
 	http.SetCookie(w, p.a.cookie(r, p.a.cookieName(r)+oidcCookie, base64.RawURLEncoding.EncodeToString(b), oidcWithin))
-	return c.AuthCodeURL(f.State, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)), nil
+	return c.AuthCodeURL(f.State, options...), nil
 }
 
+func offersOffline(provider *oidc.Provider) bool {
+	var discovery struct {
+		Scopes []string `json:"scopes_supported"`
+	}
+	return provider.Claims(&discovery) == nil && slices.Contains(discovery.Scopes, oidc.ScopeOfflineAccess)
+}
+
+// errNoOffline means that the provider has denied the scope offline_access.
+var errNoOffline = errors.New("the scope offline_access was denied")
+
 // Finish handles the provider's callback, and returns the user and the page that the browser had requested.
+// Without a user, the browser must visit that address to repeat the login with fewer scopes.
 func (p *Provider) Finish(w http.ResponseWriter, r *http.Request) (*model.User, string, error) {
 	f, err := p.flow(w, r)
 	if err != nil {
 		return nil, "", err
 	}
+	repeat := func() (*model.User, string, error) {
+		to, err := p.start(w, r, flow{Next: f.Next})
+		return nil, to, err
+	}
 	q := r.URL.Query()
+	if f.Offline && deniesOffline(q.Get("error")) {
+		return repeat()
+	}
 	if q.Get("error") != "" {
 		p.a.log.Info("An OIDC login was refused", "error", clip(q.Get("error")), "description", clip(q.Get("error_description")))
 		return nil, "", inputErrorf("%s denied the login.", capital(p.o.Name))
 	}
 	ctx, cancel := p.context(r.Context())
 	defer cancel()
-	claims, err := p.claims(ctx, r, f, q.Get("code"))
+	claims, refreshToken, err := p.exchange(ctx, r, f, q.Get("code"))
+	if errors.Is(err, errNoOffline) {
+		return repeat()
+	}
 	if err != nil {
 		p.a.log.Warn("An OIDC login failed", "error", err)
 		return nil, "", errProvider
@@ -154,6 +201,7 @@ func (p *Provider) Finish(w http.ResponseWriter, r *http.Request) (*model.User, 
 	if f.Connect != 0 {
 		who, err = p.connect(r.Context(), f.Connect, id)
 	} else {
+		id.refreshToken = p.seal(refreshToken)
 		who, err = p.login(r.Context(), id)
 	}
 	return who, f.Next, err
@@ -198,7 +246,8 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // config runs the provider's discovery on first use, so that the server can start without the provider.
-func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config, *oidc.Provider, error) {
+// base is the server's address, which only a login needs.
+func (p *Provider) config(ctx context.Context, base string) (*oauth2.Config, *oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.found == nil {
@@ -211,7 +260,7 @@ func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config,
 	}
 	c := &oauth2.Config{
 		ClientID: p.o.ClientID, Endpoint: p.found.Endpoint(), Scopes: append([]string{oidc.ScopeOpenID, "profile", "email"}, p.o.Scopes...),
-		RedirectURL: p.a.Base(r) + oidcCallback,
+		RedirectURL: base + oidcCallback,
 	}
 	if p.o.SecretFile != "" {
 		secret, err := os.ReadFile(p.o.SecretFile)
@@ -224,50 +273,80 @@ func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config,
 	return c, p.found, nil
 }
 
-// claims returns the provider's claims about the user who logged in.
-func (p *Provider) claims(ctx context.Context, r *http.Request, f *flow, code string) (claims, error) {
-	c, provider, err := p.config(ctx, r)
+// exchange returns the provider's claims about the user who logged in, and the refresh token or "".
+func (p *Provider) exchange(ctx context.Context, r *http.Request, f *flow, code string) (claims, string, error) {
+	c, provider, err := p.config(ctx, p.a.Base(r))
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	token, err := c.Exchange(ctx, code, oauth2.VerifierOption(f.Verifier))
+	token, codes, err := requestToken(c, func() (*oauth2.Token, error) { return c.Exchange(ctx, code, oauth2.VerifierOption(f.Verifier)) })
+	if f.Offline && slices.ContainsFunc(codes, deniesOffline) {
+		return nil, "", errNoOffline
+	}
 	if err != nil {
-		return nil, fmt.Errorf("requesting the token: %w", err)
+		return nil, "", fmt.Errorf("requesting the token: %w", err)
 	}
+	sent, err := p.claimsOf(ctx, provider, token, f)
+	return sent, token.RefreshToken, err
+}
+
+func idTokenOf(token *oauth2.Token) string {
 	raw, _ := token.Extra("id_token").(string)
-	id, err := provider.VerifierContext(ctx, &oidc.Config{ClientID: p.o.ClientID}).Verify(ctx, raw)
+	return raw
+}
+
+// claimsOf returns the claims about the user of a token. f is nil for a refresh, which has no
+// nonce and need not have an ID token.
+func (p *Provider) claimsOf(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, f *flow) (claims, error) {
+	if f == nil && idTokenOf(token) == "" {
+		inInfo, err := userInfo(ctx, provider, token)
+		return claims{inInfo}, err
+	}
+
+	id, err := provider.VerifierContext(ctx, &oidc.Config{ClientID: p.o.ClientID}).Verify(ctx, idTokenOf(token))
 	if err != nil {
 		return nil, fmt.Errorf("checking the token: %w", err)
 	}
-	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(f.Nonce)) != 1 {
+	if f != nil && subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(f.Nonce)) != 1 {
 		return nil, errors.New("checking the token: the nonce does not match this login")
 	}
-	var inToken, inInfo map[string]any
+	var inToken map[string]any
 	if err := id.Claims(&inToken); err != nil {
 		return nil, fmt.Errorf("reading the token: %w", err)
 	}
 	if id.Subject == "" {
 		return nil, errors.New("checking the token: it has no subject")
 	}
+
 	sent := claims{inToken}
 	hasGroups := sent.get(p.o.GroupsClaim) != nil
-	if hasGroups && sent.text(p.o.NameClaim) != "" || provider.UserInfoEndpoint() == "" {
+	lacksAddress := slices.ContainsFunc(p.namedGroups(), isDomain) && p.domainOf(sent) == ""
+	complete := hasGroups && !lacksAddress && sent.text(p.o.NameClaim) != ""
+	if complete || provider.UserInfoEndpoint() == "" {
 		return sent, nil
 	}
-	info, err := provider.UserInfo(ctx, oauth2.StaticTokenSource(token))
-	if err == nil && info.Subject != id.Subject {
-		err = errors.New("the response is about another user")
-	}
-	if err == nil {
-		err = info.Claims(&inInfo)
+	inInfo, err := userInfo(ctx, provider, token)
+	if err == nil && inInfo["sub"] != id.Subject {
+		err = errors.New("requesting userinfo: the response is about another user")
 	}
 	switch {
 	case err == nil:
 		return append(sent, inInfo), nil
-	case !hasGroups && !p.identity(sent).overage:
-		return nil, fmt.Errorf("requesting userinfo: %w", err)
+	case lacksAddress, !hasGroups && !p.identity(sent).overage: // the user would lose rights
+		return nil, err
 	}
 	p.a.log.Warn("The userinfo request failed, so only the ID token is used", "error", err)
+	return sent, nil
+}
+
+func userInfo(ctx context.Context, provider *oidc.Provider, token *oauth2.Token) (sent map[string]any, _ error) {
+	info, err := provider.UserInfo(ctx, oauth2.StaticTokenSource(token))
+	if err == nil {
+		err = info.Claims(&sent)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("requesting userinfo: %w", err)
+	}
 	return sent, nil
 }
 

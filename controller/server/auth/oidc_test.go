@@ -38,6 +38,13 @@ type provider struct {
 	codes  map[string]url.Values
 	// tamper changes the claims of a token before it is signed.
 	tamper func(map[string]any)
+
+	// With offline, the provider offers the scope offline_access, and answers it with a refresh
+	// token that works once. denyOffline is the error with which it refuses that scope.
+	offline      bool
+	denyOffline  string
+	refreshToken string
+	down         bool // the token endpoint fails
 }
 
 func newProvider(t *testing.T) *provider {
@@ -49,10 +56,13 @@ func newProvider(t *testing.T) *provider {
 	found := &oidctest.Server{PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "k", Algorithm: oidc.ES256}}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		u := p.server.URL
+		u, scopes := p.server.URL, []string{"openid"}
+		if p.offline {
+			scopes = append(scopes, "offline_access")
+		}
 		p.write(w, map[string]any{
 			"issuer": u, "authorization_endpoint": u + "/auth", "token_endpoint": u + "/token", "userinfo_endpoint": u + "/userinfo", "jwks_uri": u + "/keys",
-			"id_token_signing_alg_values_supported": []string{oidc.ES256},
+			"id_token_signing_alg_values_supported": []string{oidc.ES256}, "scopes_supported": scopes,
 		})
 	})
 	mux.HandleFunc("/auth", p.auth)
@@ -77,6 +87,10 @@ func (p *provider) auth(w http.ResponseWriter, r *http.Request) {
 	if q.Get("client_id") != "volant" || q.Get("code_challenge_method") != "S256" || !strings.Contains(q.Get("scope"), "openid") {
 		p.t.Errorf("a login asks for %v", q)
 	}
+	if p.denyOffline == "invalid_scope" && strings.Contains(q.Get("scope"), "offline_access") {
+		http.Redirect(w, r, q.Get("redirect_uri")+"?error=invalid_scope&state="+url.QueryEscape(q.Get("state")), http.StatusFound)
+		return
+	}
 	code := rand.Text()
 	p.mu.Lock()
 	p.codes[code] = q
@@ -91,9 +105,26 @@ func (p *provider) token(w http.ResponseWriter, r *http.Request) {
 	delete(p.codes, r.FormValue("code"))
 	sum := sha256.Sum256([]byte(r.FormValue("code_verifier")))
 	_, secret, _ := r.BasicAuth()
-	if !ok || base64.RawURLEncoding.EncodeToString(sum[:]) != asked.Get("code_challenge") || secret != "s3cret" || r.FormValue("redirect_uri") != asked.Get("redirect_uri") {
-		http.Error(w, `{"error":"invalid_grant"}`, http.StatusBadRequest)
+	refuse := func(code string) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusBadRequest)
+		p.write(w, map[string]string{"error": code})
+	}
+	validCode := ok && base64.RawURLEncoding.EncodeToString(sum[:]) == asked.Get("code_challenge") && r.FormValue("redirect_uri") == asked.Get("redirect_uri")
+	validRefresh := p.refreshToken != "" && r.FormValue("refresh_token") == p.refreshToken
+	offline := validRefresh || strings.Contains(asked.Get("scope"), "offline_access")
+	switch {
+	case p.down:
+		http.Error(w, "down", http.StatusServiceUnavailable)
 		return
+	case secret != "s3cret" || (!validCode && !validRefresh):
+		refuse("invalid_grant")
+		return
+	case offline && p.denyOffline != "":
+		refuse(p.denyOffline)
+		return
+	case offline:
+		p.refreshToken = rand.Text()
 	}
 	claims := map[string]any{"iss": p.server.URL, "aud": "volant", "nonce": asked.Get("nonce"), "exp": time.Now().Add(time.Hour).Unix(), "iat": time.Now().Unix()}
 	maps.Copy(claims, p.claims)
@@ -104,7 +135,10 @@ func (p *provider) token(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		p.t.Error(err)
 	}
-	p.write(w, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": oidctest.SignIDToken(crypto.PrivateKey(p.key), "k", oidc.ES256, string(text))})
+	p.write(w, map[string]any{
+		"access_token": "a", "token_type": "Bearer", "refresh_token": p.refreshToken,
+		"id_token": oidctest.SignIDToken(crypto.PrivateKey(p.key), "k", oidc.ES256, string(text)),
+	})
 }
 
 // login follows the redirects of a browser, from the login page back to this server.

@@ -16,7 +16,7 @@ const (
 	// idle is how long an unused session lasts: a long weekend.
 	idle         = 4 * day
 	sessionLasts = 14 * day
-	// Roles are updated from the groups at each OIDC login, so users must log in every day.
+	// A provider without refresh tokens confirms a user only at a login.
 	oidcSession = day
 )
 

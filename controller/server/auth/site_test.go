@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
+
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
@@ -67,6 +69,11 @@ func newSite(t *testing.T, o auth.Options) *site {
 		}
 	})
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
+	refreshKey, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.RefreshKey = func() (*age.X25519Identity, error) { return refreshKey, nil }
 	if s.access, err = auth.New(s.db, log, o); err != nil {
 		t.Fatal(err)
 	}

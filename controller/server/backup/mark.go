@@ -61,7 +61,7 @@ func (d *Detector) Check(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", ErrNotNoted, err)
 		}
 		d.Log.Warn("The database went back to an earlier state; repeat the latest pauses, holds and revocations, "+
-			"and confirm the release of each job on the Fleet page", "lost_change", mark.At)
+			"run volant serve confirm-users, and confirm the release of each job on the Fleet page", "lost_change", mark.At)
 	}
 	return d.sync()
 }

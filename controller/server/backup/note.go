@@ -17,12 +17,16 @@ import (
 const restoredMessage = "The database was restored while this request was open, so it may have run or been replaced since. Request it again if it is still needed."
 
 // NoteRestore records that a database may be older than its hosts, and keeps its open requests
-// from changing them. how goes into the audit log. Servers may be running.
+// from changing them. Its users and tokens await confirmation. how goes into the audit log.
+// Servers may be running.
 func NoteRestore(ctx context.Context, db *store.DB, how string) error {
 	ctx = auth.With(model.Unrestricted(ctx), &model.User{Name: "system"})
 	return db.Update(ctx, func(tx *store.Tx) error {
 		now := time.Now()
 		if err := tx.NoteRestore(ctx, now); err != nil {
+			return err
+		}
+		if err := tx.SuspendRestoredAccess(ctx); err != nil {
 			return err
 		}
 		if err := runindex.MarkRestored(ctx, tx, now); err != nil {

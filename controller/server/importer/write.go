@@ -229,6 +229,10 @@ func (c *conversion) result() (*Result, error) {
 		}
 		out.Projects = append(out.Projects, Project{Name: p.name, Jobs: len(p.jobs), Files: append([]File{{Path: jobs.Name, Text: text}}, p.files...)})
 	}
+	if c.separatesTeams(used) {
+		const text = "Each project has its own user, which keeps its committers from the secrets of other teams. Create these users; see docs/projects.md."
+		out.Notes = append(out.Notes, Note{About: "projects", Text: text})
+	}
 	var err error
 	out.Server, err = c.server(used)
 	return out, err

@@ -2,16 +2,19 @@ package importer
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"volant/controller/server/settings"
+	"volant/internal/lazyregexp"
 )
 
 // server writes what server.yml needs.
 func (c *conversion) server(used []*project) ([]byte, error) {
 	projects, secrets, groups, top := newMapping(), newMapping(), newMapping(), newMapping()
 	known := map[string]bool{}
-	for _, p := range used {
+	separated := c.separatesTeams(used)
+	for i, p := range used {
 		known[p.name] = true
 		m := newMapping()
 		m.set("path", p.settings.Path)
@@ -26,6 +29,9 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 		m.set("username", p.settings.Username)
 		m.seconds("poll", int(time.Duration(p.settings.Poll)/time.Second))
 		m.inline("launch_refs", p.settings.LaunchRefs)
+		if separated {
+			m.set("user", systemUser(i, p.name))
+		}
 		if p.access != nil {
 			m.add("access", p.accessNode())
 		} else {
@@ -63,6 +69,29 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 		return nil, nil
 	}
 	return top.bytes("Add this to server.yml in the server's data directory. Create each secret file in that directory,", "readable only by the server's user.")
+}
+
+// separatesTeams reports whether the projects need their own users, so that the committers of one
+// team cannot read the secrets of another.
+func (c *conversion) separatesTeams(used []*project) bool {
+	teams := len(c.groups)
+	for _, t := range c.teams {
+		if t.used {
+			teams++
+		}
+	}
+	return teams > 1 && len(used) > 1 && slices.ContainsFunc(used, func(p *project) bool { return p.access != nil })
+}
+
+// fitsUserName matches the names of projects that can be part of the name of a system user.
+var fitsUserName = lazyregexp.New(`^[a-z][a-z0-9_-]{0,24}$`)
+
+// systemUser returns the name of the user for the project with an index.
+func systemUser(index int, project string) string {
+	if fitsUserName.MatchString(project) {
+		return "volant-" + project
+	}
+	return "volant-" + strconv.Itoa(index+1)
 }
 
 // writeNotify adds the mail server and the notification targets.

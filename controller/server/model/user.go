@@ -52,6 +52,14 @@ type User struct {
 	// Provider is ProviderOIDC, ProviderLDAP or "". Groups are those that it sent at the last login.
 	Provider string
 	Groups   []string
+	// Issuer is the OIDC issuer that the account is linked to, or "".
+	Issuer string
+	// OIDCOnly is set for an OIDC user without a password. Verified is when the provider last
+	// confirmed such a user.
+	OIDCOnly bool
+	Verified time.Time
+	// Restored is set while the account, or the token, awaits confirmation after a restore.
+	Restored bool
 }
 
 // The identity providers. The stored subject of an LDAP user begins with LDAPSubject.

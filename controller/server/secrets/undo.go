@@ -60,3 +60,13 @@ func (s *Store) identity(name string) (string, error) {
 		})
 	}
 }
+
+// RefreshIdentity returns the age identity that decrypts the refresh tokens of OIDC users. The
+// first call creates it.
+func (s *Store) RefreshIdentity() (*age.X25519Identity, error) {
+	text, err := s.identity(undoPrefix + "/oidc") // no project has an empty name
+	if err != nil {
+		return nil, err
+	}
+	return age.ParseX25519Identity(strings.TrimSpace(text))
+}

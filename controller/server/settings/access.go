@@ -2,9 +2,11 @@ package settings
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/yamlfile"
 	"volant/internal/suggest"
@@ -78,6 +80,13 @@ func (s *Settings) checkAccess(f *yamlfile.File) {
 		}
 		if slices.Contains(slices.Concat([]string{name}, t.Value.Users, t.Value.OIDC, t.Value.LDAP), "") {
 			f.Wrong(t.Line, t.Column, "teams.%s has an empty name or entry.", name)
+		} else if err := storeNames(t.Value.Users); err != nil {
+			f.Wrong(t.Line, t.Column, "teams.%s.users: %s", name, err)
+		}
+		for _, group := range t.Value.OIDC {
+			if err := auth.CheckOIDCGroup(group); err != nil {
+				f.Wrong(t.Line, t.Column, "teams.%s.oidc: %s.", name, err)
+			}
 		}
 		s.Teams[name] = yamlfile.At[model.Team]{Value: t.Value}
 	}
@@ -100,21 +109,25 @@ func (s *Settings) checkAccess(f *yamlfile.File) {
 	}
 }
 
-// NotIsolated says why the access of a project does not hold against those who can commit, or
-// returns "". It names no other project.
-func (s *Settings) NotIsolated(name string) string {
-	p := s.Projects[name]
-	if p.Access == nil {
-		return ""
-	}
-	const intro = "Access does not isolate the project "
-	if p.User == "" {
-		return intro + name + ": it has no dedicated user, so anyone who can commit to it can read and change everything on the server."
-	}
-	for other, o := range s.Projects {
-		if other != name && (o.User == "" || o.User == p.User) {
-			return intro + name + ": another project runs as the same user or as the server's user, so anyone who can commit to that project can read this one."
+// storeGroups applies storeNames to groups.
+func (s *Settings) storeGroups() error {
+	for _, name := range slices.Sorted(maps.Keys(s.Groups)) {
+		if err := storeNames(s.Groups[name]); err != nil {
+			return fmt.Errorf("groups.%s: %w", name, err)
 		}
 	}
-	return ""
+	return nil
+}
+
+// storeNames replaces the names of members with the form that accounts have, so that Dora is dora.
+// It refuses a name that no account can have.
+func storeNames(names []string) error {
+	for i, typed := range names {
+		name, err := auth.NameOf(typed)
+		if err != nil {
+			return fmt.Errorf("%.100q cannot be the name of a user. %w", typed, err)
+		}
+		names[i] = name
+	}
+	return nil
 }

@@ -81,6 +81,7 @@ type Relay struct {
 type Project struct {
 	Path     string   `yaml:"path"`
 	User     string   `yaml:"user"`     // of the machine, that it works as; default: the server's own
+	Trusted  bool     `yaml:"trusted"`  // its committers may read the secrets of other projects
 	Git      string   `yaml:"git"`      // its address
 	Branch   string   `yaml:"branch"`   // default: that of the repository
 	Key      string   `yaml:"key"`      // secret with the private key for SSH
@@ -176,6 +177,9 @@ func Parse(dir string, text []byte) (*Settings, error) {
 	if len(f.Mistakes()) > 0 {
 		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
+	if err := s.storeGroups(); err != nil {
+		return nil, err
+	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}
 	if s.OIDC != nil {
 		names = append(names, &s.OIDC.SecretFile)
@@ -206,7 +210,7 @@ func (s *Settings) Check() error {
 		return errors.New("TLS requires both a certificate and a key")
 	}
 	if s.OIDC != nil {
-		if err := s.OIDC.Check(); err != nil {
+		if err := s.OIDC.Check(s.URL); err != nil {
 			return err
 		}
 		if len(s.OIDC.Groups) == 0 && len(s.Policy().Restricted) == 0 { // with access, teams let members in
@@ -229,6 +233,9 @@ func (s *Settings) Check() error {
 		if strings.Trim(name, ".") == "" || strings.ContainsFunc(name, unicode.IsControl) || len(name) > 100 { // it is part of URLs and the name of a directory
 			return fmt.Errorf("projects: %q is not a valid project name", name)
 		}
+	}
+	if err := s.checkIsolation(); err != nil {
+		return err
 	}
 	if err := s.checkSecrets(); err != nil {
 		return err

@@ -50,3 +50,23 @@ func (r Reader) LatestRestore(ctx context.Context) (time.Time, error) {
 	restore, err := r.RestoreOf(ctx, "", "")
 	return restore.At, err
 }
+
+// SuspendRestoredAccess makes all users and tokens await confirmation. It deletes the invitations,
+// which may have been used or revoked since the backup.
+func (tx *Tx) SuspendRestoredAccess(ctx context.Context) error {
+	return tx.executeAll(ctx, []string{
+		"UPDATE people SET restored = TRUE WHERE removed = 0", "UPDATE tokens SET restored = TRUE", "DELETE FROM invitations WHERE kind <> 'first'",
+	})
+}
+
+// ConfirmRestoredAccess lets the users and tokens work again.
+func (tx *Tx) ConfirmRestoredAccess(ctx context.Context) error {
+	return tx.executeAll(ctx, []string{"UPDATE people SET restored = FALSE", "UPDATE tokens SET restored = FALSE"})
+}
+
+// RestoredAccess counts the users and tokens that await confirmation after a restore.
+func (r Reader) RestoredAccess(ctx context.Context) (users, tokens int, err error) {
+	err = r.each(ctx, func(rows *sql.Rows) error { return rows.Scan(&users, &tokens) },
+		"SELECT (SELECT count(*) FROM people WHERE restored AND removed = 0), (SELECT count(*) FROM tokens WHERE restored)")
+	return users, tokens, err
+}

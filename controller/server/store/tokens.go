@@ -15,12 +15,14 @@ import (
 func (r Reader) TokenCredential(ctx context.Context, digest string) (*model.Credential, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, c *model.Credential) error {
 		var maxRole model.Role
+		var restored bool
 		u := &c.User
-		err := scanUser(rows, u, &u.Token, &u.TokenProject, &c.Scope, &maxRole, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
+		err := scanUser(rows, u, &u.Token, &u.TokenProject, &c.Scope, &maxRole, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address, &restored)
+		u.Restored = u.Restored || restored
 		u.Scope, u.FullRole = c.Scope, u.Role.AtMost(cmp.Or(maxRole, model.Administrator))
 		u.Role = u.FullRole.AtMost(c.Scope.Role())
 		return err
-	}, `SELECT `+userColumns+`, t.name, t.project, t.scope, t.max_role, t.expires, t.used, t.address
+	}, `SELECT `+userColumns+`, t.name, t.project, t.scope, t.max_role, t.expires, t.used, t.address, t.restored
 		FROM tokens t JOIN people p ON p.id = t.person WHERE t.digest = $1 AND p.removed = 0`, digest)
 }
 

@@ -10,16 +10,18 @@ import (
 )
 
 // userColumns are the columns of people p that scanUser reads.
-const userColumns = "p.id, p.name, p.role, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups"
+const userColumns = "p.id, p.name, p.role, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups, p.password = '', p.verified, p.restored"
 
 // scanUser reads a row of userColumns and further columns.
 func scanUser(r *sql.Rows, u *model.User, more ...any) error {
 	var subject, groups string
-	err := r.Scan(append([]any{&u.ID, &u.Name, &u.Role, &u.Unconfirmed, &subject, &groups}, more...)...)
+	var noPassword bool
+	columns := []any{&u.ID, &u.Name, &u.Role, &u.Unconfirmed, &subject, &groups, &noPassword, unixMillis{&u.Verified}, &u.Restored}
+	err := r.Scan(append(columns, more...)...)
 	if strings.HasPrefix(subject, model.LDAPSubject) {
 		u.Provider = model.ProviderLDAP
 	} else if subject != "" {
-		u.Provider = model.ProviderOIDC
+		u.Provider, u.Issuer, u.OIDCOnly = model.ProviderOIDC, issuerOf(subject), noPassword
 	}
 	if groups != "" {
 		u.Groups = strings.Split(groups, "\n")
@@ -73,7 +75,8 @@ func (r Reader) HasAdministrator(ctx context.Context, except int64) (bool, error
 // log stays attached to it.
 func (tx *Tx) PutUser(ctx context.Context, u *model.User, passwordHash string) (err error) {
 	u.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO people (name, role, password, unconfirmed, made) VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (name) DO UPDATE SET role = excluded.role, password = excluded.password, unconfirmed = excluded.unconfirmed, removed = 0
+		ON CONFLICT (name) DO UPDATE SET role = excluded.role, password = excluded.password, unconfirmed = excluded.unconfirmed,
+		removed = 0, restored = FALSE
 		RETURNING id`, u.Name, string(u.Role), passwordHash, u.Unconfirmed, time.Now().UnixMilli())
 	return err
 }
@@ -90,7 +93,7 @@ func (tx *Tx) SetUserPassword(ctx context.Context, id int64, hash string) error 
 
 // SetUserSubject links a user to an OIDC identity, or to none if subject is "".
 func (tx *Tx) SetUserSubject(ctx context.Context, id int64, subject string) error {
-	return tx.execute(ctx, "UPDATE people SET subject = nullif($1, ''), oidc_groups = '' WHERE id = $2", subject, id)
+	return tx.execute(ctx, "UPDATE people SET subject = nullif($1, ''), oidc_groups = '', refresh_token = '' WHERE id = $2", subject, id)
 }
 
 // SetUserOIDCGroups stores the groups that the provider sent. They contain no line breaks.
@@ -108,9 +111,9 @@ func (tx *Tx) ConfirmUser(ctx context.Context, id int64) error {
 	return tx.execute(ctx, "UPDATE people SET unconfirmed = FALSE WHERE id = $1", id)
 }
 
-// RemoveUser marks a user as removed and deletes the password.
+// RemoveUser marks a user as removed and deletes the password and the refresh token.
 func (tx *Tx) RemoveUser(ctx context.Context, id int64) error {
-	return tx.execute(ctx, "UPDATE people SET removed = $1, password = '' WHERE id = $2", time.Now().UnixMilli(), id)
+	return tx.execute(ctx, "UPDATE people SET removed = $1, password = '', refresh_token = '' WHERE id = $2", time.Now().UnixMilli(), id)
 }
 
 // RestoreUser makes a removed OIDC user a viewer, and reports whether there was one.

@@ -132,7 +132,9 @@ func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) erro
 	} else if err != nil {
 		return err
 	}
-	p.Access.Begin(w, r, who, auth.ByOIDC)
+	if who != nil {
+		p.Access.Begin(w, r, who, auth.ByOIDC)
+	}
 	return redirect(w, r, next)
 }
 

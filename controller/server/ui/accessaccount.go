@@ -23,7 +23,7 @@ type accountPage struct {
 	Server   string   // its address, for the example of a report
 	Pending  []string // groups that wait for the confirmation of the name
 	Projects []string // that a report token can have
-	Provider string   // of OpenID Connect, "" for none
+	Provider string   // of OpenID Connect, if the account can be linked to it
 }
 
 func (p *accountPages) account(w http.ResponseWriter, r *http.Request) error {
@@ -37,9 +37,6 @@ func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, statu
 	if page.Projects = p.Access.ReportProjects(ctx); len(page.Projects) > 0 && !me.Role.May(model.Operator) {
 		page.Scopes = scopes(model.Operator, nil)
 	}
-	if o := p.Access.Provider(); o != nil {
-		page.Provider = o.Name()
-	}
 	var err error
 	if page.Account, err = p.Access.DB.Account(ctx, me.Name); err == nil {
 		page.Sessions, err = p.Access.Sessions(ctx, me.ID)
@@ -52,6 +49,9 @@ func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, statu
 	}
 	if page.Account == nil { // it was just removed
 		return redirect(w, r, "/login")
+	}
+	if o := p.Access.Provider(); o != nil && o.CanLink(page.Account) {
+		page.Provider = o.Name()
 	}
 	page.List = listOn(r, "/account", "", "Filter tokens", "tokens")
 	page.Tokens = pageOfTokens(page.List, page.Tokens)

@@ -21,6 +21,7 @@ type accessPage struct {
 	Roles       []model.Role
 	Pending     map[string][]string // by user: groups that wait for the confirmation of the name
 	For         string              // whom the link is for
+	Restored    string              // what to do while users or tokens await confirmation
 
 	List, InvitationList, KeyList *List
 }
@@ -41,6 +42,13 @@ func (p *adminPages) showAccess(w http.ResponseWriter, r *http.Request, status i
 	}
 	if err != nil {
 		return err
+	}
+	users, tokens, err := p.Access.DB.RestoredAccess(ctx)
+	if err != nil {
+		return err
+	}
+	if users+tokens > 0 {
+		page.Restored = auth.RestoredAdvice
 	}
 	page.paginate(r)
 	page.Pending = map[string][]string{}

@@ -1,0 +1,56 @@
+package settings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+)
+
+func TestSeparatedTeamsNeedSeparateUsers(t *testing.T) {
+	const two, runA, runB = "{a: [ana], b: [ben]}", "access: {run: a}", "access: {run: b}"
+	for _, c := range []struct{ teams, bank, shop, refused string }{
+		{two, runA, runB, "bank"},
+		{two, runA + ", user: x", runB, "shop"},
+		{two, runA + ", user: x", runB + ", user: x", "bank"},
+		{two, runA + ", user: x", "", "shop"},
+		{two, "access: {run: a, view: b}", "access: {run: b, view: a}", "bank"},
+		{two, "access: {jobs: {j: {run: a}}}", "access: {jobs: {j: {run: b}}}", "bank"},
+		{two, runA + ", trusted: true", runB, "shop"},
+
+		{two, runA + ", user: x", runB + ", user: y", ""},
+		{two, runA + ", trusted: true", runB + ", trusted: true", ""},
+		{two, "access: {}", runB + ", user: y", ""},
+		{two, "", "", ""},
+		{two, "access: {run: a, approve: b}", "access: {run: [a, b], adhoc: a}", ""},
+		{"{a: [ana]}", runA, runA, ""},
+		{"{a: [ana]}", runA, "", ""},
+	} {
+		text := fmt.Sprintf("groups: %s\nprojects:\n  bank: {path: /bank, %s}\n  shop: {path: /shop, %s}\n", c.teams, c.bank, c.shop)
+		_, err := Read(write(t, text))
+		if (err == nil) != (c.refused == "") || (err != nil && !strings.Contains(err.Error(), "user: volant-"+c.refused)) {
+			t.Errorf("%sgot %v, want a refusal of %q", text, err, c.refused)
+		}
+	}
+}
+
+func TestMembersCompareAsAccountsDo(t *testing.T) {
+	s, err := Read(write(t, "groups: {a: [Dora]}\nteams: {b: {users: [' ＤＯＲＡ']}}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if teams := s.Policy().TeamsOf(&model.User{Name: "dora"}); len(teams) != 2 {
+		t.Errorf("dora is in %q, want both teams", teams)
+	}
+	for text, want := range map[string]string{
+		"groups: {a: [Dora Lee]}":            `groups.a: "Dora Lee" cannot be the name of a user`,
+		"teams: {a: {users: ['*']}}":         `teams.a.users: "*" cannot be the name of a user`,
+		"teams: {a: {oidc: ['@gmail.com']}}": "anyone can get an address",
+	} {
+		if _, err := Read(write(t, text)); err == nil || !strings.Contains(jobs.Line(err), want) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}
