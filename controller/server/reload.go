@@ -127,6 +127,9 @@ func (r *reloader) apply(ctx context.Context, text []byte, requested bool, statu
 	if len(changed) == 0 && !requested {
 		return nil, nil
 	}
+	if err := r.noteRestricted(ctx); err != nil {
+		r.Log.Error("Storing the settings of access failed", "error", err)
+	}
 	r.projects.Reload()
 	r.unshared = true
 	if err := errors.Join(r.isolate(), r.extendRelay(ctx)); err != nil {

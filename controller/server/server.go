@@ -88,6 +88,7 @@ type Server struct {
 	revisions    revisionCounts
 	updates      updateCounts
 	inventories  enrolledFiles
+	restricted   atomic.Pointer[[]string] // see noteRestricted
 	reloaded     atomic.Pointer[model.ReloadStatus]
 	handler      http.Handler
 }
@@ -122,9 +123,12 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.history = runindex.NewWithProjects(s.db, records, runindex.Projects{Own: s.projects.HasJob, Removed: s.projects.LacksJob, Facts: s.projects.Facts})
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
+	if err := s.noteRestricted(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
 		OIDC: o.Settings.OIDC, LDAP: o.Settings.LDAP, URL: o.Settings.URL, BasePath: o.Settings.BasePath(), Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
-		Policy:     func() model.Policy { return o.Settings.Current().Policy() },
+		Policy:     s.policy,
 		RefreshKey: secrets.New(o.Dir, o.Settings, o.Environ).In(s.db).RefreshIdentity,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())

@@ -20,6 +20,8 @@ type Policy struct {
 	// Restricted has the grants of the projects that have access. Without any, only administrators have rights.
 	Restricted map[string][]Grant
 	Open       []string // the other projects
+	// WereRestricted are the projects that have had access, including removed ones.
+	WereRestricted []string
 }
 
 // SharesViewers reports whether every team that has access to a job also has access to another job of its project.
@@ -57,7 +59,7 @@ func (p Policy) Permissions(u *User) *Permissions {
 	}
 	byRole := map[Role]Rights{Viewer: RightView, Operator: AllRights, Administrator: AllRights}[role] & limit
 	out := &Permissions{Others: byRole, Unassigned: byRole}
-	if role == Administrator || len(p.Restricted) == 0 {
+	if role == Administrator || len(p.Restricted)+len(p.WereRestricted) == 0 {
 		return out
 	}
 	out.Others = 0 // a project that was removed or renamed may have been restricted

@@ -12,6 +12,7 @@ func TestEveryTableIsClassified(t *testing.T) {
 	unrestricted := []string{
 		// No data of projects, or only for administrators.
 		"people", "invitations", "sessions", "tokens", "audit", "login_attempts", "pause", "servers", "shared_values", "sealed_secrets", "installation", "restores", "commits",
+		"restricted_projects",
 		// Found only by a key from a restricted row.
 		"inventories", "host_sets", "set_hosts", "texts", "packages", "package_sets", "contents", "input_sets", "record_facts", "departures",
 		"left_hosts", "caller_vars", "package_updates",
