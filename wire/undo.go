@@ -38,8 +38,6 @@ type UndoScope struct {
 	Private bool `cbor:"13,keyasint,omitempty"`
 	// NoDiff says that the task has diff: false, which also hides the differences of its changes.
 	NoDiff bool `cbor:"14,keyasint,omitempty"`
-	// Secrets make a change Private if its name contains one of them. The store does not keep them.
-	Secrets []string `cbor:"30,keyasint,omitempty"`
 	// Programs says that the run is likely to start programs, so the agent prepares to observe them.
 	Programs bool `cbor:"15,keyasint,omitempty"`
 	// Rollout identifies the open rollout that may have to undo the run. The store keeps the run's data
@@ -51,6 +49,8 @@ type UndoScope struct {
 	// one of their content. Runs that share either repeat each other. Zero means unknown.
 	PlaybookID  int64 `cbor:"22,keyasint,omitempty"`
 	PlaybookSum int64 `cbor:"23,keyasint,omitempty"`
+	// Secrets make a change Private if its name contains one of them. The store does not keep them.
+	Secrets []string `cbor:"30,keyasint,omitempty"`
 }
 
 // MaxRollout is how long after its last change a run is kept for a rollout that was never released.
