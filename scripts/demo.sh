@@ -95,7 +95,8 @@ if grep -q ' changed=[1-9]' "$dir/out"; then
 fi
 
 say "3. A plan shows a change before it is made"
-show volant plan site.yml --limit h1 -e web_workers=8 --out site.plan
+# The file is in a home directory that other users cannot enter.
+show volant plan site.yml --limit h1 -e web_workers=8 --show-private-diffs --out site.plan
 output
 show volant apply site.plan -e web_workers=8
 recap
