@@ -105,6 +105,13 @@ func TestServeExport(t *testing.T) {
 	d.do(1, "volant.db has data", "--dir a")
 	d.do(0, "Import complete", "import one.db --dir a")
 	d.do(1, "is not empty", "import one.db --dir a")
+	d.do(0, "Export written to", "export moved.db --dir a")
+	moved, err := store.Open(t.Context(), d.home+"/moved.db")
+	d.check(err)
+	if diff := cmp.Diff(want["invitations"], storetest.Column[string](t, moved, "SELECT digest FROM invitations WHERE name = 'ana'")); diff != "" {
+		t.Errorf("the invitations after an import and an export (-want +got):\n%s", diff)
+	}
+	d.check(moved.Close())
 	d.do(0, "Secret old removed", "secret rm old --dir a")
 	d.do(0, "new key", "secret rekey --dir a")
 	d.write("passphrase", "correct horse")
@@ -121,6 +128,7 @@ func TestServeExport(t *testing.T) {
 	d.do(0, "Import complete", "import two.db --dir b")
 	d.do(0, "deploy: infra", "secret list --dir b")
 	d.do(1, "no stored secret", "secret rm old --dir b")
+	want["invitations"] = []string(nil) // a restore deletes them, since they may have been revoked
 	if diff := cmp.Diff(want, d.content("b")); diff != "" {
 		t.Error(diff)
 	}

@@ -101,7 +101,8 @@ func (it *item) newTrial() *plan.Trial {
 	t.Postponed = it.Postponed
 	// A wave may divide the batches of serial differently, which only moves a handler to another host.
 	hold := it.runner.opt.Hold
-	if t.StandbyFor = hold.StandbyFor(it.planned); hold == nil || !it.Task.Handler {
+	t.StandbyFor = hold.StandbyFor(it.planned)
+	if hold == nil || !it.Task.Handler {
 		t.StandbyFor = cmp.Or(t.StandbyFor, it.StandbyFor)
 	}
 	if t.StandbyFor != "" {

@@ -124,7 +124,7 @@ func TestAdHocStaysInProject(t *testing.T) {
 		}
 	}
 	const secret = "wardrobe-4711"
-	if out, code := run("infra/web1", "-m", "shell", "-a", "echo password="+secret+" | wc -c", "--reason", "a test"); code != 0 || !strings.Contains(out, "23") {
+	if out, code := run("infra/web1", "-m", "shell", "-a", "echo password="+secret+" | wc -c | grep -x 23", "--reason", "a test"); code != 0 || !strings.Contains(out, "The output is hidden") {
 		t.Errorf("with a secret: %d\n%s", code, out)
 	}
 	if out, code := run("infra/web1", "-a", "echo --password "+secret+" token=ab12"); code != 0 || !strings.Contains(out, "--password ******** token=********") {

@@ -39,7 +39,7 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	wantVolant(l, "undo last --check --diff", 0, run, "\nwould be undone: h1", "would restore", "would remove  file "+root+"/h1/new", "-port 2", "+port 1")
 	wantFile(t, root+"/h1/conf", "port 2\n")
 	wantVolant(l, "undo "+run+" --limit nothing", 1)
-	wantVolant(l, "undo "+run+" --limit @"+l.File("empty", "\n"), 1, "matches no host")
+	wantVolant(l, "undo "+run+" --limit @"+l.File("empty", "\n"), 1, "is empty")
 
 	putFile(t, root+"/h2/conf", "port 3\n")
 	wantVolant(l, "blame h2 --json "+root+"/h2/conf", 0, `"changed_since": true`)

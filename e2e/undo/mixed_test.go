@@ -37,7 +37,7 @@ func TestMixedHostsNeedConsent(t *testing.T) {
 	run := applyPlay(l, play)
 
 	out := wantVolant(l, "undo --check "+run, 2, "EXACT (1 host)", "would be undone: h1", "MIXED (1 host)", "A rollback may be",
-		"command `echo {{ db_password }} >", "touch "+outside+"/one`", "touch "+outside+"/two`", "[task: Private]")
+		"program [task: Silent]", "touch "+outside+"/one`", "touch "+outside+"/two`", "[task: Private]")
 	out += wantVolant(l, "runs events --format record last", 0)
 	if found := regexp.MustCompile(`tiny|literal|private-name|To reverse`).FindString(out); found != "" {
 		t.Errorf("expected no %q in a preview and its record:\n%s", found, out)

@@ -62,6 +62,7 @@ var unguarded = map[string]string{
 	"(s *jobSpec) scope":    jobFiles,
 	"(r *runner) startJob":  jobFiles,
 	"(r *runner) asyncDir":  jobFiles,
+	"(r *runner) stopJob":   jobFiles,
 	"(s *jobSpec) run":      "ends the job's own process",
 	"moveFile":              jobFiles,
 	"writeStatus":           jobFiles,

@@ -19,14 +19,14 @@ var (
 	// pythonProse matches comments and strings that may span lines.
 	pythonProse = lazyregexp.New(`(?s)r?""".*?"""|r?'''.*?'''|#[^\n]*`)
 	// inertLine matches the lines that add no behavior to a strategy, once each pythonProse is "".
-	inertLine = lazyregexp.New(`^(` + strings.Join([]string{
-		`from\s+(__future__|ansible\.plugins\.strategy(\.\w+)?)\s+import\s[\w\s,()]+`,
-		`__metaclass__\s*=\s*type`,
-		`(DOCUMENTATION|EXAMPLES)\s*=`,
-		`class\s+StrategyModule\s*\([\w.\s]+\)\s*:(\s*pass)?`,
-		`pass`,
-		`\.\.\.`,
-	}, "|") + `)?(\s*"")*$`)
+	inertLine = lazyregexp.New(`^(` +
+		`from\s+(__future__|ansible\.plugins\.strategy(\.\w+)?)\s+import\s[\w\s,()]+` +
+		`|__metaclass__\s*=\s*type` +
+		`|(DOCUMENTATION|EXAMPLES)\s*=` +
+		`|class\s+StrategyModule\s*\([\w.\s]+\)\s*:(\s*pass)?` +
+		`|pass` +
+		`|\.\.\.` +
+		`)?(\s*"")*$`)
 )
 
 // onlyRenames reports whether the source of a strategy has nothing but imports, documentation and
