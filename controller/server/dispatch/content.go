@@ -57,8 +57,13 @@ func (dq *Queue) filesFor(ctx context.Context, q *model.Request, spec model.RunS
 }
 
 // keepOutput gives a project the files that a run of this server has written to its copy.
-func (dq *Queue) keepOutput(q *model.Request) {
-	if err := dq.Projects.KeepOutput(q.Project, q.Content.Directory); err != nil {
-		dq.Log.Error("Storing the files that a run has written to its project failed", "project", q.Project, "job", q.Job, "error", err)
+// It returns what the user must know about those that it could not put in their place, or "".
+func (dq *Queue) keepOutput(ctx context.Context, q *model.Request) string {
+	err := dq.Projects.KeepOutput(q.Project, q.Content.Directory, q.ID)
+	if err == nil {
+		return ""
 	}
+	dq.Log.Error("Storing the files that a run has written to its project failed", "project", q.Project, "job", q.Job, "error", err)
+	dq.Access.Log(ctx, "files not stored", q.FullName(), err.Error())
+	return err.Error()
 }

@@ -159,7 +159,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 		lost = "Its server stopped answering before a record arrived. The run may have started."
 	}
 
-	dq.keepOutput(q)
+	unstored := dq.keepOutput(ctx, q)
 	endLost := incomplete(p) && dq.Executor.Processes.Get(q).MayHaveFinished
 	hold, err := dq.Holds.FinishStep(ctx, q)
 	if err != nil {
@@ -204,6 +204,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 			} else if !incomplete(p) {
 				requests.NoteKeptUpgrades(next, kept)
 			}
+			next.Error = strings.TrimSpace(next.Error + " " + unstored)
 		})
 	})
 

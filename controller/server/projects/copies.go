@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"volant/controller/server/model"
 	"volant/internal/atomicfile"
@@ -100,7 +101,7 @@ func readManifest(dir string) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	files := &manifest{}
+	files := &manifest{Digests: map[string][]byte{}}
 	return files, json.Unmarshal(text, files)
 }
 
@@ -114,18 +115,36 @@ func writeManifest(dir string, files *manifest) error {
 
 // KeepOutput gives a directory project the files that runs have written to its copy with a digest,
 // if there is one. Otherwise the lookup password would make up a new password for every run.
-func (m *Manager) KeepOutput(project, digest string) error {
+//
+// A file that was also changed in the project keeps that change, and the run's version is stored
+// beside it. The error is for the user, and names such files.
+func (m *Manager) KeepOutput(project, digest string, request int64) error {
 	s := m.state(project)
 	if s.Path == "" || !commitForm.MatchString(digest) {
 		return nil
 	}
 	s.locks.files.Lock()
 	defer s.locks.files.Unlock()
-	return s.keepOutput(s.copyDir(digest))
+
+	// With the tilde, Ansible does not load the file from an inventory or group_vars directory.
+	suffix := fmt.Sprintf(".request-%d~", request)
+	conflicts, err := s.keepOutput(s.copyDir(digest), suffix)
+	var problems []string
+	if len(conflicts) > 0 {
+		problems = append(problems, fmt.Sprintf("These files were changed both by the run and in the project: %s. "+
+			"The project keeps its version, and has the run's as NAME%s. Merge them.", printable(strings.Join(conflicts, ", ")), suffix))
+	}
+	if err != nil {
+		problems = append(problems, fmt.Sprintf("The project did not get all files that the run has written: %s.", printable(err.Error())))
+	}
+	if len(problems) > 0 {
+		return model.UserError(strings.Join(problems, " "))
+	}
+	return nil
 }
 
-func (w *workspace) keepOutput(dir string) error {
-	return w.user.Do(func() error {
+func (w *workspace) keepOutput(dir, suffix string) (conflicts []string, _ error) {
+	err := w.user.Do(func() error {
 		files, err := readManifest(dir)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
@@ -133,12 +152,14 @@ func (w *workspace) keepOutput(dir string) error {
 		if err != nil {
 			return err
 		}
-		kept, err := tree{root: filepath.Join(dir, copyRoot)}.writeBack(files)
+		var kept int
+		kept, conflicts, err = tree{root: filepath.Join(dir, copyRoot)}.writeBack(files, suffix)
 		if kept > 0 {
 			err = errors.Join(err, writeManifest(dir, files))
 		}
 		return err
 	})
+	return conflicts, err
 }
 
 // pruneCopies removes the copies that no open request needs. What it cannot remove stays until the

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"volant/controller/server/settings"
@@ -88,15 +89,36 @@ func TestProjectGetsWhatRunsWriteToItsCopy(t *testing.T) {
 	putFiles(t, copied.Path, map[string]string{"credentials/db": "generated", "state": "newer"})
 	must(t, os.Remove(filepath.Join(copied.Path, "other")))
 	putFiles(t, dir, map[string]string{"site.yml": "edited"})
-	must(t, m.KeepOutput("infra", digest))
+	must(t, m.KeepOutput("infra", digest, 1))
 	expectFiles(t, dir, map[string]string{"credentials/db": "generated", "state": "newer", "site.yml": "edited", "other": "kept"})
 
 	// The project returns to the approved files.
 	putFiles(t, dir, map[string]string{"site.yml": "approved", "state": "old"})
-	must(t, os.RemoveAll(filepath.Join(dir, "credentials")), m.KeepOutput("infra", digest))
+	must(t, os.RemoveAll(filepath.Join(dir, "credentials")), m.KeepOutput("infra", digest, 2))
 	copied, again := copyNow(t, m)
 	if again != digest {
 		t.Fatal("expected each output to be written only once")
 	}
 	expectFiles(t, copied.Path, map[string]string{"credentials/db": "", "state": "old", "other": "kept"})
+}
+
+func TestOutputOverwritesNoEdit(t *testing.T) {
+	dir := t.TempDir()
+	putFiles(t, dir, map[string]string{"volant.yml": siteJob, "site.yml": "", "both": "old", "removed": "old", "touched": "old", "state": "old"})
+	m := newManager(t, infra(t, settings.Project{Path: dir}, ""))
+	copied, digest := copyNow(t, m)
+
+	putFiles(t, copied.Path, map[string]string{"both": "by run", "creds/db": "generated", "removed": "by run", "touched": "old", "same": "equal", "state": "first"})
+	putFiles(t, dir, map[string]string{"both": "new", "creds/db": "by hand", "touched": "by hand", "same": "equal"})
+	must(t, os.Remove(filepath.Join(dir, "removed")))
+	if err := m.KeepOutput("infra", digest, 7); err == nil || !strings.Contains(err.Error(), "creds/db") {
+		t.Errorf("expected an error that names the conflicts, got %v", err)
+	}
+
+	putFiles(t, copied.Path, map[string]string{"state": "second"}) // by another run in the same copy
+	must(t, m.KeepOutput("infra", digest, 8))
+	expectFiles(t, dir, map[string]string{
+		"both": "new", "both.request-7~": "by run", "creds/db": "by hand", "creds/db.request-7~": "generated", "removed": "", "removed.request-7~": "by run",
+		"touched": "by hand", "touched.request-7~": "", "same": "equal", "same.request-7~": "", "state": "second", "both.request-8~": "",
+	})
 }

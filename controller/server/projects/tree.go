@@ -1,9 +1,11 @@
 package projects
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -32,6 +34,8 @@ type manifest struct {
 	Copied map[string]fileid.ID
 	// Kept has the files that runs have written, as writeBack has last seen them.
 	Kept map[string]fileid.ID
+	// Digests has the content that each original had when it was copied or last written back.
+	Digests map[string][]byte
 	// Above are the directories that contain those of Copied, but are not part of the project.
 	Above map[string]bool
 	// Linked are the parts of the project that its digest ignores, such as .git.
@@ -47,6 +51,7 @@ func (t tree) fill(list *walk) (_ *manifest, digest string, _ error) {
 		return nil, "", err
 	}
 	sum, digests := sha256.New(), map[string][]byte{}
+	files.Digests = digests
 	for _, e := range list.entries {
 		place, target := locate(filepath.Join(list.root, e.path))
 		_, copied := files.Copied[target]
@@ -216,43 +221,77 @@ func (t tree) unchanged(files *manifest) bool {
 	return err == nil && found == len(files.Copied)
 }
 
-// writeBack writes the files that runs have added or changed to their original places, and returns
-// their number. It removes nothing: whoever cleans up a copy must not lose the project.
-func (t tree) writeBack(files *manifest) (kept int, failures error) {
+// writeBack writes the files that runs have added or changed to their original places. If an
+// original has changed too, it stays, and the file gets its name with suffix. conflicts are those
+// originals. It removes nothing: whoever cleans up a copy must not lose the project.
+func (t tree) writeBack(files *manifest, suffix string) (kept int, conflicts []string, failures error) {
 	err := t.visit(func(original string, e fs.DirEntry) error {
 		id := idOf(t.at(original))
 		if !e.Type().IsRegular() || id == files.Kept[original] || sameContent(id, files.Copied[original]) {
 			return nil
 		}
-		if err := t.writeFileBack(original); err != nil {
-			failures = errors.Join(failures, err)
+		written, present, known := contentOf(t.at(original)), contentOf(original), files.Digests[original]
+		var err error
+		switch {
+		case bytes.Equal(present, known), bytes.Equal(present, written):
+			if written, err = t.writeFileBack(original, original); err == nil {
+				files.Digests[original] = written
+			}
+		case bytes.Equal(written, known): // the run has only touched it
+		default:
+			if _, err = t.writeFileBack(original, original+suffix); err == nil {
+				conflicts = append(conflicts, original)
+			}
+		}
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("writing %s: %w", original, err))
 			return nil
 		}
 		files.Kept[original] = id
 		kept++
 		return nil
 	})
-	return kept, errors.Join(err, failures)
+	return kept, conflicts, errors.Join(err, failures)
+}
+
+// contentOf returns the digest of a file, or nil if there is no such file. What cannot be read, or
+// is no regular file, gets a text that equals no digest, so that it is never overwritten.
+func contentOf(path string) []byte {
+	st, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil && st.Mode().IsRegular() {
+		if digest := digestFile(path, st.Size()); digest != nil {
+			return digest
+		}
+	}
+	return []byte("unknown")
 }
 
 // sameContent ignores the inode and its time. A chown or a move of the data directory changes
 // those, and must not revert the edits that the project has had since the copy was made.
 func sameContent(a, b fileid.ID) bool { return a.Size == b.Size && a.Mtime == b.Mtime }
 
-func (t tree) writeFileBack(original string) error {
+// writeFileBack writes the copy of an original to path, and returns the digest of what it wrote.
+func (t tree) writeFileBack(original, path string) (digest []byte, _ error) {
 	in, err := os.Open(t.at(original))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer in.Close() //nolint:errcheck // only read
 	st, err := in.Stat()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := t.makeParents(original); err != nil {
-		return err
+		return nil, err
 	}
-	return writeLike(original, in, in, st.Mode())
+	sum := sha256.New()
+	if err := writeLike(path, in, io.TeeReader(in, sum), st.Mode()); err != nil {
+		return nil, err
+	}
+	return sum.Sum(nil), nil
 }
 
 // makeParents creates the missing directories of an original, with the modes of their copies.
