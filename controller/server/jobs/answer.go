@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -50,7 +51,7 @@ func (p *Prompt) Answer(v any) (string, error) {
 
 // Normalize returns the form in which an answer is stored, so that equal answers have equal texts.
 func (p *Prompt) Normalize(text string) string {
-	switch p.Type {
+	switch cmp.Or(p.Declared, p.Type) {
 	case Textarea:
 		return strings.ReplaceAll(text, "\r\n", "\n") // browsers send CRLF
 	case Multiselect:

@@ -226,6 +226,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 		if why := p.Mistake(); why != "" {
 			f.Wrong(p.key.Line, p.key.Column, "Job %s, prompt %s: %s.", j.Name, name, why)
 		}
+		p.secureByName(name)
 		j.Prompts[name] = p // with its default type
 		if _, both := j.Vars[name]; both {
 			wrong("has the variable %s under both vars and prompts.", name)

@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"volant/controller/record"
 	"volant/controller/server/yamlfile"
 )
 
@@ -29,6 +30,8 @@ type Prompt struct {
 
 	// Position orders the prompts of a job. It is 0 if the prompt was not read from a file.
 	Position int `yaml:"-"`
+	// Declared is the type in the file if the prompt is secret because of its name, or "".
+	Declared Kind `yaml:"-"`
 	key      *yaml.Node
 }
 
@@ -95,7 +98,7 @@ func (p *Prompt) Mistake() string {
 		return "choices is required for this type"
 	case !chosen && len(p.Choices) > 0:
 		return "choices requires the type choice or multiselect"
-	case p.Type == Secret && p.Default != nil:
+	case p.DeclaredSecret() && p.Default != nil:
 		return "a secret prompt cannot have a default"
 	}
 	if why := p.checkBounds(); why != "" || p.Default == nil {
@@ -106,6 +109,18 @@ func (p *Prompt) Mistake() string {
 	}
 	return ""
 }
+
+// secureByName makes a text prompt with the name of a secret a secret prompt. Otherwise a password
+// that every page masks would be stored in clear text, and another user's rerun would reuse it.
+func (p *Prompt) secureByName(name string) {
+	if (p.Type == Text || p.Type == Textarea) && record.SecretName(name) {
+		p.Declared, p.Type = p.Type, Secret
+	}
+}
+
+// DeclaredSecret reports whether the file gives a prompt the type secret. The project can give any
+// other prompt a value, which is not secret from those who read the project.
+func (p *Prompt) DeclaredSecret() bool { return p.Type == Secret && p.Declared == "" }
 
 func (p *Prompt) checkBounds() string {
 	for _, bound := range []*float64{p.Min, p.Max} {

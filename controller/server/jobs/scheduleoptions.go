@@ -129,7 +129,7 @@ func (j *Job) optionsError(s *Schedule, earlier []Schedule) string {
 	prompts := j.With(s).Prompts
 	for _, name := range slices.Sorted(maps.Keys(s.Vars)) {
 		p, isPrompt := prompts[name]
-		if _, secret := j.Secrets[name]; secret || p.Type == Secret {
+		if _, secret := j.Secrets[name]; secret || p.DeclaredSecret() {
 			return "vars cannot set " + name + ", which is a secret"
 		}
 		if _, err := p.Value(p.DefaultText()); isPrompt && err != nil { // null is an empty answer

@@ -144,7 +144,7 @@ func (j *Job) supplies(name string, p Prompt) string {
 	}
 	_, set := j.Vars[name]
 	set = set || slices.ContainsFunc(j.Schedules, func(s Schedule) bool { return s.Vars[name] != nil })
-	if _, err := p.Value(p.DefaultText()); err != nil && !asked && (!set || p.Type == Secret) {
+	if _, err := p.Value(p.DefaultText()); err != nil && !asked && (!set || p.DeclaredSecret()) {
 		return "needs a value. Give it a default, or add it to the prompts of " + j.Name
 	}
 	return ""

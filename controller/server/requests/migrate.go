@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"volant/controller/server/core"
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/store"
@@ -82,7 +81,7 @@ func (rs *Service) specOfNow(ctx context.Context, q *model.Request) (spec model.
 	spec = q.RunSpec
 	spec.Options.SecretAnswers = nil
 	for name, prompt := range j.Prompts {
-		if prompt.Type == jobs.Secret {
+		if prompt.DeclaredSecret() {
 			spec.Options.SecretAnswers = append(spec.Options.SecretAnswers, name)
 		}
 	}

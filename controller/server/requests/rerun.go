@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 )
@@ -49,6 +51,7 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	}
 	o = before.Options.Requestable()
 	o.Force = false
+	rs.dropStoredSecrets(before, &o)
 	if (which == All || which == "") && only == nil {
 		return before, o, nil
 	}
@@ -71,6 +74,22 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	}
 	o.Alerts = slices.DeleteFunc(slices.Clone(o.Alerts), func(a model.Alert) bool { return !slices.Contains(o.Hosts, a.Host) })
 	return before, o, nil
+}
+
+// dropStoredSecrets makes a rerun ask again for the answers that were stored before their prompts
+// became secret. Otherwise it would use another user's password.
+func (rs *Service) dropStoredSecrets(before *model.Request, o *model.Options) {
+	_, j, err := rs.CurrentJob(before)
+	if err != nil { // submitting the rerun reports it
+		return
+	}
+	o.Answers, o.SecretAnswers = maps.Clone(o.Answers), slices.Clone(o.SecretAnswers)
+	for _, name := range j.PromptNames() {
+		if j.Prompts[name].Type == jobs.Secret && o.Answers[name] != "" {
+			delete(o.Answers, name)
+			o.SecretAnswers = append(o.SecretAnswers, name)
+		}
+	}
 }
 
 // Participants returns the names of the hosts that the plays of a run selected.

@@ -109,9 +109,9 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 	given, err := runspec.AnswersOf(o, j)
 	for name, prompt := range j.Prompts {
 		text, ok := was.Answers[name]
-		if prompt.Type == jobs.Secret {
-			text, ok = given[name]
-		} else if other, sent := given[name]; sent && other != text {
+		if other, sent := given[name]; sent && prompt.Type == jobs.Secret {
+			text, ok = other, true
+		} else if sent && other != text {
 			err = model.Errorf("%s: an undo uses the value of the run. Only secret prompts can be answered.", name)
 		}
 		if ok {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/controller/record"
@@ -30,7 +31,8 @@ func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 		if !isText {
 			text, err = prompt.Answer(given[name])
 		}
-		if err == nil && prompt.Type == jobs.Secret { // buildSpec does not see it
+		takesDefault := text == "" && prompt.Default != nil            // a form cannot show that of a secret
+		if err == nil && prompt.Type == jobs.Secret && !takesDefault { // buildSpec does not see it
 			_, err = prompt.Value(text)
 		}
 		if err != nil {
@@ -45,12 +47,21 @@ func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 	for i, name := range j.PromptNames() {
 		prompt := j.Prompts[name]
-		if prompt.Type == jobs.Secret {
-			if prompt.Needed && o.Undo == nil && !slices.Contains(o.SecretAnswers, name) {
+		answered := slices.Contains(o.SecretAnswers, name)
+		if prompt.DeclaredSecret() {
+			if prompt.Needed && o.Undo == nil && !answered {
 				return model.Errorf("%s: a value is required.", name)
 			}
 			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
 			continue
+		}
+		if prompt.Type == jobs.Secret && answered {
+			// A revision includes the value, so it is the same as with a default or a stored answer.
+			d.Prompts[name] = model.PromptValue{Secret: true, Value: json.RawMessage(strconv.Quote(record.Hidden)), Position: i + 1}
+			continue
+		}
+		if prompt.Type == jobs.Secret && o.Undo != nil { // an undo may do without the answer
+			prompt.Needed = false
 		}
 		text, given := o.Answers[name]
 		if !given {

@@ -35,7 +35,7 @@ func SplitSecrets(o model.Options, j *jobs.Job) (_ model.Options, secrets map[st
 		}
 	}
 	for name, prompt := range j.Prompts {
-		if prompt.Type == jobs.Secret {
+		if prompt.DeclaredSecret() || slices.Contains(o.SecretAnswers, name) {
 			secrets[name] = answers[name]
 		}
 	}

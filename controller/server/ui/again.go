@@ -119,6 +119,9 @@ func (p *jobPages) predicts(check *model.Request, page *jobPage) bool {
 // sameAnswers reports whether two sets of answers give each prompt of a job the same value.
 func sameAnswers(job *jobs.Job, a, b map[string]string) bool {
 	for name, prompt := range job.Prompts {
+		if prompt.Type == jobs.Secret { // its answers are not kept
+			continue
+		}
 		valueIn := func(answers map[string]string) any {
 			text, answered := answers[name]
 			if !answered {

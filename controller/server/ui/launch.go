@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
@@ -18,19 +17,12 @@ import (
 )
 
 // readLaunch sets the answers and the launch options that a form has. It keeps the other options,
-// which are those of the run that is repeated. So it does with a masked answer that is left empty.
+// which are those of the run that is repeated.
 func readLaunch(form url.Values, o *model.Options) {
-	earlier := o.Answers
 	o.Answers, o.Values = map[string]string{}, map[string]any{}
 	for field, values := range form {
 		name, ok := strings.CutPrefix(field, "prompt.")
 		if !ok {
-			continue
-		}
-		if values[0] == "" && slices.Contains(form["keep"], name) {
-			if text, answered := earlier[name]; answered {
-				o.Answers[name] = text
-			}
 			continue
 		}
 		o.Answers[name] = values[0]
@@ -68,26 +60,6 @@ type promptField struct {
 	Name, Label, Given string
 	Range              string // Min and Max in words
 	Options            []selectOption
-	Masked             bool   // its value is never shown
-	Keeps              string // what a masked field stands for if it is left empty, or ""
-}
-
-// mask removes the value from a field. The form of a rerun would otherwise show the password that
-// another user has entered. earlier are the answers of the run that is repeated.
-func (f *promptField) mask(earlier map[string]string) {
-	kept, answered := earlier[f.Name]
-	keeps := "the value of the earlier run"
-	if !answered {
-		kept, keeps = f.DefaultText(), "the default"
-	}
-	switch f.Given {
-	case "":
-	case kept:
-		f.Keeps, f.Needed = keeps, false
-	default: // an empty field would run with another value than the page is about
-		f.Needed = true
-	}
-	f.Masked, f.Given = true, ""
 }
 
 type selectOption struct {
@@ -108,6 +80,9 @@ func (page *jobPage) PromptFields() (fields []promptField) {
 		switch p.Type {
 		case jobs.Secret:
 			f.Given = ""
+			if !p.DeclaredSecret() { // an empty field selects the default, not the earlier answer
+				f.Needed = (p.Needed && p.Default == nil) || slices.Contains(page.Chosen.SecretAnswers, name)
+			}
 		case jobs.Multiselect:
 			selected = p.Selected(f.Given)
 		case jobs.Bool:
@@ -116,9 +91,6 @@ func (page *jobPage) PromptFields() (fields []promptField) {
 		}
 		for _, c := range p.Choices {
 			f.Options = append(f.Options, selectOption{c, c, slices.Contains(selected, c)})
-		}
-		if f.Options == nil && p.Type != jobs.Secret && record.SecretName(name) {
-			f.mask(page.Chosen.Answers)
 		}
 		fields = append(fields, f)
 	}

@@ -43,6 +43,9 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 
 	rerun := "/jobs/infra/site?on=all&again=" + id
 	s.expect(rerun, "the check of")
+	if strings.Contains(s.expect(rerun, `name="prompt.db_password" type="password" autocomplete="off" required`), "hunter22") {
+		t.Error("expected a rerun to ask again for a password that is stored")
+	}
 	later := s.add(sample.Run{Begun: time.Now(), Job: "infra/site", Request: 2, Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
 	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
 		VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers("{}"), later)
