@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"net/url"
@@ -15,6 +16,9 @@ import (
 // Anyone can get an account at a provider such as Google or gitlab.com. This file has the rules
 // that keep those accounts from getting a role.
 
+// google is the issuer URL of Google.
+const google = "https://accounts.google.com"
+
 // everyone is the entry of oidc.groups that matches all users of the provider.
 const everyone = "*"
 
@@ -28,15 +32,33 @@ var mailServices = []string{
 	"@gmail.com", "@googlemail.com", "@outlook.com", "@hotmail.com", "@live.com", "@yahoo.com", "@icloud.com", "@proton.me",
 }
 
-// CheckOIDCGroup refuses a domain that is public, or that no login can match.
-func CheckOIDCGroup(entry string) error {
+// CheckGroup refuses a group or domain that is public, or that no login can match. o is nil
+// without a provider.
+func (o *OIDC) CheckGroup(entry string) error {
+	// With another claim, such as hd or email, the entries are its values.
+	lacksGroups := o != nil && o.Issuer == google && cmp.Or(o.GroupsClaim, "groups") == "groups"
 	switch lower := strings.ToLower(entry); {
 	case slices.Contains(mailServices, lower):
 		return fmt.Errorf("anyone can get an address at %s; list the users' addresses under the users of a team", lower[1:])
 	case isDomain(entry) && entry != lower:
 		return fmt.Errorf("write the domain %s in lowercase", entry)
+	case lacksGroups && !isDomain(entry):
+		return fmt.Errorf(`%q matches nobody, because Google sends no groups; write a domain as "@example.com", and list addresses under the users of a team`, entry)
 	}
 	return nil
+}
+
+// CheckEntry is CheckGroup for an entry of Groups. address is the server's URL, or "".
+func (o *OIDC) CheckEntry(entry, address string) error {
+	if entry != everyone {
+		return o.CheckGroup(entry)
+	}
+	u, err := url.Parse(o.Issuer)
+	if err != nil || u.Host == "" || isOwnProvider(u, address) { // Check reports an invalid issuer
+		return nil //nolint:nilerr // see above
+	}
+	return fmt.Errorf(`"*" would give a role to anyone who can get an account at %s, which is not in the domain of this server's url; `+
+		`replace it with a group, or with the domain of your users' email addresses, such as "@example.com"`, u.Hostname())
 }
 
 // entraTenant matches the issuer of one Entra ID tenant.
@@ -72,7 +94,7 @@ func isOwnProvider(issuer *url.URL, address string) bool {
 func hostOf(u *url.URL) string { return strings.TrimSuffix(strings.ToLower(u.Hostname()), ".") }
 
 // isGoogle reports whether the provider is Google, which departs from the standard.
-func (p *Provider) isGoogle() bool { return p.o.Issuer == "https://accounts.google.com" }
+func (p *Provider) isGoogle() bool { return p.o.Issuer == google }
 
 // domainOf returns the user's domain as @DOMAIN, or "" if the provider vouches for none.
 func (p *Provider) domainOf(c claims) string {

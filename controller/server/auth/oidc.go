@@ -81,12 +81,9 @@ func (o *OIDC) Check(address string) error {
 		return errors.New("oidc.client_id is missing")
 	case o.MovedFrom != "" && o.MovedFrom == o.Replaces:
 		return errors.New("oidc.moved_from and oidc.replaces name the same issuer; keep one of them")
-	case o.Groups[everyone] != "" && !isOwnProvider(u, address):
-		return fmt.Errorf(`oidc.groups: "*" would give a role to anyone who can get an account at %s, which is not in the domain of this server's url; `+
-			`replace it with a group, or with the domain of your users' email addresses, such as "@example.com"`, u.Hostname())
 	}
 	for group, role := range o.Groups {
-		if err := CheckOIDCGroup(group); err != nil {
+		if err := o.CheckEntry(group, address); err != nil {
 			return fmt.Errorf("oidc.groups: %w", err)
 		}
 		if !role.Valid() {

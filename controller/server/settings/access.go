@@ -73,6 +73,14 @@ func (s *Settings) Policy() model.Policy {
 // checkAccess reports the errors in teams and access to f. It then clears their places, so that
 // settings compare equal when only lines have moved.
 func (s *Settings) checkAccess(f *yamlfile.File) {
+	if s.OIDC != nil {
+		for _, entry := range slices.Sorted(maps.Keys(s.OIDC.Groups)) {
+			if err := s.OIDC.CheckEntry(entry, s.URL); err != nil {
+				line, column := f.KeyPosition("oidc", "groups", entry)
+				f.Wrong(line, column, "oidc.groups: %s.", err)
+			}
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Teams)) {
 		t := s.Teams[name]
 		if _, both := s.Groups[name]; both {
@@ -84,7 +92,7 @@ func (s *Settings) checkAccess(f *yamlfile.File) {
 			f.Wrong(t.Line, t.Column, "teams.%s.users: %s", name, err)
 		}
 		for _, group := range t.Value.OIDC {
-			if err := auth.CheckOIDCGroup(group); err != nil {
+			if err := s.OIDC.CheckGroup(group); err != nil {
 				f.Wrong(t.Line, t.Column, "teams.%s.oidc: %s.", name, err)
 			}
 		}

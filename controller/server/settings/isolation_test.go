@@ -54,3 +54,22 @@ func TestMembersCompareAsAccountsDo(t *testing.T) {
 		}
 	}
 }
+
+func TestEntriesForGoogleMustMatchSomebody(t *testing.T) {
+	const google = "oidc:\n  issuer: https://accounts.google.com\n  client_id: x\n  groups:\n    '@example.com': viewer\n"
+	for text, want := range map[string]string{
+		"    '*': viewer":                             `server.yml:6:5: oidc.groups: "*" would give a role to anyone`,
+		"    '@gmail.com': viewer":                    "server.yml:6:5: oidc.groups: anyone can get an address",
+		"    ops: viewer":                             `server.yml:6:5: oidc.groups: "ops" matches nobody`,
+		"    example.com: viewer":                     `server.yml:6:5: oidc.groups: "example.com" matches nobody`,
+		"    ana@example.com: viewer":                 `server.yml:6:5: oidc.groups: "ana@example.com" matches nobody`,
+		"teams: {a: {oidc: developers}}":              `server.yml:6:12: teams.a.oidc: "developers" matches nobody`,
+		"teams: {a: {oidc: '@example.org'}}":          "",
+		"    example.org: viewer\n  groups_claim: hd": "",
+	} {
+		_, err := Read(write(t, google+text))
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(jobs.Line(err), want)) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}

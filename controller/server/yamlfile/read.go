@@ -57,6 +57,7 @@ type File struct {
 	Noun     string
 	mistakes []error
 	once     []string // see WrongOnce
+	root     *yaml.Node
 }
 
 // Mistakes has all errors found, in order.
@@ -98,8 +99,25 @@ func (f *File) Read(text []byte, into any) {
 		f.Wrong(line, 1, "The file contains a second YAML document. Only one is allowed.")
 	}
 	if len(doc.Content) > 0 && doc.Content[0].ShortTag() != "!!null" { // not comments alone
-		f.ReadNode(doc.Content[0], into, "")
+		f.root = doc.Content[0]
+		f.ReadNode(f.root, into, "")
 	}
+}
+
+// KeyPosition returns the position of a nested key in the text that Read has decoded. If an alias
+// hides the key, it is that of the nearest key above it.
+func (f *File) KeyPosition(path ...string) (line, column int) {
+	n := f.root
+	for _, key := range path {
+		var next *yaml.Node
+		for i := 0; n != nil && i+1 < len(n.Content); i += 2 {
+			if k := n.Content[i]; k.Value == key {
+				line, column, next = k.Line, k.Column, n.Content[i+1]
+			}
+		}
+		n = next
+	}
+	return line, column
 }
 
 // unreadable locates the first character that is not valid in text, or returns 0.
