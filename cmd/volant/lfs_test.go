@@ -70,3 +70,32 @@ func TestServeCheckNamesPointersAndPushesWithoutASync(t *testing.T) {
 		t.Errorf("expected both warnings for shop, got:\n%s", out)
 	}
 }
+
+func TestServeCheckOfADirectoryProject(t *testing.T) {
+	dir := t.TempDir()
+	put := func(name, text string) {
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put("server.yml", "projects: {shop: {path: shop}}\n")
+	put("shop/site.yml", "- hosts: all\n")
+	put("shop/volant.yml", `jobs:
+  site: {playbook: site.yml, converge: true, prompts: {db_password: {default: a}}, schedules: [{every: 1h, vars: {db_password: b}}]}
+`)
+	expect := func(want string, succeeds bool) {
+		t.Helper()
+		for _, args := range [][]string{{filepath.Join(dir, "server.yml")}, {filepath.Join(dir, "shop"), "--dir", dir}} {
+			out, _ := called(t, append([]string{"serve", "check"}, args...)...)
+			if !strings.Contains(out, want) || strings.Contains(out, "no errors") != succeeds {
+				t.Errorf("%v: expected %q and success = %t, got:\n%s", args, want, succeeds, out)
+			}
+		}
+	}
+	expect("warning: The prompt db_password of the job site has the name of a secret", true)
+
+	put("shop/.gitattributes", "*.bin filter=lfs\n")
+	put("shop/app.bin", "version https://git-lfs.github.com/spec/v1\noid sha256:a\nsize 9\n")
+	expect("app.bin is a Git LFS pointer", false)
+}

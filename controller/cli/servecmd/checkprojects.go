@@ -24,6 +24,9 @@ func sourceWarnings(set *settings.Settings, dataDir string) (out []string) {
 		if p.Git != "" {
 			dir = currentCheckout(dataDir, name, p)
 		}
+		if f, errs, err := jobs.Read(filepath.Join(dir, string(p.Directory))); err == nil && len(errs) == 0 {
+			out = append(out, promptWarnings(f)...)
+		}
 		if err := lfs.Find(dir); err != nil {
 			out = append(out, fmt.Sprintf("The project %s does not run: %s.", name, err))
 		}
@@ -31,6 +34,30 @@ func sourceWarnings(set *settings.Settings, dataDir string) (out []string) {
 			out = append(out, fmt.Sprintf("The project %s is fetched every minute, so its jobs with push start without a sync. "+
 				"Set poll to confirm that, or remove push from those jobs.", name))
 		}
+	}
+	return out
+}
+
+// promptWarnings describes the prompts whose names keep the server from repeating a job's runs.
+func promptWarnings(f *jobs.File) (out []string) {
+	for _, j := range f.Jobs {
+		repeats := j.Converge.On || j.Remediate.On || j.Watch.On
+		for _, name := range j.PromptNames() {
+			if repeats && j.Prompts[name].Declared != "" {
+				out = append(out, fmt.Sprintf("The prompt %s of the job %s has the name of a secret, so its answer is not kept. "+
+					"converge, remediate and watch cannot repeat a run that has one. Move it to the job's secrets, or rename it.", name, j.Name))
+			}
+		}
+	}
+	return out
+}
+
+// directoryWarnings is for a project that is checked by itself. A pointer is no error there, since
+// the directory may be a checkout in CI.
+func directoryWarnings(f *jobs.File) []string {
+	out := promptWarnings(f)
+	if err := lfs.Find(filepath.Dir(f.Path)); err != nil {
+		out = append(out, fmt.Sprintf("The project does not run from this directory: %s.", err))
 	}
 	return out
 }

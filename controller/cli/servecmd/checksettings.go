@@ -19,6 +19,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/projects"
 	"volant/controller/server/settings"
+	"volant/internal/lfs"
 )
 
 // checkFile checks a project. It checks a server.yml instead if that is named, or if the directory
@@ -32,7 +33,13 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 		path = filepath.Join(path, settings.Name)
 	}
 	if st, err := os.Stat(path); err != nil || st.IsDir() || filepath.Base(path) != settings.Name {
-		return checkProject(ctx, j, opt, func(f *jobs.File) []error { return checkReferences(f, dir, opt.Dir != "") })
+		return checkProject(ctx, j, opt, func(f *jobs.File) []error {
+			errs := checkReferences(f, dir, opt.Dir != "")
+			if len(errs) == 0 {
+				printWarnings(j, f.Path, directoryWarnings(f))
+			}
+			return errs
+		})
 	}
 	set, err := settings.Read(filepath.Dir(path))
 	if err == nil && set.LDAP != nil {
@@ -60,11 +67,15 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 	if failed {
 		return &cli.Exit{Code: run.CodeOptions}
 	}
-	for _, text := range slices.Concat(accessWarnings(set), sourceWarnings(set, filepath.Dir(path))) {
-		_, _ = fmt.Fprintf(j.Stdout, "%s: warning: %s\n", path, record.Cell(text)) // the next write reports a failure
-	}
+	printWarnings(j, path, slices.Concat(accessWarnings(set), sourceWarnings(set, filepath.Dir(path))))
 	_, err = fmt.Fprintf(j.Stdout, "%s: no errors\n", path)
 	return err
+}
+
+func printWarnings(j *cli.Session, path string, warnings []string) {
+	for _, text := range warnings {
+		_, _ = fmt.Fprintf(j.Stdout, "%s: warning: %s\n", path, record.Cell(text)) // the next write reports a failure
+	}
 }
 
 // checkReferences compares a project with the server.yml beside it or in the data directory. The
@@ -95,6 +106,11 @@ func referenceErrors(set *settings.Settings, project string, f *jobs.File) (errs
 	for _, r := range projects.UnknownReferences(set, project, f.Jobs) {
 		r.File = f.Path
 		errs = append(errs, fmt.Errorf("%s: %s", r.Position(), r.Text))
+	}
+	if dir := set.Projects[project].Path; dir != "" {
+		if err := lfs.Find(dir); err != nil {
+			errs = append(errs, fmt.Errorf("%s: the project %s does not run: %w", f.Path, project, err))
+		}
 	}
 	return errs
 }

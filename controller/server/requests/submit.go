@@ -127,6 +127,11 @@ func (rs *Service) NewRequest(s model.RunSpec, user *model.User) (*model.Request
 			return q, err
 		}
 	}
+	if s.Options.Undo == nil { // nobody should approve a run that cannot start
+		if err := rs.Projects.CheckFiles(p); err != nil {
+			return q, err
+		}
+	}
 	var secrets map[string]string
 	if s.Options, secrets, err = runspec.SplitSecrets(s.Options, j); err != nil {
 		return q, err
