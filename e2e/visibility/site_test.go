@@ -122,7 +122,7 @@ jobs:
 
 const serverFile = `
 listen: 127.0.0.1:0
-groups: {owners: [ana, olga], web: [dora, dan], app: [paul], releasers: [pia]}
+groups: {owners: [ana, olga], web: [dora, dan], app: [paul], releasers: [pia], shippers: [sam]}
 projects:
   infra:
     path: %s
@@ -134,7 +134,7 @@ projects:
         narrow: {run: [app]}
         release: {run: [releasers], approve: [releasers]}
         prepare: {view: [releasers]}
-        ship: {view: [releasers]}
+        ship: {view: [releasers], run: [shippers]}
 `
 
 const hiddenJob = "/api/v2/jobs/infra/zqjob_name"
@@ -180,7 +180,7 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(started.Stop)
 	s.address = started.URL
 	s.people["ana"] = harness.ServerLogin(t, &http.Client{}, s.address+started.FirstLink, "ana")
-	for name, role := range map[string]string{"olga": "member", "dora": "member", "dan": "member", "paul": "member", "pia": "member", "otto": "operator"} {
+	for name, role := range map[string]string{"olga": "member", "dora": "member", "dan": "member", "paul": "member", "pia": "member", "sam": "member", "otto": "operator"} {
 		page := s.people["ana"].PostForm(s.address+"/access/invitations", url.Values{"name": {name}, "role": {role}})
 		s.people[name] = harness.ServerLogin(t, &http.Client{}, s.address+harness.ServerInvitation(page.Body), name)
 	}

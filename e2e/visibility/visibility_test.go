@@ -79,7 +79,8 @@ func TestUsersSeeExactlyWhatTheyMayView(t *testing.T) {
 		}
 	})
 	s.expectCounts(t)
-	s.expectRerunKeepsPassword(t)
+	s.expectRerunAsksForPassword(t)
+	s.expectNoLinkToHiddenPipeline(t)
 	s.expectClient(t, callers[3].token)
 
 	s.pause()
@@ -242,15 +243,40 @@ func (s *site) expectCounts(t *testing.T) {
 	}
 }
 
-// expectRerunKeepsPassword submits the form of a rerun as a browser does, with the masked fields
-// empty.
-func (s *site) expectRerunKeepsPassword(t *testing.T) {
+// expectNoLinkToHiddenPipeline looks at ship, which is a step of release.
+func (s *site) expectNoLinkToHiddenPipeline(t *testing.T) {
+	run := s.list("/api/v2/runs?job=infra/ship", "id")[0]
+	for _, page := range []string{"/runs", "/runs/" + run, "/jobs/infra/ship"} {
+		if body := s.people["sam"].Get(s.address + page).Body; !strings.Contains(body, run) || strings.Contains(body, `href="/pipelines/`) {
+			t.Errorf("%s: expected the run without a link to its pipeline:\n%s", page, body)
+		}
+	}
+	if body := s.people["pia"].Get(s.address + "/runs/" + run).Body; !strings.Contains(body, `href="/pipelines/`) {
+		t.Errorf("expected a link for a user who may view the pipeline:\n%s", body)
+	}
+}
+
+// expectRerunAsksForPassword submits the form of a rerun as a browser does, with a password, and
+// an empty field for the prompt with a default.
+func (s *site) expectRerunAsksForPassword(t *testing.T) {
+	files, err := filepath.Glob(filepath.Join(s.dir, "volant.db*"))
+	must(t, err)
+	for _, file := range files {
+		// Another process reads it, because closing the file would release the locks of SQLite.
+		if err := exec.CommandContext(t.Context(), "grep", "-q", "zqpass_typed", file).Run(); err == nil {
+			t.Errorf("%s has the answer to db_password in clear text", file)
+		}
+	}
 	run := s.list("/api/v2/runs?job=infra/limited", "id")[0]
+	if err := s.people["dora"].Call(s.address+"/api/v2/runs/"+run+"/rerun", "{}", nil); err == nil || !strings.Contains(err.Error(), "db_password is not stored") {
+		t.Errorf("expected a rerun to ask for the password, got %v", err)
+	}
 	page := s.people["dora"].Get(s.address + "/runs/" + run + "/again/all").Body
 	form := url.Values{"what": {"run"}, "again": {run}, "on": {"all"}}
-	for _, m := range regexp.MustCompile(`<input[^>]* name="(prompt\.\w+|keep)"(?: value="([^"]*)")?`).FindAllStringSubmatch(page, -1) {
+	for _, m := range regexp.MustCompile(`<input[^>]* name="(prompt\.\w+)"(?: value="([^"]*)")?`).FindAllStringSubmatch(page, -1) {
 		form.Add(m[1], m[2])
 	}
+	form.Set("prompt.db_password", "zqpass_typed_again")
 	response := s.people["dora"].PostForm(s.address+"/jobs/infra/limited", form)
 	must(t, response.Err())
 

@@ -227,6 +227,7 @@ type Parent struct {
 	Kind      StageKind `json:"kind"`
 	Repeat    bool      `json:"repeat,omitempty"`    // an earlier attempt of the stage may have made some of its changes
 	Automatic bool      `json:"automatic,omitempty"` // a stage for on_failure: undo or rollback, which needs no approval and no window
+	Hidden    bool      `json:"-"`                   // the reader may not view the pipeline
 }
 
 // LeadingPipeline returns a job's latest pipeline if it determines the job's status, or nil if a

@@ -82,6 +82,13 @@ func (r Reader) requests(ctx context.Context, query string, args ...any) ([]*mod
 		if q.Options.Step != nil {
 			q.Options.Step.ShowOnly(visible)
 		}
+		if parent := q.Options.Parent; parent != nil {
+			job, err := selectValue[string](ctx, r, "SELECT job FROM requests WHERE id = $1", parent.Pipeline)
+			if err != nil {
+				return nil, err
+			}
+			parent.Hidden = !visible(job)
+		}
 		if q.Pipeline == model.PipelineFailed {
 			if q.Error, err = r.shownFailure(ctx, q.ID, q.Error, visible); err != nil {
 				return nil, err
