@@ -29,12 +29,18 @@ func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, late time.D
 		earlier = fmt.Sprintf(" %d earlier times were missed.", missed)
 	}
 	reason := "No server was running at that time."
-	if late <= missedAfter || e.Missed == "once" && (e.Within == 0 || late <= time.Duration(e.Within)) {
+	restored, err := s.DB.LatestRestore(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the time of the last restore: %w", err)
+	}
+	catchesUp := e.Missed == "once" && (e.Within == 0 || late <= time.Duration(e.Within))
+	if at.Before(restored) { // the backup lacks the firings since it was made, so it would run twice
+		reason = "The database was restored since, so this time may already have had its run."
+	} else if late <= missedAfter || catchesUp {
 		run := e.run("Scheduled for " + at.Format("2 January 15:04 MST") + "." + earlier)
 		if e.Name != "" {
 			run.Reason = e.Name + ": " + run.Reason
 		}
-		var err error
 		reason, err = s.Submit(ctx, run, func(tx *store.Tx, request int64) error {
 			if pauses, err := tx.SchedulePauses(ctx); err != nil {
 				return err
@@ -47,7 +53,7 @@ func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, late time.D
 			return err
 		}
 	}
-	err := s.DB.Update(ctx, func(tx *store.Tx) error {
+	err = s.DB.Update(ctx, func(tx *store.Tx) error {
 		return tx.AddFiring(ctx, e.name, model.Firing{Time: at, Reason: reason + earlier}, s.Now())
 	})
 	if err == nil {

@@ -188,3 +188,17 @@ func TestClockSetBack(t *testing.T) {
 	f.expect(90*time.Minute, 3)
 	f.expect(24*time.Hour-30*time.Minute, 4) // also at the time that fired early
 }
+
+func TestTimeBeforeARestoreDoesNotFire(t *testing.T) {
+	for schedule, delay := range map[string]time.Duration{
+		`{cron: "30 1 * * *", zone: UTC}`:               8 * time.Second,
+		`{cron: "30 1 * * *", zone: UTC, missed: once}`: 5 * time.Hour,
+	} {
+		f := newFixture(t, schedule)
+		f.expect(0, 0)
+		must(t, f.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.NoteRestore(t.Context(), start.Add(time.Hour+delay)) }))
+		f.expect(time.Hour+delay, 0)
+		f.expectSkipped("The database was restored since, so this time may already have had its run.")
+		f.expect(25*time.Hour, 1)
+	}
+}
