@@ -74,7 +74,18 @@ func (x *HostTask) notEvaluated() *value.Dict {
 	reason := compile.MayChangeReason
 	if x.runner.strictCheck {
 		reason = compile.NotEvaluatedReason
+	} else if plan.MayDeclareReading(x.Task) {
+		reason += " " + compile.ReaderAdvice
 	}
 	x.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", reason, filepath.Base(at.File), at.Line)})
-	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", reason)
+	result := value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", reason)
+	if playbook.Is(x.Task.ActionName(), "tempfile") {
+		result.Set("path", missingTempfile)
+	}
+	return result
 }
+
+// missingTempfile is the path in the result of a skipped tempfile, without which the first task
+// that names it would end the check. A real one would stay on the host after every check, since
+// the task that removes it does not run either.
+const missingTempfile = "/nonexistent/tempfile"

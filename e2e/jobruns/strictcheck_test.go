@@ -25,6 +25,10 @@ const escapingTasks = `- hosts: all
     - {command: sh OUT/../write.sh background, async: 10}
     - {copy: {content: a, dest: OUT/copy}, changed_when: false, register: copied}
     - {tempfile: {path: OUT}, changed_when: false, register: temporary}
+    - {tempfile: {state: directory}, register: scratch}
+    - {copy: {content: a, dest: "{{ scratch.path }}/a"}, check_mode: true}
+    - {template: {src: OUT/../read.sh, dest: "{{ scratch.path }}/b"}, check_mode: true}
+    - {file: {path: "{{ scratch.path }}", state: absent}}
     - {file: {path: OUT/delegated, state: touch}, delegate_to: localhost}
     - {command: sh OUT/../read.sh, changed_when: false, register: declared}
     - {command: cat OUT/../read.sh, register: known}
@@ -50,6 +54,9 @@ jobs: {plain: {}, approved: {approve: leads}, strict: {strict_check: true}}
 		f.says("/api/v2/runs/"+run, `"exit_code":0`)
 		f.says("/api/v2/runs/"+run+"/results", `"outcome":"not_evaluated"`)
 		f.says("/runs/"+run+"/text", "Not evaluated", want)
+		if job != "strict" { // the advice is for the command, and not for tempfile
+			f.says("/runs/"+run+"/text", "`register`. (site.yml:5)", "may change the host. (site.yml:13)")
+		}
 		if created, err := os.ReadDir(out); len(created) > 0 || err != nil {
 			t.Errorf("%s: a check must create nothing, got %v and %v", job, created, err)
 		}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	"volant/controller/lang/compile"
@@ -18,7 +19,18 @@ func RunsInCheck(t *playbook.Task, kw playbook.Keywords, args, environment *valu
 	if it.knownReader() || it.onlyChecks() || it.onlyRefreshes() {
 		return true
 	}
-	// The built-in modules without check mode, such as tempfile, are known to write.
-	builtIn := strings.HasPrefix(t.Resolved, "ansible.builtin.") || !strings.Contains(t.Resolved, ".")
-	return it.readsOnly(&Trial{Skipped: !builtIn && compile.LacksCheckMode(names, t, kw)})
+	return it.readsOnly(&Trial{Skipped: !isBuiltIn(t) && compile.LacksCheckMode(names, t, kw)})
+}
+
+// isBuiltIn reports whether a task has a built-in module. Those without check mode, such as
+// tempfile, are known to write.
+func isBuiltIn(t *playbook.Task) bool {
+	return strings.HasPrefix(t.Resolved, "ansible.builtin.") || !strings.Contains(t.Resolved, ".")
+}
+
+// MayDeclareReading reports whether `changed_when: false` and `register` can make RunsInCheck true
+// for a task that check mode cannot run.
+func MayDeclareReading(t *playbook.Task) bool {
+	isCommand := func(name string) bool { return playbook.Is(t.ActionName(), name) }
+	return !isBuiltIn(t) || slices.ContainsFunc([]string{"command", "shell", "raw", "script"}, isCommand)
 }

@@ -34,8 +34,10 @@ func ReadOnly(t *playbook.Task) (readOnly, certain bool) {
 const NotEvaluatedReason = "Not evaluated: strict_check skips tasks with `check_mode: false` in check runs."
 
 // MayChangeReason is the skip_reason of an item that a check run of the server skips.
-const MayChangeReason = "Not evaluated: this task has `check_mode: false`, but may change the host. " +
-	"A check runs a command that has `changed_when: false` and `register`, and does not write."
+const MayChangeReason = "Not evaluated: this task has `check_mode: false`, but may change the host."
+
+// ReaderAdvice follows MayChangeReason for the tasks that it helps.
+const ReaderAdvice = "If it only reads, give it `changed_when: false` and `register`."
 
 // Readers returns the short names of the built-in actions that are ReadOnly.
 func Readers() []string {
