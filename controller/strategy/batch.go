@@ -24,8 +24,10 @@ type batch struct {
 	runner *Runner
 	play   *playbook.Play
 	values *playbook.Values
-	plan   *compile.Plan
-	vars   *vars.Play
+	// strategy is the built-in strategy of the play. Finding it searches the project's plugins.
+	strategy string
+	plan     *compile.Plan
+	vars     *vars.Play
 	// members are the hosts that the batch began with. hosts are those that the play still
 	// selects, which refresh_inventory may change.
 	members, hosts []*host

@@ -40,7 +40,7 @@ func (b *batch) wantsDebugger(j *running, o *task.Outcome) bool {
 			return true
 		}
 	}
-	strategy := strings.TrimPrefix(strings.TrimPrefix(b.runner.strategy(b.values), "ansible.builtin."), "ansible.legacy.")
+	strategy := strings.TrimPrefix(strings.TrimPrefix(b.strategy, "ansible.builtin."), "ansible.legacy.")
 	return (strategy == "debug" || cfg.Bool("ENABLE_TASK_DEBUGGER")) && (failed || o.Status == events.Unreachable)
 }
 

@@ -383,6 +383,7 @@ func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values
 	if err != nil {
 		return 0, false, err
 	}
+	b.strategy = strategy
 	var run func(context.Context) (int, error)
 	switch strings.TrimPrefix(strings.TrimPrefix(strategy, "ansible.builtin."), "ansible.legacy.") {
 	case "linear", "debug":
