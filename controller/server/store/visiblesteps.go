@@ -27,7 +27,7 @@ func (r Reader) hideSteps(ctx context.Context, p *model.Pipeline) (err error) {
 	}
 	for i := range p.Stages {
 		s := &p.Stages[i]
-		s.Results = s.Results.Only(visible)
+		s.Results = s.Only(visible)
 		if s.Job != "" && !visible(s.Job) {
 			s.Message = ""
 			for n, a := range s.Attempts {
