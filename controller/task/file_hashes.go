@@ -13,6 +13,7 @@ import (
 
 	"volant/internal/fileid"
 	"volant/internal/fileio"
+	"volant/internal/lfs"
 	"volant/stage"
 )
 
@@ -30,7 +31,7 @@ type hashed struct {
 	size  int64
 	hash  stage.Hash
 	sha1  string
-	plain bool // it is not encrypted
+	plain bool // see isPlain
 }
 
 const (
@@ -70,7 +71,13 @@ func (c *fileHashes) prefetch(path string) {
 	}
 	sum := sha1.Sum(b.Bytes()) //nolint:gosec // as above
 	h.stamp, h.size, h.hash, h.sha1 = now, now.Size, stage.HashBytes(b.Bytes()), hex.EncodeToString(sum[:])
-	h.plain = !bytes.HasPrefix(b.Bytes(), []byte(vaultMark))
+	h.plain = isPlain(b.Bytes())
+}
+
+// isPlain reports whether the start of a file shows that it is neither encrypted nor a Git LFS
+// pointer. Only such a file may be sent without a further look.
+func isPlain(head []byte) bool {
+	return !bytes.HasPrefix(head, []byte(vaultMark)) && !bytes.HasPrefix(head, []byte(lfs.Signature))
 }
 
 func (c *fileHashes) entry(path string) *hashed {
@@ -87,7 +94,7 @@ func (c *fileHashes) entry(path string) *hashed {
 	return h
 }
 
-// plain is file without reading, for a file that is known to be unchanged and not encrypted.
+// plain is file without reading, for a file that is known to be unchanged and plain.
 func (c *fileHashes) plain(path string, st os.FileInfo) (_ stage.File, sum string, known bool) {
 	c.mu.Lock()
 	h := c.files[path]
@@ -124,9 +131,9 @@ func (h *hashed) update(path string) error {
 	if err != nil {
 		return err
 	}
-	var head [len(vaultMark)]byte
+	var head [max(len(vaultMark), len(lfs.Signature))]byte
 	_, err = f.ReadAt(head[:], 0)
-	h.plain = (err == nil || errors.Is(err, io.EOF)) && string(head[:]) != vaultMark
+	h.plain = (err == nil || errors.Is(err, io.EOF)) && isPlain(head[:])
 	if n != st.Size() { // a file of /proc or /sys, whose content changes while its ID does not
 		now = fileid.ID{}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/internal/fileid"
+	"volant/internal/lfs"
 	"volant/stage"
 )
 
@@ -99,7 +100,7 @@ func TestHashesKept(t *testing.T) {
 func TestPrefetchAgreesWithReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(200 * 365 * 24 * time.Hour) // the files age until they are stable
-		for text, plain := range map[string]bool{"": true, "short": true, string(make([]byte, 3000)): true, vaultMark + ";1.1": false} {
+		for text, plain := range map[string]bool{"": true, "short": true, string(make([]byte, 3000)): true, vaultMark + ";1.1": false, lfs.Signature + "\n": false} {
 			path := filepath.Join(t.TempDir(), "f")
 			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 				t.Fatal(err)

@@ -17,7 +17,8 @@ const (
 	// maxEntries bounds the work of Find.
 	maxEntries = 100_000
 
-	signature = "version https://git-lfs.github.com/spec/v1"
+	// Signature is how a pointer starts.
+	Signature = "version https://git-lfs.github.com/spec/v1"
 )
 
 // Error reports a pointer in place of a file.
@@ -28,7 +29,7 @@ func (e *Error) Error() string {
 }
 
 func isPointer(content []byte) bool {
-	return len(content) <= MaxPointer && bytes.HasPrefix(content, []byte(signature)) && bytes.Contains(content, []byte("\noid sha256:"))
+	return len(content) <= MaxPointer && bytes.HasPrefix(content, []byte(Signature)) && bytes.Contains(content, []byte("\noid sha256:"))
 }
 
 // IsPointer reports whether a regular file has the content of a pointer.

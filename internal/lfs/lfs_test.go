@@ -12,7 +12,7 @@ import (
 
 // git itself says which files the attributes assign to Git LFS.
 func TestPointersAreFoundWhereGitWouldFilter(t *testing.T) {
-	pointer := signature + "\noid sha256:" + strings.Repeat("a", 64) + "\nsize 100000\n"
+	pointer := Signature + "\noid sha256:" + strings.Repeat("a", 64) + "\nsize 100000\n"
 	for _, c := range []struct{ top, inner, file string }{
 		{"*.bin filter=lfs diff=lfs merge=lfs -text", "", "a/b/app.bin"},
 		{"*.bin filter=lfs", "", "a/example.txt"},
