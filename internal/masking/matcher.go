@@ -21,6 +21,10 @@ const (
 
 	shortPassword // is not replaced; see IsPassword
 
+	// These mark a text in base64 whose secret also has bits in the previous or the next character.
+	sharesPrevious
+	sharesNext
+
 	// These only prevent repeated work.
 	spelled
 	registeredHere
@@ -127,7 +131,7 @@ func (m *matcher) match(text string, start int, s scope, found func(start, end i
 	for n := m.root.next(text[end:]); n != nil; n = n.next(text[end:]) {
 		end += len(n.label)
 		if in := n.scope & s; in&^asWord != 0 || in != 0 && isWord(text, start, end) {
-			found(start, end)
+			found(withSharedBits(text, start, end, n.scope))
 		}
 	}
 }

@@ -197,8 +197,8 @@ func (m *Masker) add(text string, s scope) {
 			continue
 		}
 		if m.texts.size < maxSpellings && len(line) <= maxSpelled {
-			for _, spelling := range spellings(line) {
-				m.insert(&m.texts, spelling, s)
+			for _, form := range spellings(line) {
+				m.insert(&m.texts, form.text, s|form.shares)
 			}
 		}
 		m.insert(&m.texts, line, s|spelled)

@@ -13,27 +13,36 @@ import (
 	"volant/internal/py/value"
 )
 
+// spelling is a form of a secret. shares has sharesPrevious and sharesNext.
+type spelling struct {
+	text   string
+	shares scope
+}
+
 // spellings are the forms that filters and programs give a secret, itself included.
-func spellings(secret string) []string {
-	out := []string{secret}
-	add := func(texts ...string) {
+func spellings(secret string) []spelling {
+	out := []spelling{{text: secret}}
+	addSharing := func(shares scope, texts ...string) {
 		for _, text := range texts {
-			if len(text) >= MinLength && !slices.Contains(out, text) {
-				out = append(out, text)
+			if form := (spelling{text, shares}); len(text) >= MinLength && !slices.Contains(out, form) {
+				out = append(out, form)
 			}
 		}
 	}
+	add := func(texts ...string) { addSharing(0, texts...) }
 	add(quotings(secret)...)
 	once := slices.Clone(out)
-	for i, text := range once {
+	for i, quoted := range once {
+		text := quoted.text
 		if i > 0 { // such as to_json | quote
 			add(quotings(text)...)
 		}
 		add(escapes(text)...)
-		for _, encoded := range inBase64Forms([]byte(text)) {
-			add(encoded)
+		for _, form := range inBase64Forms([]byte(text)) {
+			encoded := form.text
+			addSharing(form.shares, encoded)
 			if strings.ContainsAny(encoded, "+/") {
-				add(urlAlphabet.Replace(encoded), url.QueryEscape(encoded), strings.ReplaceAll(encoded, "+", "%2B"))
+				addSharing(form.shares, urlAlphabet.Replace(encoded), url.QueryEscape(encoded), strings.ReplaceAll(encoded, "+", "%2B"))
 			}
 		}
 	}
@@ -41,7 +50,9 @@ func spellings(secret string) []string {
 	for _, unit := range utf16.Encode([]rune(secret)) {
 		wide = binary.LittleEndian.AppendUint16(wide, unit)
 	}
-	add(inBase64Forms(wide)...)
+	for _, form := range inBase64Forms(wide) {
+		addSharing(form.shares, form.text)
+	}
 	add(strings.ToUpper(secret), strings.ToLower(secret), hex.EncodeToString([]byte(secret)))
 	return out
 }
@@ -111,11 +122,47 @@ func backslashed(text, special string) string {
 
 // inBase64Forms are the three forms that data has inside a longer base64 text, by how many
 // bytes precede it. The first and last characters depend on its neighbors, and are dropped.
-func inBase64Forms(data []byte) []string {
-	out := make([]string, 3)
+func inBase64Forms(data []byte) []spelling {
+	out := make([]spelling, 3)
 	for before := range out {
 		text := base64.RawStdEncoding.EncodeToString(append(make([]byte, before), data...))
-		out[before] = text[(before*8+5)/6 : (before+len(data))*8/6]
+		out[before].text = text[(before*8+5)/6 : (before+len(data))*8/6]
+		if before > 0 {
+			out[before].shares |= sharesPrevious
+		}
+		if (before+len(data))%3 > 0 {
+			out[before].shares |= sharesNext
+		}
 	}
 	return out
+}
+
+// withSharedBits extends the range of a match by the characters that inBase64Forms has dropped.
+// Each of them would reveal two or four bits of the secret.
+func withSharedBits(text string, start, end int, s scope) (_, _ int) {
+	if s&sharesPrevious != 0 {
+		if start >= escapeLength && isEscapedDigit(text[start-escapeLength:]) {
+			start -= escapeLength
+		} else if start > 0 && isBase64Digit(text[start-1]) {
+			start--
+		}
+	}
+	if s&sharesNext != 0 {
+		if isEscapedDigit(text[end:]) {
+			end += escapeLength
+		} else if end < len(text) && isBase64Digit(text[end]) {
+			end++
+		}
+	}
+	return start, end
+}
+
+// isBase64Digit also accepts the alphabet for URLs.
+func isBase64Digit(c byte) bool { return isAlphanumeric(c) || strings.IndexByte("+/-_", c) >= 0 }
+
+const escapeLength = len("%2B")
+
+// isEscapedDigit reports whether a text begins with + or / as the query of a URL has them.
+func isEscapedDigit(text string) bool {
+	return strings.HasPrefix(text, "%2B") || strings.HasPrefix(text, "%2F")
 }
