@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"volant/controller/change/plan/redact"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 	"volant/internal/shorten"
@@ -30,11 +31,14 @@ const (
 type encoder struct {
 	b       []byte
 	secrets *Secrets
+	// prints says that the value is the result of a task such as debug, all of which is output.
+	prints bool
 }
 
 // body is a value as a record has it.
 func (s *Secrets) body(v any) []byte {
-	e := encoder{secrets: s}
+	result, _ := v.(*value.Dict)
+	e := encoder{secrets: s, prints: result.Lookup("_ansible_verbose_always") == true}
 	e.value(v, "", 0)
 	return e.b
 }
@@ -80,17 +84,24 @@ func (e *encoder) value(v any, name string, depth int) {
 		if text != "" && !maskedByModules[text] && SecretName(name) {
 			text = Hidden
 		}
-		e.kept(text)
+		text = e.kept(text)
+		if e.prints || outputs[name] { // such as a password hash in a file that cat prints
+			text = redact.Output(text)
+		}
+		e.text(text)
 	}
 }
 
-// kept writes as much of a text as there is room for.
-func (e *encoder) kept(text string) {
+// outputs are the keys of a result that have what a program has printed.
+var outputs = map[string]bool{"stdout": true, "stdout_lines": true, "stderr": true, "stderr_lines": true}
+
+// kept returns as much of a text as there is room for.
+func (e *encoder) kept(text string) string {
 	limit := maxText
 	if len(e.b) > maxBody {
 		limit = briefText
 	}
-	e.text(e.secrets.keptTo(text, limit))
+	return e.secrets.keptTo(text, limit)
 }
 
 // full reports whether a list or dictionary ends before its element i. Past maxBody it has brief elements.
@@ -172,7 +183,7 @@ func (e *encoder) dict(d *value.Dict, called string, depth int) {
 		if masking.Structural(name) && len(name) < briefText {
 			e.text(name)
 		} else {
-			e.kept(name)
+			e.text(e.kept(name))
 		}
 		e.b = append(e.b, ':')
 		if n, ok := v.(int64); ok && depth == 0 && masking.Counter(k) {

@@ -179,3 +179,25 @@ func TestCellHasNoControlCharacters(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestOutputIsMaskedByPosition(t *testing.T) {
+	const tail = "abcdefghijklmnopqrstuv"
+	for text, want := range map[string]string{
+		"web:$apr1$salt$" + tail:         "web:********",
+		"ann:$6$salt$" + tail + ":19000": "ann:********:19000",
+		"$2b$12$" + tail:                 "********",
+		"password = abc":                 "password = ********",
+		"PasswordAuthentication no":      "PasswordAuthentication no",
+		"token_path: /etc/x":             "token_path: /etc/x",
+	} {
+		results := func(text string) *value.Dict {
+			return value.DictOf("stdout", text, "stderr_lines", value.Strings(text))
+		}
+		printed := func(text string) *value.Dict { return value.DictOf("msg", text, "_ansible_verbose_always", true) }
+		for _, result := range []func(string) *value.Dict{results, printed} {
+			if got := decode((&Secrets{}).body(result(text))); !value.Equal(got, result(want)) {
+				t.Errorf("expected %q in place of %q, got %s", want, text, value.Repr(got))
+			}
+		}
+	}
+}

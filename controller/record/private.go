@@ -32,7 +32,6 @@ func hideDiff(shown *value.Dict, o *events.Outcome) {
 		return
 	}
 	if !private(shown, o) {
-		shortenDiffs(shown, diffs)
 		return
 	}
 	if args != nil {
@@ -77,27 +76,6 @@ func digested(d *value.Dict, keys ...string) *value.Dict {
 		}
 	}
 	return d
-}
-
-// shortenDiffs replaces the two sides of a long file by their differences. Cutting each side would
-// lose the changes near the end.
-func shortenDiffs(shown *value.Dict, diffs []*value.Dict) {
-	long := func(d *value.Dict) bool {
-		before, _ := d.Str("before")
-		after, _ := d.Str("after")
-		return max(len(before), len(after)) > maxText
-	}
-	if !slices.ContainsFunc(diffs, long) {
-		return
-	}
-	out := value.ListOf()
-	for _, d := range diffs {
-		if long(d) {
-			d = value.DictOf("prepared", events.DiffText(d))
-		}
-		out.Items = append(out.Items, d)
-	}
-	shown.Set("diff", out)
 }
 
 // diffsOf returns the diffs of a result, which has one or a list.

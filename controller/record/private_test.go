@@ -67,6 +67,7 @@ func TestDiffsOfPrivateFilesAreHidden(t *testing.T) {
 		"long":           {dict("mode", "0644", "diff", dict("before", strings.Repeat("a\n", maxText), "after", strings.Repeat("a\n", maxText)+"hunter2\n")), false},
 	} {
 		hideDiff(c.result, &events.Outcome{})
+		(&Secrets{}).shortenDiffs(c.result, "copy")
 		if got := string((&Secrets{}).body(c.result)); strings.Contains(got, "hunter2") == c.hidden {
 			t.Errorf("%s: want hidden: %v, got %.500s", name, c.hidden, got)
 		}

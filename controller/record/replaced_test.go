@@ -34,8 +34,8 @@ func TestDiffHidesWhatASecretReplaces(t *testing.T) {
 	} {
 		original := value.Str(c.diff)
 		result := value.DictOf("diff", c.diff)
-		shortenDiffs(result, diffsOf(result))
 		s.hideReplacedInDiffs(result)
+		s.shortenDiffs(result, "template")
 
 		body := s.body(result)
 		if strings.Contains(string(body), "old-") || strings.Contains(string(body), "secret-two") {

@@ -378,6 +378,7 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 	}
 	hideDiff(shown, o)
 	hider.hideReplacedInDiffs(shown)
+	hider.shortenDiffs(shown, t.Action)
 	l.Result = hider.body(shown)
 	r.Line(l)
 }

@@ -283,6 +283,44 @@ func (p *plantedProject) addFixedCases() {
 	p.task(`{copy: {dest: %s/later/new, content: "{{ contents }}", mode: "0644"}}`, p.root)
 }
 
+// addNeighbors adds edits of files whose other lines have secrets that the run does not know yet,
+// or never does.
+func (p *plantedProject) addNeighbors() {
+	secret := func(length int) string {
+		text := p.secret(length)
+		p.forbid(text, "a line beside an edit")
+		return text
+	}
+	files := map[string]string{
+		"rotated":   fmt.Sprintf("workers 1\nauth %s\nlimit 1\nsig %s", secret(20), secret(6)),
+		"env":       fmt.Sprintf("FIRST=%s\nSECOND=%s\n", secret(20), secret(20)),
+		"converged": fmt.Sprintf("workers 1\nauth %s\n", secret(20)),
+		"printed":   fmt.Sprintf("beside5x\nweb:$apr1$saltsalt$%s\npassword = %s\n", secret(22), secret(6)),
+	}
+	writeTree(p.t, p.root, files)
+	for name := range files {
+		if err := os.Chmod(filepath.Join(p.root, name), 0o644); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	p.files["group_vars/all/vault.yml"] += fmt.Sprintf("next_one: %s\nnext_two: %s\n", secret(20), secret(20))
+
+	for _, word := range []string{"beside1x", "beside2x", "beside3x", "beside4x"} {
+		p.visible[word] = "an edit beside a secret"
+	}
+	p.visible["beside5x"] = "debug: the output of cat"
+	p.task(`{lineinfile: {path: %s/rotated, regexp: ^workers, line: workers beside1x}}`, p.root)
+	p.task(`{replace: {path: %s/rotated, regexp: ^limit 1, replace: limit beside2x}}`, p.root)
+	p.task(`{blockinfile: {path: %s/rotated, block: beside3x}}`, p.root)
+	p.task(`{lineinfile: {path: %s/rotated, regexp: ^auth, line: "auth {{ next_one }}"}}`, p.root)
+	p.task(`{lineinfile: {path: %s/rotated, regexp: ^sig, line: "sig {{ next_two | hash }}"}, no_log: true}`, p.root)
+	p.task(`{lineinfile: {path: %s/env, regexp: "^{{ item.k }}=", line: "{{ item.k }}={{ item.v }} # beside4x"}, `+
+		`loop: [{k: FIRST, v: "{{ next_one }}"}, {k: SECOND, v: "{{ next_two }}"}]}`, p.root)
+	p.task(`{lineinfile: {path: %s/converged, line: workers 1}}`, p.root)
+	p.task(`{command: cat %s/printed, register: printed}`, p.root)
+	p.task(`{debug: {var: printed.stdout}}`)
+}
+
 // newPlantedProject generates a project with that many cases. Its last task fails.
 func newPlantedProject(t *testing.T, seed uint64, cases int) *plantedProject {
 	t.Helper()
@@ -301,6 +339,7 @@ func newPlantedProject(t *testing.T, seed uint64, cases int) *plantedProject {
 		p.addCase(n)
 	}
 	p.addFixedCases()
+	p.addNeighbors()
 	p.task(`{name: The end, fail: {msg: "rejected {{ shop.password }}"}, when: not ansible_check_mode, tags: end}`)
 	p.files["site.yml"] = "- name: \"Planted {{ play_token[1:] }}\"\n  hosts: h1\n  gather_facts: false\n  vars_files: [play.yml]\n  tasks:\n" + p.tasks.String()
 	token := p.secret(12)

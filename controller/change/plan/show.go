@@ -105,7 +105,7 @@ func (c *Collector) showDiffs(s *texts, m *redact.Task, it *Item, diffs []*value
 		before, _ := d.Str("before")
 		after, _ := d.Str("after")
 		prepared, _ := d.Str("prepared")
-		text := events.DiffText(d)
+		text := record.DiffText(it.short(), d)
 		if !private || before == after && prepared == "" {
 			text = m.Diff(text, before, after)
 			shown.WriteString(text)

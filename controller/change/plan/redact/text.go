@@ -222,6 +222,13 @@ func (t *Task) Message(s string) string { return t.mask(t.run.For(t.host).Hide(s
 // Content masks the content of a file.
 func (t *Task) Content(s string) string { return t.mask(t.withoutBlocks(s), kindOfFile(s), true) }
 
+// Output masks the secrets that their position shows in what a program has printed.
+func Output(s string) string {
+	x := &text{s: s, kind: content}
+	x.markPositions()
+	return x.String()
+}
+
 // Script masks the content of a script.
 func (t *Task) Script(s string) string { return t.mask(t.withoutBlocks(s), shell, true) }
 
