@@ -94,6 +94,18 @@ func (s *Secrets) shortenDiffs(shown *value.Dict, action string) {
 	shown.Set("diff", out)
 }
 
+// withShortDiffs returns a dictionary that may be the registered result of an earlier task, as
+// debug prints it or a loop has it for an item. Its action is unknown, so it keeps no context.
+func (s *Secrets) withShortDiffs(d *value.Dict) *value.Dict {
+	if !d.Has("diff") || !d.Has("changed") {
+		return d
+	}
+	d = d.Clone()
+	s.hideReplacedInDiffs(d)
+	s.shortenDiffs(d, "")
+	return d
+}
+
 // withMaskedSides returns a copy of a diff. A secret in wrapped base64 would not be recognized
 // between the signs of a unified diff.
 func (s *Secrets) withMaskedSides(d *value.Dict) *value.Dict {

@@ -65,6 +65,9 @@ func (e *encoder) value(v any, name string, depth int) {
 		}
 		e.number(value.FloatText(v), name)
 	case *value.Dict:
+		if depth > 0 {
+			v = e.secrets.withShortDiffs(v)
+		}
 		e.dict(v, name, depth)
 	case *value.List:
 		e.list(v.Items, name, depth)

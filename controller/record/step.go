@@ -244,6 +244,9 @@ func padded(hosts []byte, n int) []byte {
 func (s *Secrets) labels(list []any) []json.RawMessage {
 	var out []json.RawMessage
 	for _, l := range list {
+		if result, ok := l.(*value.Dict); ok {
+			l = s.withShortDiffs(result)
+		}
 		out = append(out, s.body(l))
 	}
 	return out

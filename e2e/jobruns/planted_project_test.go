@@ -309,7 +309,9 @@ func (p *plantedProject) addNeighbors() {
 		p.visible[word] = "an edit beside a secret"
 	}
 	p.visible["beside5x"] = "debug: the output of cat"
-	p.task(`{lineinfile: {path: %s/rotated, regexp: ^workers, line: workers beside1x}}`, p.root)
+	p.task(`{lineinfile: {path: %s/rotated, regexp: ^workers, line: workers beside1x}, register: edit}`, p.root)
+	p.task(`{debug: {var: edit}}`)
+	p.task(`{debug: {msg: edited}, loop: ["{{ edit }}"]}`)
 	p.task(`{replace: {path: %s/rotated, regexp: ^limit 1, replace: limit beside2x}}`, p.root)
 	p.task(`{blockinfile: {path: %s/rotated, block: beside3x}}`, p.root)
 	p.task(`{lineinfile: {path: %s/rotated, regexp: ^auth, line: "auth {{ next_one }}"}}`, p.root)
