@@ -161,7 +161,7 @@ func compareMain(ctx context.Context, p *cli.Process, args []string) error {
 var compareEnvironment = map[string]string{
 	"VOLANT_STRICT_CHECK": "true", "VOLANT_KEEP_CONNECTIONS": "no", "VOLANT_KEEP_BECOME": "no", "VOLANT_AGENT_UPGRADE": "manual",
 	"ANSIBLE_CACHE_PLUGIN": "memory", "ANSIBLE_RETRY_FILES_ENABLED": "false", "ANSIBLE_KEEP_REMOTE_FILES": "false", "ANSIBLE_NOCOLOR": "true",
-	// ansible-playbook would write the arguments of modules, with vaulted values, to the hosts' logs.
+	// ansible-playbook would write vaulted arguments of modules to the hosts' logs.
 	"ANSIBLE_NO_TARGET_SYSLOG": "true",
 }
 
