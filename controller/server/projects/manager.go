@@ -103,6 +103,7 @@ type state struct {
 	due      time.Time           // of the next sync
 	retries  int                 // consecutive syncs that did not succeed
 	seen     string              // the inputs of the last sync
+	unusable string              // the head that the last sync could not use, or ""
 	installs map[string]install  // those that are running or have failed, by directory
 	wanted   map[string]*Project // earlier commits whose environments are to be built, by directory
 	launches map[int64]launch    // by request

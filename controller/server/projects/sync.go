@@ -132,7 +132,7 @@ func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
 
 // SyncForRun fetches a git project for a run that must not use a commit which has been reverted.
 // It reports whether the project now has another commit, or is about to get one. If the repository
-// cannot be fetched, the error is for the user.
+// cannot be fetched or its head is unusable, the error is for the user.
 func (m *Manager) SyncForRun(ctx context.Context, name string) (moved bool, _ error) {
 	s := m.state(name)
 	if s.Git == "" {
@@ -149,7 +149,18 @@ func (m *Manager) SyncForRun(ctx context.Context, name string) (moved bool, _ er
 		return false, err
 	}
 	behind, err := m.Behind(ctx, name)
-	return behind || s.get().Commit != before, err
+	if moved = behind || s.get().Commit != before; moved || err != nil {
+		return moved, err
+	}
+
+	s.mu.Lock()
+	head := s.unusable
+	s.mu.Unlock()
+	if head != "" && head != before {
+		return false, model.Errorf("The run was not started because the newest commit %.12s cannot be used, and may revert the commit %.12s. "+
+			"The page Jobs shows the cause.", head, before)
+	}
+	return false, nil
 }
 
 // pollInterval returns the time from one sync to the next, unless something calls for it earlier.
@@ -245,12 +256,16 @@ func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 			restoreErr = s.activate(p)
 		}
 	}
-	next := s.candidate(ctx, head, good, r)
+	next, unusable := s.candidate(ctx, head, good, r), head
 	if next != nil {
-		good = head
+		good, unusable = head, ""
 	} else if restoreErr != nil && err == nil {
 		r.set(model.FailureFetch, good, fmt.Errorf("the last good commit cannot be checked out: %w", restoreErr))
 	}
+	s.mu.Lock()
+	s.unusable = unusable
+	s.mu.Unlock()
+
 	// Of several servers that try to move the commit, one succeeds.
 	var found string
 	move := func(tx *store.Tx) (err error) {
