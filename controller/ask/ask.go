@@ -93,6 +93,13 @@ func Parse(text string) (*Question, error) {
 	}
 }
 
+// ReadsFile reports whether an answer depends on the content of a file, as its digest does.
+func (q *Question) ReadsFile() bool {
+	return slices.ContainsFunc(q.Terms, func(t Term) bool {
+		return strings.TrimPrefix(t.Kind, "not ") == "file" && (t.Op == "" || t.Op == "contains")
+	})
+}
+
 // word is a word of a question. A quoted word is never a keyword.
 type word struct {
 	text   string

@@ -70,3 +70,41 @@ func TestDirectoryWithAnLFSPointerDoesNotRun(t *testing.T) {
 		e.expect(t, q.ID, model.RequestFailed, "files/app.bin is a Git LFS pointer")
 	})
 }
+
+func TestQueriesOfAJobWithApprovalReadNoFile(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs: {site: {playbook: site.yml, approve: leads}, open: {playbook: site.yml}}\n")
+		e.Program = filepath.Join(t.TempDir(), "answers")
+		must(t, os.WriteFile(e.Program, []byte("#!/bin/sh\necho {}\n"), 0o700)) //nolint:gosec // a program
+		for question, reads := range map[string]bool{
+			"file /etc/app contains a": true, "/etc/app": true, "kernel and not file /etc/app contains a": true,
+			"file /etc/app is there": false, "file /etc/app older than 3 days": false, "kernel contains cloud": false,
+		} {
+			_, err := e.Remote.AskHosts(ana, "infra", "site", question)
+			if (err != nil) != reads || (reads && !strings.Contains(err.Error(), "needs approval")) {
+				t.Errorf("%s: expected a refusal: %t, got %v", question, reads, err)
+			}
+			_, err = e.Remote.AskHosts(ana, "infra", "open", question)
+			must(t, err)
+		}
+	})
+}
+
+func TestScheduleWaitsForAUsableHead(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		g := gittest.New(t)
+		g.Commit("jobs: {site: {playbook: site.yml, limit: wrong}}\n")
+		e, ana, _ := newExecutor(t, settings.Project{Git: g.Dir, Branch: "main"})
+		must(t, e.Projects.Sync(ana, "infra"))
+		broken := g.Commit("jobs: {site: {playbok: site.yml}}\n")
+		submit(t, e, model.ScheduledRun{})
+		steps(t, e)
+		e.expect(t, 1, model.RequestFailed, "the newest commit "+broken[:12]+" cannot be used")
+
+		g.Commit("jobs: {site: {playbook: site.yml}}\n")
+		submit(t, e, model.ScheduledRun{})
+		steps(t, e)
+		steps(t, e)
+		e.expect(t, 2, model.RequestRunning, "")
+	})
+}

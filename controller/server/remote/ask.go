@@ -11,6 +11,7 @@ import (
 
 	questions "volant/controller/ask"
 	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runspec"
 	"volant/internal/capped"
@@ -42,6 +43,11 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	q, err := questions.Parse(question)
 	if err != nil {
 		return nil, model.Errorf("Invalid query: %s.", err)
+	}
+	// The job's login may be root, and repeated questions would spell out /etc/shadow.
+	if q.ReadsFile() && jobs.UnderApproval(p.Jobs, job) {
+		return nil, model.Errorf("The job %s needs approval, so its queries cannot reveal the content or the digest of a file. "+
+			"For its owner, mode and size, ask: file PATH is there", job)
 	}
 	if rm.questions.Add(1) > maxQuestions {
 		rm.questions.Add(-1)
