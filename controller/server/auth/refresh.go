@@ -36,7 +36,12 @@ const errUnverified = InputError("This token is suspended, because the identity 
 // unverified reports whether a user depends on the OIDC provider, and that has not confirmed the user lately.
 func unverified(u *model.User) bool { return u.OIDCOnly && time.Since(u.Verified) >= oidcGrace }
 
-// RefreshOIDC asks the provider about the users who have a session or a token and are due.
+// Suspended reports whether a user is refused until the OIDC provider confirms the account, or an
+// administrator does so after a restore.
+func Suspended(u *model.User) bool { return u.Restored || unverified(u) }
+
+// RefreshOIDC asks the provider about the users who are due and have a session, a token or an
+// enrollment link.
 func (a *Access) RefreshOIDC(ctx context.Context, now time.Time) error {
 	if a.provider == nil {
 		return nil

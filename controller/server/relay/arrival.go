@@ -47,7 +47,7 @@ type arrival struct {
 func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 	link, former, err := a.link(ctx, h.DB.Reader)
 	if err == nil && link != nil { // a host that returns after leaving has none
-		err = h.awaitRestore(ctx, link)
+		err = cmp.Or(h.awaitCreator(ctx, link), h.awaitRestore(ctx, link))
 	}
 	if err == nil && former == nil && !link.ByRuns() {
 		err = h.prepare(ctx, a, link)

@@ -2,9 +2,11 @@ package relay
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -21,6 +23,22 @@ func (h *Hosts) awaitRestore(ctx context.Context, link *model.Enrollment) error 
 		return postpone("the server was restored from a backup, and its earlier enrollment links wait until the releases of their jobs are confirmed")
 	}
 	return err
+}
+
+// awaitCreator postpones an enrollment while the user who has created the link is suspended. The
+// link would give the secrets of its groups to a machine of someone who has left.
+func (h *Hosts) awaitCreator(ctx context.Context, link *model.Enrollment) error {
+	creator, err := h.DB.EnrollmentCreator(ctx, link.ID)
+	if err != nil {
+		return fmt.Errorf("looking up the creator of an enrollment link: %w", err)
+	}
+	switch {
+	case creator == nil || !auth.Suspended(creator):
+		return nil
+	case creator.Restored:
+		return postpone("the server was restored from a backup, and this enrollment link waits for volant serve confirm-users")
+	}
+	return postpone("this enrollment link is suspended until its creator logs in with single sign-on")
 }
 
 // storeReturn stores the first connection of a host since a restore at once. Until then, it would

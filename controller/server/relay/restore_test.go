@@ -1,10 +1,13 @@
 package relay
 
 import (
+	"errors"
 	"testing"
 	"time"
 
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 func TestLinksFromBeforeARestoreWaitForTheirJobs(t *testing.T) {
@@ -25,4 +28,33 @@ func TestLinksFromBeforeARestoreWaitForTheirJobs(t *testing.T) {
 			t.Errorf("a link %s: waits = %t, want %t", name, got, c.waits)
 		}
 	}
+}
+
+func TestLinksOfASuspendedUserWait(t *testing.T) {
+	s, ctx := newSite(t), t.Context()
+	ana := &model.User{Name: "ana", Role: model.Administrator}
+	update := func(f func(*store.Tx) error) { s.must(s.DB.Update(ctx, f)) }
+	verify := func(at time.Time) { update(func(tx *store.Tx) error { return tx.SetUserVerified(ctx, ana.ID, at) }) }
+	update(func(tx *store.Tx) error {
+		return errors.Join(tx.PutUser(ctx, ana, ""), tx.SetUserSubject(ctx, ana.ID, "https://id.example 1"),
+			tx.SetRefreshToken(ctx, ana.ID, "sealed"), auth.Audit(auth.With(ctx, ana), tx, model.ActionEnroll, "", ""))
+	})
+	ofAna, err := s.Enroll(ctx, &model.Enrollment{Hosts: 5, Who: "ana", Expires: time.Now().Add(time.Hour)})
+	s.must(err)
+	ofCommandLine := s.link(model.Enrollment{})
+
+	// Otherwise the link of a user without a session would be suspended after a day.
+	if due, err := s.DB.UsersToRefresh(ctx, "https://id.example", time.Now()); due[ana.ID] != "ana" {
+		t.Errorf("expected the provider to be asked about ana, got %v, %v", due, err)
+	}
+	verify(time.Time{})
+	s.wantName(1, ofAna, "web1", "until its creator logs in")
+	verify(time.Now())
+	s.wantName(1, ofAna, "web1", "web1")
+
+	update(func(tx *store.Tx) error { return tx.SuspendRestoredAccess(ctx) })
+	s.wantName(2, ofAna, "web2", "volant serve confirm-users")
+	s.wantName(3, ofCommandLine, "web3", "web3")
+	update(func(tx *store.Tx) error { return tx.ConfirmRestoredAccess(ctx) })
+	s.wantName(2, ofAna, "web2", "web2")
 }

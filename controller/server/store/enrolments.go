@@ -10,13 +10,15 @@ import (
 )
 
 const (
+	// enrollmentOfAccount matches the links that a user of the server has created. The command line
+	// stores the name of an operating system user as the creator, and writes no audit entry.
+	enrollmentOfAccount = `EXISTS (SELECT 1 FROM audit a
+			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000)`
 	// orphanedEnrollment matches the links whose token was deleted, or whose creator is not an
-	// administrator. The command line stores the name of an operating system user as the creator,
-	// and writes no audit entry.
+	// administrator.
 	orphanedEnrollment = `(token <> '' AND NOT EXISTS (SELECT 1 FROM tokens t JOIN people p ON p.id = t.person
 			WHERE p.name = enrolments.who AND t.name = enrolments.token)
-		OR who IN ` + nonAdministrators + ` AND EXISTS (SELECT 1 FROM audit a
-			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000))`
+		OR who IN ` + nonAdministrators + ` AND ` + enrollmentOfAccount + `)`
 	// validEnrollment takes the time as $1.
 	validEnrollment     = "hosts > 0 AND " + unexpiredEnrollment
 	unexpiredEnrollment = "expires > $1 AND NOT " + orphanedEnrollment
@@ -40,6 +42,21 @@ func (r Reader) ValidEnrollment(ctx context.Context, digest string, agent ed2551
 	return selectOne(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+unexpiredEnrollment+` AND digest = $2
 		AND (hosts > 0 OR used_up AND id IN (SELECT enrolment FROM departures WHERE agent = $3 AND agent <> ''))
 		AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0)`, now.UnixMilli(), digest, agentKey(agent))
+}
+
+// EnrollmentCreator returns the user who has created a link, or nil for one from the command line.
+// Restored is also set if the link's token awaits confirmation.
+func (r Reader) EnrollmentCreator(ctx context.Context, id int64) (*model.User, error) {
+	scan := func(rows *sql.Rows, u *model.User) error {
+		var tokenRestored bool
+		err := scanUser(rows, u, &tokenRestored)
+		u.Restored = u.Restored || tokenRestored
+		return err
+	}
+	return selectOne(ctx, r, scan, "SELECT "+userColumns+`,
+		EXISTS (SELECT 1 FROM tokens t WHERE t.person = p.id AND t.name = enrolments.token AND t.restored)
+		FROM enrolments JOIN people p ON p.name = enrolments.who
+		WHERE enrolments.id = $1 AND (enrolments.token <> '' OR `+enrollmentOfAccount+")", id)
 }
 
 // EnrollmentProject returns the project of the link with a digest, or "".

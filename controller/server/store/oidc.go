@@ -48,11 +48,12 @@ func (tx *Tx) SetRefreshToken(ctx context.Context, id int64, sealed string) erro
 }
 
 // UsersToRefresh returns the names, by ID, of an issuer's users whose refresh token was last used
-// before a time. It leaves out those who have a password, or neither a session nor a token.
+// before a time. It leaves out those who have a password, or no session, token or enrollment link.
 func (r Reader) UsersToRefresh(ctx context.Context, issuer string, before time.Time) (map[int64]string, error) {
 	return selectKeyed(ctx, r, func(rows *sql.Rows, id *int64, name *string) error { return rows.Scan(id, name) },
 		"SELECT id, name FROM people WHERE "+hasIssuer+` AND refresh_token <> '' AND refresh_begun < $2 AND removed = 0 AND password = ''
-		AND id IN (SELECT person FROM sessions UNION SELECT person FROM tokens)`, issuer+" ", before.UnixMilli())
+		AND (id IN (SELECT person FROM sessions UNION SELECT person FROM tokens)
+			OR name IN (SELECT who FROM enrolments WHERE (hosts > 0 OR used_up) AND expires > $2))`, issuer+" ", before.UnixMilli())
 }
 
 // ClaimRefreshToken returns a user's encrypted refresh token and notes its use. It returns "" if
