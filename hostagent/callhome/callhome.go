@@ -28,6 +28,8 @@ type Caller struct {
 	// Steady disables the inotify watch on the list of servers. The kernel allows a user only about 100
 	// instances, and a simulation has more agents than that.
 	Steady bool
+
+	orphans sync.WaitGroup // the links of lost connections, whose sub-tasks are still running
 }
 
 // Timing of calls. Many agents lose a server at the same moment. They must not reconnect at the same moment
@@ -51,6 +53,7 @@ func (c *Caller) Run(ctx context.Context) {
 	if len(calls) == 0 {
 		return
 	}
+	defer c.orphans.Wait()
 	var changed <-chan struct{}
 	if !c.Steady {
 		if changed, err = watch(ctx, string(c.Home), home.CallsFile); err != nil {
@@ -174,14 +177,21 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	work.Go(func() { sendHeartbeats(ctx, beats) })          // as above
 	work.Go(func() { c.followKeys(s, nonce, beats) })       // ends when sendHeartbeats resets the stream
 	links := make(chan struct{}, maxLinks)
+	var serving sync.WaitGroup
 	for {
 		stream, err := conn.AcceptStream(ctx)
 		if err != nil {
+			// Waiting for the links of a lost connection would keep the host offline during a long task.
+			owner := &c.orphans
+			if ctx.Err() != nil {
+				owner = &work
+			}
+			owner.Go(serving.Wait) // ends with the last sub-task
 			return errors.Join(session.Cause(conn), ctx.Err())
 		}
 		select {
 		case links <- struct{}{}:
-			work.Go(func() { // ends with the stream
+			serving.Go(func() { // ends with the stream and its sub-tasks
 				defer func() { <-links }()
 				c.Serve(ctx, outbound.Channel{Stream: stream})
 			})
