@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"volant/controller/resume/journal"
+	"volant/controller/usererr"
 	"volant/internal/jobenv"
 	"volant/wire"
 )
@@ -19,4 +21,16 @@ func (p *Project) jobRun() (*wire.JobRun, error) {
 		return nil, fmt.Errorf("%s does not describe the run of a job; only volant serve sets this variable", jobenv.JobRun)
 	}
 	return run, nil
+}
+
+// ofJob refuses to resume the run of a server's job. The server's queue would not know of it, and
+// could start the job's next run between two of its tasks.
+func ofJob(name string) error {
+	if !journal.OfJob(name) {
+		return nil
+	}
+	return &usererr.Error{
+		Msg:  fmt.Sprintf("Run %s cannot be resumed, because a server started it and could not keep it apart from the other runs of its job.", name),
+		Help: "Run the job again on the server.",
+	}
 }

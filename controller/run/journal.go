@@ -83,7 +83,7 @@ func (p *Project) ResumeJournal(name string, key ed25519.PrivateKey) (*Journal, 
 	if err != nil || w == nil {
 		return nil, past, err
 	}
-	if err := cmp.Or(unconfirmed(past), changed(past.Files)); err != nil {
+	if err := cmp.Or(ofJob(name), unconfirmed(past), changed(past.Files)); err != nil {
 		return nil, past, errors.Join(err, w.Close())
 	}
 	return &Journal{Args: past.Header.Args, Command: past.Header.Command, header: past.Header, w: w, past: past}, past, nil
@@ -191,7 +191,7 @@ func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool
 		p.tell().Note("The journal needed to resume this run is incomplete: %s", lost)
 		return false
 	}
-	return interrupted
+	return interrupted && j.Request == 0
 }
 
 // changed refuses to resume a run whose files have changed.

@@ -132,11 +132,7 @@ func TestNextRunWaitsForTheTaskOfAKilledOne(t *testing.T) {
 			}
 
 			n.Ends(n.Ask("other"), "changed")
-			second := n.Ask("site")
-			n.awaitOutput(second, waitingFor(first))
-			n.release()
-			n.Ends(second, "changed")
-			n.awaitLog("start end start end")
+			n.runsAfter(first)
 		})
 	}
 }
@@ -240,4 +236,132 @@ func TestResumeStartsAJobAgainThatCtrlCHasStopped(t *testing.T) {
 		t.Fatalf("resuming: %v\n%s", err, out)
 	}
 	n.awaitLog("start start end")
+}
+
+func TestRunOfAJobCannotBeResumedByHand(t *testing.T) {
+	n := newMigrationSite(t, 1, "  site: {}\n", "")
+	id := n.Ask("site")
+	n.awaitLog("start")
+	n.must(syscall.Kill(n.processOf(id), syscall.SIGKILL))
+	n.recordEnds(n.Request(id).run)
+	n.release()
+
+	cmd := exec.Command(program("volant"), "playbook", "--resume", n.Request(id).run)
+	cmd.Dir, cmd.Env = n.project, append(harness.ServerEnviron(n.home), "VOLANT_STATE_DIR="+n.dir)
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "because a server started it") {
+		t.Errorf("expected a refusal, got %v:\n%s", err, out)
+	}
+}
+
+func TestTimeoutOfATaskStopsItsPolledJob(t *testing.T) {
+	n := newMigrationSite(t, 1, "  site: {}\n", "async: 600; poll: 1; timeout: \"{{ 3 if lookup('env', 'VOLANT_REQUEST') == '1' else 0 }}\"")
+	n.Ends(n.Ask("site"), "failed")
+	before := n.log() // empty if the timeout came before the shell
+	if before != "" && syscall.Kill(n.pidIn("pid"), 0) == nil {
+		t.Fatal("the task is still running")
+	}
+
+	n.release()
+	n.Ends(n.Ask("site"), "changed")
+	n.awaitLog(strings.TrimSpace(before + " start end"))
+}
+
+// startOnOutboundAgent returns a server, and its request whose task is running on an enrolled host.
+func startOnOutboundAgent(t *testing.T) (*Node, int64) {
+	t.Helper()
+	n := newMigrationSite(t, 1, "  site: {inventory: volant.enrolled}\n", "")
+	n.enrolCaller()
+	t.Cleanup(n.release) // before the agent is uninstalled
+	first := n.Ask("site")
+	n.awaitLog("start")
+	n.processOf(first)
+	return n, first
+}
+
+func TestNextRunWaitsOnAHostWithAnOutboundAgent(t *testing.T) {
+	n, first := startOnOutboundAgent(t)
+	n.must(syscall.Kill(n.processOf(first), syscall.SIGKILL))
+	n.runsAfter(first)
+}
+
+func TestOutboundAgentReconnectsDuringTheTaskOfAKilledServer(t *testing.T) {
+	testneed.SystemTier(t) // the agent takes up to half a minute
+	n, first := startOnOutboundAgent(t)
+	n.Kill(true)
+	n.Start()
+	testwait.Until(t, "the agent to reconnect", func() bool {
+		var answers struct{ Matching int }
+		return n.call("/api/v2/jobs/infra/site/ask", `{"question": "file / is there"}`, &answers) == nil && answers.Matching == 1
+	})
+	n.runsAfter(first)
+}
+
+func TestKilledPoolCausesNoOverlap(t *testing.T) {
+	for _, killed := range []string{"the pool", "the pool and the run"} {
+		t.Run(killed, func(t *testing.T) {
+			n := newMigrationSite(t, 1, "  site: {}\n", "")
+			n.write(n.project, "ansible.cfg", n.read(n.project, "ansible.cfg")+"[volant]\nkeep_connections = 1m\n")
+			t.Cleanup(func() { // a pool exits when its socket is deleted
+				for _, socket := range n.poolSockets() {
+					_ = os.Remove(socket)
+				}
+			})
+			n.release()
+			n.Ends(n.Ask("site"), "changed")
+			n.Ends(n.Ask("site"), "changed") // the first run has had to install the agent
+			pool := n.poolProcess()
+			n.write(n.work, "log", "")
+			n.write(n.work, "hold", "")
+
+			first := n.Ask("site")
+			n.awaitLog("start")
+			run := n.processOf(first)
+			n.must(syscall.Kill(pool, syscall.SIGKILL))
+			if killed == "the pool" { // the run reconnects, and gets the result of its task
+				n.release()
+				n.Ends(first, "changed")
+				n.awaitLog("start end")
+				return
+			}
+			n.must(syscall.Kill(run, syscall.SIGKILL))
+			n.runsAfter(first)
+		})
+	}
+}
+
+func (n *Node) poolSockets() []string {
+	sockets, _ := filepath.Glob(filepath.Join(n.dir, "pool*.sock")) // the pattern is valid
+	return sockets
+}
+
+// runsAfter requests the job again, and expects that to wait for the task of an earlier request.
+func (n *Node) runsAfter(first int64) {
+	n.t.Helper()
+	second := n.Ask("site")
+	n.awaitOutput(second, waitingFor(first))
+	n.release()
+	n.Ends(second, "changed")
+	n.awaitLog("start end start end")
+}
+
+// poolProcess waits for the process that keeps the connections of this server's runs.
+func (n *Node) poolProcess() (pid int) {
+	n.t.Helper()
+	testwait.Until(n.t, "the pool", func() bool {
+		sockets := n.poolSockets()
+		if len(sockets) == 0 {
+			return false
+		}
+		fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+		n.must(err)
+		defer syscall.Close(fd) //nolint:errcheck // nothing was written
+		if syscall.Connect(fd, &syscall.SockaddrUnix{Name: sockets[0]}) != nil {
+			return false
+		}
+		peer, err := syscall.GetsockoptUcred(fd, syscall.SOL_SOCKET, syscall.SO_PEERCRED)
+		n.must(err)
+		pid = int(peer.Pid)
+		return true
+	})
+	return pid
 }

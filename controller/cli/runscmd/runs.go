@@ -160,7 +160,7 @@ func reportOf(p *cli.Session, r *journal.Run) *runReport {
 		out.Ended, out.Code, out.Hosts, out.Failures = at(r.End.Time), &r.End.Code, r.End.Hosts, r.End.Failures
 	}
 	if r.End == nil || r.End.Interrupted {
-		out.Tasks, out.Resumable = r.Results, !r.Running && !r.Unconfirmed
+		out.Tasks, out.Resumable = r.Results, !r.Running && !r.Unconfirmed && !journal.OfJob(r.Name)
 	}
 	return out
 }

@@ -49,6 +49,9 @@ func Name(begin time.Time, run wire.RunID, request int64) string {
 	return name
 }
 
+// OfJob reports whether Name has made a name for the request of a server.
+func OfJob(name string) bool { return len(name) == len(Name(time.Time{}, wire.RunID{}, 1)) }
+
 // List reads a directory's runs, the newest first. A directory that does not
 // exist has none.
 func List(dir string, key ed25519.PrivateKey) ([]*Run, error) {
