@@ -23,6 +23,8 @@ type State struct {
 	Secrets  map[string]string // digests by name
 	// Enrolled hosts connect by themselves, so their addresses matter only to tasks that read them.
 	Enrolled func(host string) bool
+	// Private says that causes name only the hosts that the run has reached.
+	Private bool
 }
 
 // StateOf returns the inputs of a run as the state at that time.
@@ -164,7 +166,7 @@ func (c *Comparison) compareOwnGroups() {
 		}
 
 		gained, lost := difference(c.inventory.Groups(host), c.now.Inventory.Groups(host))
-		if text := describeDifference("joined the group", "left the group", gained, lost); text != "" {
+		if text := describeDifference("joined the group", "left the group", gained, lost, model.HostList); text != "" {
 			c.add(host, Change{input: input{kind: ownGroups}, Cause: "the host " + text})
 		}
 	}
@@ -185,12 +187,12 @@ func (c *Comparison) compareMembers() {
 			continue
 		}
 
-		common := describeDifference("gained", "lost", gained, lost)
+		common := describeDifference("gained", "lost", gained, lost, c.list)
 		for _, host := range readersOf(c.groups, group) {
 			text := common
 			if contains(gained, host) || contains(lost, host) { // a host always sees itself
 				self := []string{host}
-				text = describeDifference("gained", "lost", model.Without(gained, self), model.Without(lost, self))
+				text = describeDifference("gained", "lost", model.Without(gained, self), model.Without(lost, self), c.list)
 			}
 			if text == "" {
 				continue
@@ -237,7 +239,7 @@ func (c *Comparison) addVariable(name, host string) {
 	if contains(c.hidden, host) {
 		return
 	}
-	change := Change{input: input{kind: peerVariable, name: name, peer: host}, Cause: variableSubject(name) + " of " + host + " changed"}
+	change := Change{input: input{kind: peerVariable, name: name, peer: host}, Cause: variableSubject(name) + " of " + c.list([]string{host}) + " changed"}
 	for _, reader := range readersOf(c.peers, host) {
 		if reader != host && contains(c.variables[name], reader) {
 			c.add(reader, change)
@@ -326,13 +328,13 @@ func difference(was, now []string) (gained, lost []string) {
 	return model.Without(now, was), model.Without(was, now)
 }
 
-func describeDifference(gainVerb, lossVerb string, gained, lost []string) string {
+func describeDifference(gainVerb, lossVerb string, gained, lost []string, list func([]string) string) string {
 	var parts []string
 	if len(gained) > 0 {
-		parts = append(parts, gainVerb+" "+model.HostList(gained))
+		parts = append(parts, gainVerb+" "+list(gained))
 	}
 	if len(lost) > 0 {
-		parts = append(parts, lossVerb+" "+model.HostList(lost))
+		parts = append(parts, lossVerb+" "+list(lost))
 	}
 	return strings.Join(parts, " and ")
 }

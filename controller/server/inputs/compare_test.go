@@ -201,3 +201,14 @@ func TestSnapshotOfFormat1OpensWhole(t *testing.T) {
 		t.Errorf("expected the stored text, without the host db, got %s", text)
 	}
 }
+
+func TestPrivateCausesNameOnlyTheHostsOfTheRun(t *testing.T) {
+	w := newWorld()
+	applied := w.run(t, false, true)
+	w.groups["web"] = []string{"a", "c"}
+	now := w.state()
+	now.Private = true
+	if got := Describe(applied.Compare(now).Changes("lb")); got != "Group web gained 1 other host and lost b" {
+		t.Errorf("expected only b to be named, got %q", got)
+	}
+}

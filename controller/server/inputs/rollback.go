@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
 )
 
 // View is what the hosts of a job get from one state of its project.
@@ -59,13 +58,15 @@ type Rollback struct {
 	PresentAgain *View
 	// Replaced has the hosts that run a revision that the rollback replaces.
 	Replaced map[string]bool
+	// Private says that a refusal names only the hosts that the job selects or has selected.
+	Private bool
 }
 
 // Refusal says why the rollback must not start and what to do about it, or returns "".
 func (r Rollback) Refusal() string {
 	if name, hosts := ConnectionChange(r.Combined, r.Present); name != "" {
 		return fmt.Sprintf("The rollback could reach the wrong machine: for %s, it would have another %s than the present commit. "+
-			"Revert the commits, keep the present connection settings, and run the job.", model.HostList(hosts), name)
+			"Revert the commits, keep the present connection settings, and run the job.", r.list(hosts), name)
 	}
 	if why := r.selectionRefusal(); why != "" {
 		return why
@@ -77,7 +78,7 @@ func (r Rollback) Refusal() string {
 		}
 		if hosts := r.hostsWithWrongValue(name); len(hosts) > 0 {
 			return fmt.Sprintf("The variable %.100q has been moved or removed since that release, so on %s the rollback would not have its value. "+
-				"Define it in the inventory source as that release did, or revert the commits and run the job.", name, model.HostList(hosts))
+				"Define it in the inventory source as that release did, or revert the commits and run the job.", name, r.list(hosts))
 		}
 	}
 	return ""
@@ -135,14 +136,14 @@ func (r Rollback) selectionRefusal() string {
 		if len(members) > 0 {
 			slices.Sort(members)
 			return fmt.Sprintf("The inventory no longer has the group %.100q, in which that release finds %s. Put them in that group again",
-				group, model.HostList(members)) + otherwise
+				group, r.list(members)) + otherwise
 		}
 	}
 
 	missed := slices.DeleteFunc(r.Unselected(), func(host string) bool { return !r.Earlier.selected[host] || !r.Present.selected[host] })
 	if len(missed) > 0 {
 		return fmt.Sprintf("With the present inventory, the plays of that release no longer select %s. Restore the earlier groups in the inventory",
-			model.HostList(missed)) + otherwise
+			r.list(missed)) + otherwise
 	}
 
 	var foreign []string
@@ -154,7 +155,7 @@ func (r Rollback) selectionRefusal() string {
 	if len(foreign) > 0 {
 		slices.Sort(foreign)
 		return fmt.Sprintf("With the present inventory, the plays of that release select %s, which neither it nor the present commit does. "+
-			"Restore the earlier groups in the inventory", model.HostList(foreign)) + otherwise
+			"Restore the earlier groups in the inventory", r.list(foreign)) + otherwise
 	}
 	return ""
 }

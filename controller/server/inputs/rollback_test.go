@@ -111,3 +111,11 @@ func TestRollbackFindsOneWrongHostInALargeFleet(t *testing.T) {
 		t.Errorf("expected a refusal for h9999, got %q", got)
 	}
 }
+
+func TestPrivateRefusalNamesOnlyTheHostsOfTheJob(t *testing.T) {
+	earlier := viewOf("*a ~ansible_host=6; b ~ansible_host=6")
+	r := Rollback{Earlier: earlier, Present: viewOf("*a ~ansible_host=7; b ~ansible_host=7"), Combined: earlier, Private: true}
+	if got := r.Refusal(); !strings.Contains(got, "for a and 1 other host, it") {
+		t.Errorf("expected only a to be named, got %q", got)
+	}
+}

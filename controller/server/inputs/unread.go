@@ -60,7 +60,7 @@ func (c *Comparison) describeOthers(v heldValue) string {
 	switch {
 	case v.input.kind == groupMembers:
 		gained, lost := difference(lines, model.Without(c.now.Inventory.members[name], c.now.Hidden))
-		if text := describeDifference("gained", "lost", gained, lost); text != "" {
+		if text := describeDifference("gained", "lost", gained, lost, c.list); text != "" {
 			return "group " + name + " " + text
 		}
 	case v.input.kind == groupOrder:
@@ -74,7 +74,7 @@ func (c *Comparison) describeOthers(v heldValue) string {
 		})
 		if i >= 0 {
 			_, peer, _ := strings.Cut(lines[i], " ")
-			return variableSubject(name) + " of " + peer + " changed"
+			return variableSubject(name) + " of " + c.list([]string{peer}) + " changed"
 		}
 	}
 	return ""

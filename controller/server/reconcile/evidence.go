@@ -22,6 +22,7 @@ type evidence struct {
 	job     *jobs.Job
 	jobID   int64 // in the index; 0 before its first run
 	memory  *jobMemory
+	private bool // see inputs.State.Private
 
 	history   revision.History
 	rows      converge.State // nil unless it converges
@@ -102,6 +103,7 @@ func (rc *Service) memoryOf(name string) *jobMemory {
 func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job, history revision.History, rows converge.State) (e *evidence, err error) {
 	name := project + "/" + j.Name
 	e = &evidence{project: project, job: j, memory: rc.memoryOf(name), history: history, rows: rows}
+	e.private = rc.Settings.Current().Projects[project].HasJobAccess(j.Name)
 	if e.restore, err = rc.restoreOf(ctx, project, j.Name, history); err != nil {
 		return nil, err
 	}
@@ -254,7 +256,7 @@ func (e *evidence) setPresent(s survey, secrets secretReading, hidden []string, 
 	e.survey = s
 	e.secrets = secrets
 	e.enrolled = enrolled
-	e.now = inputs.State{Inventory: s.currentInventory(), Hidden: hidden, Secrets: map[string]string{}}
+	e.now = inputs.State{Inventory: s.currentInventory(), Hidden: hidden, Secrets: map[string]string{}, Private: e.private}
 	maps.Copy(e.now.Secrets, secrets.digests)
 	maps.Copy(e.now.Secrets, e.recorded.digests)
 	e.now.Enrolled = func(host string) bool {
@@ -268,7 +270,7 @@ func (e *evidence) setPresent(s survey, secrets secretReading, hidden []string, 
 
 	m := e.memory
 	sameInventory := m.compared.Inventory == e.now.Inventory && slices.Equal(m.compared.Hidden, hidden)
-	if m.comparisons == nil || !sameInventory || !maps.Equal(m.compared.Secrets, e.now.Secrets) {
+	if m.comparisons == nil || !sameInventory || m.compared.Private != e.private || !maps.Equal(m.compared.Secrets, e.now.Secrets) {
 		m.compared = e.now
 		m.comparisons = map[comparisonKey]*inputs.Comparison{}
 	}

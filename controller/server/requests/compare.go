@@ -131,6 +131,7 @@ func (rb Rollbacks) verifyCombination(ctx context.Context, s model.RunSpec, rele
 		return err
 	}
 	r := inputs.Rollback{Earlier: views[0], Present: views[1], Combined: views[2]}
+	r.Private = rb.Projects.Settings.Current().Projects[s.Project].HasJobAccess(s.Job)
 	if r.Replaced, err = rb.replacedHosts(ctx, s); err != nil {
 		return err
 	}
