@@ -32,3 +32,26 @@ func TestServeCheckWarnsAboutWhatConvergenceAffects(t *testing.T) {
 		}
 	}
 }
+
+func TestServeCheckNamesTheTasksThatStopPartialRuns(t *testing.T) {
+	for keys, want := range map[string][]string{
+		"remediate: true":                             {"repair"},
+		"remediate: {skip_tags: [migrate]}":           nil,
+		"alerts: {match: {alertname: Full}}":          {"run for an alert"},
+		"schedules: [{every: 1h, catch_up: 1d}]":      {"run of catch_up"},
+		"schedules: [{every: 1h}]":                    nil,
+		"remediate: true, converge: {run_once: true}": {""}, // only about hostvars
+	} {
+		out, code := called(t, "serve", "check", writeTree(t, map[string]string{
+			"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled, watch: true, " + keys + "}\n",
+			"site.yml":   "- hosts: all\n  tasks:\n    - {command: migrate, run_once: true, tags: migrate}\n    - debug: {var: hostvars.db.a}\n",
+		}))
+		var got []string
+		for _, m := range regexp.MustCompile(`site.yml:\d+:\d+: warning: job site: (?:run_once stops a (.*) if the task)?`).FindAllStringSubmatch(out, -1) {
+			got = append(got, m[1])
+		}
+		if code != 0 || !slices.Equal(got, want) {
+			t.Errorf("%s: expected 0 and warnings for %q, got %d and:\n%s", keys, want, code, out)
+		}
+	}
+}

@@ -74,6 +74,9 @@ func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *
 			s.texts.runOnce = ""
 		}
 	}
+	if kind := scan.Partial; kind != "" {
+		s.texts = hazardTexts{runOnce: "run_once stops a " + string(kind) + " if the task would change something; " + kind.Advice()}
+	}
 	paths := make([]string, len(scan.Playbooks))
 	for i, path := range scan.Playbooks {
 		paths[i] = filepath.Join(dir, path)

@@ -101,7 +101,7 @@ func (s *scanner) hostvars(v any) {
 // search reports the first use of hostvars and of the play's hosts in a text, and follows the template files that it names.
 func (s *scanner) search(text string, place func(offset int) value.Pos) {
 	for _, m := range hostvarsUse.FindAllStringSubmatchIndex(text, -1) {
-		if m[2] < 0 {
+		if m[2] < 0 && s.texts.hostvars != "" {
 			s.add(&s.result.Split, s.texts.hostvars, place(m[0]))
 			break
 		}

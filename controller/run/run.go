@@ -256,6 +256,9 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	converge, _ := p.Getenv(jobenv.Converge)
 	opt.GuardRunOnce = converge == jobenv.ConvergeGuard || (rollsBack(p) && q.Plan == nil)
 	opt.RollsBack = rollsBack(p)
+	partial, _ := p.Getenv(jobenv.Partial)
+	opt.Partial = jobenv.PartialKind(partial)
+	opt.JobLimit, _ = p.Getenv(jobenv.JobLimit)
 	_, opt.Slice = p.Getenv(jobenv.Slice)
 	_, opt.AutomaticLimit = p.Getenv(jobenv.AutomaticLimit)
 	opt.AutomaticLimit = opt.AutomaticLimit || opt.Slice

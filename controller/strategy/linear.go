@@ -505,7 +505,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		case <-ctx.Done():
 		}
 	}
-	changed, spansSlices := j.edits, b.runner.playSpansSlices
+	changed, spansRuns := j.edits, b.runner.playSpansRuns
 	h.jobs.Add(1)
 	b.reading.Add(1)
 	h.working.Store(true)
@@ -513,7 +513,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		defer h.jobs.Done()
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
 		x.Rescue, x.Rescuable, x.Reading = exploring, rescuable, &b.reading
-		x.StandbyFor, x.Postponed, x.SpansSlices = j.standbyFor, postponed, spansSlices
+		x.StandbyFor, x.Postponed, x.SpansRuns = j.standbyFor, postponed, spansRuns
 		x.Unwritable = b.runner.opt.Unwritable
 		x.CaughtUp = func() {
 			taken := make(chan struct{})

@@ -63,6 +63,8 @@ type Options struct {
 
 	// Slice says that other runs have the other hosts of the job at the same time.
 	Slice bool
+	// JobLimit is the pattern outside of which no run of the job has hosts, or "".
+	JobLimit string
 
 	Forks   int // 0: as many as the machine drives
 	StartAt string

@@ -53,9 +53,9 @@ type Runner struct {
 	playKey     string
 	selection   selection
 
-	// These are for spansSlices.
+	// These are for spansRuns.
 	tasksChangedInventory atomic.Bool
-	playSpansSlices       bool
+	playSpansRuns         bool
 }
 
 // selection is the latest result of patternHosts, which each batch of a play needs.
@@ -174,7 +174,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if err != nil {
 		return true, 0, err
 	}
-	r.playSpansSlices = r.spansSlices(v, hosts)
+	r.playSpansRuns = r.spansRuns(v, hosts)
 	r.reveal(hosts)
 	if r.opt.AutomaticLimit {
 		if err := r.noteLeftOut(p, v, hosts); err != nil {

@@ -25,6 +25,7 @@ import (
 	"volant/controller/union"
 	"volant/controller/updatecheck"
 	"volant/controller/watch"
+	"volant/internal/jobenv"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -94,6 +95,8 @@ type Shared struct {
 	GuardRunOnce bool
 	// RollsBack selects the message of GuardRunOnce.
 	RollsBack bool
+	// Partial is GuardRunOnce for the tasks with HostTask.SpansRuns; "" for most runs.
+	Partial jobenv.PartialKind
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
 	Lockout *lockout.Keeper
 	// Warn prints a warning at once, not with the result of a task; may be nil.

@@ -20,7 +20,7 @@ import (
 // to the changes that notify it, so it runs once in each wave, as in each batch of serial.
 //
 // Wherever else it would be repeated, onceGuard stops the run before it changes something: in
-// convergence runs, in rollbacks and in slices.
+// convergence runs, rollbacks, slices, repairs, runs of catch_up and runs for alerts.
 
 // runsOnce reports whether one host runs the item for all.
 func (it *item) runsOnce(ctx context.Context) bool {
@@ -43,13 +43,14 @@ func (it *item) runsOnce(ctx context.Context) bool {
 	})
 }
 
-// onceGuard enforces Shared.GuardRunOnce and HostTask.SpansSlices on an item.
+// onceGuard enforces Shared.GuardRunOnce and HostTask.SpansRuns on an item.
 type onceGuard struct{ *item }
 
 // applies reports whether other runs would repeat the item, and it could change something.
 func (it onceGuard) applies(ctx context.Context) bool {
-	runsOnPlannedHost := it.runner.opt.Hold != nil && !it.Task.Handler
-	repeated := it.runner.opt.GuardRunOnce || (it.SpansSlices && !runsOnPlannedHost)
+	// The plan of a partial run has only that run's hosts, so it does not prevent a repetition.
+	runsOnPlannedHost := it.runner.opt.Hold != nil && !it.Task.Handler && it.runner.opt.Partial == ""
+	repeated := it.runner.opt.GuardRunOnce || (it.SpansRuns && !runsOnPlannedHost)
 	return repeated && !it.cannotChange() && it.runsOnce(ctx)
 }
 
@@ -86,7 +87,10 @@ func (it onceGuard) stop(effect string) error {
 	at := it.Task.Pos
 	why := "which convergence would repeat in each of its runs. List one of its tags in converge.skip_tags, or allow it with converge.run_once: true."
 	switch {
-	case it.SpansSlices:
+	case it.SpansRuns && it.runner.opt.Partial != "":
+		kind := it.runner.opt.Partial
+		why = "which each " + string(kind) + " would repeat. Run the job yourself, or " + kind.Advice() + "."
+	case it.SpansRuns:
 		why = "which each slice would repeat, side by side. Move it into a step without slices, or remove slices from the job."
 	case it.runner.opt.RollsBack:
 		why = "which a rollback does not repeat. Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags."

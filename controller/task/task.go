@@ -79,8 +79,8 @@ type HostTask struct {
 	MayBeSkipped bool
 	// StandbyFor is plan.Binding.StandbyFor.
 	StandbyFor string
-	// SpansSlices says that other runs have other hosts of the play at the same time.
-	SpansSlices bool
+	// SpansRuns says that other runs have other hosts of the play.
+	SpansRuns bool
 	// Rescuable says that a block would rescue a failure. Only volant compare needs it.
 	Rescuable bool
 	// Reading, unless nil, is told Done once the task has read the host's variables.

@@ -90,6 +90,9 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 		if j.Converge.On {
 			hazards = slices.Concat(hazards, scan(j.ConvergeScan()).Split)
 		}
+		for _, partial := range j.PartialScans() {
+			hazards = slices.Concat(hazards, scan(partial).Split)
+		}
 		for _, r := range hazards {
 			if r.File == "" { // in the job's variables
 				r.File, r.Line, r.Column = jobs.Name, j.Line, 1
@@ -99,7 +102,7 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 			}
 			fmt.Fprintf(&b, "%s: warning: job %s: %s\n", record.Cell(r.Position()), j.Name, r.Text)
 		}
-		if j.Split() || j.Converge.On {
+		if j.Split() || j.Converge.On || len(j.PartialScans()) > 0 {
 			list(found.Gaps, "warning: job %s: these parts could not be searched for run_once, serial and hostvars:")
 		}
 		if j.StrictCheck {

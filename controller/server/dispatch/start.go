@@ -119,6 +119,9 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 		err = dq.Executor.PassPlanRecipient(spec, cmd)
 	}
 	if err == nil {
+		err = dq.Executor.PassPartial(ctx, spec, cmd)
+	}
+	if err == nil {
 		err = dq.Executor.PassDue(ctx, spec, cmd, files)
 	}
 	if err == nil {

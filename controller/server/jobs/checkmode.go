@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
+	"volant/internal/jobenv"
 )
 
 // Scan is the part of a job that determines which tasks it has. It is the input of the hidden
@@ -21,6 +22,8 @@ type Scan struct {
 	Sequential bool `json:",omitempty"`
 	// Converge makes ScanResult.Split about convergence runs, instead of waves and slices.
 	Converge *model.Converge `json:",omitempty"`
+	// Partial makes ScanResult.Split about the run_once tasks that stop a run of this kind.
+	Partial jobenv.PartialKind `json:",omitempty"`
 }
 
 // Scan returns the input for a scan of the job's playbooks.
@@ -48,6 +51,30 @@ func (j *Job) ConvergeScan() Scan {
 		}
 	}
 	return s
+}
+
+// PartialScans returns the inputs for scans of the job's repairs, runs of catch_up and runs for
+// alerts, as far as it has them.
+func (j *Job) PartialScans() (scans []Scan) {
+	if j.Converge.RunOnce || j.Check {
+		return nil
+	}
+	add := func(kind jobenv.PartialKind, skipTags []string) {
+		s := j.Scan()
+		s.Split, s.Partial, s.SkipTags, s.Inventories = true, kind, slices.Concat(s.SkipTags, skipTags), nil
+		scans = append(scans, s)
+	}
+	if j.Remediate.On {
+		add(jobenv.PartialRepair, j.Remediate.SkipTags)
+	}
+	catchesUp := func(s Schedule) bool { return s.CatchUp != 0 && !s.Check }
+	if !j.Converge.On && slices.ContainsFunc(j.Schedules, catchesUp) {
+		add(jobenv.PartialCatchUp, nil)
+	}
+	if j.Alerts != nil {
+		add(jobenv.PartialAlert, nil)
+	}
+	return scans
 }
 
 // ScanResult lists the tasks that behave differently on the server.
