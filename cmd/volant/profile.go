@@ -36,6 +36,7 @@ func debugProfile() (stop func()) {
 	return func() {
 		err = errors.Join(err, writeCounts(filepath.Join(dir, "counts.json")))
 		pprof.StopCPUProfile()
+		runtime.GC() // the heap profile ends with the last collection
 		heap, heapErr := os.Create(filepath.Join(dir, "heap.pprof"))
 		err = errors.Join(err, heapErr, pprof.WriteHeapProfile(heap), heap.Close(), cpu.Close())
 		if err != nil {
