@@ -25,7 +25,7 @@ type Reader struct {
 	pending map[any]string
 
 	reason          Reason // holds whatever Judge finds
-	transformations int
+	transformations int32
 }
 
 // Reader returns an empty Reader.
@@ -67,7 +67,7 @@ func (r *Reader) Transformations() int {
 	if r == nil {
 		return 0
 	}
-	return r.transformations
+	return int(r.transformations)
 }
 
 // each calls visit for r and for the Readers that count for it.

@@ -16,9 +16,10 @@ import (
 // readers follow the secrets of a HostTask.
 type readers struct {
 	current *secrecy.Reader // one of the others; nil before the task runs
-	// An item starts with what the loop has read. A condition has its own, since it gives only
-	// true or false.
-	task, item, condition secrecy.Reader
+	// An item starts with what the loop has read.
+	task, item secrecy.Reader
+	// A condition has its own, since it gives only true or false. Most tasks have none.
+	condition *secrecy.Reader
 }
 
 // unwatched is the Reader of the variables of the connection, which are no part of a result.
@@ -41,8 +42,11 @@ func (r *readers) beginItem() {
 func (r *readers) beginCondition() *secrecy.Reader {
 	outer := r.current
 	if outer != nil {
-		r.condition = outer.Child()
-		r.current = &r.condition
+		if r.condition == nil {
+			r.condition = new(secrecy.Reader)
+		}
+		*r.condition = outer.Child()
+		r.current = r.condition
 	}
 	return outer
 }
@@ -50,8 +54,8 @@ func (r *readers) beginCondition() *secrecy.Reader {
 // endCondition forgets what a condition has read, unless its error may quote that.
 func (r *readers) endCondition(outer *secrecy.Reader, err error) {
 	r.current = outer
-	if err != nil {
-		outer.Adopt(new(r.condition))
+	if err != nil && outer != nil {
+		outer.Adopt(new(*r.condition))
 	}
 }
 
