@@ -121,6 +121,10 @@ func TestManual(t *testing.T) {
 				if strings.HasPrefix(line, "volant agent doctor ") { // the hosts have no systemd
 					line += " || [ $? = 3 ]"
 				}
+				if strings.HasPrefix(line, "volant compare ") { // the hosts share this machine's facts, which other tests change
+					line, _, _ = strings.Cut(line, "#")
+					line += "--allow-incomplete"
+				}
 				script = append(script, line)
 			}
 			if len(script) == 1 {

@@ -2,7 +2,6 @@
 package week
 
 import (
-	"crypto/sha1" //nolint:gosec // the template's filter uses it
 	"fmt"
 	"net/http"
 	"os"
@@ -96,9 +95,8 @@ func workers(n int) map[string]string {
 
 // configured expects the hosts to serve values from the project, from its collection and from a secret.
 func (s *story) configured(workers int, theme string, hosts ...string) {
-	digest := sha1.Sum([]byte(licenseKey)) //nolint:gosec // as the template does
 	for _, host := range hosts {
-		s.want.Config[host] = fmt.Sprintf("workers=%d theme=%s license=%x", workers, theme, digest[:4])
+		s.want.Config[host] = fmt.Sprintf("workers=%d theme=%s license=valid", workers, theme)
 	}
 }
 
