@@ -99,7 +99,8 @@ func (it *item) newTrial() *plan.Trial {
 	it.takeUncertainty()
 	t := &plan.Trial{Loop: it.loopUncertainty, When: it.around(it.planned), LoopVariables: it.localUncertainties, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
 	t.Postponed = it.Postponed
-	// A wave may divide the batches of serial differently, which only moves a handler to another host.
+	// A wave may divide the batches of serial differently, which only moves a handler to another
+	// host.
 	hold := it.runner.opt.Hold
 	t.StandbyFor = hold.StandbyFor(it.planned)
 	if hold == nil || !it.Task.Handler {

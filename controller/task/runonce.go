@@ -54,8 +54,8 @@ func (it onceGuard) applies(ctx context.Context) bool {
 	return repeated && !it.cannotChange() && it.runsOnce(ctx)
 }
 
-// startGuarded is startPlanned for an item with run_once that must not change anything. Unless it is
-// declared to only read, it runs in check mode alone, and stops the run if that is not enough.
+// startGuarded is startPlanned for an item with run_once that must not change anything. Unless it
+// is declared to only read, it runs in check mode alone, and stops the run if that is not enough.
 func (it onceGuard) startGuarded(ctx context.Context, run *actions.Run) (_ actions.Result, onAgent bool, _ error) {
 	declared := &plan.Item{Task: it.Task, Module: it.resolved, Args: it.args.Dict}
 	switch {

@@ -65,7 +65,8 @@ type HostTask struct {
 	// ChangeInventory adds the host or group that a result asks for, and reports whether that
 	// changed anything. It may be nil.
 	ChangeInventory func(o *Outcome) (bool, error)
-	// Unwritable returns why the run cannot write its record, journal or undo identity. It may be nil.
+	// Unwritable returns why the run cannot write its record, journal or undo identity. It may be
+	// nil.
 	Unwritable func() error
 	// Silent says that the run was interrupted and the host did not say that it stopped.
 	Silent bool

@@ -181,7 +181,8 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	for {
 		stream, err := conn.AcceptStream(ctx)
 		if err != nil {
-			// Waiting for the links of a lost connection would keep the host offline during a long task.
+			// Waiting for the links of a lost connection would keep the host offline during a long
+			// task.
 			owner := &c.orphans
 			if ctx.Err() != nil {
 				owner = &work

@@ -33,7 +33,8 @@ type Packages struct {
 	// Security says whether all security updates are marked as such. It is unknown if the host has
 	// no source of security updates or advisories. The marks that Updates has are valid even then.
 	Security Status `json:"security,omitzero"`
-	// Incomplete says why the host may lack updates that are not listed, as when a source is frozen.
+	// Incomplete says why the host may lack updates that are not listed, as when a source is
+	// frozen.
 	// The listed ones are valid, but the absence of an update is then unknown.
 	Incomplete string `json:"incomplete,omitempty"`
 	// ListsTime is when the least recently refreshed package list was refreshed, by the host's

@@ -44,7 +44,8 @@ func markRestored(ctx context.Context, j *cli.Session, dir string, _ *serveOptio
 	return err
 }
 
-// confirmUsers lets the users and tokens of a restored database work again. The server may be running.
+// confirmUsers lets the users and tokens of a restored database work again. The server may be
+// running.
 func confirmUsers(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) (err error) {
 	set, err := settings.Read(dir)
 	if err != nil {

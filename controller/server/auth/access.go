@@ -35,7 +35,8 @@ type Options struct {
 	Session time.Duration
 	// Policy returns the teams and grants that are in effect. Nil stands for none.
 	Policy func() model.Policy
-	// RefreshKey returns the key that encrypts the refresh tokens of OIDC users. It is required with OIDC.
+	// RefreshKey returns the key that encrypts the refresh tokens of OIDC users. It is required
+	// with OIDC.
 	RefreshKey func() (*age.X25519Identity, error)
 }
 

@@ -13,7 +13,8 @@ import (
 // An account belongs to a subject at an issuer. A new issuer may be the same provider at another
 // address, or another provider whose subjects are other people. Only an administrator knows which.
 
-// CheckIssuer applies oidc.moved_from. It then refuses an issuer that would lock all OIDC users out.
+// CheckIssuer applies oidc.moved_from. It then refuses an issuer that would lock all OIDC users
+// out.
 func (a *Access) CheckIssuer(ctx context.Context) error {
 	if a.provider == nil {
 		return nil

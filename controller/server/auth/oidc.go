@@ -34,7 +34,8 @@ type OIDC struct {
 	Issuer string `yaml:"issuer"`
 	// MovedFrom is an earlier issuer URL of the same provider. Its accounts move to Issuer.
 	MovedFrom string `yaml:"moved_from"`
-	// Replaces is the issuer URL of another provider that was used before. Its accounts do not move.
+	// Replaces is the issuer URL of another provider that was used before. Its accounts do not
+	// move.
 	Replaces string `yaml:"replaces"`
 	// ClientID identifies this server at the provider.
 	ClientID string `yaml:"client_id"`
@@ -50,7 +51,8 @@ type OIDC struct {
 	// GroupsClaim is the claim with the user's groups. Default: groups. Dots select nested fields: realm_access.roles.
 	GroupsClaim string `yaml:"groups_claim"`
 	// Groups maps each group to the role of its members: viewer, operator or administrator. The highest applies.
-	// "@example.com" matches the users of a domain, and "*" every user of the organization's own provider.
+	// "@example.com" matches the users of a domain, and "*" every user of the organization's own
+	// provider.
 	Groups map[string]model.Role `yaml:"groups"`
 }
 
@@ -71,7 +73,8 @@ type Provider struct {
 	found *oidc.Provider
 }
 
-// Check refuses settings with which no user, or anyone, could log in. address is the server's URL, or "".
+// Check refuses settings with which no user, or anyone, could log in. address is the server's URL,
+// or "".
 func (o *OIDC) Check(address string) error {
 	u, err := url.Parse(o.Issuer)
 	switch {

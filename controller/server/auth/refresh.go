@@ -26,14 +26,16 @@ import (
 const (
 	// OIDCRefresh is how often the provider is asked about a user.
 	OIDCRefresh = 5 * time.Minute
-	// oidcGrace is how long sessions and tokens work after the provider has last confirmed their user.
+	// oidcGrace is how long sessions and tokens work after the provider has last confirmed their
+	// user.
 	oidcGrace = day
 )
 
 const errUnverified = InputError("This token is suspended, because the identity provider has not confirmed its owner's account. " +
 	"It works again once the owner logs in with single sign-on.")
 
-// unverified reports whether a user depends on the OIDC provider, and that has not confirmed the user lately.
+// unverified reports whether a user depends on the OIDC provider, and that has not confirmed the
+// user lately.
 func unverified(u *model.User) bool { return u.OIDCOnly && time.Since(u.Verified) >= oidcGrace }
 
 // Suspended reports whether a user is refused until the OIDC provider confirms the account, or an
@@ -46,7 +48,8 @@ func (a *Access) RefreshOIDC(ctx context.Context, now time.Time) error {
 	if a.provider == nil {
 		return nil
 	}
-	// A pass starts OIDCRefresh after the last one, so half of that excludes only other servers' turns.
+	// A pass starts OIDCRefresh after the last one, so half of that excludes only other servers'
+	// turns.
 	due := now.Add(-OIDCRefresh / 2)
 	users, err := a.DB.UsersToRefresh(ctx, a.provider.o.Issuer, due)
 	if err != nil {

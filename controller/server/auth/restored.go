@@ -17,7 +17,8 @@ const RestoredAdvice = "The database was restored, so its users and tokens are r
 
 const errRestored = InputError(RestoredAdvice)
 
-// ConfirmRestored lets the users and tokens of a restored database work again, and returns their numbers.
+// ConfirmRestored lets the users and tokens of a restored database work again, and returns their
+// numbers.
 func (a *Access) ConfirmRestored(ctx context.Context) (users, tokens int, err error) {
 	defer a.revoked(func(string, *login) bool { return false })
 	err = a.DB.Update(ctx, func(tx *store.Tx) (err error) {

@@ -9,8 +9,9 @@ import (
 	"volant/internal/jobenv"
 )
 
-// PassPartial sets jobenv.Partial for a repair, a run of catch_up or a run for an alert, which would
-// each repeat a migration. s is the spec as it was requested, before it is confined to its hosts.
+// PassPartial sets jobenv.Partial for a repair, a run of catch_up or a run for an alert, which
+// would each repeat a migration. s is the spec as it was requested, before it is confined to its
+// hosts.
 func (e *Executor) PassPartial(ctx context.Context, s model.RunSpec, cmd *exec.Cmd) error {
 	allowed := s.Converges() && s.Definition.Converge.RunOnce
 	if allowed || s.Options.Check {

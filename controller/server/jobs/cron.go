@@ -12,7 +12,8 @@ import (
 	"volant/internal/lazyregexp"
 )
 
-// Days says how the day of month and the day of week of a cron expression combine. Unset means DaysAny.
+// Days says how the day of month and the day of week of a cron expression combine. Unset means
+// DaysAny.
 type Days string
 
 // The values of Days.

@@ -56,7 +56,8 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 			continue
 		}
 		if prompt.Type == jobs.Secret && answered {
-			// A revision includes the value, so it is the same as with a default or a stored answer.
+			// A revision includes the value, so it is the same as with a default or a stored
+			// answer.
 			d.Prompts[name] = model.PromptValue{Secret: true, Value: json.RawMessage(strconv.Quote(record.Hidden)), Position: i + 1}
 			continue
 		}

@@ -63,7 +63,8 @@ func (tx *Tx) ClaimRefreshToken(ctx context.Context, id int64, since, now time.T
 		now.UnixMilli(), id, since.UnixMilli())
 }
 
-// AccountWithRefreshToken returns the account with an ID if it has an encrypted refresh token, or nil.
+// AccountWithRefreshToken returns the account with an ID if it has an encrypted refresh token, or
+// nil.
 func (r Reader) AccountWithRefreshToken(ctx context.Context, id int64, sealed string) (*model.Account, error) {
 	return selectOne(ctx, r, scanAccount, selectAccounts+" WHERE id = $1 AND refresh_token = $2", id, sealed)
 }

@@ -21,7 +21,8 @@ type dnfDialect struct {
 	options    []string // for every command
 	unlocked   []string // options that turn off excludes, version locks and priorities
 	advisories []string // the command that lists security advisories with their dates
-	// omitsRenamed is set if check-update may leave out a package that replaces one of another name.
+	// omitsRenamed is set if check-update may leave out a package that replaces one of another
+	// name.
 	omitsRenamed bool
 }
 

@@ -193,7 +193,7 @@ func (t *Task) learn(secret string) {
 	}
 	secret = secret[len(scheme.FindString(secret)):]
 	number := digits.FindString(secret) == secret
-	if len(secret) < masking.MinWord || number && len(secret) < minNumber || secrecy.IsCommonWord(secret) || secrecy.IsPublic(secret) {
+	if len(secret) < masking.MinWord || (number && len(secret) < minNumber) || secrecy.IsCommonWord(secret) || secrecy.IsPublic(secret) {
 		return
 	}
 	if !has(&t.seen, secret) {

@@ -27,7 +27,7 @@ var (
 
 // isWeak reports whether a secret could occur in unrelated text by chance.
 func isWeak(secret string) bool {
-	return len(secret) < 8 || len(secret) < 20 && ordinary.MatchString(secret) && !secrecy.MayNameSecret(secret)
+	return len(secret) < 8 || (len(secret) < 20 && ordinary.MatchString(secret) && !secrecy.MayNameSecret(secret))
 }
 
 // isGenerated reports whether a word looks like a random token.

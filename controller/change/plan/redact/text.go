@@ -173,7 +173,7 @@ func (x *text) mark(start, end int) {
 		return
 	}
 	names := x.kind == destination || beforePath.MatchString(before) || strings.HasSuffix(before, "://") && restOfHost.MatchString(after)
-	if names && v == strings.ToLower(v) && !isGenerated(v) && !secrecy.MayNameSecret(v) || keyBlob.MatchString(before) || x.isProgram(start, end) {
+	if (names && v == strings.ToLower(v) && !isGenerated(v) && !secrecy.MayNameSecret(v)) || keyBlob.MatchString(before) || x.isProgram(start, end) {
 		return
 	}
 	stop := strings.IndexAny(v, " \t")
