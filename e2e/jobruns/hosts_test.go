@@ -124,8 +124,11 @@ func TestAdHocStaysInProject(t *testing.T) {
 		}
 	}
 	const secret = "wardrobe-4711"
-	if out, code := run("infra/web1", "-m", "shell", "-a", "echo password="+secret+" | wc -c | grep -x 23", "--reason", "a test"); code != 0 || !strings.Contains(out, "The output is hidden") {
+	if out, code := run("infra/web1", "-m", "shell", "-a", "echo password="+secret+" | wc -c | grep -x 23", "--reason", "a test"); code != 0 || !strings.Contains(out, "\n23\n") {
 		t.Errorf("with a secret: %d\n%s", code, out)
+	}
+	if out, code := run("infra/web1", "-m", "shell", "-a", "echo password="+secret+" | rev"); code != 0 || !strings.Contains(out, "The output is hidden") {
+		t.Errorf("with a transformed secret: %d\n%s", code, out)
 	}
 	if out, code := run("infra/web1", "-a", "echo --password "+secret+" token=ab12"); code != 0 || !strings.Contains(out, "--password ******** token=********") {
 		t.Errorf("want the secrets masked in the output, got %d\n%s", code, out)

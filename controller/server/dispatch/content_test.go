@@ -63,9 +63,9 @@ func TestAdhocCheckNeedsApproval(t *testing.T) {
 func TestDirectoryWithAnLFSPointerDoesNotRun(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := inDirectory(t, "jobs: {site: {playbook: site.yml}}\n")
+		q := ask(ana, t, e, model.Options{}) // a pointer that is there already refuses the request
 		e.write(t, ".gitattributes", "*.bin filter=lfs\n")
 		e.write(t, "files/app.bin", "version https://git-lfs.github.com/spec/v1\noid sha256:"+strings.Repeat("a", 64)+"\nsize 9\n")
-		q := ask(ana, t, e, model.Options{})
 		steps(t, e)
 		e.expect(t, q.ID, model.RequestFailed, "files/app.bin is a Git LFS pointer")
 	})
