@@ -1,6 +1,7 @@
 package projects
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"volant/controller/server/model"
+	"volant/controller/server/osuser"
 	"volant/internal/atomicfile"
 	"volant/internal/jobenv"
 )
@@ -21,7 +23,9 @@ import (
 //
 //	projects/NAME/copies/DIGEST/root/srv/shop/    the copy of /srv/shop; see tree
 //	projects/NAME/copies/DIGEST/manifest          the files as they were copied
+//	projects/NAME/unstored/request-ID/srv/shop/   what could not be written back; it is never pruned
 const (
+	unstoredDir  = "unstored"
 	copiesDir    = "copies"
 	copyRoot     = "root"
 	copyManifest = "manifest"
@@ -119,17 +123,21 @@ func writeManifest(dir string, files *manifest) error {
 // A file that was also changed in the project keeps that change, and the run's version is stored
 // beside it. The error is for the user, and names such files.
 func (m *Manager) KeepOutput(project, digest string, request int64) error {
-	s := m.state(project)
-	if s.Path == "" || !commitForm.MatchString(digest) {
+	if !commitForm.MatchString(digest) {
 		return nil
 	}
-	s.locks.files.Lock()
-	defer s.locks.files.Unlock()
+	held, workspaces := m.everyWorkspace(project)
+	held.files.Lock()
+	defer held.files.Unlock()
 
 	// With the tilde, Ansible does not load the file from an inventory or group_vars directory.
 	suffix := fmt.Sprintf(".request-%d~", request)
-	conflicts, err := s.keepOutput(s.copyDir(digest), suffix)
-	var problems []string
+	var conflicts, problems []string
+	var err error
+	for _, w := range workspaces {
+		found, keepErr := w.keepOutput(digest, suffix, request)
+		conflicts, err = append(conflicts, found...), errors.Join(err, keepErr)
+	}
 	if len(conflicts) > 0 {
 		problems = append(problems, fmt.Sprintf("These files were changed both by the run and in the project: %s. "+
 			"The project keeps its version, and has the run's as NAME%s. Merge them.", printable(strings.Join(conflicts, ", ")), suffix))
@@ -143,7 +151,25 @@ func (m *Manager) KeepOutput(project, digest string, request int64) error {
 	return nil
 }
 
-func (w *workspace) keepOutput(dir, suffix string) (conflicts []string, _ error) {
+// everyWorkspace returns the places where a project may have copies, and their locks. It ignores
+// the settings, which may have lost the project or changed its user during a run.
+func (m *Manager) everyWorkspace(project string) (_ *locks, out []*workspace) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.locks[project] = cmp.Or(m.locks[project], &locks{})
+	users := m.users[project]
+	if !slices.Contains(users, nil) { // the run may be older than this process
+		users = append([]*osuser.User{nil}, users...)
+	}
+	for _, u := range users {
+		out = append(out, &workspace{services: m.services, name: project, user: u, locks: m.locks[project]})
+	}
+	return m.locks[project], out
+}
+
+func (w *workspace) keepOutput(digest, suffix string, request int64) (conflicts []string, _ error) {
+	dir := w.copyDir(digest)
+	unstored := tree{root: filepath.Join(w.directory(), unstoredDir, fmt.Sprintf("request-%d", request))}
 	err := w.user.Do(func() error {
 		files, err := readManifest(dir)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -153,7 +179,7 @@ func (w *workspace) keepOutput(dir, suffix string) (conflicts []string, _ error)
 			return err
 		}
 		var kept int
-		kept, conflicts, err = tree{root: filepath.Join(dir, copyRoot)}.writeBack(files, suffix)
+		kept, conflicts, err = tree{root: filepath.Join(dir, copyRoot)}.writeBack(files, suffix, unstored)
 		if kept > 0 {
 			err = errors.Join(err, writeManifest(dir, files))
 		}

@@ -122,3 +122,43 @@ func TestOutputOverwritesNoEdit(t *testing.T) {
 		"touched": "by hand", "touched.request-7~": "", "same": "equal", "same.request-7~": "", "state": "second", "both.request-8~": "",
 	})
 }
+
+func TestOutputReachesItsDirectoryAfterTheSettingsChange(t *testing.T) {
+	for name, change := range map[string]func(*testing.T, *Manager) *Manager{
+		"removed":               func(_ *testing.T, m *Manager) *Manager { reload(m, nil); return m },
+		"removed and restarted": func(_ *testing.T, m *Manager) *Manager { reload(m, nil); return New(m.Config) },
+		"another path":          func(t *testing.T, m *Manager) *Manager { reload(m, &settings.Project{Path: t.TempDir()}); return m },
+		"moved to git":          func(t *testing.T, m *Manager) *Manager { reload(m, &settings.Project{Git: t.TempDir()}); return m },
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			putFiles(t, dir, map[string]string{"volant.yml": siteJob, "site.yml": ""})
+			m := newManager(t, infra(t, settings.Project{Path: dir}, ""))
+			copied, digest := copyNow(t, m)
+
+			putFiles(t, copied.Path, map[string]string{"creds/db": "generated"})
+			must(t, change(t, m).KeepOutput("infra", digest, 1))
+			expectFiles(t, dir, map[string]string{"creds/db": "generated"})
+		})
+	}
+}
+
+func TestOutputThatCannotBeWrittenOutlivesTheCopy(t *testing.T) {
+	dir := t.TempDir()
+	putFiles(t, dir, map[string]string{"volant.yml": siteJob, "site.yml": ""})
+	m := newManager(t, infra(t, settings.Project{Path: dir}, ""))
+	copied, digest := copyNow(t, m)
+
+	putFiles(t, copied.Path, map[string]string{"creds/db": "generated"})
+	putFiles(t, dir, map[string]string{"creds": "a file in place of the directory"})
+	original, err := filepath.EvalSymlinks(dir)
+	must(t, err)
+	kept := filepath.Join(m.Dir, "projects/infra/unstored/request-7", original)
+	if err := m.KeepOutput("infra", digest, 7); err == nil || !strings.Contains(err.Error(), kept+"/creds/db") {
+		t.Errorf("expected an error with the path of the kept file, got %v", err)
+	}
+
+	copyNow(t, m) // it removes the earlier copy
+	expectFiles(t, copied.Path, map[string]string{"creds/db": ""})
+	expectFiles(t, kept, map[string]string{"creds/db": "generated"})
+}

@@ -224,7 +224,9 @@ func (t tree) unchanged(files *manifest) bool {
 // writeBack writes the files that runs have added or changed to their original places. If an
 // original has changed too, it stays, and the file gets its name with suffix. conflicts are those
 // originals. It removes nothing: whoever cleans up a copy must not lose the project.
-func (t tree) writeBack(files *manifest, suffix string) (kept int, conflicts []string, failures error) {
+//
+// A file that cannot be written is kept in unstored, since the next run replaces the copy.
+func (t tree) writeBack(files *manifest, suffix string, unstored tree) (kept int, conflicts []string, failures error) {
 	err := t.visit(func(original string, e fs.DirEntry) error {
 		id := idOf(t.at(original))
 		if !e.Type().IsRegular() || id == files.Kept[original] || sameContent(id, files.Copied[original]) {
@@ -244,14 +246,30 @@ func (t tree) writeBack(files *manifest, suffix string) (kept int, conflicts []s
 			}
 		}
 		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("writing %s: %w", original, err))
-			return nil
+			if keepErr := t.linkInto(unstored, original); keepErr != nil {
+				failures = errors.Join(failures, fmt.Errorf("writing %s: %w; save %s before the next run, because keeping it failed too: %w",
+					original, err, t.at(original), keepErr))
+				return nil
+			}
+			failures = errors.Join(failures, fmt.Errorf("writing %s: %w; the server keeps it as %s", original, err, unstored.at(original)))
 		}
 		files.Kept[original] = id
 		kept++
 		return nil
 	})
 	return kept, conflicts, errors.Join(err, failures)
+}
+
+// linkInto gives another tree the copy of an original. A hard link needs no space for the content.
+func (t tree) linkInto(other tree, original string) error {
+	path := other.at(original)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if err := os.Link(t.at(original), path); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil // an earlier attempt to finish the request has linked it
 }
 
 // contentOf returns the digest of a file, or nil if there is no such file. What cannot be read, or
