@@ -285,7 +285,9 @@ func (a *Access) who(r *http.Request) (*login, error) {
 // find looks up a login. If the database is unavailable, it uses the cached result.
 func (a *Access) find(ctx context.Context, sum string, look func(context.Context, string) (*model.Credential, error)) (*login, error) {
 	l, fresh, change := a.known.get(sum)
-	if !fresh || a.DB.Shared() && !l.unsaved { // another server may have ended it just now
+
+	// Another server may have ended it just now, or volant serve confirm-users may have let it in.
+	if !fresh || (!l.unsaved && (a.DB.Shared() || l.User.Restored)) {
 		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 		defer cancel()
 		c, err := look(ctx, sum)

@@ -1,6 +1,7 @@
 package auth_test
 
 import (
+	"log/slog"
 	"net/http"
 	"testing"
 
@@ -38,7 +39,12 @@ func TestRestoredUsersAndTokensAwaitConfirmation(t *testing.T) {
 	ana.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 	ana.get("/access").want(t, http.StatusOK, advice)
 	ana.post("/access/people/eve/remove").want(t, http.StatusSeeOther)
-	if users, tokens, err := s.access.ConfirmRestored(ctx); users != 1 || tokens != 1 || err != nil {
+	s.browser().bearer(ofAna, "GET", "/api/v2/me").want(t, http.StatusUnauthorized, advice)
+	command, err := auth.New(s.db, slog.New(slog.DiscardHandler), auth.Options{}) // it cannot clear the server's cache
+	if err != nil {
+		t.Fatal(err)
+	}
+	if users, tokens, err := command.ConfirmRestored(ctx); users != 1 || tokens != 1 || err != nil {
 		t.Errorf("confirmed %d users and %d tokens, %v; want ben and the token of ana", users, tokens, err)
 	}
 	s.browser().bearer(ofAna, "GET", "/api/v2/me").want(t, http.StatusOK)
