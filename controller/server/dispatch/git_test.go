@@ -121,8 +121,15 @@ func TestPlanTokenCannotCheckTheCommitBeforeABrokenOne(t *testing.T) {
 		if _, err := e.Requests.Submit(ci, "infra", "site", check, ""); err == nil || !strings.Contains(err.Error(), "could not be updated") {
 			t.Errorf("expected a refusal, got %v", err)
 		}
-		if warnings, err := e.Requests.Rollbacks().Warnings(ana, ask(ana, t, e, check)); len(warnings) != 1 {
-			t.Errorf("expected a warning for a user, got %q and %v", warnings, err)
+		q := ask(ana, t, e, check)
+		for advice, rights := range map[string]model.ProjectRights{
+			"see volant status":                          {Project: model.RightView},
+			"ask someone who may view the whole project": {Jobs: map[string]model.Rights{"site": model.RightView}},
+		} {
+			user := model.WithPermissions(ana, &model.Permissions{Projects: map[string]model.ProjectRights{"infra": rights}})
+			if warnings, err := e.Requests.Rollbacks().Warnings(user, q); len(warnings) != 1 || !strings.Contains(warnings[0], advice) {
+				t.Errorf("expected a warning with %q, got %q and %v", advice, warnings, err)
+			}
 		}
 		push("")
 		ask(ci, t, e, check)

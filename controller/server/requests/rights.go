@@ -45,13 +45,13 @@ func requirePlainCheck(job string, o model.Options) error {
 
 // requireNewestContent keeps CI from passing a broken commit by checking an earlier one. It omits
 // the errors, which may concern jobs that the requester cannot see.
-func requireNewestContent(p *projects.Project) error {
+func requireNewestContent(ctx context.Context, p *projects.Project) error {
 	if p == nil || len(p.Jobs) == 0 { // the request fails with its own error
 		return nil
 	}
 	isBrokenDirectory := p.Commit == "" && len(p.Errors) > 0
 	if p.Outdated || isBrokenDirectory {
-		return model.Conflict("The project " + p.Name + " could not be updated, and this token cannot check its earlier content. For the error, see volant status.")
+		return model.Conflict("The project " + p.Name + " could not be updated, and this token cannot check its earlier content. " + projectErrorAdvice(ctx, p.Name))
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (rs *Service) Draft(ctx context.Context, project, job string, o model.Optio
 		return nil, err
 	}
 	if user.Scope == model.ScopePlan {
-		if err := requireNewestContent(rs.Projects.Get(project)); err != nil {
+		if err := requireNewestContent(ctx, rs.Projects.Get(project)); err != nil {
 			return nil, err
 		}
 	}

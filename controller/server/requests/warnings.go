@@ -21,7 +21,7 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 	case q.Options.Undo != nil:
 		return rb.UndoWarnings(ctx, q.Options)
 	default:
-		warnings = append(rb.outdatedProjectWarnings(q), rb.sharedSecretWarnings(ctx, q.RunSpec)...)
+		warnings = append(rb.outdatedProjectWarnings(ctx, q), rb.sharedSecretWarnings(ctx, q.RunSpec)...)
 		absent, absentErr := rb.absentHostWarnings(ctx, q.RunSpec)
 		if absentErr != nil {
 			return warnings, absentErr
@@ -37,13 +37,22 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 
 // outdatedProjectWarnings says that a request has the last valid commit because the newest cannot
 // be used. It omits the errors, which may concern jobs that the requester cannot see.
-func (rb Rollbacks) outdatedProjectWarnings(q *model.Request) []string {
+func (rb Rollbacks) outdatedProjectWarnings(ctx context.Context, q *model.Request) []string {
 	p := rb.Projects.Get(q.Project)
 	if p == nil || !p.Outdated || p.Commit == "" || p.Commit != q.Content.Commit {
 		return nil
 	}
-	return []string{fmt.Sprintf("The project %s could not be updated, so this run uses its last valid commit, %s. For the error, see volant status.",
-		p.Name, model.ShortCommit(p.Commit))}
+	return []string{fmt.Sprintf("The project %s could not be updated, so this run uses its last valid commit, %s. %s",
+		p.Name, model.ShortCommit(p.Commit), projectErrorAdvice(ctx, p.Name))}
+}
+
+// projectErrorAdvice says how the user of ctx can learn the error of a project. volant status does
+// not show it to a user who has rights only on single jobs.
+func projectErrorAdvice(ctx context.Context, project string) string {
+	if model.PermissionsFrom(ctx).May(model.RightView, project, "") {
+		return "For the error, see volant status."
+	}
+	return "For the error, ask someone who may view the whole project."
 }
 
 // sharedSecretWarnings names the secrets whose new values a run applies although its job waits with
