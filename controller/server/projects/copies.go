@@ -64,7 +64,7 @@ func (m *Manager) Copy(ctx context.Context, p *Project, digest string) (*Project
 
 		// What an earlier run has written to the copy is not part of the digest.
 		files, err := readManifest(dir)
-		if err != nil || (!inUse && !t.unchanged(files)) {
+		if err != nil || (!inUse && (!files.has(original) || !t.unchanged(files))) {
 			if files, err = s.makeCopy(p, original, digest); err != nil {
 				return err
 			}
@@ -98,6 +98,13 @@ func (w *workspace) makeCopy(p *Project, original, digest string) (*manifest, er
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	return files, writeManifest(dir, files)
+}
+
+// has reports whether a directory was copied. A project that has moved keeps its digest, but the
+// earlier copy has nothing at the new path, or a link to the files that can still be edited.
+func (files *manifest) has(original string) bool {
+	_, copied := files.Copied[original]
+	return copied
 }
 
 func readManifest(dir string) (*manifest, error) {

@@ -162,3 +162,17 @@ func TestOutputThatCannotBeWrittenOutlivesTheCopy(t *testing.T) {
 	expectFiles(t, copied.Path, map[string]string{"creds/db": ""})
 	expectFiles(t, kept, map[string]string{"creds/db": "generated"})
 }
+
+func TestCopyFollowsAChangedPath(t *testing.T) {
+	before, after := t.TempDir(), t.TempDir()
+	files := map[string]string{"volant.yml": siteJob, "site.yml": "approved"}
+	putFiles(t, before, files)
+	putFiles(t, after, files)
+	m := newManager(t, infra(t, settings.Project{Path: before}, ""))
+	copyNow(t, m)
+
+	reload(m, &settings.Project{Path: after})
+	copied, _ := copyNow(t, m)
+	putFiles(t, after, map[string]string{"site.yml": "edited"})
+	expectFiles(t, copied.Path, files)
+}
