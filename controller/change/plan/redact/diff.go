@@ -6,6 +6,7 @@ import (
 
 	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
+	"volant/internal/masking"
 )
 
 func kindOfFile(text string) kind {
@@ -99,6 +100,9 @@ func splitDiff(diff string) (lines []diffLine) {
 // Diff masks a unified diff. sides are the whole texts that were compared, as far as they are known.
 // A line in which a secret changes stays in the diff, and has Changed on its new side.
 func (t *Task) Diff(diff string, sides ...string) string { return t.diff(diff, sides, false) }
+
+// Unplanned returns a Task for texts outside of a plan, where no value is unknown. run may be nil.
+func Unplanned(run *masking.Masker) *Task { return New(run, "\x00").Task("", nil) }
 
 // PrivateDiff is Diff for a file that few may read. It also hides the words that look like random tokens.
 func (t *Task) PrivateDiff(diff string, sides ...string) string { return t.diff(diff, sides, true) }

@@ -22,6 +22,8 @@ import (
 const (
 	Hidden  = masking.Hidden
 	Changed = Hidden + " (changed)"
+	// Previous is what a record writes in place of the old value.
+	Previous = Hidden + " (previous)"
 )
 
 const (

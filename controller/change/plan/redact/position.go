@@ -47,6 +47,10 @@ var (
 	quotedText = lazyregexp.New(`^(?:'[^'\n]*'|"(?:[^"\\\n]|\\.)*")+`)
 	endOfWord  = lazyregexp.New(`[\s"']|\\[n"]|[&;,][\w.-]+=|</`)
 	scheme     = lazyregexp.New(`^(?i:bearer|basic|token|digest|negotiate|apikey) +`)
+	// beforeSetting matches what a line of a file may have before the name of its setting.
+	beforeSetting = lazyregexp.New(`(?:^|\n)[ \t]*(?:export +|- +)?$`)
+	// authSetting captures the value under a name such as REDIS_AUTH.
+	authSetting = lazyregexp.New(`(?i)auth["']?[ \t]*[=:][ \t]*["']?([^\s"',;&]+)`)
 	// syntaxToken matches the end of "expected token ':'" in a syntax error of a template.
 	syntaxToken = lazyregexp.New(`^token '(?:[^\w\s']{1,2}|name|in|import|end of (?:print statement|statement block))', got `)
 )
@@ -69,6 +73,14 @@ func (x *text) markPositions() {
 	if strings.Contains(x.s, "PRIVATE KEY") {
 		for _, at := range privateKey.FindAllStringSubmatchIndex(x.s, -1) {
 			x.markKey(at[2], at[3])
+		}
+	}
+	if strings.Contains(lower, "auth") {
+		// Such a name often has a method, as in smtp_auth = login, so only a random value counts.
+		for _, at := range authSetting.FindAllStringSubmatchIndex(x.s, -1) {
+			if v := x.s[at[2]:at[3]]; isGenerated(v) && !reference.MatchString(v) {
+				x.mark(at[2], at[3])
+			}
 		}
 	}
 	start := 0
@@ -111,7 +123,11 @@ func (x *text) markNamed(start, end int) {
 		comparison := strings.HasPrefix(after[len(assigns):], "=")
 		phrase := !option && strings.ContainsAny(assigns, ": ") && !strings.ContainsAny(assigns, `"'`)
 		if !comparison && (!strings.HasSuffix(assigns, "= ") || assigns[0] != '=' || x.kind < command) {
+			marked := len(x.spans)
 			x.markValue(end+len(assigns), phrase && (x.quoteAt(start) != 0 || x.kind < command && x.startsLine(start)))
+			if x.isFile && !option && len(x.spans) > marked && beforeSetting.MatchString(before) {
+				x.markRestOfLine(end+len(assigns), x.spans[marked][1])
+			}
 		}
 	case strings.HasSuffix(before, "<") && strings.HasPrefix(after, ">"):
 		x.markValue(end+1, false)
@@ -123,6 +139,19 @@ func (x *text) markNamed(start, end int) {
 	case option, (next[0] == '"' || next[0] == '\'') && next[0] != x.quoteAt(end), netrcLogin.MatchString(before),
 		x.kind == content && x.startsLine(start) && lastWord.MatchString(after):
 		x.markValue(end+blanks, false)
+	}
+}
+
+// markRestOfLine extends the secret of a setting, which is marked up to end, to the end of its
+// line. Otherwise a quote or a space in a password would reveal the rest of it.
+func (x *text) markRestOfLine(start, end int) {
+	rest, _, _ := strings.Cut(x.s[end:], "\n")
+	rest = strings.TrimRight(rest, ",; \t\r")
+	quote := x.s[start]
+	isClosed := (quote == '"' || quote == '\'') && strings.Count(rest, string(quote)) == 1 &&
+		(len(rest) == 1 || !isAlphanumeric(rest[1]))
+	if rest != "" && !isClosed && !secrecy.Code.MatchString(rest) {
+		x.hide(end, end+len(rest))
 	}
 }
 
@@ -156,6 +185,9 @@ func (x *text) markValue(start int, phrase bool) {
 	end := start + len(rest)
 	start += len(scheme.FindString(rest))
 	v := x.s[start:end]
+	if strings.HasPrefix(x.s[start:], Previous) { // a record has masked it already
+		return
+	}
 	if v != "" && !secrecy.IsPublic(v) && !reference.MatchString(v) && (len(v) > 3 || digits.FindString(v) != v) {
 		x.mark(start, end)
 	}

@@ -76,6 +76,9 @@ func TestSecretsAreMaskedByPosition(t *testing.T) {
 		content: {
 			"password = «correct horse»\nuser = bob\n  api_key: \"«abc»\"\nrequirepass «hunter2»\nmachine x login y password «hunter2»\n",
 			`proxy_set_header Authorization "Basic «Ym9iOng=»";` + "\ndefine('DB_PASSWORD', '«x1»');\n<password>«hunter2»</password>\n",
+			"DB_PASSWORD=«pa\"rd 77zz»\nexport API_TOKEN=«it's two»\n- password: «two words»\nsecret: \"«pa\"rd 77zz\"»\n",
+			"DB_PASSWORD=\"«a b»\" # old\nPGPASSWORD=«hunter» psql -h db\nUSE_TOKEN=yes # or no\n",
+			"REDIS_AUTH=«RedisLongAAQx7vTT91»\nauth = yes\nsmtp_auth = login\nhost_auth: scram-sha-256\n",
 			"Server=db;Password=«hunter2»;Port=5432\nEnvironment=\"API_TOKEN=«abc»\"\n",
 			"-----BEGIN PRIVATE KEY-----\n«" + keyLine + "»\n-----END PRIVATE KEY-----\n",
 			"PasswordAuthentication yes\nbob ALL=(ALL) NOPASSWD: ALL\npassword requisite pam_pwquality.so\npasswd: files systemd\nsecret = /etc/app/secret\n",

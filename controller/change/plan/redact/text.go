@@ -29,13 +29,14 @@ const unknownMark = "\uf8fe"
 type text struct {
 	s      string
 	kind   kind
+	isFile bool // content that is not the output of a program
 	spans  [][2]int
 	quotes []byte // by offset; see quoteAt
 }
 
 // mask returns s without the secrets that are known by origin and, if positions is set, by position.
 func (t *Task) mask(s string, k kind, positions bool) string {
-	x := &text{s: strings.ReplaceAll(s, t.unknown, unknownMark), kind: k}
+	x := &text{s: strings.ReplaceAll(s, t.unknown, unknownMark), kind: k, isFile: k == content}
 	if positions {
 		x.markPositions()
 	}
