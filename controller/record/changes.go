@@ -62,6 +62,17 @@ func (s *Secrets) Change(c wire.Change, hosts ...string) wire.Change {
 	return c
 }
 
+// Fold returns one change for two successive ones of a resource. If either has no values, as that
+// of a hidden task, the result has none: an empty side alone would mean that the resource is absent.
+func Fold(first, next wire.Change) wire.Change {
+	if (first.Before == "" && first.After == "") || (next.Before == "" && next.After == "") {
+		first.Before, first.After = "", ""
+	} else {
+		first.After = next.After
+	}
+	return first
+}
+
 // command returns a bounded command line without the known secrets, and without the values that
 // stand in the place of a password.
 func (s *Secrets) command(line string) string {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/internal/py"
@@ -67,17 +68,26 @@ func withoutContext(diff string) string {
 	return out.String()
 }
 
-// shortenDiffs replaces the diffs of a result by their DiffText. An action that supplies the whole
-// content keeps the two sides, unless cutting them would lose the changes near the end.
+// MaskDiff masks text, the unified form of d, as a plan does. A removed line may have a password
+// that the run does not know.
+func MaskDiff(secrets *redact.Task, text string, d *value.Dict) string {
+	before, _ := d.Str("before")
+	after, _ := d.Str("after")
+	return secrets.Diff(text, before, after)
+}
+
+// shortenDiffs replaces the diffs of a result by their masked DiffText. An action that supplies the
+// whole content keeps the two sides, unless cutting them would lose the changes near the end, or
+// they have a secret by its position.
 func (s *Secrets) shortenDiffs(shown *value.Dict, action string) {
 	needsText := func(d *value.Dict) bool {
-		if !suppliesContent(action) {
-			prepared, _ := d.Str("prepared")
-			return comparesTexts(d) || strings.Contains(prepared, "@@ -")
+		prepared, _ := d.Str("prepared")
+		if hasHunks := strings.Contains(prepared, "@@ -"); hasHunks || !suppliesContent(action) {
+			return hasHunks || comparesTexts(d)
 		}
 		before, _ := d.Str("before")
 		after, _ := d.Str("after")
-		return max(len(before), len(after)) > maxText
+		return max(len(before), len(after)) > maxText || s.hasSecretByPosition(before) || s.hasSecretByPosition(after)
 	}
 	diffs := diffsOf(shown)
 	if !slices.ContainsFunc(diffs, needsText) {
@@ -87,11 +97,18 @@ func (s *Secrets) shortenDiffs(shown *value.Dict, action string) {
 	out := value.ListOf()
 	for _, d := range diffs {
 		if needsText(d) {
-			d = value.DictOf("prepared", DiffText(action, s.withMaskedSides(d)))
+			d = s.withMaskedSides(d)
+			d = value.DictOf("prepared", MaskDiff(redact.Unplanned(nil), DiffText(action, d), d))
 		}
 		out.Items = append(out.Items, d)
 	}
 	shown.Set("diff", out)
+}
+
+// hasSecretByPosition reports whether a file has a secret besides those that the run knows.
+func (s *Secrets) hasSecretByPosition(content string) bool {
+	content = s.Masker.Hide(content)
+	return redact.Unplanned(nil).Content(content) != content
 }
 
 // withShortDiffs returns a dictionary that may be the registered result of an earlier task, as
@@ -110,7 +127,7 @@ func (s *Secrets) withShortDiffs(d *value.Dict) *value.Dict {
 // between the signs of a unified diff.
 func (s *Secrets) withMaskedSides(d *value.Dict) *value.Dict {
 	d = d.Clone()
-	for _, side := range []string{"before", "after"} {
+	for _, side := range []string{"before", "after", "prepared"} {
 		if text, ok := d.Str(side); ok {
 			d.Set(side, s.Masker.Hide(text))
 		}

@@ -153,6 +153,9 @@ func TestNoLogHidesErrorsAndWarnings(t *testing.T) {
 		}
 		if l, _ := Parse(raw); l != nil && l.kind() == "result" {
 			results++
+			if warnings := l.(*Result).Warnings; len(warnings) > 0 {
+				t.Errorf("expected no warning without its text, got %s", raw)
+			}
 		}
 	}
 	if results != 2 {

@@ -47,7 +47,7 @@ func markedResult(shown *value.Dict, o *events.Outcome) *value.Dict {
 	return kept
 }
 
-// hideMessages replaces the error and the warnings of a result.
+// hideMessages replaces the error and the deprecations of a result, and drops its warnings.
 func (l *Result) hideMessages(m *secrecy.Mark) {
 	if m == nil || l.Outcome != string(Unreachable) {
 		l.Error = l.Error.redacted()
@@ -55,9 +55,7 @@ func (l *Result) hideMessages(m *secrecy.Mark) {
 	if m != nil && l.Error != nil && l.Outcome != string(Unreachable) {
 		l.Error.Msg = m.Reason.Sentence()
 	}
-	for i, w := range l.Warnings {
-		l.Warnings[i] = w.redacted()
-	}
+	l.Warnings = nil // without its text, a warning says nothing
 	for _, d := range l.Deprecations {
 		d.Text = *d.redacted()
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/change/plan/redact"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 )
@@ -13,7 +14,7 @@ import (
 
 const (
 	// hiddenPrevious differs from Hidden, or the masked sides would be equal and the diff empty.
-	hiddenPrevious = Hidden + " (previous)"
+	hiddenPrevious = redact.Previous
 	// maxFrames bounds the lines that each removed line is compared with.
 	maxFrames = 100
 )

@@ -29,6 +29,8 @@ func TestDiffHidesWhatASecretReplaces(t *testing.T) {
 		"a long file":     {sides(long+"pw=old-value\n", long+"pw=secret-two\n"), "-pw=******** (previous)\n"},
 		"a prepared diff": {value.DictOf("prepared", "--- a\n+++ b\n-pw=old-value\n+pw=secret-two\n"), "--- a\n+++ b\n-pw=******** (previous)\n"},
 		"dictionaries":    {sides(value.DictOf("v", "old-value", "n", "1"), value.DictOf("v", "secret-two", "n", "2")), `"n": "1"`},
+		"a removed line":  {sides("a=1\nDB_PASSWORD=old-value old-rest\n", "a=1\n"), "-DB_PASSWORD=********\n"},
+		"unknown secrets": {sides("password = old-1\n", "password = old-2\n"), "-password = ********\n+password = ******** (changed)\n"},
 		"the same secret": {sides("secret-two port=80\n", "secret-two port=81\n"), "-******** port=80\n"},
 		"no secret":       {sides("port=80\n", "port=81\n"), "-port=80\n"},
 	} {

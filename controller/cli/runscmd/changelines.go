@@ -90,9 +90,9 @@ func changeText(c wire.Change, private bool) string {
 // fileClass returns what the files of a directory's line have in common.
 func fileClass(c wire.Change) wire.Change {
 	what := "changed"
-	if c.Before == "" {
+	if c.Before == "" && c.After != "" {
 		what = "created"
-	} else if c.After == "" {
+	} else if c.Before != "" && c.After == "" {
 		what = "deleted"
 	}
 	return wire.Change{Before: what, After: what, Reversal: c.Reversal, Observed: c.Observed, Note: c.Note}
@@ -106,7 +106,7 @@ func summarizeChanges(changes []wire.Change) (out []wire.Change) {
 		key := c
 		key.Before, key.After = "", ""
 		if i, known := places[key]; known {
-			folded[i].After = c.After
+			folded[i] = record.Fold(folded[i], c)
 		} else {
 			places[key], folded = len(folded), append(folded, c)
 		}

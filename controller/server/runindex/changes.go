@@ -112,7 +112,7 @@ func (g *grouper) add(host string, k groupKey) {
 	}
 	if n := len(group.Hosts); n > 0 && group.Hosts[n-1] == host { // a loop has changed it again
 		if n == 1 {
-			group.After = c.After
+			group.Change = record.Fold(group.Change, c)
 		}
 		return
 	}
