@@ -12,6 +12,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/change"
+	"volant/controller/change/plan/redact"
 	"volant/controller/change/summary"
 	"volant/controller/events"
 	"volant/controller/inventory"
@@ -344,5 +345,5 @@ func (u *undoing) hidden(diff *value.Dict) *value.Dict {
 			diff.Set(side, u.project.Masker.Hide(text))
 		}
 	}
-	return value.DictOf("prepared", events.DiffText(diff))
+	return value.DictOf("prepared", record.MaskDiff(redact.Unplanned(nil), events.DiffText(diff), diff))
 }

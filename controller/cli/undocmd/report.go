@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/change/summary"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
@@ -58,6 +59,7 @@ func show(j *cli.Session, opt *undoOptions, o outcome) error {
 	if out := cli.FileOf(j.Direct()); out == nil || !cli.IsTerminal(out) {
 		hidePrivateContent(o.hosts)
 	}
+	maskDiffs(redact.Unplanned(j.Masker), o.hosts)
 	if opt.JSON {
 		return printJSON(j, o, opt.Check)
 	}
@@ -77,6 +79,22 @@ func hidePrivateContent(results []*record.Undone) {
 			}
 			if _, hasContent := it.Diff.Str("before"); hasContent {
 				it.Diff.Dict = value.DictOf("prepared", skipped)
+			}
+		}
+	}
+}
+
+// maskDiffs replaces the diffs that have secrets by their masked text.
+func maskDiffs(secrets *redact.Task, results []*record.Undone) {
+	for _, r := range results {
+		for i := range r.Items {
+			diff := &r.Items[i].Diff
+			if diff.Dict == nil {
+				continue
+			}
+			text := events.DiffText(diff.Dict)
+			if masked := record.MaskDiff(secrets, text, diff.Dict); masked != text {
+				diff.Dict = value.DictOf("prepared", masked)
 			}
 		}
 	}
