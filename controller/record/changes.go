@@ -63,7 +63,7 @@ func (s *Secrets) Change(c wire.Change, hosts ...string) wire.Change {
 }
 
 // Fold returns one change for two successive ones of a resource. If either has no values, as that
-// of a hidden task, the result has none: an empty side alone would mean that the resource is absent.
+// of a hidden task, the result has none: one empty side would mean that the resource is absent.
 func Fold(first, next wire.Change) wire.Change {
 	if (first.Before == "" && first.After == "") || (next.Before == "" && next.After == "") {
 		first.Before, first.After = "", ""
