@@ -35,9 +35,9 @@ type Outcome struct {
 	RunOnce           bool
 	Announced         bool // the callbacks have seen it
 	Resumed           bool // taken from the journal of an interrupted run
-	Include           *Include
-	Items             []*Outcome // of a loop
 	Loop              bool
+	Include           *Include
+	Items             []*Outcome  // of a loop
 	loopValue         any         // value of the loop variable, if there are templates in it
 	FactValues        *value.Dict // of set_fact: what the variables hold, see template.Scope.Held
 	Fatal             error       // ends the run

@@ -231,9 +231,8 @@ type Scope struct {
 	// saw says that a finished render read such data.
 	saw     bool
 	depth   int
-	at      value.Pos   // of the template being rendered
-	include *fileLoader // for templates in values, made when first needed
-	replace *replacing  // nil: what is undefined fails
+	at      value.Pos  // of the template being rendered
+	replace *replacing // nil: what is undefined fails
 	// inFile says that the scope renders a template file, which ignores jinja2_native.
 	inFile bool
 }

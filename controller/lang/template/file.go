@@ -318,12 +318,14 @@ type fileLoader struct {
 	opts  jinja.Options
 }
 
-// loader is the one for templates in values: the playbook's directory.
-func (s *Scope) loader() jinja.Loader {
-	if s.include == nil {
-		s.include = &fileLoader{s: s, paths: []string{s.opt.Basedir}, opts: jinja.Options{TrimBlocks: true}}
-	}
-	return s.include
+// valueLoader is the loader for templates in values, which searches the playbook's directory. Few
+// of them include a file, so it allocates nothing before that.
+type valueLoader struct{ s *Scope }
+
+// Load implements jinja.Loader.
+func (v valueLoader) Load(c *jinja.Context, name, from string) (*jinja.Template, error) {
+	files := fileLoader{s: v.s, paths: []string{v.s.opt.Basedir}, opts: jinja.Options{TrimBlocks: true}}
+	return files.Load(c, name, from)
 }
 
 // Load implements jinja.Loader.

@@ -243,13 +243,13 @@ func (s *Scope) settle(v any, err error) func(t *value.Template) (any, error) {
 func (s *Scope) render(pos value.Pos) *jinja.Render {
 	s.at = pos
 	r := &jinja.Render{
-		Vars: s, Load: s.loader(), Ctx: s.ctx, Table: s.e.table, Pos: pos, Data: s, Limits: s.e.opt.Limits,
+		Vars: s, Load: valueLoader{s}, Ctx: s.ctx, Table: s.e.table, Pos: pos, Data: s, Limits: s.e.opt.Limits,
 		Untrusted: &s.mark, Stopwatch: s.state.stopwatch, Results: old(s).results(),
-		Converted: func(from, to string) {
-			if s.has(compat.ResultsKeepTypes) {
-				s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")
-			}
-		},
+	}
+	if s.has(compat.ResultsKeepTypes) {
+		r.Converted = func(from, to string) {
+			s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")
+		}
 	}
 	if s.e.watching() {
 		r.Watch = s.watch
