@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -141,7 +142,26 @@ func (r *Report) Document() Document {
 	resources := r.Resources()
 	d := Document{JSONVersion, r.summarize(resources), *r, resources}
 	d.Playbooks, d.Hosts, d.Entries = append([]string{}, r.Playbooks...), append([]string{}, r.Hosts...), append([]Entry{}, r.Entries...)
+	d.markHiddenDiffs()
 	return d
+}
+
+// hiddenDiff stands for the diff of a private file.
+const hiddenDiff = "(content hidden: private file)"
+
+// markHiddenDiffs gives each changed private file a diff that says so. A program that prints the
+// diffs would otherwise show such a change as an empty one.
+func (d *Document) markHiddenDiffs() {
+	for i, e := range d.Entries {
+		if e.Diff == "" && e.Class == ClassChange && e.HidesPrivate() {
+			d.Entries[i].Diff = hiddenDiff + "\n"
+		}
+	}
+	for i, r := range d.Resources {
+		if len(r.Details) == 0 && slices.Contains(r.Notes, briefReasons[withheldPrivate]) {
+			d.Resources[i].Details = []string{hiddenDiff}
+		}
+	}
 }
 
 // JSON writes the whole report for programs.
