@@ -15,11 +15,9 @@ import (
 	"time"
 
 	"volant/controller/server"
-	"volant/controller/server/auth"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
@@ -256,7 +254,7 @@ func TestShutdownDoesNotWaitForBrowsers(t *testing.T) {
 	}
 }
 
-// TestSessionsSurviveRestore: sessions work on a restored server once the users are confirmed.
+// TestSessionsSurviveRestore: sessions stay valid on a server that is restored from a backup.
 func TestSessionsSurviveRestore(t *testing.T) {
 	o := options(t)
 	address, s := started(t, o)
@@ -270,14 +268,6 @@ func TestSessionsSurviveRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	address, s = started(t, other)
-	db, err := store.Open(t.Context(), filepath.Join(other.Dir, datadir.Database))
-	check(t, err)
-	access, err := auth.New(db, other.Log, auth.Options{})
-	check(t, err)
-	if users, _, err := access.ConfirmRestored(t.Context()); users != 1 || err != nil {
-		t.Errorf("%d users awaited confirmation, %v; want ana", users, err)
-	}
-	check(t, db.Close())
 	if status, body := getBy(t, ana, address+"/account"); status != http.StatusOK || !strings.Contains(body, "ana") {
 		t.Errorf("her login does not count there: status %d", status)
 	}

@@ -15,7 +15,7 @@ import (
 
 // afterRestore says what to do once the database has gone back in time.
 const afterRestore = `Hosts may have later releases and secrets than this database. Its open requests that change hosts were canceled.
-Its users and tokens are refused until step 3. Once the server runs:
+Its tokens are refused until step 3, and so are its users if there are several. Once the server runs:
   1. Get access with: volant serve admin NAME
   2. Repeat what was done since: set rotated secrets and the groups and variables of enrolled hosts,
      remove hosts and users, change roles and passwords, and revoke tokens and enrollment links.

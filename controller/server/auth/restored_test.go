@@ -52,3 +52,14 @@ func TestRestoredUsersAndTokensAwaitConfirmation(t *testing.T) {
 	s.browser().bearer(ofEve, "GET", "/api/v2/me").want(t, http.StatusUnauthorized)
 	s.browser().get(link).want(t, http.StatusNotFound)
 }
+
+func TestSoleUserIsAdmittedAfterARestoreWithoutTokens(t *testing.T) {
+	_, s := newOIDCSite(t, auth.Options{}, func(*auth.OIDC) {})
+	ana := s.first()
+	token := ana.post("/account/tokens", "name", "CI", "scope", "admin", "days", "30").secret(t)
+	if err := backup.NoteRestore(t.Context(), s.db, "from a backup"); err != nil {
+		t.Fatal(err)
+	}
+	s.browser().post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
+	s.browser().bearer(token, "GET", "/api/v2/me").want(t, http.StatusUnauthorized, "volant serve confirm-users")
+}

@@ -52,6 +52,9 @@ func TestLinksOfASuspendedUserWait(t *testing.T) {
 	verify(time.Now())
 	s.wantName(1, ofAna, "web1", "web1")
 
+	update(func(tx *store.Tx) error {
+		return tx.PutUser(ctx, &model.User{Name: "ben", Role: model.Administrator}, "")
+	})
 	update(func(tx *store.Tx) error { return tx.SuspendRestoredAccess(ctx) })
 	s.wantName(2, ofAna, "web2", "volant serve confirm-users")
 	s.wantName(3, ofCommandLine, "web3", "web3")

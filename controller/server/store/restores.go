@@ -52,10 +52,12 @@ func (r Reader) LatestRestore(ctx context.Context) (time.Time, error) {
 }
 
 // SuspendRestoredAccess makes all users and tokens await confirmation. It deletes the invitations,
-// which may have been used or revoked since the backup.
+// which may have been used or revoked since the backup. A sole user is admitted without their
+// tokens, because the database knows nobody who could have removed them.
 func (tx *Tx) SuspendRestoredAccess(ctx context.Context) error {
 	return tx.executeAll(ctx, []string{
-		"UPDATE people SET restored = TRUE WHERE removed = 0", "UPDATE tokens SET restored = TRUE", "DELETE FROM invitations WHERE kind <> 'first'",
+		"UPDATE people SET restored = TRUE WHERE removed = 0 AND (SELECT count(*) FROM people WHERE removed = 0) > 1",
+		"UPDATE tokens SET restored = TRUE", "DELETE FROM invitations WHERE kind <> 'first'",
 	})
 }
 
