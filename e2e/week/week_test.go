@@ -96,7 +96,7 @@ func workers(n int) map[string]string {
 // configured expects the hosts to serve values from the project, from its collection and from a secret.
 func (s *story) configured(workers int, theme string, hosts ...string) {
 	for _, host := range hosts {
-		s.want.Config[host] = fmt.Sprintf("workers=%d theme=%s license=valid", workers, theme)
+		s.want.Config[host] = fmt.Sprintf("workers=%d theme=%s", workers, theme)
 	}
 }
 
