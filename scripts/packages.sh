@@ -15,6 +15,7 @@ declare -A sets=(
   [release]="pgbouncer"
   [image]="buildah debian-archive-keyring jq mmdebstrap"
   [podman]="podman runc"
+  [connections]="buildah containerd lxd lxd-client mmdebstrap podman runc"
   [npm]="npm"
   [vm]="e2fsprogs qemu-system-x86"
 )
