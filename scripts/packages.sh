@@ -16,6 +16,7 @@ declare -A sets=(
   [image]="buildah debian-archive-keyring jq mmdebstrap"
   [podman]="podman runc"
   [connections]="buildah containerd lxd lxd-client mmdebstrap podman runc"
+  [tools]="packer"
   [npm]="npm"
   [vm]="e2fsprogs qemu-system-x86"
 )
