@@ -1,0 +1,1 @@
+of_include_vars: included

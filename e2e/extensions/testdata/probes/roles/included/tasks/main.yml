@@ -1,0 +1,1 @@
+- test.probes.probe: {place: "{{ lookup('test.probes.probe', 'included role') }}"}

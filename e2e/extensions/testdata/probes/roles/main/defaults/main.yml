@@ -1,0 +1,1 @@
+default_of_role: default

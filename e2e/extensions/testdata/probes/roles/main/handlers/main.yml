@@ -1,0 +1,3 @@
+- name: Handler
+  listen: probe
+  test.probes.probe: {place: "{{ lookup('test.probes.probe', 'handler') }}"}

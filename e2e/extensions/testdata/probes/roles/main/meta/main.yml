@@ -1,0 +1,1 @@
+dependencies: [{role: base, parameter: of the dependency}]

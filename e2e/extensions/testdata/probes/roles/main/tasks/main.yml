@@ -1,0 +1,2 @@
+- test.probes.probe: {place: "{{ lookup('test.probes.probe', 'role') }}"}
+  notify: probe

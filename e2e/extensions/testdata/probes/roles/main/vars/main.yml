@@ -1,0 +1,1 @@
+of_role: "{{ word }} in the role"
