@@ -168,10 +168,6 @@ type Task struct {
 	// Marked reports whether that argument holds text that a managed host sent.
 	// Never nil.
 	Marked func(arg string) bool
-	// Password returns the login password or the become password, for action plugins. May be nil.
-	Password func(become bool) (string, error)
-	// SSHArguments returns an option such as ssh_common_args, for action plugins. May be nil.
-	SSHArguments func(option string) (string, error)
 	// Masker gets the secrets that an action learns. May be nil.
 	Masker *masking.Masker
 	// Chosen returns an error when a host's text in that argument chose the
@@ -197,11 +193,7 @@ type Task struct {
 	Env                    bool // the task has a non-empty environment
 	BecomeUser, RemoteUser string
 	BecomeMethod           string // such as sudo; empty without Become
-	// Connection is a variable that says how the task's host is reached, such as
-	// ansible_host: the delegate's where there is one. nil where nothing is set;
-	// the function itself may be nil.
-	Connection func(variable string) any
-	Delegate   string // the host of delegate_to, as it was written; empty without
+	Delegate               string // the host of delegate_to, as it was written; empty without
 	// MaxDiff is the size above which a file is not shown in a diff, in bytes;
 	// below 0 for none, 0 for ansible-core's default.
 	MaxDiff  int64

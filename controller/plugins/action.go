@@ -2,9 +2,10 @@ package plugins
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -113,10 +114,12 @@ func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.
 	if err != nil {
 		return nil, err
 	}
+	_, connection, shell := b.running.PluginTask()
 	h.workers.mu.Lock()
-	h.workers.addWarm("bridge action", "shell sh") // or the first worker and then its helper would each load them
+	// Otherwise the first worker and then its helper would each load them.
+	h.workers.addWarm("bridge action", "shell "+shell, "connection "+connection)
 	h.workers.mu.Unlock()
-	frame := value.DictOf("op", "action", "name", name, "args", args, "task", taskOf(r))
+	frame := value.DictOf("op", "action", "name", name, "args", args, "task", b.task())
 	if c, ok := r.Controller.(gatekeeper); ok {
 		frame.Set("read_only", c.MustNotChange())
 	}
@@ -144,15 +147,15 @@ type scoped interface {
 
 // bridge begins an action. The caller calls end.
 func (h *Helper) bridge(ctx context.Context, s *session, r *actions.Run) (b *bridge, end func(), err error) {
-	c, ok := r.Controller.(scoped)
-	if !ok {
-		return nil, nil, errors.New("an action plugin in Python was called outside of a task")
+	c, task, err := runningOf(r)
+	if err != nil {
+		return nil, nil, err
 	}
 	scope, done := c.PluginScope()
 	w := &view{s: s, out: scope.Outside(), sink: template.SinkOf(scope)}
 	w.out.ReadEnvironment()
 	earlier := s.tainted // the plugin may have kept a host's text from then
-	return &bridge{ctx: ctx, r: r, view: w}, func() { done(earlier || w.untrusted) }, nil
+	return &bridge{ctx: ctx, r: r, view: w, running: task}, func() { done(earlier || w.untrusted) }, nil
 }
 
 // textsOfArgs sorts the texts in the arguments of a task.
@@ -167,31 +170,6 @@ func textsOfArgs(r *actions.Run) *ownTexts {
 		}
 	}
 	return own
-}
-
-// taskOf is what a plugin sees of its task and connection.
-func taskOf(r *actions.Run) *value.Dict {
-	get := func(name string) any {
-		if r.Connection == nil {
-			return nil
-		}
-		return r.Connection(name)
-	}
-	addr, _ := value.Text(get("ansible_host"))
-	key, _ := value.Text(get("ansible_private_key_file"))
-	connection := "ssh"
-	if r.Local {
-		connection = "local"
-	}
-	var collections []string
-	if c, ok := r.Controller.(interface{ PluginCollections() []string }); ok {
-		collections = c.PluginCollections()
-	}
-	return value.DictOf("collections", value.Strings(collections...), "action", r.Action, "name", r.Name, "async", int64(r.Async), "poll", int64(r.Poll),
-		"check", r.Check, "diff", r.Diff, "no_log", r.NoLog, "verbosity", int64(r.Verbosity), "delegate_to", r.Delegate,
-		"become", r.Become, "become_user", r.BecomeUser, "become_method", r.BecomeMethod,
-		"remote_user", r.RemoteUser, "remote_addr", cmp.Or(addr, r.Hostname), "port", get("ansible_port"), "connection", connection,
-		"private_key_file", key, "host", r.Hostname)
 }
 
 // outcome is the result of an action plugin, or the failure it raised.
@@ -216,9 +194,13 @@ func (b *bridge) outcome(v any) (actions.Result, error) {
 
 // bridge gives an action plugin its host.
 type bridge struct {
-	ctx   context.Context //nolint:containedctx // of the one action it serves
-	r     *actions.Run
-	view  *view
+	ctx  context.Context //nolint:containedctx // of the one action it serves
+	r    *actions.Run
+	view *view
+
+	running running
+	outline outline
+
 	fatal error // the host could not be reached or the sub-task is lost
 	// exceptions are those of modules' results, by the text that stands for
 	// them while the plugin has them.
@@ -248,7 +230,11 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	switch frame.Lookup("ask") {
 	case "module", "raw", "put", "get", "reset":
 		b.view.s.tainted = true // by the host's answer, or by its error
-	case "find", "password", "ssh_arguments", "secrets", "admit":
+	case "describe":
+		return b.describe(frame)
+	case "login":
+		return b.login(frame)
+	case "secrets", "admit":
 	default:
 		return b.view.answer(frame)
 	}
@@ -266,22 +252,13 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	return value.DictOf("value", v)
 }
 
+// stagedFile stands in a command for the path of a file that is sent with it.
+const stagedFile = "VOLANT_STAGED_FILE"
+
 // done does what the plugin asks for.
 func (b *bridge) done(frame *value.Dict) (any, error) {
 	word := func(key string) string { s, _ := frame.Str(key); return s }
 	switch c := b.r.Controller; word("ask") {
-	case "find":
-		return c.Find(word("dir"), word("name"))
-	case "password":
-		if b.r.Password == nil {
-			return "", nil
-		}
-		return b.r.Password(frame.Bool("become"))
-	case "ssh_arguments":
-		if b.r.SSHArguments == nil {
-			return "", nil
-		}
-		return b.r.SSHArguments(word("name"))
 	case "admit":
 		keeper, ok := c.(gatekeeper)
 		return ok && keeper.Admit(word("cmd")), nil
@@ -302,15 +279,23 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 		}
 		return b.shown(run(b.ctx, word("name"), args))
 	case "raw":
-		return b.r.Host.Raw(b.ctx, word("cmd"), word("executable"))
+		if !frame.Has("stdin") {
+			return b.r.Host.Raw(b.ctx, word("cmd"), word("executable"))
+		}
+		data, err := base64.StdEncoding.DecodeString(word("stdin"))
+		if err != nil {
+			return nil, fmt.Errorf("decoding the standard input of a command: %w", err)
+		}
+		src := c.Content(data)
+		src.Arg = stagedFile
+		return b.r.Host.Raw(b.ctx, "exec <"+stagedFile+"\n"+word("cmd"), word("executable"), src.File)
 	case "put":
 		src, err := c.Open(word("path"), false)
 		if err != nil {
 			return nil, err
 		}
-		const arg = "VOLANT_STAGED_FILE"
-		src.Arg = arg
-		res, err := b.r.Host.Raw(b.ctx, "cat "+arg+" > "+shlex.Quote(word("dest")), "", src.File)
+		src.Arg = stagedFile
+		res, err := b.r.Host.Raw(b.ctx, "cat "+stagedFile+" > "+shlex.Quote(word("dest")), "", src.File)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-"""The adapter to ansible-core: every use of its private API on the controller is in this file, in shortcuts.py or in capture/.
+"""The adapter to ansible-core: every use of its private API on the controller is in this file, objects.py, shortcuts.py or capture/.
 
 It supports ansible-core 2.16 and newer. Two changes of that API matter, and both are detected
 by feature: data tags (2.19) and unified task results (2.21). TestPrivateAPI keeps private names out of other files,
@@ -17,10 +17,7 @@ from typing import Any
 
 Decrypt = Callable[[bytes], bytes]
 # The methods of ActionBase that override_actions replaces.
-OVERRIDDEN = (
-    "_execute_module", "_low_level_execute_command", "_find_needle", "_fixup_perms2", "_is_become_unprivileged", "_get_remote_user",
-    "_remote_expand_user",
-)  # fmt: skip
+OVERRIDDEN = ("_execute_module", "_low_level_execute_command", "_find_needle", "_fixup_perms2", "_remote_expand_user")
 
 
 class Values:
@@ -102,22 +99,9 @@ class Values:
     def decrypt_values_with(self, decrypt: Decrypt) -> None:
         if self.tagged:
             self.Encrypted._decrypt = lambda v: self.decrypted(decrypt(v._ciphertext.encode()).decode(), v._ciphertext)
-
-    def decrypt_old_values_with(self, decrypt: Decrypt) -> None:
-        """Does the same in a core without tags, where each value has its own vault."""
-        if not self.tagged:
+        else:  # each value has its own vault
             vault = types.SimpleNamespace(decrypt=lambda data, **kwargs: decrypt(data if isinstance(data, bytes) else data.encode()))
             self.Encrypted.vault = property(lambda v: vault, lambda v, ignored: None)
-
-    def loader_class(self, decrypt: Decrypt) -> Any:
-        """Returns a DataLoader class that has no vault passwords and calls decrypt instead."""
-        from ansible.parsing.dataloader import DataLoader
-        from ansible.parsing.vault import is_encrypted
-
-        def decrypt_file(loader: object, data: bytes, *args: object, **kwargs: object) -> tuple[bytes, bool]:
-            return (decrypt(data), False) if is_encrypted(data) else (data, True)
-
-        return type("Loader", (DataLoader,), {"_decrypt_if_vault_data": decrypt_file})
 
 
 class Templating(Values):
@@ -375,36 +359,35 @@ class Tasks(Messages):
     replaced: Mapping[str, Any] = types.MappingProxyType({})  # the original methods, once they are overridden
 
     def override_actions(
-        self, module: Callable[..., Any], command: Callable[..., Any], find: Callable[..., Any], become_user: Callable[[Any], str | None]
-    ) -> Any:
-        """Replaces the methods by which actions reach a host, and returns the original one for modules.
+        self, module: Callable[..., Any], command: Callable[..., Any], searching: Callable[[Any, Any], None], diverted: Callable[[Any], bool]
+    ) -> tuple[Any, Any]:
+        """Replaces the methods by which actions run modules and commands, and returns the original ones.
 
-        With become, all commands run as the user that become_user returns. The temporary directory is therefore that user's:
+        searching is told of each name that an action looks for. diverted reports whether the agent serves the connection of an
+        action. With become, all its commands then run as the become user. The temporary directory is therefore that user's:
         in the login user's home, it would leave directories that the login user cannot write.
         """
         from ansible.plugins.action import ActionBase
 
         def expand_user(action: Any, path: str, sudoable: bool = True, pathsep: object = None) -> Any:
-            user = become_user(action) if sudoable or sys._getframe(1).f_code.co_name == "_make_tmp_path" else None
-            if user and (path == "~" or path.startswith("~/")):
-                path = "~" + user + path[1:]
-            return self.replaced["_remote_expand_user"](action, path, sudoable)
-
-        def unprivileged(action: Any) -> bool:
-            return become_user(action) not in (None, action._get_remote_user(), *action._get_admin_users())
+            temporary = diverted(action) and sys._getframe(1).f_code.co_name == "_make_tmp_path"
+            return self.replaced["_remote_expand_user"](action, path, sudoable or temporary)
 
         def fix_permissions(action: Any, remote_paths: Any, remote_user: object = None, execute: bool = True) -> Any:
+            if not diverted(action):
+                return self.replaced["_fixup_perms2"](action, remote_paths, remote_user, execute)
             if execute:
                 action._remote_chmod(remote_paths, "u+x")
             return remote_paths
 
-        original = ActionBase._execute_module
+        def find(action: Any, dirname: str, needle: Any) -> Any:
+            searching(action, needle)
+            return self.replaced["_find_needle"](action, dirname, needle)
+
         self.replaced = self.replaced or {name: getattr(ActionBase, name) for name in OVERRIDDEN}
         ActionBase._execute_module, ActionBase._low_level_execute_command, ActionBase._find_needle = module, command, find
-        ActionBase._fixup_perms2, ActionBase._is_become_unprivileged = fix_permissions, unprivileged
-        ActionBase._remote_expand_user = expand_user
-        ActionBase._get_remote_user = lambda action: action._play_context.remote_user
-        return original
+        ActionBase._fixup_perms2, ActionBase._remote_expand_user = fix_permissions, expand_user
+        return self.replaced["_execute_module"], self.replaced["_low_level_execute_command"]
 
     @contextlib.contextmanager
     def original_actions(self) -> Iterator[None]:
@@ -420,18 +403,6 @@ class Tasks(Messages):
             for name, method in ours.items():
                 setattr(ActionBase, name, method)
 
-    def task_class(self, **methods: object) -> Any:
-        from ansible.playbook.task import Task
-
-        return type("Task", (Task,), methods)
-
-    def play_context(self, verbosity: int, **passwords: str) -> Any:
-        from ansible.playbook.play_context import PlayContext
-
-        context = PlayContext(passwords=passwords)
-        vars(context)["verbosity"] = verbosity  # not through the deprecated property of 2.16
-        return context
-
     def check_mode_errors(self) -> Any:
         """Returns the exception by which an action says that it does not support check mode, or an empty tuple."""
         return getattr(sys.modules["ansible.errors"], "AnsibleActionNoCheckMode", ())
@@ -445,28 +416,6 @@ class Tasks(Messages):
             context.pending_changes, context.inventory_rpc_client = changes, inventory
             result = action.run(task_vars=variables)
         return inventory.complete(result, changes.register_host_variables) if isinstance(result, dict) else result
-
-    def executor_task(self, loader: Any, role_path: str, search_path: list[str], decrypt: Decrypt) -> Any:
-        """Returns an empty task for execute."""
-        from ansible.playbook.block import Block
-        from ansible.playbook.play import Play
-        from ansible.playbook.role import Role
-        from ansible.playbook.task import Task
-
-        loader._vault = types.SimpleNamespace(secrets=True, decrypt=lambda data, *args, **kwargs: decrypt(data))
-        task = Task(block=Block(play=Play()))
-        task._loader = loader
-        if role_path:  # actions for network devices look for their files there
-            task._role = Role()
-            task._role._role_path, task._role._role_name = role_path, os.path.basename(role_path)
-        Task.get_search_path = lambda task: list(search_path)  # on the class: actions copy their task
-        return task
-
-    def set_command_line(self, options: dict[str, Any]) -> None:
-        from ansible import context
-        from ansible.utils.context_objects import CLIArgs
-
-        context.CLIARGS = CLIArgs(options)
 
     def execute(self, host: str, task: Any, variables: dict[str, Any], play_context: object, run: Any) -> dict[str, Any]:
         """Runs one item of a task in ansible-core's executor, and returns a result like that of run_action.
@@ -550,24 +499,6 @@ def lazy_attribute(name: str, fill: Callable[[Any], None]) -> property:
 class Callbacks(Tasks):
     """The objects that callback plugins are given, and their dispatch."""
 
-    PLAY_PARTS = ("roles", "handlers", "pre_tasks", "post_tasks", "tasks")
-
-    def command_class(self, adhoc: bool) -> Any:
-        """Imports the class of the command ansible or ansible-playbook."""
-        agent: Any = types.ModuleType("ansible._internal._ssh._agent_launch")  # slow to import, and never used here
-        agent.launch_ssh_agent = lambda: None
-        sys.modules.setdefault(agent.__name__, agent)
-        from ansible.cli.adhoc import AdHocCLI
-        from ansible.cli.playbook import PlaybookCLI
-
-        return AdHocCLI if adhoc else PlaybookCLI
-
-    def parse_command_line(self, args: list[str], adhoc: bool) -> Any:
-        """Sets ansible-core's options from a command line, and returns ansible_version."""
-        cli = self.command_class(adhoc)(args)
-        cli.parse()
-        return cli.version_info(gitinfo=False)
-
     def playbook_classes(self) -> Any:
         from ansible.executor.stats import AggregateStats
         from ansible.playbook import Playbook
@@ -602,35 +533,14 @@ class Callbacks(Tasks):
         book._file_name, book._basedir = path, os.path.dirname(os.path.abspath(path))
         return book
 
-    def lazy_play(self, load: Callable[[], Any]) -> Any:
-        """Returns a play that takes its tasks and roles from the one that load returns, when they are read."""
-        from ansible.playbook.play import Play
-
-        def fill(play: Any) -> None:
-            whole = load()
-            for name in self.PLAY_PARTS:
-                setattr(play, "_" + name, getattr(whole, name))
-            play.role_cache = whole.role_cache
-
-        return type("Play", (Play,), {"_" + name: lazy_attribute("_" + name, fill) for name in self.PLAY_PARTS})()
-
-    def role(self, play: object, name: str, collection: str | None, path: str, parents: list[Any]) -> Any:
-        from ansible.playbook.role import Role
-
-        role = Role(play=play)
-        role._role_name, role._role_collection, role._role_path, role._parents = name, collection, path, parents
-        return role
-
     @property
     def _resolved(self) -> str:
         """The attribute of a task that has the full name of its action."""
         return "_resolved_action" if self.tagged else "resolved_action"
 
-    def resolve(self, task: Any, action: str | None, role: str | None) -> None:
-        """Sets the full name of a task's action, and the role that it includes."""
+    def resolve(self, task: Any, action: str | None) -> None:
+        """Sets the full name of a task's action."""
         setattr(task, self._resolved, action)
-        if role is not None:
-            task._role_name = role
 
     def resolve_late(self, task: Any) -> None:
         """Sets the full name of an action that is known only when its task runs. Task itself ignores the keyword collections."""
@@ -642,21 +552,6 @@ class Callbacks(Tasks):
                 if found.resolved:
                     setattr(task, self._resolved, found.resolved_fqcn)
                     return
-
-    def attach(self, thing: Any, loader: object, variables: object, source: dict[str, Any], file: str, line: int, column: int) -> None:
-        """Tells a play, role, block or task how and where it was written."""
-        thing._loader, thing._variable_manager, thing._ds = loader, variables, source
-        if file and not self.tagged:
-            thing._ds = sys.modules["ansible.parsing.yaml.objects"].AnsibleMapping(source)
-            thing._ds.ansible_pos = file, line, column
-        elif file:
-            place = {"path" if file.startswith("/") else "description": file}
-            thing._origin = self._tags.Origin(line_num=line or None, col_num=column or None, **place)
-            thing._ds = thing._origin.tag(source)
-
-    def share_id(self, thing: Any, ids: dict[Any, str], key: object) -> None:
-        """Gives thing the ID of the first one with this key."""
-        thing._uuid = ids.setdefault(key, thing._uuid)
 
     def finalize(self, thing: Any) -> None:
         thing._finalized = True

@@ -70,7 +70,7 @@ func TestPrivateUsesAreDetected(t *testing.T) {
 	}
 }
 
-// TestPrivateAPI checks that only adapter.py, shortcuts.py and the files in capture use
+// TestPrivateAPI checks that only adapter.py, objects.py, shortcuts.py and the files in capture use
 // ansible-core's private API on the controller.
 func TestPrivateAPI(t *testing.T) {
 	sources := map[string]string{}
@@ -79,7 +79,8 @@ func TestPrivateAPI(t *testing.T) {
 		if err == nil && d.Name() == "testdata" {
 			return fs.SkipDir
 		}
-		if err != nil || filepath.Ext(path) != ".py" || path == "../plugins/adapter.py" || path == "../plugins/shortcuts.py" || filepath.Dir(path) == "../plugins/capture" {
+		adapts := slices.Contains([]string{"../plugins/adapter.py", "../plugins/objects.py", "../plugins/shortcuts.py"}, path)
+		if err != nil || filepath.Ext(path) != ".py" || adapts || filepath.Dir(path) == "../plugins/capture" {
 			return err
 		}
 		text, err := os.ReadFile(path)

@@ -18,7 +18,6 @@ func (c *Callbacks) Event(e events.Event) {
 	defer c.measure().End()
 	switch e := e.(type) {
 	case events.PlaybookStart:
-		c.plays, c.playing = -1, nil
 		c.tell("start", "", "path", e.Path)
 		c.sync(e)
 	case events.PlayStart:
@@ -161,6 +160,19 @@ func jsonCompatible(v any, depth int) any {
 		return value.Str(v)
 	}
 	return v
+}
+
+// play sends the start of a play, or of one batch of it.
+func (c *Callbacks) play(p *events.Play) {
+	if play := c.outline.refer(p.Source); play != nil {
+		c.tell("play", "", "play", play, "name", p.Name, "hosts", hostsOf(p))
+	}
+}
+
+// task returns the reference to the task that an event is about.
+func (c *Callbacks) task(source any) (any, bool) {
+	t, ok := source.(*playbook.Task)
+	return c.outline.refer(t), ok
 }
 
 // outcome sends the result of a host.

@@ -62,9 +62,7 @@ type Callbacks struct {
 	failed  error           // why they ended; likewise, and set before over is closed
 	over    chan struct{}
 
-	things  map[any]int64 // plays, blocks, roles and tasks that were described
-	plays   int64         // of the playbook
-	playing any
+	outline outline
 
 	syncs   int64            // sync frames that were sent
 	synced  atomic.Int64     // and answered
@@ -92,7 +90,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(opt.Prints || h.opt.NoFastPaths), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}, news: make(chan struct{}, 1)}
+	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(opt.Prints || h.opt.NoFastPaths), ready: make(chan struct{}), over: make(chan struct{}), news: make(chan struct{}, 1)}
 	if h.opt.NoFastPaths {
 		c.opt.SetsVariables, c.opt.SetsVariablesLater = true, true
 	}
@@ -269,6 +267,17 @@ func (c *Callbacks) readFrames() (interrupted bool, failed error) {
 
 // answer answers a callback's request.
 func (c *Callbacks) answer(frame *value.Dict) *value.Dict {
+	if reply := c.h.aboutRun(frame); reply != nil {
+		return reply
+	}
+	if frame.Lookup("ask") == "describe" {
+		thing, err := c.outline.thing(frame)
+		if err != nil {
+			return refusal(err.Error())
+		}
+		d, _ := c.outline.describe(thing)
+		return value.DictOf("value", d)
+	}
 	if what, _ := frame.Str("ask"); what != "inventory" {
 		return c.h.sources()(frame)
 	}

@@ -90,7 +90,7 @@ def prepare(feed, first):
     if not first['screen']:
         sys.stdout, sys.stderr = Printed(feed, sys.stdout, 'stdout'), Printed(feed, sys.stderr, 'stderr')
     core.import_with(disk_cache)
-    core.command_class(adhoc=False)
+    command_class('ansible-playbook')
 
 
 def begin(feed, start):
@@ -98,7 +98,7 @@ def begin(feed, start):
     names = globals()
     sys.argv = start['args']
     from ansible import constants as C
-    start['version'] = core.parse_command_line(start['args'], start['adhoc'])
+    start['version'] = parse_command_line(start['args'])
     from ansible.errors import AnsibleError
     from ansible.inventory.data import InventoryData
     from ansible.plugins import loader as loading
@@ -111,7 +111,6 @@ def begin(feed, start):
         add_shortcuts(core.trusted('x'))
     imports_done()
     core.decrypt_values_with(feed.decrypt)
-    core.decrypt_old_values_with(feed.decrypt)
     Display().verbosity = start['verbosity']
     sys.path += [d for d in start['activated'] if d not in sys.path]
     loading.init_plugin_loader(start['collections'])

@@ -69,9 +69,9 @@ class World:
 
     def __init__(self, feed, start):
         self.feed = feed
-        self.loader = core.loader_class(feed.decrypt)()
+        self.loader = new_loader(feed.ask)
         self.made = classes(self)
-        self.hosts, self.things, self.ids = {}, {}, {}
+        self.hosts = {}
         self.data = None
         self.filling = threading.RLock()
         self.book = None
@@ -79,6 +79,7 @@ class World:
         C.CACHE_PLUGIN = 'memory'  # the controller keeps the facts
         self.inventory = core.lazy_inventory(self.loader, start['sources'], self.inventory_data)
         self.variables = self.made.Variables(loader=self.loader, inventory=self.inventory, version_info=start['version'])
+        self.objects = Objects(feed.ask, self.loader, self.variables)
         self.changes = []  # of variables, since the last sync
         self.watched = {}  # by kind and owner: how to get the variables, and a copy of them
         self.untrusted = False  # callbacks may have seen text of a managed host
@@ -196,70 +197,11 @@ class World:
         finally:
             Display.display = show
 
-    # Plays, blocks, roles and tasks. Each comes once, before the first event that names it.
-
-    def do_define(self, frame):
-        frame = {k: decode(v) for k, v in frame.items()}
-        thing = getattr(self, 'new_' + frame['kind'])(frame)
-        source = dict(frame.get('source') or frame['keywords'])
-        core.attach(thing, self.loader, self.variables, source, frame['file'], frame['line'], frame['column'])
-        for name, v in frame['keywords'].items():
-            self.keyword(thing, name, v)
-        thing.vars = frame['vars'] or {}
-        if frame.get('same'):  # of one statement
-            core.share_id(thing, self.ids, (frame['kind'], frame['same']))
-        self.things[frame['id']] = thing
-
-    @staticmethod
-    def keyword(thing, name, v):
-        attribute = thing.fattributes.get(name)
-        if attribute is None or name in core.PLAY_PARTS or name == 'vars':
-            return
-        if name == 'loop_control':
-            v = kinds.LoopControl.load(v) if isinstance(v, dict) else kinds.LoopControl()
-        elif name == 'register':
-            v = core.register_keyword(v)
-        elif name == 'tags' and isinstance(v, str):
-            v = [t.strip() for t in v.split(',')]
-        elif name in ('when', 'changed_when', 'failed_when', 'listen') and not isinstance(v, list):
-            v = [v]
-        setattr(thing, name, v)
-
-    def new_play(self, frame):
-        def whole():
-            plays = self.book.get_plays()
-            return plays[frame['number']] if frame['number'] < len(plays) else kinds.Play()
-        return core.lazy_play(whole)
-
-    def new_role(self, frame):
-        parents = [self.things[p] for p in frame['parents']]
-        return core.role(self.things.get(frame['play']), frame['name'], frame['collection'] or None, frame['path'], parents)
-
-    def new_block(self, frame):
-        parent = self.things.get(frame['parent'])
-        block = kinds.Block(play=self.things.get(frame['play']), parent_block=parent, role=self.things.get(frame['role']), implicit=frame['implicit'])
-        return block
-
-    def new_task(self, frame):
-        kind = {'': kinds.Task, 'tasks': kinds.TaskInclude, 'role': kinds.IncludeRole}[frame['include']]
-        if frame['handler']:
-            kind = kinds.HandlerTaskInclude if frame['include'] else kinds.Handler
-        task = kind(block=self.things.get(frame['parent']), role=self.things.get(frame['role']))
-        task.action, task.args, task.implicit = frame['action'], frame['args'], frame['implicit']
-        core.resolve(task, frame['resolved'] or None, frame['includes'] if frame['include'] == 'role' else None)
-        return task
-
     def task(self, frame):
         """A task as it ran on one host."""
-        written = self.things[frame['task']]
+        written = self.objects.get(frame['task'])
         if not hasattr(written, 'checked'):
-            written.checked = checked = copy.copy(written)
-            for name, attribute in written.fattributes.items():
-                v = getattr(written, name)
-                if attribute.isa == 'list' and name != 'loop' and v is not None and not isinstance(v, list):
-                    v = [v]
-                setattr(checked, name, v)  # a finalized task inherits nothing
-            core.finalize(checked)
+            written.checked = checked = finalized(written)
             checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)
         for name, v in frame['fields'].items():
@@ -303,7 +245,7 @@ class World:
         self.call('v2_playbook_on_start', self.book)
 
     def do_play(self, frame):
-        play = self.things[frame['play']]
+        play = self.objects.get(frame['play'])
         play.name, play.hosts = frame['name'], frame['hosts']
         core.finalize(play)
         for callback in self.plugins:
@@ -316,7 +258,7 @@ class World:
 
     def do_task(self, frame):
         self.untrusted = True  # from here on, names of tasks and hosts may come from results
-        task = self.things[frame['task']]
+        task = self.objects.get(frame['task'])
         task.name = frame['name']
         before = duplicate([task.args, task.vars])
         if isinstance(task, kinds.Handler):
@@ -327,7 +269,7 @@ class World:
             Display().warning('A callback plugin changed the arguments or variables of the task %r. Volant ignores such changes.' % task.get_name())
 
     def do_host(self, frame):
-        self.call('v2_runner_on_start', self.host(frame['host']), self.things[frame['task']])
+        self.call('v2_runner_on_start', self.host(frame['host']), self.objects.get(frame['task']))
 
     def do_result(self, frame):
         task, result, fields = self.result(frame)
@@ -335,7 +277,7 @@ class World:
             self.results.append((frame['host'], task, result))
         kwargs = {}
         if 'ignored' in frame:  # None where no keyword says anything
-            kwargs['ignore_errors'] = frame['ignored'] or (None if self.things[frame['task']].ignore_errors is None else False)
+            kwargs['ignore_errors'] = frame['ignored'] or (None if self.objects.get(frame['task']).ignore_errors is None else False)
         self.call(frame['method'], core.task_result(self.host(frame['host']), task, result, fields), **kwargs)
 
     def do_poll(self, frame):
@@ -345,11 +287,11 @@ class World:
         self.call('v2_runner_on_async_poll', core.task_result(self.host(frame['host']), task, result, task.dump_attrs()))
 
     def do_include(self, frame):
-        task, hosts = self.things[frame['task']], [self.host(h) for h in frame['hosts']]
+        task, hosts = self.objects.get(frame['task']), [self.host(h) for h in frame['hosts']]
         self.call('v2_playbook_on_include', core.included_file(frame['file'], frame['vars'], task, isinstance(task, kinds.IncludeRole), hosts))
 
     def do_notify(self, frame):
-        handler, host = self.things[frame['task']], self.host(frame['host'])
+        handler, host = self.objects.get(frame['task']), self.host(frame['host'])
         handler.notify_host(host)
         self.call('v2_playbook_on_notify', handler, host)
 

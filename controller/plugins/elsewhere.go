@@ -48,7 +48,6 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		h.mu.Unlock()
 		frame.Set("args", args)
 		frame.Set("keywords", e.Keywords)
-		frame.Set("role", r.Controller.RolePath())
 		frame.Set("search", value.Strings(e.SearchPath...))
 		frame.Set("library", value.Strings(e.Library...))
 		frame.Set("module_utils", value.Strings(e.ModuleUtils...))
@@ -68,7 +67,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("connection", e.Connection)
 		frame.Set("basedir", r.Controller.Basedir())
 		frame.Set("dirs", value.Strings(dirs...))
-		frame.Set("task", taskOf(r))
+		frame.Set("task", b.task())
 		if own := textsOfArgs(r); own.untrusted {
 			own.tell(frame)
 		}

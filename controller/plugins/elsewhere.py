@@ -113,28 +113,15 @@ def prepare_direct(variables: dict, tainted: set, frame: dict) -> None:
 
 
 def executor_task(frame: dict, loader: object) -> object:
-    said = frame['task']
-    t = core.executor_task(loader, frame['role'], frame['search'], controller.decrypt)
-    t.action, t.args, t.name = said['action'], decode(frame['args']), said['name'] or None
-    t.async_val, t.poll, t.delegate_to = said['async'], said['poll'], said['delegate_to'] or None
-    t.check_mode, t.diff, t.no_log = said['check'], said['diff'], said['no_log']
+    task = Objects(controller.ask, loader).executor_task(frame['task'], decode(frame['args']))
     for name in ('become', 'become_user', 'become_method', 'become_exe', 'become_flags', 'remote_user', 'port'):
-        setattr(t, name, frame['keywords'][name])
-    t.connection, t.environment = frame['connection'], [decode(frame['environment'])]
-    t.retries, t.collections = None, said['collections'] or None
-    return t
-
-
-def executor_context(frame: dict) -> object:
-    said, keywords = frame['task'], frame['keywords']
-    pc = core.play_context(said['verbosity'], conn_pass=keywords['password'] or '', become_pass=keywords['become_pass'] or '')
-    pc.check_mode, pc.diff = said['check'], said['diff']
-    pc.private_key_file, pc.timeout = keywords['private_key_file'], keywords['timeout'] or pc.timeout
-    return pc
+        setattr(task, name, frame['keywords'][name])
+    task.connection, task.diff = frame['connection'], frame['task']['diff']
+    return task
 
 
 def execute_task(frame: dict, task: object, variables: dict) -> dict:
-    return core.execute(frame['host'], task, variables, executor_context(frame), executing)
+    return core.execute(frame['host'], task, variables, play_context(frame['keywords'], frame['task']['verbosity']), executing)
 
 
 def copy_rendered(frame: dict, task: object, variables: dict) -> dict:
@@ -185,7 +172,8 @@ def serve_call(action: object, call: dict, variables: dict) -> dict:
     if call['ask'] == 'module':
         return core.run_module(action, call['name'], decode(call['args']), variables, call['background'])
     if call['ask'] == 'raw':
-        return core.run_command(action, call['cmd'], executable=call.get('executable') or None)
+        return core.run_command(action, call['cmd'], executable=call.get('executable') or None,
+                                in_data=base64.b64decode(call.get('stdin', '')) or None)
     if call['ask'] == 'put':
         with guard.trusting(), open(call['path'], 'rb') as f:
             data = f.read()
@@ -209,11 +197,6 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
         loading.module_loader.add_directory(d)
     for d in frame['module_utils']:
         loading.module_utils_loader.add_directory(d)
-    core.set_command_line({name: frame['keywords'][name] for name in ('private_key_file', 'timeout', 'ssh_common_args', 'ssh_extra_args')})
-    if socket := frame['keywords'].get('auth_sock'):
-        os.environ['SSH_AUTH_SOCK'] = socket
-        # Runs with other keys must not share the connections that this key opens.
-        os.environ['ANSIBLE_SSH_CONTROL_PATH_DIR'] = os.path.dirname(socket)
     Display().verbosity = frame['task']['verbosity']
     # A host's facts may name these too, if it resembles the controller.
     package = os.path.dirname(settings.__file__)
@@ -224,8 +207,7 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
     executing.channel, executing.direct = helper.channel, frame['direct']
     if executing.direct:
         prepare_direct(variables, executing.variables._tainted, frame)
-    loader = helper.files()
-    loader.set_basedir(frame['basedir'])
+    loader = helper.files(frame['basedir'])
     try:
         with core.original_actions():
             execute = execute_call if 'call' in frame else copy_rendered if 'rendered' in frame else execute_task

@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"volant/actions"
+	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
 	"volant/controller/lang/trust"
 	"volant/internal/py/value"
@@ -25,17 +27,31 @@ type fakeRun struct {
 	vars  mixed
 	dir   string
 	sent  []string
+	task  *playbook.Task
+	login *value.Dict // variables of the connection
 }
 
 func (f *fakeRun) Basedir() string { return f.dir + "/play" }
 
 func (f *fakeRun) PluginScope() (*template.Scope, func(bool)) { return f.scope, func(bool) {} }
 
-func (f *fakeRun) Find(dir, name string) (string, error) {
-	if filepath.IsAbs(name) {
-		return name, nil
+func (f *fakeRun) PluginTask() (task *playbook.Task, connection, shell string) {
+	f.task = cmp.Or(f.task, &playbook.Task{Pos: value.Pos{File: f.Basedir() + "/site.yml"}, Parent: &playbook.Block{Play: &playbook.Play{}}})
+	return f.task, "ssh", "sh"
+}
+
+func (f *fakeRun) PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted bool) {
+	return nil, value.NewDict(0), false
+}
+
+func (f *fakeRun) PluginLogin([]string) (keywords, variables *value.Dict, untrusted []any, err error) {
+	keywords = value.DictOf("password", nil, "become_pass", nil, "private_key_file", nil, "timeout", int64(10),
+		"ssh_common_args", "-ossh_common_args", "ssh_extra_args", "-ossh_extra_args")
+	variables = value.DictOf("ansible_ssh_args", "-ossh_args")
+	if f.login != nil {
+		variables.Update(f.login)
 	}
-	return filepath.Join(f.Basedir(), dir, name), nil
+	return keywords, variables, nil, nil
 }
 
 func (f *fakeRun) Open(path string, _ bool) (actions.Source, error) {
@@ -87,7 +103,6 @@ func (g *guarded) run(t *testing.T, action string, args, host *value.Dict, marke
 	task := &actions.Task{Action: action, Args: args, RawArgs: value.NewDict(0), Hostname: "h1", Marked: func(arg string) bool {
 		return strings.Contains(" "+strings.Join(marked, " ")+" ", " "+arg+" ")
 	}}
-	task.SSHArguments = func(option string) (string, error) { return "-o" + option, nil }
 	res, err := spec.Run(t.Context(), &actions.Run{Task: task, Host: f, Controller: f})
 	return fmt.Sprint(value.Repr(res), f.sent), err
 }

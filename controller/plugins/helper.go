@@ -15,6 +15,7 @@ import (
 
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/template"
+	"volant/controller/lang/vault"
 	"volant/controller/usererr"
 	"volant/internal/masking"
 	"volant/internal/py/value"
@@ -45,6 +46,9 @@ type Options struct {
 	Handler func(module string) string
 	// Configured are the configured plugin directories by kind.
 	Configured map[string][]string
+	// CommandLine is that of the run as a command of ansible-core would have it: ansible,
+	// ansible-playbook or ansible-inventory, then its arguments. Without one, the run lists the inventory.
+	CommandLine []string
 	// Vault opens what inventory plugins read encrypted. May be nil.
 	Vault Decrypter
 	// Masker has the secrets of the run, and gets those of plugins. May be nil.
@@ -66,6 +70,14 @@ type Options struct {
 type Decrypter interface {
 	Decrypt(data []byte, file string) ([]byte, error)
 	DecryptString(ciphertext string, pos value.Pos) (string, error)
+}
+
+// vaultSecrets returns the passwords of the vault.
+func (h *Helper) vaultSecrets() []vault.Secret {
+	if v, ok := h.opt.Vault.(*vault.Vault); ok {
+		return v.Secrets()
+	}
+	return nil
 }
 
 // maxHelpers bounds the helper processes. Another one is started when a call

@@ -66,6 +66,8 @@ class Channel:
                 return MISSING
             if 'own' in answer:
                 guard.learn(answer.get('value'), answer['own'], more.get('name'))
+            elif 'foreign' in answer:
+                guard.learn(answer['foreign'][0], [], answer['foreign'][1])
             elif what == 'ref' and more['name'] is None:
                 guard.learn_own(answer.get('value'))
             Ref.variable = more.get('name')
@@ -277,6 +279,10 @@ class Helper:
             self.function(kind, name)
         elif kind == 'bridge':
             self.action = self.action or bridge(self.channel)
+        elif kind == 'options':
+            command_options()
+        elif kind in ('connection', 'shell', 'become'):
+            deferred_class(plugin_class(kind, name))
         else:
             getattr(loading, kind + '_loader').get(name, class_only=True)
 
@@ -354,12 +360,19 @@ class Helper:
             self.functions[kind, name] = found
         return self.functions[kind, name]
 
-    def files(self):
-        return Loader()
+    def files(self, basedir=None):
+        return new_loader(self.channel.ask, basedir)
+
+    @contextlib.contextmanager
+    def parsing(self):
+        """A plugin has read context.CLIARGS for the first time in this process."""
+        if self.state is not None:
+            self.loaded.append('options all')
+        with guard.trusting(), gate.opened():
+            yield
 
     def templar(self, frame):
-        loader = self.files()
-        loader.set_basedir(frame['basedir'])
+        loader = self.files(frame['basedir'])
         return loader, Templar(loader=loader, variables=Vars(self.channel))
 
     def invoke(self, frame, templar, plugin, root, call):
@@ -466,7 +479,7 @@ def note_loads(helper):
             return get(name, *args, **kwargs)
         return wrapper
 
-    for kind in ('filter', 'test', 'lookup', 'action', 'shell', 'connection'):
+    for kind in ('filter', 'test', 'lookup', 'action', 'shell', 'connection', 'become'):
         loader = getattr(loading, kind + '_loader')
         loader.get = noting(kind, loader.get)
 
@@ -537,7 +550,7 @@ def main():
     if start['fast'] and core.tagged:
         add_shortcuts(core.trusted('x'))
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
-                 UndefinedError=UndefinedError, EvalContext=EvalContext, Loader=core.loader_class(channel.decrypt), controller=channel)
+                 UndefinedError=UndefinedError, EvalContext=EvalContext, controller=channel)
     quiet(channel)
     sys.path += [d for d in start.get('activated') or [] if d not in sys.path]
     loading.init_plugin_loader(start.get('collections') or [])
@@ -553,6 +566,7 @@ def main():
     guard.watch_forks()
     helper = Helper(channel)
     channel.nested = helper.answer_nested
+    defer_command_line(channel.ask, helper.parsing)
     note_loads(helper)
     disk_cache.unwatched = guard.trusting
     imports_done()

@@ -30,6 +30,9 @@ var bytecodeSource string
 //go:embed adapter.py
 var adapterSource string
 
+//go:embed objects.py
+var objectsSource string
+
 //go:embed shortcuts.py
 var shortcutsSource string
 
@@ -98,6 +101,8 @@ type process struct {
 	// limit bounds what is sent: maxFrame, less in tests.
 	limit int
 	vault Decrypter
+	// aboutRun is Helper.aboutRun.
+	aboutRun serve
 
 	masker      *masking.Masker
 	secretsSent int  // how many of the registered secrets were considered for it
@@ -123,12 +128,12 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		_ = theirs.Close()
 		return nil, err
 	}
-	p := &process{to: to, raw: ours, from: bufio.NewReaderSize(ours, 64<<10), errs: &capped.Tail{Max: maxTail}, limit: maxFrame, vault: h.opt.Vault, masker: h.opt.Masker}
+	p := &process{to: to, raw: ours, from: bufio.NewReaderSize(ours, 64<<10), errs: &capped.Tail{Max: maxTail}, limit: maxFrame, vault: h.opt.Vault, masker: h.opt.Masker, aboutRun: h.aboutRun}
 	if stderr == nil {
 		stderr = p.errs
 	}
 	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
-	p.cmd.Stdin = strings.NewReader(fmt.Sprintf("%s\n%s\nboot('%x', %+q)\n", union.WithoutWorkingDirectory, bytecodeSource, h.opt.CacheDir, adapterSource+source))
+	p.cmd.Stdin = strings.NewReader(fmt.Sprintf("%s\n%s\nboot('%x', %+q)\n", union.WithoutWorkingDirectory, bytecodeSource, h.opt.CacheDir, adapterSource+objectsSource+source))
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
 	if runtime.GOOS == "darwin" { // or a forked worker aborts when it first uses a system framework, as proxy lookups do
@@ -250,8 +255,8 @@ func (p *process) exchange(frame *value.Dict, on serve) (any, error) {
 			return nil, err
 		}
 		if got.Has("note") || got.Has("ask") {
-			var reply *value.Dict
-			if on != nil {
+			reply := p.aboutRun(got)
+			if reply == nil && on != nil {
 				reply = on(got)
 			}
 			if got.Has("ask") {

@@ -101,7 +101,11 @@ func TestTemporaryDirectoryBelongsToBecomeUser(t *testing.T) {
 	spec, _ := h.Action("ansible.legacy.transfer")
 	for user, home := range map[string]string{"": "echo ~login", "root": "echo ~root", "app": "echo ~app"} {
 		f := &fakeRun{dir: h.opt.Dir, scope: template.New(template.Options{}).Scope(t.Context(), vars{value.NewDict(0)}, template.ScopeOptions{})}
-		task := &actions.Task{Action: "transfer", Args: value.NewDict(0), Hostname: "h1", RemoteUser: "login", Become: user != "", BecomeUser: user}
+		f.login = value.DictOf("ansible_user", "login", "ansible_become_user", user)
+		task := &actions.Task{Action: "transfer", Args: value.NewDict(0), Hostname: "h1"}
+		if user != "" {
+			task.BecomeMethod = "sudo"
+		}
 		if _, err := spec.Run(t.Context(), &actions.Run{Task: task, Host: f, Controller: f}); err != nil {
 			t.Fatal(err)
 		}

@@ -299,7 +299,7 @@ func (p *process) fork(ctx context.Context, warm []any) (*process, error) {
 	}
 	return &process{
 		parent: p, os: child, to: ours, raw: ours, from: bufio.NewReaderSize(ours, 16<<10), errs: p.errs, dirs: p.dirs, limit: p.limit, vault: p.vault,
-		masker: p.masker, secretsSent: p.secretsSent,
+		masker: p.masker, secretsSent: p.secretsSent, aboutRun: p.aboutRun,
 	}, nil
 }
 

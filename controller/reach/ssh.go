@@ -12,13 +12,6 @@ import (
 	"volant/internal/py/value"
 )
 
-// SSHArguments returns ssh_args, ssh_common_args or ssh_extra_args as a login would use it.
-func (h *Host) SSHArguments(ctx context.Context, option string) (string, error) {
-	login := &h.set.Login
-	flags := map[string]string{"ssh_common_args": login.SSHCommonArgs, "ssh_extra_args": login.SSHExtraArgs}
-	return h.optionText(ctx, "connection", "ssh", option, given(flags[option]))
-}
-
 // sshOptions fills in how to log in to the host: what ansible-core's connection
 // plugin of that name would do.
 func (h *Host) sshOptions(ctx context.Context, plugin string, o *bootstrap.Options) error {

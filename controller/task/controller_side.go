@@ -77,17 +77,10 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 		t.BecomeMethod, _ = h.BecomeMethod(ctx)
 	}
 	t.RemoteUser, _ = h.User(ctx)
-	t.Password = func(become bool) (string, error) { return it.reach.Password(ctx, become) }
-	t.SSHArguments = func(option string) (string, error) { return it.reach.SSHArguments(ctx, option) }
 	if it.runner.opt.Behavior.Has(compat.CallbacksSeeConnection) {
 		ev := *it.out.Shown
 		ev.Connection, _ = it.reach.Connection(ctx)
 		it.out.Shown = &ev
-	}
-	t.Connection = func(variable string) any {
-		v, untrusted := h.Variable(ctx, variable)
-		it.untrustedAnswer = it.untrustedAnswer || untrusted
-		return v
 	}
 	if cfg := it.runner.opt.Config; cfg != nil {
 		if t.MaxDiff = int64(cfg.Int("MAX_FILE_SIZE_FOR_DIFF")); t.MaxDiff <= 0 {

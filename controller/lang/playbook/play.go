@@ -1,6 +1,11 @@
 package playbook
 
-import "volant/internal/py/value"
+import (
+	"maps"
+	"slices"
+
+	"volant/internal/py/value"
+)
 
 // Playbook is one playbook file with everything it imports: a list of plays.
 type Playbook struct {
@@ -57,6 +62,9 @@ func PlayKey(name, hosts any) string {
 // ActionGroups are the module_defaults groups that a resolved action name is
 // in, among the groups the play names.
 func (p *Play) ActionGroups(resolved string) []string { return p.actionGroup[resolved] }
+
+// GroupedActions returns the sorted names of the actions that have ActionGroups.
+func (p *Play) GroupedActions() []string { return slices.Sorted(maps.Keys(p.actionGroup)) }
 
 // CachedRole returns the role of the play that is equal to r: loaded from the
 // same path with the same parameters. "Has run" is kept on that one.

@@ -1,0 +1,431 @@
+# The builder of the objects that ansible-core gives to plugins of every kind: the loader, the
+# options of the command line, plays, roles, blocks, tasks, play contexts and connections. All are
+# instances of ansible-core's classes. Each gets its values from the controller (objects.go) when a
+# plugin first uses it, because most plugins read little, and each action starts in a new process.
+# Like adapter.py, this file uses the private API of ansible-core.
+import base64
+import contextlib
+import copy
+import functools
+import importlib
+import locale
+import os
+import sys
+import types
+from collections.abc import Callable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from adapter import core
+
+Ask = Callable[..., Any]  # Channel.ask
+
+# The modules of the classes that the controller names.
+CLASS_MODULES = {
+    "Play": "play", "Role": "role", "Block": "block", "Task": "task", "Handler": "handler", "TaskInclude": "task_include",
+    "HandlerTaskInclude": "handler_task_include", "IncludeRole": "role_include", "LoopControl": "loop_control",
+    "PlayContext": "play_context", "RoleMetadata": "role.metadata",
+}  # fmt: skip
+COMMAND_CLASSES = {
+    "ansible": ("adhoc", "AdHocCLI"), "ansible-playbook": ("playbook", "PlaybookCLI"), "ansible-inventory": ("inventory", "InventoryCLI"),
+}  # fmt: skip
+
+
+@functools.cache
+def playbook_class(name: str) -> Any:
+    return getattr(importlib.import_module("ansible.playbook." + CLASS_MODULES[name]), name)
+
+
+@functools.cache
+def deferred_class(kind: Any) -> Any:
+    """Returns the class that an object of deferred has until it is used."""
+
+    def complete(self: Any) -> None:
+        state = object.__getattribute__(self, "__dict__")
+        before = dict(state)
+        state.clear()
+        object.__setattr__(self, "__class__", kind)
+        try:
+            before["fill"](self)
+        except BaseException:  # the next use must fail too, and not find half an object
+            object.__setattr__(self, "__class__", waiting)
+            state.clear()
+            state.update(before)
+            raise
+        for name, v in before["known"].items():
+            setattr(self, name, v)
+
+    def read(self: Any, name: str) -> Any:
+        known = object.__getattribute__(self, "__dict__")["known"]
+        if name in known:
+            return known[name]
+        complete(self)
+        return getattr(self, name)
+
+    def write(self: Any, name: str, v: object) -> None:
+        known = object.__getattribute__(self, "__dict__")["known"]
+        if name in known:
+            known[name] = v
+            return
+        complete(self)
+        setattr(self, name, v)
+
+    waiting = type(kind)(kind.__name__, (kind,), {"__module__": kind.__module__, "__getattribute__": read, "__setattr__": write})
+    return waiting
+
+
+def deferred(kind: Any, fill: Callable[[Any], None], /, **known: object) -> Any:
+    """Returns an object of a class. fill initializes it when any attribute but the known ones is first used."""
+    thing = object.__new__(deferred_class(kind))
+    object.__getattribute__(thing, "__dict__").update(fill=fill, known=known)
+    return thing
+
+
+class Unavailable:
+    """A part of a run that only ansible-core's own process has. Every use of it fails with its name."""
+
+    def __init__(self, name: str) -> None:
+        self.__name = name
+
+    def __getattr__(self, attribute: str) -> Any:
+        if attribute.startswith("__"):  # copy and isinstance look for such names
+            raise AttributeError(attribute)
+        raise sys.modules["ansible.errors"].AnsibleError(f"{self.__name}.{attribute} is private to ansible-core, and Volant does not support it.")
+
+
+@functools.cache
+def vault_classes() -> tuple[Any, Any]:
+    """Returns ansible-core's classes VaultLib and VaultSecret, changed to ask the controller."""
+    from ansible.parsing import vault
+
+    class VaultSecret(vault.VaultSecret):  # type: ignore[misc]
+        """The password leaves the controller only if a plugin reads it."""
+
+        def __init__(self, ask: Ask, number: int) -> None:
+            self.ask, self.number = ask, number
+
+        @functools.cached_property
+        def _bytes(self) -> Any:
+            return self.ask("vault_password", number=self.number)
+
+    class VaultLib(vault.VaultLib):  # type: ignore[misc]
+        """The controller decrypts, so that it knows what to mask."""
+
+        def __init__(self, ask: Ask) -> None:
+            super().__init__()
+            del self.secrets
+            self.ask = ask
+
+        @functools.cached_property
+        def secrets(self) -> list[tuple[str, Any]]:
+            return [(name, VaultSecret(self.ask, n)) for n, name in enumerate(self.ask("vault_ids"))]
+
+        def decrypt(self, vaulttext: str | bytes, *args: object, **kwargs: object) -> Any:
+            data = vaulttext.encode() if isinstance(vaulttext, str) else vaulttext
+            return self.ask("decrypt", data=base64.b64encode(data).decode("ascii"))
+
+    return VaultLib, VaultSecret
+
+
+def new_loader(ask: Ask, basedir: str | None = None) -> Any:
+    """Returns a DataLoader with the vault secrets of the run."""
+    from ansible.parsing.dataloader import DataLoader
+
+    loader = DataLoader()
+    loader._vault = vault_classes()[0](ask)
+    if basedir is not None:
+        loader.set_basedir(basedir)
+    return loader
+
+
+@contextlib.contextmanager
+def replaced(owner: object, name: str, v: object) -> Iterator[None]:
+    before = getattr(owner, name)
+    setattr(owner, name, v)
+    try:
+        yield
+    finally:
+        setattr(owner, name, before)
+
+
+def command_class(name: str) -> Any:
+    """Imports the class of one of ansible-core's commands."""
+    agent: Any = types.ModuleType("ansible._internal._ssh._agent_launch")  # slow to import, and never used here
+    agent.launch_ssh_agent = lambda: None
+    sys.modules.setdefault(agent.__name__, agent)
+    module, kind = COMMAND_CLASSES[name]
+    # The import ends the process under LC_ALL=C or with a nonblocking terminal, which Volant accepts.
+    with replaced(os, "get_blocking", lambda fd: True), replaced(locale, "getlocale", lambda: (None, "UTF-8")):
+        with replaced(locale, "setlocale", lambda *args: None), replaced(sys, "getfilesystemencoding", lambda: "utf-8"):
+            return getattr(importlib.import_module("ansible.cli." + module), kind)
+
+
+def parse_command_line(args: list[str]) -> Any:
+    """Sets context.CLIARGS from the command line of one of ansible-core's commands, and returns ansible_version."""
+    cli = command_class(args[0])(args)
+    cli.parse()
+    return cli.version_info(gitinfo=False)
+
+
+def defer_command_line(ask: Ask, parsing: Callable[[], Any]) -> None:
+    """Has the first use of context.CLIARGS parse the command line of the run, within the context manager parsing."""
+    from ansible import context
+    from ansible.utils.context_objects import CLIArgs
+
+    def fill(options: Any) -> None:
+        CLIArgs.__init__(options, {})  # the parser may read it
+        with parsing():
+            parse_command_line([str(word) for word in ask("command_line")])
+        CLIArgs.__init__(options, context.CLIARGS)
+        context.CLIARGS = options  # plugins may have imported it by name
+
+    context.CLIARGS = deferred(CLIArgs, fill)
+
+
+def command_options() -> Any:
+    """Returns context.CLIARGS, parsed."""
+    options = sys.modules["ansible.context"].CLIARGS
+    len(options)
+    return options
+
+
+def override_command_options(changes: Mapping[str, object]) -> None:
+    options = command_options()
+    type(options).__init__(options, {**options, **changes})
+
+
+def set_keyword(thing: Any, name: str, v: Any) -> None:
+    """Sets a keyword in the form in which ansible-core keeps it."""
+    attribute = thing.fattributes.get(name)
+    if attribute is None or name == "vars":
+        return
+    if name == "loop_control":
+        v = playbook_class("LoopControl").load(v) if isinstance(v, dict) else playbook_class("LoopControl")()
+    elif name == "register":
+        v = core.register_keyword(v)
+    elif name == "tags" and isinstance(v, str):
+        v = [t.strip() for t in v.split(",")]
+    elif attribute.isa == "list" and name != "loop" and v is not None and not isinstance(v, list):
+        v = [v]
+    setattr(thing, attribute.name, v)
+
+
+class Objects:
+    """The plays, roles, blocks and tasks of a run. The controller refers to each as [class, number, known attributes]."""
+
+    def __init__(self, ask: Ask, loader: Any, variable_manager: Any = None) -> None:
+        self.ask, self.loader = ask, loader
+        self.variable_manager = variable_manager or Unavailable("_variable_manager")
+        self.things: dict[int, Any] = {}
+
+    def get(self, reference: Any, /, **known: object) -> Any:
+        """Returns the object of a reference, which may be None. Equal references give the same object."""
+        if reference is None:
+            return None
+        name, number, attributes = reference
+        if number not in self.things:
+            self.things[number] = deferred(playbook_class(name), lambda thing: self.fill(thing, number), **attributes, **known)
+        return self.things[number]
+
+    def all(self, references: list[Any]) -> list[Any]:
+        return [self.get(reference) for reference in references]
+
+    def fill(self, thing: Any, number: int) -> None:
+        said = self.ask("describe", number=number)
+        getattr(self, "fill_" + said["kind"])(thing, said)
+        thing._loader, thing._variable_manager, thing._uuid = self.loader, self.variable_manager, said["uuid"]
+        self.place(thing, dict(said.get("source") or said["keywords"]), *said["position"])
+        for name, v in said["keywords"].items():
+            set_keyword(thing, name, v)
+        thing.vars = said["vars"] or {}
+        for name, references in said.get("parts", {}).items():
+            setattr(thing, name, self.all(references))
+        if "resolved" in said:  # its keywords include the inherited ones
+            for name, v in said["resolved"].items():
+                set_keyword(thing, name, v)
+            thing._squashed = thing._finalized = thing._validated = True
+
+    @staticmethod
+    def place(thing: Any, source: dict[str, Any], file: str, line: int, column: int) -> None:
+        """Tells an object how and where it was written."""
+        thing._ds = source
+        if file and not core.tagged:
+            thing._ds = sys.modules["ansible.parsing.yaml.objects"].AnsibleMapping(source)
+            thing._ds.ansible_pos = str(file), line, column
+        elif file:
+            thing._ds = core.with_origin(source, file, line, column)
+            thing._origin = core.origin(thing._ds)
+
+    def fill_play(self, play: Any, said: dict[str, Any]) -> None:
+        play.__init__()
+        play._included_path = said["included_path"] or None
+        play._action_groups = said["action_groups"]
+        for action, groups in said["action_groups"].items():
+            for group in groups:
+                play._group_actions.setdefault(group, []).append(action)
+        for role in self.all(said["parts"]["roles"]):
+            play.role_cache.setdefault(role._role_path if core.tagged else role._role_name, []).append(role)
+
+    def fill_role(self, role: Any, said: dict[str, Any]) -> None:
+        role.__init__(play=self.get(said["play"]), from_files=said["from_files"], from_include=said["from_include"])
+        role.public, role.static = said["public"], said["static"]
+        role._default_vars, role._role_vars, role._role_params = said["defaults"] or {}, said["role_vars"] or {}, said["params"] or {}
+        role.collections = said["collections"]
+        role._metadata = playbook_class("RoleMetadata")(owner=role)
+        role._metadata.allow_duplicates = bool(said["allow_duplicates"])
+
+    def fill_block(self, block: Any, said: dict[str, Any]) -> None:
+        block.__init__(play=self.get(said["play"]), role=self.get(said["role"]), implicit=said["implicit"])
+        block._parent = self.get(said["parent"])
+        block._dep_chain = None if said["dep_chain"] is None else self.all(said["dep_chain"])
+
+    def fill_task(self, task: Any, said: dict[str, Any]) -> None:
+        task.__init__(block=self.get(said["parent"]), role=self.get(said["role"]))
+        task.action, task.args, task.implicit = said["action"], said["args"] or {}, said["implicit"]
+        core.resolve(task, said["resolved_action"] or None)
+        if isinstance(task, playbook_class("TaskInclude")):
+            task.statically_loaded = said["static"]
+        if "role_name" in said:
+            task._role_name, task._role_path = said["role_name"], said["role_path"] or None
+
+    def running_task(self, said: Mapping[str, Any], args: dict[str, Any]) -> Any:
+        """Returns the task that an action runs, with its keywords as they are for this host and item."""
+        return self.get(
+            said["reference"], action=said["action"], args=args, async_val=said["async"], check_mode=said["check"],
+            delegate_to=said["delegate_to"] or None,
+        )  # fmt: skip
+
+    def executor_task(self, said: Mapping[str, Any], args: dict[str, Any]) -> Any:
+        """Is running_task for ansible-core's executor, which must not repeat what the controller does."""
+        task = self.running_task(said, args)
+        for name in "when", "changed_when", "failed_when", "until", "module_defaults":
+            setattr(task, name, [])
+        task.loop = task.loop_with = task.register = task.notify = task.retries = None
+        task.loop_control, task.timeout = playbook_class("LoopControl")(), 0
+        if task._parent is not None:
+            task._parent.post_validate = lambda templar: None  # or the lookups of an include would run again
+        return task
+
+
+def finalized(task: Any) -> Any:
+    """Returns a copy of a task that has the keywords of its parents, as it has when it runs."""
+    done = copy.copy(task)
+    for name in task.fattributes:
+        setattr(done, name, getattr(task, name))
+    done._finalized = True
+    return done
+
+
+def play_context(keywords: Mapping[str, Any], verbosity: int) -> Any:
+    """Returns the PlayContext that a task starts with. keywords are those of reach.Host.PluginKeywords."""
+    options = {name: keywords[name] for name in ("private_key_file", "ssh_common_args", "ssh_extra_args")}
+    override_command_options(options)
+    if socket := keywords.get("auth_sock"):
+        os.environ["SSH_AUTH_SOCK"] = socket
+        # Runs with other keys must not share the connections that this key opens.
+        os.environ["ANSIBLE_SSH_CONTROL_PATH_DIR"] = os.path.dirname(socket)
+    context = playbook_class("PlayContext")(passwords={"conn_pass": keywords["password"] or "", "become_pass": keywords["become_pass"] or ""})
+    context.timeout = keywords["timeout"] or context.timeout
+    if not core.tagged:
+        vars(context)["verbosity"] = verbosity  # not through the deprecated property
+    return context
+
+
+@functools.cache
+def plugin_class(kind: str, name: str) -> Any:
+    """Returns the class of a connection, shell or become plugin.
+
+    Volant has some that ansible-core lacks, such as volant.command, or docker without its collection.
+    Their classes have only the options that every plugin of the kind has in the play context.
+    """
+    from ansible.plugins import loader
+
+    if (found := getattr(loader, kind + "_loader").get(name, class_only=True)) is not None:
+        return found
+
+    def get_option(self: Any, option: str, hostvars: object = None) -> Any:
+        return self._options[option]
+
+    def set_options(self: Any, task_keys: Any = None, var_options: Any = None, direct: object = None) -> None:
+        names = ("remote_addr", "remote_user", "port") if kind == "connection" else ("become_user", "become_pass", "become_exe", "become_flags")
+        self._options = {option: getattr(self._play_context, option) for option in names}
+
+    base = getattr(importlib.import_module("ansible.plugins." + kind), kind.title() + "Base")
+    names = {"transport": name, "name": name, "_load_name": name, "get_option": get_option, "set_options": set_options, "absent": True}
+    return type(base)(kind.title(), (base,), {**dict.fromkeys(base.__abstractmethods__), **names})
+
+
+class Login:
+    """The play context and the connection of an action, with its shell and become plugins."""
+
+    def __init__(self, ask: Ask, task: Any, said: Mapping[str, Any], diverted: Mapping[str, object]) -> None:
+        """diverted are the methods of the connection that reach the host."""
+        self.ask, self.task, self.said = ask, task, said
+        self.kinds = {kind: plugin_class(kind, said[kind]) for kind in ("connection", "shell", "become") if said[kind]}
+        kind = self.kinds["connection"]
+        self.play_context = deferred(playbook_class("PlayContext"), self.fill_context, check_mode=said["check"], diff=said["diff"])
+        self.shell = deferred(self.kinds["shell"], self.fill_shell, tmpdir=None)
+        known = {"_shell": self.shell, "transport": kind.transport, "_load_name": kind._load_name, "_socket_path": None}
+        self.connection = deferred(kind, self.fill_connection, **known, **diverted)
+
+    @functools.cached_property
+    def given(self) -> Any:
+        """The keywords of the login, and the variables of the task's host, or delegate, that the plugins read."""
+        from ansible import constants
+
+        names = {"inventory_hostname", *(name for names in constants.MAGIC_VARIABLE_MAPPING.values() for name in names)}
+        for kind, plugin in self.kinds.items():
+            names.update(constants.config.get_plugin_vars(kind, plugin._load_name))
+        return self.ask("login", names=sorted(names))
+
+    def options(self) -> dict[str, Any]:
+        """Returns the arguments of set_options."""
+        keys = self.task.dump_attrs()
+        del keys["retries"]  # those of a connection are others
+        keys["timeout"] = self.play_context.timeout
+        keys.update({name: v for name in ("password", "become_pass") if (v := getattr(self.play_context, name))})
+        return {"task_keys": keys, "var_options": {**self.given["variables"], "_extras": {}}}
+
+    def fill_context(self, context: Any) -> None:
+        from ansible.template import Templar
+
+        variables, templar = self.given["variables"], Templar(loader=self.task._loader)
+        if self.task.delegate_to:
+            variables = {"ansible_delegated_vars": {self.task.delegate_to: variables}}
+        base = play_context(self.given["keywords"], self.said["verbosity"])
+        base.force_handlers = self.given["force_handlers"] or command_options().get("force_handlers", False)
+        made = base.set_task_and_variable_override(task=self.task, variables=variables, templar=templar)
+        made.post_validate(templar=getattr(templar, "_engine", templar))
+        vars(context).update({**vars(base), **vars(made)})
+        context.remote_addr, context.connection = context.remote_addr or self.said["host"], self.said["connection"]
+        self.become = None
+        if "become" in self.kinds:
+            self.become = self.kinds["become"]()
+            if getattr(self.become, "absent", False):
+                self.become._play_context = context
+            self.become.set_options(**self.options())
+            context.set_become_plugin(self.become.name)
+            context.prompt = self.become.prompt
+            for option in "become_user", "become_flags", "become_exe", "become_pass":
+                with contextlib.suppress(KeyError):  # not every plugin has it
+                    setattr(context, option, self.become.get_option(option))
+
+    def fill_shell(self, shell: Any) -> None:
+        shell.__init__()
+        shell.executable = self.play_context.executable
+        shell.set_options(**self.options())
+
+    def fill_connection(self, connection: Any) -> None:
+        options = self.options()
+        connection.__init__(self.play_context, None, task_uuid=self.task._uuid, ansible_playbook_pid=str(os.getppid()))
+        connection.set_become_plugin(self.become)
+        connection.set_options(**options)
+
+
+def prepare_classes() -> None:
+    """Makes the classes that every action needs, so that a process can do so before it forks."""
+    for name in "Task", "Block", "Role", "PlayContext":
+        deferred_class(playbook_class(name))
+    vault_classes()
+
+
