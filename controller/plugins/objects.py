@@ -205,9 +205,18 @@ def set_keyword(thing: Any, name: str, v: Any) -> None:
         v = core.register_keyword(v)
     elif name == "tags" and isinstance(v, str):
         v = [t.strip() for t in v.split(",")]
-    elif attribute.isa == "list" and name != "loop" and v is not None and not isinstance(v, list):
+    elif name in ("when", "changed_when", "failed_when", "listen", "module_defaults") and not isinstance(v, list):
         v = [v]
     setattr(thing, attribute.name, v)
+
+
+def finalize(task: Any) -> None:
+    """Marks a task whose keywords include the inherited ones, and gives them the form that they have when it runs."""
+    task._squashed = task._finalized = task._validated = True
+    for name, attribute in task.fattributes.items():
+        v = vars(task).get("_" + name)
+        if attribute.isa == "list" and isinstance(v, str | int | dict) and name != "register":
+            setattr(task, name, [v])
 
 
 class Objects:
@@ -243,7 +252,7 @@ class Objects:
         if "resolved" in said:  # its keywords include the inherited ones
             for name, v in said["resolved"].items():
                 set_keyword(thing, name, v)
-            thing._squashed = thing._finalized = thing._validated = True
+            finalize(thing)
 
     @staticmethod
     def place(thing: Any, source: dict[str, Any], file: str, line: int, column: int) -> None:
@@ -312,7 +321,7 @@ def finalized(task: Any) -> Any:
     done = copy.copy(task)
     for name in task.fattributes:
         setattr(done, name, getattr(task, name))
-    done._finalized = True
+    finalize(done)
     return done
 
 
@@ -324,7 +333,7 @@ def play_context(keywords: Mapping[str, Any], verbosity: int) -> Any:
         os.environ["SSH_AUTH_SOCK"] = socket
         # Runs with other keys must not share the connections that this key opens.
         os.environ["ANSIBLE_SSH_CONTROL_PATH_DIR"] = os.path.dirname(socket)
-    context = playbook_class("PlayContext")(passwords={"conn_pass": keywords["password"] or "", "become_pass": keywords["become_pass"] or ""})
+    context = playbook_class("PlayContext")(passwords={"conn_pass": keywords["password"], "become_pass": keywords["become_pass"]})
     context.timeout = keywords["timeout"] or context.timeout
     if not core.tagged:
         vars(context)["verbosity"] = verbosity  # not through the deprecated property

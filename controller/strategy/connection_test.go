@@ -174,10 +174,12 @@ func TestActionOfDelegate(t *testing.T) {
 	var got []any
 	spec := actions.Spec{Run: func(_ context.Context, r *actions.Run) (actions.Result, error) {
 		got = []any{r.Delegate, r.RemoteUser, r.BecomeMethod}
-		for _, n := range []string{"host", "port", "private_key_file"} {
-			got = append(got, r.Connection("ansible_"+n))
-		}
-		return value.DictOf("changed", false), nil
+		side, _ := r.Controller.(interface {
+			PluginLogin(names []string) (keywords, variables *value.Dict, untrusted []any, err error)
+		})
+		keywords, variables, _, err := side.PluginLogin([]string{"ansible_host"})
+		got = append(got, variables.Lookup("ansible_host"), keywords.Lookup("port"), keywords.Lookup("private_key_file"))
+		return value.DictOf("changed", false), err
 	}}
 	code, out, err := run(t.Context(), t, "a ansible_host=ha ansible_port=1 ansible_user=ua\nb ansible_host=hb ansible_ssh_user=ub\n", `- hosts: a
   gather_facts: false
