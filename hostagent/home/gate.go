@@ -86,7 +86,11 @@ func (g *Gate) check(key ed25519.PublicKey, up time.Time, scope *Scope) error {
 			if err := g.accountAllowed(now.Unix() / 86400); err != nil {
 				return err
 			}
-			return g.stillLogsIn(c, scope, up, now)
+			if err := g.stillLogsIn(c, scope, up, now); err != nil {
+				return err
+			}
+			g.noteUse(c, now)
+			return nil
 		}
 	}
 	return ErrNotServed

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"volant/hostagent/access"
@@ -28,10 +29,11 @@ type Controller struct {
 	// Local is set for a controller that was enrolled on the host itself, by volant-agent
 	// install. It needs no SSH access.
 	Local bool `json:"local,omitempty"`
+	// Added is the time of the first login. If it is zero, Renewed takes its place.
+	Added time.Time `json:"added,omitzero"`
+	// Lasting is set once the key has been used lastingAfter or more after its first login.
+	Lasting bool `json:"lasting,omitempty"`
 }
-
-// maxControllers bounds the list.
-const maxControllers = 256
 
 func (h Home) readControllers() ([]Controller, error) {
 	b, err := os.ReadFile(h.Path("keys"))
@@ -76,19 +78,20 @@ func (h Home) Grant(c Controller, ttl time.Duration) error {
 		ttl = DefaultLease
 	}
 	now := time.Now().UTC().Truncate(time.Second)
-	c.Renewed, c.Expires = now, now.Add(ttl)
+	c.Added, c.Renewed, c.Expires = now, now, now.Add(ttl)
 	return h.changeControllers(func(list []Controller) []Controller {
-		var out []Controller
-		for _, o := range list {
-			if !o.Key.Equal(c.Key) && now.Before(o.Expires) {
-				out = append(out, o)
-			}
+		i := indexOfKey(list, c.Key)
+		if i < 0 {
+			return append(makeRoom(list, now), c)
 		}
-		if len(out) >= maxControllers {
-			out = out[1:]
-		}
-		return append(out, c)
+		c.Added, c.Lasting = list[i].firstLogin(), list[i].Lasting
+		list[i] = c
+		return withoutExpired(list, now)
 	})
+}
+
+func indexOfKey(list []Controller, key ed25519.PublicKey) int {
+	return slices.IndexFunc(list, func(c Controller) bool { return c.Key.Equal(key) })
 }
 
 // Revoke removes the controllers for which match is true, and no longer calls their servers.

@@ -40,11 +40,14 @@ func (h Home) copyEnrolment(v session.Voucher, key ed25519.PublicKey) error {
 	issuer, failed := ed25519.PublicKey(v.Issuer), ErrNotServed
 	err := h.changeControllers(func(list []Controller) []Controller {
 		revoked, err := h.revoked()
-		i := slices.IndexFunc(list, func(c Controller) bool { return c.Key.Equal(issuer) })
-		if err != nil || i < 0 || hasKey(revoked, key) || len(list) >= maxControllers {
+		i := indexOfKey(list, issuer)
+		if err != nil || i < 0 || hasKey(revoked, key) {
 			return list
 		}
 		entry := list[i]
+		if list = makeRoom(list, time.Now()); len(list) >= maxControllers {
+			return list
+		}
 		entry.Key, entry.Name = key, v.Name
 		if failed = h.shareCalls(issuer, Called{Key: key, Name: v.Name}); failed != nil {
 			return list
