@@ -7,12 +7,14 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"volant/cmd/agentmain"
 	"volant/cmd/internal/stdio"
 	"volant/controller/cli"
 	"volant/hostagent/facts"
+	"volant/hostagent/home"
 	"volant/hostagent/idle"
 	"volant/hostagent/modules/runner"
 	"volant/hostagent/proc"
@@ -34,7 +36,7 @@ func ranAsAgent() bool {
 
 // workerMain is the helper of the local session under another user: it speaks
 // frames on standard input and output.
-func workerMain(_ context.Context, _ *cli.Process, _ []string) error {
+func workerMain(_ context.Context, _ *cli.Process, args []string) error {
 	// The session ends us by closing our input; a terminal's signals are not ours.
 	proc.IgnoreSignals(syscall.SIGHUP, syscall.SIGINT)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -45,7 +47,11 @@ func workerMain(_ context.Context, _ *cli.Process, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, "", "", runner.New(runner.Options{Log: log, Shims: pyshim.NewCache()}), log, in, out)
+	var agent home.Home
+	if i := slices.Index(args, "--agent-home"); i >= 0 && i+1 < len(args) {
+		agent = home.Home(args[i+1])
+	}
+	return workers.Run(ctx, agent, "", runner.New(runner.Options{Log: log, Shims: pyshim.NewCache()}), log, in, out)
 }
 
 // releaseMain ends idle workers that would be in the way of a command that a

@@ -34,6 +34,7 @@ type CoreProgram struct {
 
 	name    string
 	session *Session
+	core    *union.Core
 	modules *union.Union
 }
 
@@ -46,7 +47,7 @@ func (p *Session) CoreProgram(name string, playbookDirs ...string) (*CoreProgram
 	if modules == nil {
 		return nil, fmt.Errorf("%s %w", name, ErrNoCore)
 	}
-	return &CoreProgram{name: name, session: p, modules: modules}, nil
+	return &CoreProgram{name: name, session: p, core: modules.Core(), modules: modules}, nil
 }
 
 // UseProject makes the program read the configuration file and the collections that Volant reads,
@@ -67,8 +68,7 @@ func (c *CoreProgram) Exec(ctx context.Context, args ...string) error {
 	if err == nil {
 		err = unix.Exec(cmd.Path, cmd.Args, cmd.Environ())
 	}
-	path := c.modules.Core().Path
-	return fmt.Errorf("cannot start %s from the ansible-core in %s: %w", c.name, path, err)
+	return fmt.Errorf("cannot start %s from the ansible-core in %s: %w", c.name, c.core.Path, err)
 }
 
 // Output runs the program and returns its standard output. Its standard error is discarded unless
@@ -85,7 +85,7 @@ func (c *CoreProgram) Output(ctx context.Context, args ...string) ([]byte, error
 }
 
 func (c *CoreProgram) command(ctx context.Context, args []string) *exec.Cmd {
-	command, environ := c.modules.Core().Command(c.name, args...)
+	command, environ := c.core.Command(c.name, args...)
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Env = slices.Concat(os.Environ(), environ, c.Env)
 	return cmd

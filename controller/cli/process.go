@@ -61,6 +61,9 @@ type Process struct {
 	masker    *masking.Masker // made by secrets
 	lock      *lockState      // nil: the command ignores locks
 	locked    bool            // --locked
+
+	buildsImage bool   // see DetectPacker
+	scratch     string // the temporary directory of such a run, which Finish removes
 }
 
 var limitErrors = map[os.Signal]error{
@@ -79,6 +82,7 @@ func (p *Process) Finish(ctx context.Context, err error) int {
 	if p.Observer != nil {
 		p.Observer.End(p, code, err)
 	}
+	p.removeScratch()
 	if p.ExitCode != nil {
 		return p.ExitCode(code)
 	}

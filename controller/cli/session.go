@@ -16,7 +16,6 @@ import (
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/procs"
-	"volant/internal/py/value"
 )
 
 // Session is a process that has loaded its configuration, with the project that it works on.
@@ -62,6 +61,9 @@ func ConfigureQuietly(p *Process, verbose int) (*Session, error) {
 	j.Config = cfg
 	j.UnknownSettings = cfg.FindUnknown(os.Environ())
 	lockErr := j.applyLock()
+	if err := j.prepareImageBuild(); err != nil {
+		return nil, err
+	}
 	j.SelectBehavior()
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
 	d := events.NewDisplay(p.Stdout, p.Stderr, log)
@@ -180,19 +182,6 @@ func (p *Session) Greet() {
 	for _, d := range p.Config.Deprecations() {
 		p.Display.Deprecated(d)
 	}
-}
-
-// banner is what --version prints under the names of ansible-core's commands.
-func (p *Session) banner() string {
-	file := p.Config.File
-	if file == "" {
-		file = "None"
-	}
-	self, _ := os.Executable()
-	name := strings.TrimPrefix(p.Name, "volant ")
-	return fmt.Sprintf("%s [core %s]\n  config file = %s\n  configured module search path = %s\n  ansible collection location = %s\n  executable location = %s\n  volant version = %s",
-		name, p.Config.Behavior.Release(), file, value.Repr(value.Strings(p.Config.Strings("DEFAULT_MODULE_PATH")...)),
-		strings.Join(p.Config.Strings("COLLECTIONS_PATHS"), ":"), self, p.Release)
 }
 
 // LoadSecrets loads the vault's passwords.

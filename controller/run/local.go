@@ -27,9 +27,13 @@ func becomeMethods() []string { return become.Methods() }
 
 // session starts the agent of this machine in this process.
 func (t *links) session(p *Project, dir string) (session.Conn, error) {
-	cache, err := t.localDir(p)
+	cache, release, err := t.localDir(p)
 	if err != nil {
 		return nil, err
+	}
+	worker := []string{"worker"}
+	if home.Home(cache).Transient() {
+		worker = append(worker, "--agent-home", cache)
 	}
 	login := home.CurrentLogin()
 	login.Cwd = dir
@@ -44,29 +48,36 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	a, err := daemon.New(daemon.Config{
 		Runner: runner.New(runner.Options{Shims: pyshim.NewCache()}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
 		SharedDir: shared, Login: func() home.Login { return login },
-		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),
+		Start: become.Start, Become: become.Config{Binary: p.Program, Args: worker, Cwd: dir, Local: true}, Log: p.debugLog(),
 	})
 	if err != nil {
+		release()
 		return nil, err
 	}
 	mine, theirs := session.Pipe()
 	t.local.Go(func() { // ends with the fleet's Goodbye
 		_ = a.ServeConn(context.Background(), theirs)
 		_ = a.Close()
+		release()
 	})
 	return mine, nil
 }
 
 // localDir is where the local session keeps its files: below the user's cache, or, where that cannot
-// be written, in a directory of its own that is removed when the run ends.
-func (t *links) localDir(p *Project) (string, error) {
+// be written, in a directory of its own that is removed when the run ends. The caller calls
+// release after the session.
+func (t *links) localDir(p *Project) (dir string, release func(), err error) {
+	if p.BuildsImage {
+		dirs, err := home.TransientDirs()
+		return filepath.Dir(dirs.Cache), dirs.Release, err
+	}
 	if d := p.CacheDir(); d != "" {
 		d = filepath.Join(d, "local")
 		if os.MkdirAll(filepath.Join(d, "staging"), 0o700) == nil && unix.Access(d, unix.W_OK) == nil {
-			return d, nil
+			return d, func() {}, nil
 		}
 	}
 	tmp, err := os.MkdirTemp("", "volant-local-")
 	t.tmp = tmp
-	return tmp, err
+	return tmp, func() {}, err
 }

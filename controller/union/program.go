@@ -10,10 +10,11 @@ import (
 
 // programs are the modules of ansible-core's commands that Volant leaves to it.
 var programs = map[string]string{
-	"ansible-config": "ansible.cli.config",
-	"ansible-doc":    "ansible.cli.doc",
-	"ansible-galaxy": "ansible.cli.galaxy",
-	"ansible-test":   "ansible_test._util.target.cli.ansible_test_cli_stub",
+	"ansible-config":   "ansible.cli.config",
+	"ansible-doc":      "ansible.cli.doc",
+	"ansible-galaxy":   "ansible.cli.galaxy",
+	"ansible-playbook": "ansible.cli.playbook",
+	"ansible-test":     "ansible_test._util.target.cli.ansible_test_cli_stub",
 }
 
 // WithoutWorkingDirectory starts Python code that is passed with -c or on standard input. Unlike a

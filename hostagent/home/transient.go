@@ -50,6 +50,10 @@ func (h Home) Hold() (release func(), err error) {
 	}
 	return func() {
 		_ = lock.Close()
+		// If a task has emptied /var/tmp, the directory has been created again without the lock.
+		if h.unused(0) {
+			_ = h.removeOpen(nil)
+		}
 		h.Sweep()
 	}, nil
 }
@@ -63,7 +67,7 @@ func (h Home) Sweep() {
 	parent := Home(filepath.Dir(string(h)))
 	entries, _ := os.ReadDir(string(parent))
 	for _, e := range entries {
-		if run := Home(parent.Path(e.Name())); run.Transient() && run.unused() {
+		if run := Home(parent.Path(e.Name())); run.Transient() && run.unused(abandonedAfter) {
 			_ = run.removeOpen(nil)
 		}
 	}
@@ -75,8 +79,9 @@ func (h Home) Sweep() {
 	}
 }
 
-// unused reports whether h is a directory of this user that no process holds.
-func (h Home) unused() bool {
+// unused reports whether h is a directory of this user that no process holds. One without
+// a lock must not have changed for the time grace.
+func (h Home) unused(grace time.Duration) bool {
 	st, err := os.Lstat(string(h))
 	if err != nil || !st.IsDir() {
 		return false
@@ -86,15 +91,15 @@ func (h Home) unused() bool {
 	}
 	lock, err := os.OpenFile(h.Path(usersFile), os.O_RDWR, 0)
 	if err != nil {
-		return time.Since(st.ModTime()) > abandonedAfter
+		return grace == 0 || time.Since(st.ModTime()) > grace
 	}
 	defer lock.Close() //nolint:errcheck // only locked; NFS cannot remove a directory with an open file
 	return filelock.TryLock(lock) == nil
 }
 
-// transientWorkerDirs gives a transient agent's worker a directory of its own, in which staged
-// programs can run if there is such a place.
-func transientWorkerDirs() (WorkerDirs, error) {
+// TransientDirs gives a process that must leave no files, such as a transient agent's worker, a
+// directory of its own, in which staged programs can run if there is such a place.
+func TransientDirs() (WorkerDirs, error) {
 	bases := []string{"/var/tmp", "/tmp", "/dev/shm"}
 	if os.Getuid() == 0 {
 		bases = append([]string{"/var/lib"}, bases...)

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -48,5 +49,25 @@ func TestChangedAddressIsNotWidened(t *testing.T) {
 		if got := listenOn(tc.asked, "127.0.0.1", &Serving{Listen: tc.serving}); got != tc.want {
 			t.Errorf("asked for %q, serving on %q: expected %q, got %q", tc.asked, tc.serving, tc.want, got)
 		}
+	}
+}
+
+// Playbooks for images empty /var/tmp, and later tasks create the directory again without its lock.
+func TestTransientHomeIsRemovedAfterATaskEmptiedIt(t *testing.T) {
+	h := Home(filepath.Join(t.TempDir(), "volant-run-a"))
+	if err := h.Open(); err != nil {
+		t.Fatal(err)
+	}
+	release, err := h.Hold()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.RemoveAll(string(h)), os.MkdirAll(h.Path("staging"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+
+	release()
+	if _, err := os.Lstat(string(h)); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("expected the directory to be gone, got %v", err)
 	}
 }

@@ -48,7 +48,7 @@ func (h Home) WorkerArgs() []string {
 // are in agent, if that is not empty. Those of a transient agent's workers end with them.
 func NewWorkerDirs(agent Home) (WorkerDirs, error) {
 	if agent.Transient() {
-		return transientWorkerDirs()
+		return TransientDirs()
 	}
 	if os.Getuid() == 0 {
 		if h := cmp.Or(agent, DefaultHome(0, "")); h.Open() == nil && h.writable() {

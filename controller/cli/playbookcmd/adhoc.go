@@ -57,6 +57,7 @@ func adhocMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	p.DetectPacker(opt.ExtraVars)
 	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
 		return err

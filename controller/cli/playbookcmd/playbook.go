@@ -74,6 +74,12 @@ func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	if opt.SyntaxCheck {
+		if err := p.PassOnSyntaxCheck(ctx, args); err != nil {
+			return err
+		}
+	}
+	p.DetectPacker(opt.ExtraVars)
 	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
 		return err
