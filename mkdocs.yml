@@ -32,6 +32,7 @@ nav:
       - tutorial.md
       - concepts.md
       - moving-from-ansible.md
+      - tools.md
       - moving-from-awx.md
       - troubleshooting.md
   - Guides:

@@ -16,6 +16,7 @@
 #   fast-paths          plays with fast paths and undo on and off (root; SEED=n RUNS=n)
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
+#   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image-test          the archive of make image, run by podman as a server and a controller (root)
@@ -111,6 +112,10 @@ cores)
 plugins)
   prepare build reference
   scripts/plugins.sh "$cache/reference" "$cache/community"
+  ;;
+tools)
+  prepare system-needs native
+  scripts/tools.sh
   ;;
 arm)
   prepare every-agent reference

@@ -82,6 +82,22 @@ func (s *shell) open(name string) *page {
 	return p
 }
 
+// only leaves out the steps that are neither before the page's first section nor in the one with
+// this heading.
+func (p *page) only(heading string) *page {
+	p.t.Helper()
+	introEnd, start := strings.Index(p.text, "\n## "), strings.Index(p.text, "\n## "+heading+"\n")
+	if start < 0 {
+		p.t.Fatalf("%s: expected the section %q", p.name, heading)
+	}
+	section, _, _ := strings.Cut(p.text[start+1:], "\n## ")
+	p.steps = slices.DeleteFunc(p.steps, func(st step) bool {
+		inSection := st.start > start && st.start <= start+len(section)
+		return st.start > introEnd && !inSection
+	})
+	return p
+}
+
 // until runs the steps before the next command that starts with prefix.
 func (p *page) until(prefix string) {
 	p.t.Helper()
