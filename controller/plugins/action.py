@@ -43,6 +43,8 @@ def bridge(channel):
         if self._connection.transport == 'local':
             guard.module(module_name or self._task.action, encode(args))
         if not diverted(self):
+            for environment in self._task.environment or ():
+                check_local_environment(environment if isinstance(environment, dict) else {})
             if not self._task.check_mode:
                 gate.change()
             with guard.trusting(), gate.opened():
@@ -58,6 +60,8 @@ def bridge(channel):
         if not diverted(self):
             if sys._getframe(1).f_globals.get('__name__') != 'ansible.plugins.action':
                 guard.module('shell', {'cmd': cmd})
+            if not executable and self._play_context.executable in logins[-1].given.get('foreign', ()):
+                guard.refuse('command', self._play_context.executable)  # the shell of the host would run here
             with guard.trusting(), gate.opened():
                 return own_command(self, cmd, sudoable, in_data, executable, encoding_errors, chdir, **kwargs)
         if chdir:
@@ -67,7 +71,7 @@ def bridge(channel):
         rc, out, err = raw(cmd, executable, in_data)
         if process_result := kwargs.get('process_result'):
             rc, out, err = process_result(rc, out, err)
-        out, err = text(out), text(err)
+        out, err = core.literal(text(out)), core.literal(text(err))
         return dict(rc=rc, stdout=out, stdout_lines=out.splitlines(), stderr=err, stderr_lines=err.splitlines())
 
     def text(v):

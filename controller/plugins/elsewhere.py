@@ -100,11 +100,16 @@ def without_interpreters(facts: dict) -> dict:
     return {k: v for k, v in facts.items() if not k.startswith('discovered_interpreter_')}
 
 
-def prepare_direct(variables: dict, tainted: set, frame: dict) -> None:
-    """Keeps text of hosts out of the unquoted parts of a local command line. The controller has checked the connection variables."""
-    for name in decode(frame['environment']):
+def check_local_environment(environment: dict) -> None:
+    """Refuses names that a shell on the controller would run: ansible-core does not quote them, and a host may have given them."""
+    for name in environment:
         if not re.fullmatch(r'\w+', str(name)):
             raise AnsibleError('The environment of a local task has the invalid name %r.' % str(name))
+
+
+def prepare_direct(variables: dict, tainted: set, frame: dict) -> None:
+    """Keeps text of hosts out of the unquoted parts of a local command line. The controller has checked the connection variables."""
+    check_local_environment(decode(frame['environment']))
     if frame['task']['delegate_to']:  # the poll of an async job reads these of the host, not of its delegate
         for name in [n for n in tainted if re.fullmatch(r'ansible_\w+_interpreter|_ansible_ansiballz_\w+', n)]:
             variables.pop(name, None)
@@ -116,7 +121,7 @@ def executor_task(frame: dict, loader: object) -> object:
     task = Objects(controller.ask, loader).executor_task(frame['task'], decode(frame['args']))
     for name in ('become', 'become_user', 'become_method', 'become_exe', 'become_flags', 'remote_user', 'port'):
         setattr(task, name, frame['keywords'][name])
-    task.connection, task.diff = frame['connection'], frame['task']['diff']
+    task.connection = frame['connection']
     return task
 
 

@@ -40,8 +40,8 @@ func (f *fakeRun) PluginTask() (task *playbook.Task, connection, shell string) {
 	return f.task, "ssh", "sh"
 }
 
-func (f *fakeRun) PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted bool) {
-	return nil, value.NewDict(0), false
+func (f *fakeRun) PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted []any) {
+	return nil, value.NewDict(0), nil
 }
 
 func (f *fakeRun) PluginLogin([]string) (keywords, variables *value.Dict, untrusted []any, err error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -219,20 +220,8 @@ func uuidOf(kind string, id uint64) string {
 	return fmt.Sprintf("%s-%04x-%012x", uuidPrefix(), kind[0], id)
 }
 
-// playNumbers stand for the IDs that plays lack.
-var playNumbers = struct {
-	sync.Mutex
-	of map[*value.Dict]uint64 // by Play.Vars, which the copies of a play share
-}{of: map[*value.Dict]uint64{}}
-
-func playNumber(p *playbook.Play) uint64 {
-	playNumbers.Lock()
-	defer playNumbers.Unlock()
-	if playNumbers.of[p.Vars] == 0 {
-		playNumbers.of[p.Vars] = uint64(len(playNumbers.of)) + 1
-	}
-	return playNumbers.of[p.Vars]
-}
+// playNumber stands for the ID that a play lacks. The copies of a play share their Vars.
+func playNumber(p *playbook.Play) uint64 { return uint64(reflect.ValueOf(p.Vars).Pointer()) }
 
 // aboutRun answers the questions that a plugin of any kind may cause: those about the command line
 // and the vault secrets. It returns nil for others.

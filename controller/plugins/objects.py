@@ -300,8 +300,8 @@ class Objects:
     def running_task(self, said: Mapping[str, Any], args: dict[str, Any]) -> Any:
         """Returns the task that an action runs, with its keywords as they are for this host and item."""
         return self.get(
-            said["reference"], action=said["action"], args=args, async_val=said["async"], check_mode=said["check"],
-            delegate_to=said["delegate_to"] or None,
+            said["reference"], action=said["action"], args=args, async_val=said["async"], poll=said["poll"],
+            check_mode=said["check"], diff=said["diff"], delegate_to=said["delegate_to"] or None,
         )  # fmt: skip
 
     def executor_task(self, said: Mapping[str, Any], args: dict[str, Any]) -> Any:
@@ -327,8 +327,8 @@ def finalized(task: Any) -> Any:
 
 def play_context(keywords: Mapping[str, Any], verbosity: int) -> Any:
     """Returns the PlayContext that a task starts with. keywords are those of reach.Host.PluginKeywords."""
-    options = {name: keywords[name] for name in ("private_key_file", "ssh_common_args", "ssh_extra_args")}
-    override_command_options(options)
+    # A key that the run holds in memory has a file that the command line does not name.
+    override_command_options({name: keywords[name] for name in ("private_key_file", "ssh_common_args", "ssh_extra_args") if keywords[name]})
     if socket := keywords.get("auth_sock"):
         os.environ["SSH_AUTH_SOCK"] = socket
         # Runs with other keys must not share the connections that this key opens.
@@ -426,7 +426,7 @@ class Login:
 
     def fill_connection(self, connection: Any) -> None:
         options = self.options()
-        connection.__init__(self.play_context, None, task_uuid=self.task._uuid, ansible_playbook_pid=str(os.getppid()))
+        connection.__init__(self.play_context, None if core.tagged else sys.stdin, task_uuid=self.task._uuid, ansible_playbook_pid=str(os.getppid()))
         connection.set_become_plugin(self.become)
         connection.set_options(**options)
 

@@ -12,7 +12,7 @@ import (
 )
 
 // private matches the parts of ansible-core that filters, tests, lookups and actions cannot reach here.
-var private = lazyregexp.New(`^[^#]*?\b((?:hostvars(?:['"][\])])?\.(?:_inventory|_variable_manager)|_task\.(?:get_variable_manager|_variable_manager|get_play|_parent|_role))\b)`)
+var private = lazyregexp.New(`^[^#]*?\b((?:hostvars(?:['"][\])])?\.(?:_inventory|_variable_manager)|_task\.(?:get_variable_manager|_variable_manager))\b)`)
 
 // maxPluginFile bounds the files that Unsupported reads.
 const maxPluginFile = 1 << 20

@@ -13,8 +13,8 @@ type running interface {
 	// PluginTask returns the task as it was written, and the names of its connection and shell plugins.
 	PluginTask() (task *playbook.Task, connection, shell string)
 	// PluginKeywords returns the keywords of the task with the inherited ones, as written; the values
-	// of those that are rendered before an action runs; and whether a managed host had a part in these.
-	PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted bool)
+	// of those that are rendered before an action runs; and the values that may hold a host's text.
+	PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted []any)
 	// PluginLogin returns the result of reach.Host.PluginKeywords, and the named variables of the
 	// host that the task connects to, rendered. untrusted are the values with text of a managed host.
 	PluginLogin(names []string) (keywords, variables *value.Dict, untrusted []any, err error)
@@ -24,8 +24,8 @@ type running interface {
 func (b *bridge) task() *value.Dict {
 	r := b.r
 	task, connection, shell := b.running.PluginTask()
-	return value.DictOf("reference", b.outline.refer(task), "action", r.Action, "async", int64(r.Async), "check", r.Check, "diff", r.Diff,
-		"verbosity", int64(r.Verbosity), "delegate_to", r.Delegate, "host", r.Hostname,
+	return value.DictOf("reference", b.outline.refer(task), "action", r.Action, "async", int64(r.Async), "poll", int64(r.Poll),
+		"check", r.Check, "diff", r.Diff, "verbosity", int64(r.Verbosity), "delegate_to", r.Delegate, "host", r.Hostname,
 		"connection", connection, "shell", shell, "become", r.BecomeMethod)
 }
 
@@ -38,15 +38,11 @@ func (b *bridge) describe(question *value.Dict) *value.Dict {
 	d, suspect := b.outline.describe(thing)
 	if task, _, _ := b.running.PluginTask(); thing == task {
 		written, resolved, untrusted := b.running.PluginKeywords()
-		if untrusted {
-			for _, v := range resolved.All() {
-				suspect = append(suspect, v)
-			}
-		}
+		suspect = append(suspect, untrusted...)
 		action, _ := resolved.Str("resolved_action")
 		d.Update(value.DictOf("keywords", writtenKeywords(written), "resolved", simple(resolved), "resolved_action", resolvedAction(action)))
 	}
-	return b.withForeign(d, "", suspect)
+	return b.withForeign(d, suspect)
 }
 
 // login answers the question for what the play context and the connection are made of.
@@ -61,7 +57,7 @@ func (b *bridge) login(question *value.Dict) *value.Dict {
 	}
 	task, _, _ := b.running.PluginTask()
 	d := value.DictOf("keywords", keywords, "variables", encoded, "force_handlers", forcesHandlers(task))
-	return b.withForeign(d, "ansible_host", untrusted)
+	return b.withForeign(d, untrusted)
 }
 
 func forcesHandlers(t *playbook.Task) bool {
@@ -74,9 +70,9 @@ func forcesHandlers(t *playbook.Task) bool {
 }
 
 // withForeign returns an answer that also tells the guard which texts in suspect are a managed
-// host's. The guard judges them like the value of the variable, or like arguments for "".
-func (b *bridge) withForeign(v any, variable string, suspect []any) *value.Dict {
-	answer := value.DictOf("value", v)
+// host's. It judges them like facts, because a plugin reads them without being told to.
+func (b *bridge) withForeign(d *value.Dict, suspect []any) *value.Dict {
+	answer := value.DictOf("value", d)
 	known, all := textsOf(suspect...), textsOf()
 	if !known.untrusted {
 		return answer
@@ -89,7 +85,8 @@ func (b *bridge) withForeign(v any, variable string, suspect []any) *value.Dict 
 		}
 	}
 	b.view.untrusted, b.view.s.tainted = true, true
-	answer.Set("foreign", value.ListOf(foreign, textOrNil(variable)))
+	d.Set("foreign", foreign)
+	answer.Set("foreign", value.ListOf(foreign, "ansible_facts"))
 	return answer
 }
 

@@ -80,6 +80,9 @@ func (w *view) special(c codec, v any, depth int) (out any, ok bool, err error) 
 	case *template.CurrentTask:
 		return tagged("task", value.DictOf("result", w.refer(v, "result"), "loop_result", w.refer(v, "loop_result"),
 			"polymorphic_result", w.refer(v, "polymorphic_result"))), true, nil
+	case *template.Facts: // of a delegate
+		out, err := c.encodeDict(v.Dict, depth)
+		return out, true, err
 	case jinja.Mapping:
 		out, err := w.mapping(c, v, depth)
 		return out, true, err

@@ -138,7 +138,7 @@ func TestUnsupportedNamesPrivateUses(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "action_plugins"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	source := "# self._task.get_play()\nx = task_vars['hostvars']._inventory\ny = self._task.args\n"
+	source := "# self._task.get_variable_manager()\nx = task_vars['hostvars']._inventory\ny = self._task._role, self._task._parent, self._task.get_play()\n"
 	if err := os.WriteFile(filepath.Join(dir, "action_plugins", "a.py"), []byte(source), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 		CoreVersion: core.Version, Follow: u.Follow,
 		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Sink: p.tell(), Routed: names.Routed,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
-		Activated: p.activatedPackages(), Watch: p.Watch,
+		Activated: p.activatedPackages(), Watch: p.Watch, CommandLine: p.CommandLine,
 		Configured: map[string][]string{
 			"module":    u.ModulePath(),
 			"filter":    p.Config.Strings("DEFAULT_FILTER_PLUGIN_PATH"),

@@ -88,6 +88,9 @@ type Project struct {
 	Watch     *stopwatch.Watch    // nil without --profile
 	Lock      string              // the digest of the active lock file, or ""
 
+	// CommandLine is plugins.Options.CommandLine. Set it before the inventory is read.
+	CommandLine []string
+
 	EnvironmentDir string // has what is installed from the active lock file
 
 	// Trace and Withheld are set by a command that only inspects variables, and nil in runs. See

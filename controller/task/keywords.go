@@ -27,6 +27,7 @@ type keywords struct {
 	timeoutSeconds                         int64
 	notify                                 []string
 	notifySet                              bool
+	untrusted                              bool // rendering them read text of a managed host
 	// Only volant compare reads these. The strategy renders them for itself.
 	anyErrorsFatal bool
 	throttle       int64
@@ -95,6 +96,7 @@ func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook
 	if err := f.renderEnvironment(s, kw, facts); err != nil {
 		return nil, playbook.Environment, err
 	}
+	f.untrusted = s.Saw()
 	return &f, playbook.NoKeyword, nil
 }
 

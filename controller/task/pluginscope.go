@@ -28,11 +28,10 @@ func (c *controllerSide) PluginTask() (task *playbook.Task, connection, shell st
 }
 
 // PluginKeywords returns the keywords of the task with the inherited ones, as written; the values of
-// those that are rendered before an action runs; and whether a managed host had a part in these.
-func (c *controllerSide) PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted bool) {
+// those that are rendered before an action runs; and the values that may hold a host's text.
+func (c *controllerSide) PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted []any) {
 	k, written := c.keywords, c.Step.Keywords
-	resolved = value.DictOf("resolved_action", c.resolved, "diff", k.diff, "poll", int64(k.poll), "timeout", k.timeoutSeconds,
-		"environment", value.ListOf(c.pluginEnvironment()))
+	resolved = value.DictOf("resolved_action", c.resolved, "timeout", k.timeoutSeconds, "environment", value.ListOf(c.pluginEnvironment()))
 	for _, s := range written {
 		if v, ok := k.get(s.Key); ok && s.Value != nil {
 			resolved.Set(s.Key.String(), v)
@@ -41,16 +40,26 @@ func (c *controllerSide) PluginKeywords() (written playbook.Keywords, resolved *
 	if k.noLog {
 		resolved.Set("no_log", true)
 	}
-	scope := c.Scope(c.ctx, c.vars)
-	// The controller needs these only for other purposes, and so has not kept them for the item.
-	for _, key := range []playbook.Keyword{playbook.Name, playbook.Tags} {
-		if v := written.Value(key); hasTemplate(v) {
-			if v, _, err := scope.Render(v); err == nil && v != value.Omit {
-				resolved.Set(key.String(), v)
-			}
+	for _, s := range written {
+		if k.untrusted && hasTemplate(s.Value) {
+			untrusted = append(untrusted, resolved.Lookup(s.Key.String()))
 		}
 	}
-	return written, resolved, c.connUntrusted || scope.Saw()
+	// The controller does not render these for each item, as ansible-core does.
+	for _, key := range []playbook.Keyword{playbook.Name, playbook.Tags} {
+		if !hasTemplate(written.Value(key)) {
+			continue
+		}
+		v, marked, err := c.Scope(c.ctx, c.vars).Render(written.Value(key))
+		if err != nil || v == value.Omit { // the name of a task may use an undefined variable
+			continue
+		}
+		resolved.Set(key.String(), v)
+		if marked {
+			untrusted = append(untrusted, v)
+		}
+	}
+	return written, resolved, untrusted
 }
 
 // pluginEnvironment returns the task's environment. Numbers and booleans that are written as such

@@ -83,6 +83,7 @@ func adhocMain(ctx context.Context, p *cli.Process, args []string) error {
 }
 
 func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
+	p.CommandLine = opt.coreArgs()
 	ctx = p.startProfile(ctx, opt.Profile)
 	defer stopwatch.Begin(ctx, stopwatch.Load, "modules and inventory").End()
 	if opt.Module == "" {

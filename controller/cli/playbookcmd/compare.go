@@ -377,6 +377,7 @@ func (c *comparer) record(ctx context.Context, engine string, expected int, do f
 
 func (c *comparer) runVolant(ctx context.Context, into *compare.Run) error {
 	c.NewEngine()
+	c.CommandLine = c.book.coreArgs()
 	r := c.request
 	r.Compare = into.Add
 	prepared, err := c.Prepare(ctx, c.modules, r, nil)

@@ -152,6 +152,7 @@ func (o *playbookOptions) request() run.Request {
 // prepare loads the secrets, the inventory and the variables of a request. The caller closes the result.
 func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Request, log *run.Journal) (*run.Prepared, error) {
 	defer stopwatch.Begin(ctx, stopwatch.Load, "modules and secrets").End()
+	p.CommandLine = opt.coreArgs()
 	u, err := setupcmd.FindModules(ctx, p.Session, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
 	if err != nil {
 		return nil, err

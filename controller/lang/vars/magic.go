@@ -72,10 +72,13 @@ func (c *Context) magicVar(name string) (any, bool) {
 		if c.task == nil {
 			return nil, false
 		}
-		if c.env == nil {
+		switch c.env.(type) {
+		case nil:
 			return value.ListOf(), true
+		case *value.List:
+			return c.env, true
 		}
-		return c.env, true
+		return value.ListOf(c.env), true
 	}
 	return nil, false
 }
