@@ -8,11 +8,11 @@ def bridge(channel):
     from ansible import constants
     from ansible.errors import AnsibleActionFail, AnsibleActionSkip
 
-    logins = []  # of the actions that have run in this process
+    login = None  # of the running action
 
     def diverted(action):
         """Reports whether the agent serves an action's connection. A plugin may make one of its own, such as local."""
-        return any(action._connection is login.connection for login in logins)
+        return getattr(action._connection, 'served_by_agent', False)
 
     def raw(cmd, executable=None, in_data=None):
         more = {'stdin': base64.b64encode(in_data.encode() if isinstance(in_data, str) else in_data).decode()} if in_data else {}
@@ -25,7 +25,7 @@ def bridge(channel):
 
     def put_file(in_path, out_path):
         guard.sent(in_path)
-        gate.allow(logins[-1].shell.tmpdir)
+        gate.allow(login.shell.tmpdir)
         gate.write(out_path)
         channel.ask('put', path=os.path.abspath(os.fsdecode(in_path)), dest=os.fsdecode(out_path))
 
@@ -35,7 +35,7 @@ def bridge(channel):
         channel.ask('get', path=os.fsdecode(in_path), dest=os.path.abspath(os.fsdecode(out_path)))
 
     ways_to_host = {'exec_command': exec_command, 'put_file': put_file, 'fetch_file': fetch_file, 'reset': lambda: channel.ask('reset'),
-                    '_connect': lambda: logins[-1].connection, 'close': lambda: None}
+                    '_connect': lambda: login.connection, 'close': lambda: None, 'served_by_agent': True}
 
     def execute_module(self, module_name=None, module_args=None, tmp=None, task_vars=None, persist_files=False,
                        delete_remote_tmp=None, wrap_async=False, **kwargs):
@@ -60,13 +60,13 @@ def bridge(channel):
         if not diverted(self):
             if sys._getframe(1).f_globals.get('__name__') != 'ansible.plugins.action':
                 guard.module('shell', {'cmd': cmd})
-            if not executable and self._play_context.executable in logins[-1].given.get('foreign', ()):
+            if not executable and self._play_context.executable in login.given.get('foreign', ()):
                 guard.refuse('command', self._play_context.executable)  # the shell of the host would run here
             with guard.trusting(), gate.opened():
                 return own_command(self, cmd, sudoable, in_data, executable, encoding_errors, chdir, **kwargs)
         if chdir:
             cmd = self._connection._shell.append_command('cd %s' % chdir, cmd)
-        if logins[-1].said['shell'] != 'sh':  # the command is in the syntax of that shell
+        if login.said['shell'] != 'sh':  # the command is in the syntax of that shell
             executable = executable or self._play_context.executable
         rc, out, err = raw(cmd, executable, in_data)
         if process_result := kwargs.get('process_result'):
@@ -86,9 +86,10 @@ def bridge(channel):
     prepare_classes()
 
     def run(helper, frame):
+        nonlocal login
         said, variables, loader = frame['task'], Vars(channel), helper.files(frame['basedir'])
         task = Objects(channel.ask, loader).running_task(said, decode(frame['args']))
-        logins.append(login := Login(channel.ask, task, said, ways_to_host))
+        login = Login(channel.ask, task, said, ways_to_host)
         action = loading.action_loader.get(frame['name'], task=task, connection=login.connection, play_context=login.play_context,
                                            loader=loader, templar=Templar(loader=loader, variables=variables), shared_loader_obj=loading)
         if action is None:

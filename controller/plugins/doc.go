@@ -11,7 +11,8 @@
 // The answer is one frame with "value", "error" (exceptions, outermost first) or
 // "undefined" (the hint). Before it the helper may send any number of "note"
 // frames (messages to show) and of "ask" frames (variable, names, has, ref, hosts,
-// known, entity, decrypt; module, raw, put, get, find, reset), each of which gets one
+// known, entity, decrypt; module, raw, put, get, reset; and for objects.py describe, login,
+// command_line, vault_ids, vault_password), each of which gets one
 // frame with "value", "missing" or "error", possibly after nested calls. A call or answer that
 // holds text of a managed host has "own", the texts in it that are the operator's;
 // the helper then watches what the plugin does, and answers "refused" (kind, name)

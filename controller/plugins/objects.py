@@ -15,8 +15,8 @@ import types
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
-if TYPE_CHECKING:
-    from adapter import core
+if TYPE_CHECKING:  # process.go joins the files
+    from controller.plugins.adapter import core
 
 Ask = Callable[..., Any]  # Channel.ask
 
@@ -59,6 +59,8 @@ def deferred_class(kind: Any) -> Any:
         known = object.__getattribute__(self, "__dict__")["known"]
         if name in known:
             return known[name]
+        if name == "__class__":  # isinstance reads it, also for state.py
+            return kind
         complete(self)
         return getattr(self, name)
 
@@ -90,7 +92,8 @@ class Unavailable:
     def __getattr__(self, attribute: str) -> Any:
         if attribute.startswith("__"):  # copy and isinstance look for such names
             raise AttributeError(attribute)
-        raise sys.modules["ansible.errors"].AnsibleError(f"{self.__name}.{attribute} is private to ansible-core, and Volant does not support it.")
+        error = sys.modules["ansible.errors"].AnsibleError
+        raise error(f"{self.__name}.{attribute} is private to ansible-core, and Volant does not support it.")
 
 
 @functools.cache
@@ -349,15 +352,20 @@ def plugin_class(kind: str, name: str) -> Any:
     """
     from ansible.plugins import loader
 
-    if (found := getattr(loader, kind + "_loader").get(name, class_only=True)) is not None:
-        return found
+    with contextlib.suppress(sys.modules["ansible.errors"].AnsiblePluginRemovedError):  # such as paramiko
+        if (found := getattr(loader, kind + "_loader").get(name, class_only=True)) is not None:
+            return found
+    if kind == "shell":  # the agent runs commands with sh
+        return plugin_class(kind, "sh")
+    options = {
+        "connection": ("remote_addr", "remote_user", "port"), "become": ("become_user", "become_pass", "become_exe", "become_flags"),
+    }  # fmt: skip
 
     def get_option(self: Any, option: str, hostvars: object = None) -> Any:
         return self._options[option]
 
     def set_options(self: Any, task_keys: Any = None, var_options: Any = None, direct: object = None) -> None:
-        names = ("remote_addr", "remote_user", "port") if kind == "connection" else ("become_user", "become_pass", "become_exe", "become_flags")
-        self._options = {option: getattr(self._play_context, option) for option in names}
+        self._options = {option: getattr(self._play_context, option) for option in options[kind]}
 
     base = getattr(importlib.import_module("ansible.plugins." + kind), kind.title() + "Base")
     names = {"transport": name, "name": name, "_load_name": name, "get_option": get_option, "set_options": set_options, "absent": True}
@@ -368,7 +376,7 @@ class Login:
     """The play context and the connection of an action, with its shell and become plugins."""
 
     def __init__(self, ask: Ask, task: Any, said: Mapping[str, Any], diverted: Mapping[str, object]) -> None:
-        """diverted are the methods of the connection that reach the host."""
+        """diverted are attributes that replace those by which the connection reaches the host."""
         self.ask, self.task, self.said = ask, task, said
         self.kinds = {kind: plugin_class(kind, said[kind]) for kind in ("connection", "shell", "become") if said[kind]}
         kind = self.kinds["connection"]
@@ -426,7 +434,8 @@ class Login:
 
     def fill_connection(self, connection: Any) -> None:
         options = self.options()
-        connection.__init__(self.play_context, None if core.tagged else sys.stdin, task_uuid=self.task._uuid, ansible_playbook_pid=str(os.getppid()))
+        new_stdin = None if core.tagged else sys.stdin
+        connection.__init__(self.play_context, new_stdin, task_uuid=self.task._uuid, ansible_playbook_pid=str(os.getppid()))
         connection.set_become_plugin(self.become)
         connection.set_options(**options)
 
