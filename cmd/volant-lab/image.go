@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	suite         = "trixie"
+	stableSuite   = "trixie"
 	imageRevision = "r1" // raised when configureImage changes, so that a new image is made
 	defaultMirror = "http://deb.debian.org/debian"
 	keyring       = "/usr/share/keyrings/debian-archive-keyring.gpg"
@@ -73,8 +73,8 @@ func needTools(ctx context.Context) error {
 }
 
 // image returns the directory of the configured Debian image, made when missing:
-// debootstrap once (CACHE/trixie.raw), then a copy with users and settings.
-func image(ctx context.Context, mirror string) (string, error) {
+// debootstrap once (CACHE/SUITE.raw), then a copy with users and settings.
+func image(ctx context.Context, suite, mirror string) (string, error) {
 	cache, err := cacheDir()
 	if err != nil {
 		return "", err
@@ -99,7 +99,7 @@ func image(ctx context.Context, mirror string) (string, error) {
 			return "", err
 		}
 		log := filepath.Join(cache, "debootstrap.log")
-		install := installDebian(ctx, part, mirror)
+		install := installDebian(ctx, suite, part, mirror)
 		out, err := install.CombinedOutput()
 		if werr := os.WriteFile(log, out, 0o644); werr != nil {
 			return "", werr
@@ -126,7 +126,7 @@ func image(ctx context.Context, mirror string) (string, error) {
 
 // installDebian returns the command that installs Debian in root. It prefers mmdebstrap, which
 // needs less than half the CPU time of debootstrap.
-func installDebian(ctx context.Context, root, mirror string) *exec.Cmd {
+func installDebian(ctx context.Context, suite, root, mirror string) *exec.Cmd {
 	args := []string{"--variant=minbase", "--include=" + imagePackages, suite, root, mirror}
 	if _, err := exec.LookPath("mmdebstrap"); err != nil {
 		return command(ctx, "debootstrap", args...)

@@ -108,7 +108,9 @@ func (l *lab) personalise(ctx context.Context, h *host, root string) error {
 	return writeFile(filepath.Join(root, "etc/volant-lab"), h.Name+"\n", 0o644) // last: says that all of this is there
 }
 
-func (l *lab) aptSource() string { return "deb " + plainHTTP(l.Mirror) + " " + suite + " main\n" }
+func (l *lab) aptSource() string {
+	return "deb " + plainHTTP(l.Mirror) + " " + l.suite() + " main\n"
+}
 
 type account struct {
 	uid, gid int

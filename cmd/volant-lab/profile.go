@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"embed"
@@ -20,6 +21,7 @@ const defaultProfile = "default"
 
 // profile sets a Debian host up like another kind of system. Its script is profiles/NAME.sh.
 type profile struct {
+	suite      string  // of Debian, if it is not stableSuite
 	packages   string  // Debian packages that the script needs
 	keyType    keyType // of the host keys and the login key
 	network    hostFile
@@ -62,12 +64,16 @@ var profiles = map[string]profile{
 	},
 	"hardened": {packages: "nftables curl", keyType: ecdsaKey, network: networkdFile, sshdUnit: "ssh.service"},
 	"ubuntu": {
-		packages: "needrestart sudo-rs rust-coreutils netplan.io cloud-init curl",
+		packages: "needrestart sudo-rs netplan.io cloud-init curl",
 		keyType:  ed25519Key, network: netplanFile, sshdUnit: "ssh.service", sshdSocket: "ssh.socket",
 	},
 	"minimal": {
 		packages: "busybox dropbear-bin curl",
 		keyType:  ed25519Key, network: hostFile{"etc/address", "ADDRESS/24\n", 0o644}, busybox: true,
+	},
+	"testing": {
+		suite: "testing", packages: "dnf5 python3-libdnf5 rpm python3-rpm createrepo-c sudo-rs rust-coreutils acl nftables curl",
+		keyType: ed25519Key, network: networkdFile, sshdUnit: "ssh.service",
 	},
 }
 
@@ -96,6 +102,9 @@ func (l *lab) profile() profile {
 
 	return profiles[l.Profile]
 }
+
+// suite returns the Debian release that the lab's hosts run.
+func (l *lab) suite() string { return cmp.Or(l.profile().suite, stableSuite) }
 
 // layers returns the read-only layers of a host's root directory, the top one first. A profile adds
 // two to the image, one for its packages and one for its settings, so that an edit of the settings

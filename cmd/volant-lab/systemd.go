@@ -29,7 +29,7 @@ type systemdUpCmd struct {
 	Hosts  int    `help:"Number of hosts." default:"2"`
 	Mirror string `help:"Debian mirror. Default: the one that apt uses on this machine." env:"DEBIAN_MIRROR" placeholder:"URL"`
 
-	Profile string `help:"Set the hosts up like another system: redhat, hardened, ubuntu or minimal." enum:"default,redhat,hardened,ubuntu,minimal" default:"default" placeholder:"NAME"`
+	Profile string `help:"Set the hosts up like another system: redhat, hardened, ubuntu, minimal or testing." enum:"default,redhat,hardened,ubuntu,minimal,testing" default:"default" placeholder:"NAME"`
 
 	VM         bool     `name:"vm" help:"Also start the host vm, an emulated machine with SELinux enforcing. --hosts may then be 0."`
 	NoSELinux  bool     `name:"no-selinux" help:"Boot the virtual machine with SELinux disabled."`
@@ -89,7 +89,7 @@ func (c *systemdUpCmd) Run(ctx context.Context) error {
 		}
 	}
 	if l.Image == "" {
-		if l.Image, err = image(ctx, l.Mirror); err != nil {
+		if l.Image, err = image(ctx, l.suite(), l.Mirror); err != nil {
 			return err
 		}
 	}

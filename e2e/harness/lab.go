@@ -46,8 +46,8 @@ func NewLab(t *testing.T, kind string, n string) *Lab {
 	return WrappedLab(t, kind, n, nil)
 }
 
-// ProfileLab starts systemd hosts with a profile of volant-lab: default, redhat, hardened, ubuntu
-// or minimal.
+// ProfileLab starts systemd hosts with a profile of volant-lab: default, redhat, hardened, ubuntu,
+// minimal or testing.
 func ProfileLab(t *testing.T, profile string, hosts int) *Lab {
 	t.Helper()
 	SystemTier(t)

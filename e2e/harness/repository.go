@@ -61,7 +61,10 @@ func (l *Lab) AptRepository(hosts ...string) *Repository {
 	return r
 }
 
-// DNFRepository is AptRepository for hosts with the profile redhat.
+// HasDNF reports whether the package manager of a profile is dnf or dnf5.
+func HasDNF(profile string) bool { return profile == "redhat" || profile == "testing" }
+
+// DNFRepository is AptRepository for hosts with dnf or dnf5.
 func (l *Lab) DNFRepository(hosts ...string) *Repository {
 	l.T.Helper()
 	testneed.Programs(l.T, "rpmbuild", "createrepo_c", "modifyrepo_c")

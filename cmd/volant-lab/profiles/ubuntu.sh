@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Sets Debian up like a cloud image of Ubuntu Server 26.04, with Debian's older versions of
-# sudo-rs and uutils. apt still uses Debian's archive.
+# Sets Debian up like a cloud image of Ubuntu Server 26.04, with Debian's older version of
+# sudo-rs. apt still uses Debian's archive. The profile testing has uutils.
 
 put 644 /usr/lib/os-release <<END
 NAME="Ubuntu"
@@ -79,27 +79,4 @@ esac
 exec /usr/bin/udevadm "$@"
 END
 
-# sudo is sudo-rs, and the original is sudo.ws. The core utilities are those of uutils, except for
-# cp, mv and rm. Source: https://www.turbogeek.co.uk/rust-coreutils-sudo-rs-ubuntu-26-04/
-for program in /usr/bin/sudo /usr/sbin/visudo; do
-  dpkg-divert --quiet --local --rename --divert $program.ws --add $program
-  ln -s "/usr/lib/cargo/bin/${program##*/}" $program
-done
-cp /usr/bin/ln /usr/bin/gnuln
-for program in $(dpkg-query --listfiles coreutils | grep '^/usr/bin/' | grep -vxE '/usr/bin/(cp|mv|rm)'); do
-  name=${program##*/}
-  if [ -e "/usr/lib/cargo/bin/coreutils/$name" ]; then
-    mv "$program" "/usr/bin/gnu$name"
-    gnuln -s "/usr/lib/cargo/bin/coreutils/$name" "$program"
-  fi
-done
-
-# Debian's version of uutils lacks mkdir -Z, which the installation of openssh-server uses.
-put 755 /usr/bin/mkdir.new <<'END'
-#!/bin/sh
-case $1 in
-  -*Z*) exec /usr/bin/gnumkdir "$@";;
-esac
-exec /usr/lib/cargo/bin/coreutils/mkdir "$@"
-END
-mv /usr/bin/mkdir.new /usr/bin/mkdir
+use_sudo_rs
