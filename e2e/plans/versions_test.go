@@ -25,7 +25,7 @@ type pkg = harness.Package
 
 func newMirror(t *testing.T, profile string) *mirror {
 	t.Helper()
-	m := &mirror{site: &site{Lab: harness.ProfileLab(t, profile, 1)}, isDNF: profile == "redhat"}
+	m := &mirror{site: &site{Lab: harness.ProfileLab(t, profile, 1)}, isDNF: harness.HasDNF(profile)}
 	m.site.File("ansible.cfg", "[defaults]\ngathering = explicit\ninventory = "+m.Inventory()+"\n")
 	if m.isDNF {
 		m.Repository = m.DNFRepository("h1")
@@ -77,7 +77,7 @@ func (m *mirror) expect(pairs ...string) {
 // managerFiles lists the configuration and the lists of the package manager.
 func (m *mirror) managerFiles() string {
 	m.T.Helper()
-	return m.MustExec("h1", "find "+m.pick("/etc/apt /var/lib/apt", "/etc/dnf /etc/yum.repos.d /var/cache/dnf")+" -type f -printf '%p %s %T@\\n' | sort")
+	return m.MustExec("h1", "find "+m.pick("/etc/apt /var/lib/apt", "/etc/dnf /etc/yum.repos.d /var/cache/*dnf*")+" -type f -printf '%p %s %T@\\n' | sort")
 }
 
 func TestPackageVersions(t *testing.T) {
@@ -277,6 +277,8 @@ func selectedUpgrades(m *mirror) {
 }
 
 func backgroundTask(m *mirror) {
+	// The module dnf5 refreshes only expired lists, despite update_cache.
+	m.MustExec("h1", "! command -v dnf5 || dnf5 clean expire-cache")
 	m.planTasks("{MODULE: {name: late, state: latest, update_cache: true}, async: 120, poll: 1}", "versions known at apply")
 	m.volant("apply site.plan", 0)
 	m.expect("late", "3")

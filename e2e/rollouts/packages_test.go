@@ -78,7 +78,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 		l.MustExec("h2", "command -v nft || { apt-get update -qq && apt-get install -qq --no-install-recommends nftables; }")
 	}
 	module, refresh, newRepository := "apt", "apt-get clean && apt-get update", l.AptRepository
-	if profile == "redhat" {
+	if harness.HasDNF(profile) {
 		module, refresh, newRepository = "dnf", "dnf clean all", l.DNFRepository
 	}
 	repository := newRepository("h1", "h2")

@@ -32,7 +32,7 @@ type packageHosts struct {
 func TestApplyInstallsOnlyPlannedVersions(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	h := &packageHosts{Lab: harness.ProfileLab(t, *packageProfile, 2), isDNF: *packageProfile == "redhat"}
+	h := &packageHosts{Lab: harness.ProfileLab(t, *packageProfile, 2), isDNF: harness.HasDNF(*packageProfile)}
 	if h.isDNF {
 		h.repository = h.DNFRepository("h1", "h2")
 		h.onBoth("echo metadata_expire=0 >>/etc/yum.repos.d/test.repo")

@@ -21,8 +21,8 @@ import (
 	"volant/wire"
 )
 
-// dnf gives the module a configuration file that loads a plugin. dnf5 has no plugins in Python, so
-// it only gets a private cache.
+// dnf gives the module a configuration file that loads a plugin. The module dnf5 gets a
+// wrapper of its library instead, which takes the same request and writes the same report.
 type dnf struct {
 	*task
 	isDNF5 bool
@@ -30,6 +30,9 @@ type dnf struct {
 
 //go:embed volant_versions.py
 var plugin []byte
+
+//go:embed volant_libdnf5.py
+var wrapper []byte
 
 const pluginName = "volant_versions"
 
@@ -72,7 +75,6 @@ var (
 	mainSection   = lazyregexp.New(`(?m)^\[main\].*$`)
 	pluginsOff    = lazyregexp.New(`(?mi)^plugins\s*=\s*(0|no|false|off)\s*$`)
 	pluginOptions = lazyregexp.New(`(?m)^(?:plugins\s*=.*|pluginpath\s*=(.*))$`)
-	cacheOptions  = lazyregexp.New(`(?m)^(system_)?cachedir\s*=.*$`)
 )
 
 // withOptions returns a configuration with further lines in its main section.
@@ -100,9 +102,8 @@ func withPlugin(conf, dir string) string {
 
 // configured returns a copy of a sub-task that loads the plugin, and the directory of its files.
 func (d *dnf) configured(t *wire.Task, request pluginRequest) (_ *wire.Task, dir string, _ error) {
-	own, _ := d.args.Str("conf_file")
-	text, err := readBounded(d.Env.AbsPath(cmp.Or(own, "/etc/dnf/dnf.conf")))
-	if err != nil && (own != "" || !errors.Is(err, os.ErrNotExist)) {
+	encoded, err := json.Marshal(request)
+	if err != nil {
 		return nil, "", err
 	}
 	if dir, err = os.MkdirTemp(d.Env.StagingDir(), "dnf"); err != nil {
@@ -110,22 +111,41 @@ func (d *dnf) configured(t *wire.Task, request pluginRequest) (_ *wire.Task, dir
 	}
 
 	t = without(t)
-	t.Args.Set("conf_file", filepath.Join(dir, "dnf.conf"))
-	conf := string(text)
-	if !d.isDNF5 {
-		conf = withPlugin(conf, dir)
-		if t.Args.Has("disable_plugin") { // a pattern may match the plugin
-			enabled := transaction.Arguments{Dict: value.DictOf("name", t.Args.Lookup("enable_plugin"))}.Names()
-			t.Args.Set("enable_plugin", strings.Join(append(enabled, pluginName), ","))
-		}
-	} else if request.Expire == "all" {
-		conf = withOptions(cacheOptions.ReplaceAllString(conf, ""), "cachedir="+request.Cache+"\nsystem_cachedir="+request.Cache+"\n")
+	add := d.addPlugin
+	if d.isDNF5 {
+		add = d.addWrapper
 	}
-	encoded, err := json.Marshal(request)
-	return t, dir, errors.Join(err,
-		os.WriteFile(filepath.Join(dir, "dnf.conf"), []byte(conf), 0o600),
-		os.WriteFile(filepath.Join(dir, pluginName+".py"), plugin, 0o600),
-		os.WriteFile(filepath.Join(dir, "request.json"), encoded, 0o600))
+	return t, dir, errors.Join(add(t, dir), os.WriteFile(filepath.Join(dir, "request.json"), encoded, 0o600))
+}
+
+// addPlugin writes the plugin of dnf 4 into a directory, and makes a sub-task load it.
+func (d *dnf) addPlugin(t *wire.Task, dir string) error {
+	own, _ := d.args.Str("conf_file")
+	conf, err := readBounded(d.Env.AbsPath(cmp.Or(own, "/etc/dnf/dnf.conf")))
+	if err != nil && (own != "" || !errors.Is(err, os.ErrNotExist)) {
+		return err
+	}
+
+	t.Args.Set("conf_file", filepath.Join(dir, "dnf.conf"))
+	if t.Args.Has("disable_plugin") { // a pattern may match the plugin
+		enabled := transaction.Arguments{Dict: value.DictOf("name", t.Args.Lookup("enable_plugin"))}.Names()
+		t.Args.Set("enable_plugin", strings.Join(append(enabled, pluginName), ","))
+	}
+	return errors.Join(
+		os.WriteFile(filepath.Join(dir, "dnf.conf"), []byte(withPlugin(string(conf), dir)), 0o600),
+		os.WriteFile(filepath.Join(dir, pluginName+".py"), plugin, 0o600))
+}
+
+// addWrapper is addPlugin for dnf5.
+func (d *dnf) addWrapper(t *wire.Task, dir string) error {
+	path := dir
+	if own := d.Env.Getenv("PYTHONPATH"); own != "" {
+		path += ":" + own
+	}
+	t.Environment = append(slices.Clip(t.Environment), wire.EnvVar{Name: "PYTHONPATH", Value: path})
+	t.NoFastPaths = true // a warm Python may have imported the library
+
+	return os.WriteFile(filepath.Join(dir, "libdnf5.py"), wrapper, 0o600)
 }
 
 func (d *dnf) simulate(ctx context.Context, t *wire.Task, fresh bool) (*wire.Outcome, error) {
@@ -158,7 +178,7 @@ func (d *dnf) simulate(ctx context.Context, t *wire.Task, fresh bool) (*wire.Out
 
 func (d *dnf) canRestrict() bool {
 	isFile := func(name string) bool { return strings.HasSuffix(name, ".rpm") || strings.Contains(name, "://") }
-	return !d.isDNF5 && !slices.ContainsFunc(d.args.Names(), isFile)
+	return !slices.ContainsFunc(d.args.Names(), isFile)
 }
 
 // restrict needs lists that have the packages for as long as it needs those. It tries the lists in

@@ -9,8 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 	"volant/internal/transaction"
+	"volant/wire"
 )
 
 type changes = []transaction.Change
@@ -34,6 +36,27 @@ func TestChangesOfDNFKeepKernelsApart(t *testing.T) {
 	want := changes{{Name: "a-b.noarch", Old: "1-1", New: "1:2-1.el9"}, {Name: "kernel.x86_64", New: "7-1"}, {Name: "kernel.x86_64", Old: "5-1"}}
 	if got := d.changes(value.DictOf("results", results)); !slices.Equal(got, want) {
 		t.Errorf("expected %#v, got %#v", want, got)
+	}
+}
+
+func TestDNF5IsHeldToThePlannedVersions(t *testing.T) {
+	args := value.DictOf("name", "demo", "state", "latest")
+	env := &native.Env{Environ: []string{"PYTHONPATH=/opt/own"}, Tmpdir: t.TempDir}
+	d := &dnf{task: &task{Host: Host{Env: env}, args: transaction.Arguments{Dict: args}}, isDNF5: true}
+	if !d.canRestrict() {
+		t.Error("expected that the task can be restricted")
+	}
+
+	got, dir, err := d.configured(&wire.Task{Args: wire.Dict{Dict: args}}, pluginRequest{Restrict: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []wire.EnvVar{{Name: "PYTHONPATH", Value: dir + ":/opt/own"}}
+	if !slices.Equal(got.Environment, want) || !got.NoFastPaths {
+		t.Errorf("expected a new process with %v, got %+v", want, got)
+	}
+	if files, _ := fs.Glob(os.DirFS(dir), "*"); !slices.Equal(files, []string{"libdnf5.py", "request.json"}) {
+		t.Errorf("expected the wrapper and its request, got %q", files)
 	}
 }
 
