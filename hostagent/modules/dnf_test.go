@@ -1,8 +1,6 @@
 package modules
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
 	"volant/hostagent/modules/native"
@@ -36,7 +34,7 @@ func rpmHost(t *testing.T, libraries ...string) *differ {
 	testneed.SystemTier(t)
 	testneed.Programs(t, "rpmbuild", "createrepo_c")
 	t.Setenv("HOME", t.TempDir())
-	d := systemWide(t)
+	d := systemWide(t, "/usr/lib/sysimage") // for the state of dnf5
 	d.python = systemPython(t, libraries...)
 	d.noDiff = true
 	d.box.Start(t, sandbox.RPMSystem)
@@ -89,38 +87,9 @@ func TestDnfIsThePythonModule(t *testing.T) {
 	rpmHost(t, "dnf").test(t, "dnf", dnfCases())
 }
 
-// libdnf5 stands for the library that Debian does not have, so far as the
-// Python module asks it for packages that are as they should be.
-const libdnf5 = `import sys, types, subprocess
-class Thing:
-    def __init__(self, *a): pass
-    def __getattr__(self, name): return Thing()
-    def __call__(self, *a): return Thing()
-    def __iter__(self): return iter(())
-    def get_problems(self): return 0
-    def has_just_name(self): return True
-    def resolve(self): return Thing()
-class PackageQuery(Thing):
-    def resolve_pkg_spec(self, spec, settings, src):
-        return subprocess.call(['rpm', '-q', spec], stdout=subprocess.DEVNULL) == 0, Thing()
-base = types.SimpleNamespace(Base=Thing, ResolveSpecSettings=Thing, GoalJobSettings=Thing, Goal=type('Goal', (Thing,), {'resolve': lambda s: type('T', (Thing,), {'get_transaction_packages': lambda s: []})()}))
-rpm = types.SimpleNamespace(PackageQuery=PackageQuery)
-logger = types.SimpleNamespace(GlobalLogger=Thing, Logger=Thing(), create_file_logger=Thing())
-repo = types.SimpleNamespace(RepoQuery=Thing, Repo=Thing())
-common = Thing()
-`
-
+// Only Debian testing has the library. make check NAME=debian-testing runs this test there.
 func TestDnf5IsThePythonModule(t *testing.T) {
-	d := rpmHost(t)
-	lib := t.TempDir()
-	must(t, os.Mkdir(filepath.Join(lib, "libdnf5"), 0o755))
-	must(t, os.WriteFile(filepath.Join(lib, "libdnf5", "__init__.py"), []byte(libdnf5), 0o644))
-	d.env = append(d.env, "PYTHONPATH="+lib)
-	cases := dnfCases()
-	for i := range cases {
-		cases[i].once = cases[i].handBack // a second run would need the real library to do the first
-	}
-	d.test(t, "dnf5", cases)
+	rpmHost(t, "libdnf5").test(t, "dnf5", dnfCases())
 }
 
 func TestPackageFactsOfRPMAreThePythonModules(t *testing.T) {

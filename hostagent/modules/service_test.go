@@ -100,6 +100,8 @@ func TestServiceIsThePythonModule(t *testing.T) {
 		return append(out, more...)
 	}
 	d.env = append(d.env, "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin") // the case upstart installs into the first
+
+	sandbox.Tmpfs(t, "/run") // hides that this machine has booted with systemd
 	t.Run("update-rc.d", func(t *testing.T) {
 		d.test(t, "service", cases(setup, on,
 			diffCase{name: "restarted, sleeping", args: value.DictOf("name", "web", "state", "restarted", "sleep", int64(1)), setup: on, once: true},

@@ -48,7 +48,7 @@ func sandboxState(s *sandbox.Sandbox, t *testing.T) []string {
 }
 
 // ignoredState are files that no two runs leave alike.
-var ignoredState = regexp.MustCompile(`^/var/(log|cache|tmp|lib/rpm|lib/dnf)(/|$)|^/var/lib$|^/etc/\.pwd\.lock|^/etc/ld\.so\.cache`)
+var ignoredState = regexp.MustCompile(`^/var/(log|cache|tmp|lib/rpm|lib/dnf)(/|$)|^/var/lib$|^/usr/lib/sysimage/|^/etc/\.pwd\.lock|^/etc/ld\.so\.cache`)
 
 func sandboxLine(name, path string) (string, error) {
 	if ignoredState.MatchString(name) {
