@@ -672,15 +672,17 @@
             awk '/RPM callback transaction start/ { failed = "" } /scriptlet failed/ { failed = failed $0 "\n" } END { printf "%s", failed }'
         }
         last_transaction | sed -nE 's/.*%post(trans)?[(](.+)-[^-]+-[^-]+[)] scriptlet failed.*/incomplete \2/p'
-        pending=$(dnf -qy repoquery --upgrades --qf='%{name}\n') || exit
-        # An exclude may have allowed one update, and block the next.
+        newest() { dnf -qy repoquery "$@" --upgrades --latest-limit=1 --qf='%{name} %{evr}\n'; }
+        allowed=$(newest) || exit
+        pending=$(echo "$allowed" | cut -d ' ' -f 1 | grep .)
+        # An exclude may allow one update, and block the next. As a security update, dnf5 then installs neither.
         case $MANAGER in
           dnf5) unlocked='--setopt=disable_excludes=*' ;;
           *) unlocked='--disableexcludes=all --disableplugin=versionlock' ;;
         esac
         set -f
-        all=$(dnf -qy repoquery $unlocked --upgrades --qf='%{name}\n') || exit
-        if held=$(printf '%s\n' $all | grep . | grep -vxF "$pending"); then
+        all=$(newest $unlocked) || exit
+        if held=$(echo "$all" | grep -vxF "$allowed" | cut -d ' ' -f 1 | grep .); then
           fixes=$(dnf -qy $unlocked updateinfo list --security) || exit
           printf 'held %s\n' $held
           echo "$fixes" | sed -nE 's/.* ([^ ]+)-[^ -]+-[^ -]+\.[^ .]+( .*)?$/\1/p' | grep -xF "$held" | sed 's/^/security /'
