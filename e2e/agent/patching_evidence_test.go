@@ -73,7 +73,7 @@ func TestAptSourcesMustShowThatNothingIsPending(t *testing.T) {
 func TestDnfRepositoriesMustShowThatNothingIsPending(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	h := patchedHost{harness.ProfileLab(t, "redhat", 1)}
+	h := patchedHost{harness.ProfileLab(t, *dnfProfile, 1)}
 	date := func(days int) {
 		t.Helper()
 		h.MustExec("h1", fmt.Sprintf(`sed -i "s/<timestamp>[0-9]*/<timestamp>$(date -d '%d days ago' +%%s)/" /srv/rpm/repodata/repomd.xml
@@ -97,7 +97,8 @@ func TestDnfRepositoriesMustShowThatNothingIsPending(t *testing.T) {
 	h.ask("security updates", 0, "no security updates")
 
 	h.MustExec("h1", `sed -i 's/^ID=.*/ID="rhel"/' /usr/lib/os-release`)
-	h.MustExec("h1", "dnf -qy install --downloadonly --destdir /srv/rpm kernel && rm -r /srv/rpm/repodata && createrepo_c -q /srv/rpm")
+	h.MustExec("h1", "curl -sfO --output-dir /srv/rpm "+repository.URL+"/noarch/kernel-1-1.noarch.rpm && "+
+		"rm -r /srv/rpm/repodata && createrepo_c -q /srv/rpm")
 	repository.Delete("kernel", "1")
 	date(40)
 	h.ask("updates", 4, "the repository lab may be frozen")

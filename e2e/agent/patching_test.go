@@ -2,6 +2,7 @@ package agent
 
 import (
 	"encoding/json"
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"volant/controller/ask"
 	"volant/e2e/harness"
 )
+
+var dnfProfile = flag.String("dnf.profile", "redhat", "the profile of the hosts with dnf: redhat or testing")
 
 // patchedHost is a lab of one host on which questions are asked and contrib/patch.yml runs.
 type patchedHost struct{ *harness.Lab }
@@ -369,13 +372,16 @@ func (h patchedHost) wantPartlyExcludedUpdateToFailPatch(repository *harness.Rep
 	repository.Publish(harness.Package{Name: "split", Version: "3", Security: true}, harness.Package{Name: "split", Version: "4", Security: true})
 	h.MustExec("h1", "sed -i 's/^excludepkgs=held$/&,split-4*/' /etc/dnf/dnf.conf")
 	h.patch(2, "not in patch_ignore_held: split.", "-e", "patch_security_only=true")
-	h.MustExec("h1", `rpm -q split-3 && sed -i 's/,split-4.$//' /etc/dnf/dnf.conf && dnf -qy upgrade split`)
+	if *dnfProfile == "redhat" { // dnf5 considers only the latest advisory
+		h.MustExec("h1", "rpm -q split-3")
+	}
+	h.MustExec("h1", `sed -i 's/,split-4.$//' /etc/dnf/dnf.conf && dnf -qy upgrade split`)
 }
 
 // files describes the state of the package managers. It leaves out the ctime, which changes when
 // dnf caches the checksum of a list in an extended attribute.
 func (h patchedHost) files() string {
-	return h.MustExec("h1", `find /var/cache/apt /var/cache/dnf /var/lib/apt /var/lib/dnf /var/log/apt /var/log/dnf* -printf '%p %T@ %s\n' 2>/dev/null | sort`)
+	return h.MustExec("h1", `find /var/cache/apt /var/cache/*dnf* /var/lib/apt /var/lib/dnf /var/log/apt /var/log/dnf* -printf '%p %T@ %s\n' 2>/dev/null | sort`)
 }
 
 func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
@@ -465,14 +471,14 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	h := patchedHost{harness.ProfileLab(t, "redhat", 1)}
+	h := patchedHost{harness.ProfileLab(t, *dnfProfile, 1)}
 	repository := h.DNFRepository("h1")
 	h.ask("updates", 4, "is missing")
 
 	repository.Publish(harness.Package{Name: "fixed", Version: "1"}, harness.Package{Name: "held", Version: "1"})
 	h.MustExec("h1", "dnf -qy install fixed held && echo excludepkgs=held >>/etc/dnf/dnf.conf")
 	playbook := filepath.Join(harness.Root(t), "contrib", "patch.yml")
-	const listCache = `find /var/cache/dnf -printf '%p %T@\n' | sort`
+	const listCache = `find /var/cache/*dnf* -printf '%p %T@\n' | sort`
 	cache := h.MustExec("h1", listCache)
 	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), playbook, "-e", "patch_security_only=true")
 	h.Want(out, code, 2, "no security advisories")
@@ -491,7 +497,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 		t.Errorf("expected the question to change no file, got\n%s\ninstead of\n%s", after, before)
 	}
 	want := "fixed (noarch) 1-1 -> 3-1, security since 2024-01-01\nheld (noarch) 1-1 -> 2-1, held\nlab-tool (noarch) 1.0-1 -> 2.0-1"
-	h.wantUpdates(want, `dnf -qC check-update | awk 'NF { sub(/.noarch/, ""); print $1, $2 }'`, false)
+	h.wantUpdates(want, `dnf -qC check-update | awk '/noarch/ { sub(/.noarch/, ""); print $1, $2 }'`, false)
 
 	h.Want(h.patch(0, "changed=1 ", "-e", "patch_security_only=true"), 0, 0, `kept back: held"`)
 	if got := h.MustExec("h1", "rpm -q fixed lab-tool"); strings.Contains(got, "fixed-1-1") || !strings.Contains(got, "lab-tool-1.0") {
@@ -499,11 +505,14 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	}
 	h.wantSplitPackageToBeUpgraded(repository)
 	h.wantPartlyExcludedUpdateToFailPatch(repository)
-	h.MustExec("h1", "touch -d '30 days ago' /var/cache/dnf/test-*/repodata/*")
+	h.MustExec("h1", "touch -d '30 days ago' /var/cache/*dnf*/test-*/repodata/*")
 	h.ask("updates", 4, "days old")
 
-	// dnf reports success although a script has failed.
+	// dnf reports success although a script has failed. With rpm 6 it fails, but only once.
 	repository.Publish(harness.Package{Name: "fixed", Version: "3.1", Script: "test -e /run/repaired"})
+	if *dnfProfile == "testing" {
+		h.patch(2, "Failed to install some of the specified packages", "-e", `{"patch_packages": ["fixed"]}`)
+	}
 	h.patch(2, "Partly installed: fixed.", "-e", `{"patch_packages": ["fixed"]}`)
 	h.MustExec("h1", "touch /run/repaired && dnf -qy reinstall fixed")
 

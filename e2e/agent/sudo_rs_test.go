@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,8 @@ import (
 
 	"volant/e2e/harness"
 )
+
+var sudoProfile = flag.String("sudo.profile", "ubuntu", "the profile of the host with sudo-rs: ubuntu or testing")
 
 // useFaillock counts failed passwords, as the CIS benchmarks require.
 const useFaillock = `cat > /etc/pam.d/common-auth << END
@@ -20,7 +23,7 @@ END`
 // TestSudoRs checks passwords with sudo-rs, whose prompt and messages differ from those of sudo.
 func TestSudoRs(t *testing.T) {
 	t.Parallel()
-	l := harness.ProfileLab(t, "ubuntu", 1)
+	l := harness.ProfileLab(t, *sudoProfile, 1)
 	out, code := l.Exec("h1", "sudo --version")
 	l.Want(out, code, 0, "sudo-rs")
 	wrong := filepath.Join(t.TempDir(), "password")

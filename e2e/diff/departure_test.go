@@ -63,6 +63,27 @@ var departures = []struct {
 	},
 }
 
+// sudoRsErrors are what Volant must report for the passes in which ansible-core 2.19 does not
+// recognize the prompt or the message of sudo-rs. It waits for the prompt in vain, or fails with
+// the message as the module's output.
+var sudoRsErrors = map[string]struct{ reference, volant string }{
+	"become / wrong password / first": {"waiting for privilege escalation prompt", "Task failed: Incorrect sudo password"},
+	"become / no password / first":    {"sudo: interactive authentication is required", "Task failed: Missing sudo password"},
+}
+
+// isSudoRsError reports whether each task of such a pass has failed with the expected error.
+func isSudoRsError(pass string, reference, volant section) bool {
+	want, ok := sudoRsErrors[pass]
+	results, _ := volant.results.(map[string]any)
+	for _, result := range results {
+		fields, _ := result.(map[string]any)
+		if fields["failed"] != true || fields["msg"] != want.volant {
+			return false
+		}
+	}
+	return ok && len(results) > 0 && strings.Contains(reference.text, want.reference)
+}
+
 // departure says why a pass differs on purpose, or nothing where it does not or
 // more than that differs. lines and text are the differences of its results and
 // of what was printed.

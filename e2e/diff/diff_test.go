@@ -25,6 +25,7 @@ import (
 var (
 	diffEnabled    = flag.Bool("diff", false, "run TestDiff, which takes half an hour")
 	diffOnly       = flag.String("diff.only", "", "a regular expression that selects files of testdata/diff, such as ^copy")
+	diffProfile    = flag.String("diff.profile", "default", "the profile of the hosts: default or testing")
 	diffCacheDir   = flag.String("diff.cache", "", "a directory that caches the results of ansible-core")
 	diffReportFile = flag.String("diff.report", "", "write the whole report of TestDiff to this file")
 )
@@ -70,7 +71,7 @@ func TestDiff(t *testing.T) {
 		if len(todo) == 0 {
 			continue
 		}
-		side.lab = harness.NewLab(t, "systemd", "1")
+		side.lab = harness.ProfileLab(t, *diffProfile, 1)
 		side.prepare(t)
 		wait.Go(func() { // ends with the last playbook
 			for _, f := range todo {
@@ -95,7 +96,7 @@ type diffSide struct {
 }
 
 func (s *diffSide) key(f *diffFile) string {
-	return filepath.Join(s.cache, fmt.Sprintf("%s-%x.out", f.name, f.sum[:8]))
+	return filepath.Join(s.cache, fmt.Sprintf("%s-%s-%x.out", *diffProfile, f.name, f.sum[:8]))
 }
 
 func (s *diffSide) load(f *diffFile) bool {
@@ -140,9 +141,13 @@ func (s *diffSide) prepare(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	backend := "dnf"
+	if *diffProfile == "testing" {
+		backend = "dnf5"
+	}
 	line := regexp.MustCompile(`(?m)^h1 (.*)$`)
 	text := line.ReplaceAllString(string(inventory), "target $1\nother $1") +
-		"\nansible_python_interpreter=/usr/bin/python3\nops_password_file=" + filepath.Join(s.lab.Dir, "ops.password") + "\n"
+		"\ndnf_backend=" + backend + "\nansible_python_interpreter=/usr/bin/python3\nops_password_file=" + filepath.Join(s.lab.Dir, "ops.password") + "\n"
 	if err := os.Mkdir(filepath.Join(s.work, "host_vars"), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -264,7 +269,11 @@ func compareDiff(t *testing.T, files []*diffFile, ref, ours *diffSide) {
 					equal++
 					continue
 				}
-				if why := departure(name, lines, text); why != "" {
+				why := departure(name, lines, text)
+				if isSudoRsError(name, a[name], b[name]) {
+					why = "a missing or wrong password of sudo-rs is reported as that of sudo"
+				}
+				if why != "" {
 					apart++
 					t.Logf("%s differs on purpose: %s", name, why)
 					continue

@@ -29,7 +29,7 @@ var volatileKeys = map[string]bool{
 var unitVolatile = regexp.MustCompile(`Timestamp|PID$|^(ControlGroupId|InvocationID|CPUUsageNSec|ControlGroup|IO\w+(Bytes|Operations)|IP\w+(Bytes|Packets)|EffectiveMemory\w+|Memory(Current|Peak|Available|Swap\w+|ZSwap\w*)|TasksCurrent|StateChange\w*|NextElapse\w*|CPUScheduling\w+|Nice|TimerSlackNSec)$`)
 
 // agentUnits are services that are there because an agent is.
-const agentUnits = `(?:volant-agent|user@\d+|user-runtime-dir@\d+)\.service`
+const agentUnits = `(?:volant-agent|user@\d+|user-runtime-dir@\d+|systemd-pcrlogin@\d+)\.service`
 
 var agentUnit = regexp.MustCompile(`^` + agentUnits + `$`)
 

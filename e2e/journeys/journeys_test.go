@@ -91,7 +91,7 @@ func selectSetups() []setup {
 	setups := []setup{{"redhat", false}, {"ubuntu", true}, {"hardened", false}, {"minimal", true}}
 	var systems []string
 	if *all {
-		setups, systems = nil, []string{"default", "redhat", "hardened", "ubuntu", "minimal"}
+		setups, systems = nil, []string{"default", "redhat", "hardened", "ubuntu", "minimal", "testing"}
 	}
 	if *withVM {
 		systems = append(systems, redhatVM)

@@ -35,7 +35,7 @@ func runPythonModule(h *host) {
 // upgradePackages upgrades lab-tool from 1.0 to 2.0. With apt that replaces a library that the
 // agent's Python has loaded.
 func upgradePackages(h *host) {
-	if h.profile() != "redhat" && h.profile() != "minimal" {
+	if !harness.HasDNF(h.profile()) && h.profile() != "minimal" {
 		script, err := os.ReadFile("testdata/repository.sh")
 		if err != nil {
 			h.T.Fatal(err)
@@ -48,7 +48,7 @@ func upgradePackages(h *host) {
 	}
 
 	h.wantOutput("cat /usr/share/lab-tool/version", "2.0")
-	if h.profile() != "redhat" {
+	if !harness.HasDNF(h.profile()) {
 		h.wantOutput("dpkg --audit", "")
 	}
 	h.wantManaged()
@@ -144,7 +144,7 @@ func watch(h *host) {
 
 	switch h.profile() {
 	case "minimal": // it has no packages
-	case "redhat":
+	case "redhat", "testing":
 		wantDrift("rpm --erase lab-tool", "lab-tool")
 	default:
 		wantDrift("dpkg --remove lab-tool", "lab-tool")

@@ -184,7 +184,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	s.control(path, "resume")
 	stops(model.PipelinePaused, "h1 no longer has extra")
 	expect("h2", "extra", "1")
-	l.MustExec("h1", "apt-get install -y extra || dnf upgrade -y extra")
+	l.MustExec("h1", "apt-get install -y extra || dnf --refresh upgrade -y extra")
 	s.control(path, "resume")
 	stops(model.PipelineSucceeded, "package versions")
 	expect("h2", "extra", "2")

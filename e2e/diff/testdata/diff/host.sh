@@ -82,6 +82,9 @@ chmod 755 /etc/init.d/both
 sed 's/sleeps/both/' /etc/systemd/system/sleeper.service > /etc/systemd/system/both.service
 systemctl daemon-reload
 systemctl enable --now testweb
+if command -v lab-install; then # the profile hides apt, and has its own dnf
+lab-install cron git unzip xz-utils >/dev/null
+else
 apt-get update -qq
 apt-get install -y -qq --no-install-recommends cron git unzip xz-utils acl dnf rpm createrepo-c >/dev/null 2>&1
 mkdir -p /srv/deb/p/DEBIAN
@@ -89,6 +92,7 @@ for v in 1.0 2.0; do
 printf 'Package: voltest\nVersion: %s\nArchitecture: all\nMaintainer: x <x@example.org>\nDescription: a test\n' $v > /srv/deb/p/DEBIAN/control
 dpkg-deb -b /srv/deb/p /srv/deb/voltest_$v.deb >/dev/null
 done
+fi
 git -c init.defaultBranch=main init -q /srv/repo
 cd /srv/repo
 git config user.email a@example.org; git config user.name a
