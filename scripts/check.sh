@@ -17,6 +17,7 @@
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
+#   debian-testing      modules, plans, rollouts, updates and become with dnf5, rpm 6, sudo-rs and uutils (root; PARTS="modules diff hosts" ONLY=^file)
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image-test          the archive of make image, run by podman as a server and a controller (root)
@@ -116,6 +117,11 @@ plugins)
 tools)
   prepare system-needs native
   scripts/tools.sh
+  ;;
+debian-testing)
+  prepare system-needs native
+  # shellcheck disable=SC2086 # a list of names
+  isolated_test "$core" "$collections" scripts/debian-testing.sh ${PARTS-}
   ;;
 arm)
   prepare every-agent reference
