@@ -86,7 +86,7 @@ func (s setup) agent() string {
 }
 
 // selectSetups returns what the flags ask for. Without flags it is one kind of agent on each
-// profile but the default, which the other packages test.
+// profile but the default, which the other packages test, and testing, whose image takes minutes.
 func selectSetups() []setup {
 	setups := []setup{{"redhat", false}, {"ubuntu", true}, {"hardened", false}, {"minimal", true}}
 	var systems []string
