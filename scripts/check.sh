@@ -17,7 +17,8 @@
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
-#   debian-testing      modules, plans, rollouts, updates and become with dnf5, rpm 6, sudo-rs and uutils (root; PARTS="modules diff hosts" ONLY=^file)
+#   debian-testing      modules, plans, updates and become with dnf5, rpm 6, sudo-rs and uutils
+#                       (root; PARTS="modules diff hosts" ONLY=^file)
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image-test          the archive of make image, run by podman as a server and a controller (root)
