@@ -68,8 +68,8 @@ type Request struct {
 	// as its standard input lasts: behind the Reply, QUIC datagrams travel on its
 	// standard input and output. "always", or "absent": only where no agent serves.
 	Transient string `json:"transient,omitempty"`
-	// NoInstall, for the bootstrap of a transient agent, leaves no program on a host that has none.
-	NoInstall bool `json:"-"`
+	// NoInstall makes a transient agent leave no program on a host that has none.
+	NoInstall bool `json:"no_install,omitempty"`
 	// Replaces is for the bootstrap alone: the build of the agent, as the first 16
 	// hex digits of its SHA-256, that makes way for the controller's though nothing
 	// tells which is the newer. AnyBuild: whatever is there.

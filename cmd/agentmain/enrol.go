@@ -108,7 +108,7 @@ func (c *enrolCmd) transient(h home.Home, req enrol.Request) error {
 	answered := false
 	err = daemon.ServeTransient(ctx, h, daemon.Config{
 		Runner: newRunner(log), Version: wire.Release(), Digest: digestOf(exe), Log: log,
-		Start: startWorker, Become: become.Config{Binary: exe, Dir: string(h), Log: log},
+		Start: startWorker, Become: become.Config{Binary: exe, Dir: string(h), Log: log, NoRootCopy: req.NoInstall},
 	}, req.Controller, channel{in, out}, func(s home.Serving) error {
 		answered = true
 		rep := replyOf(h, &s, true)

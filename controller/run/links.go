@@ -65,6 +65,7 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 		return nil, err
 	}
 	_, cfg.NoInstall = p.Getenv(jobenv.NoInstall)
+	cfg.NoInstall = cfg.NoInstall || p.BuildsImage
 	if !p.fastPaths() {
 		cfg.KeepBecome = 0
 	}

@@ -48,7 +48,7 @@ type Surroundings struct {
 	Lease   *lease.Lease // of a run that one of several servers started; else nil
 	// AsCore says that the program was called by the name of one of ansible-core's commands.
 	AsCore bool
-	// BuildsImage says that this machine may become an image, so local tasks keep no files.
+	// BuildsImage says that the hosts or this machine become an image, so tasks keep no files.
 	BuildsImage bool
 	// SharedCores says that ansible-core is also looked for where `volant setup` puts it for
 	// the machine and for the user's account, whatever Home and Getenv say.

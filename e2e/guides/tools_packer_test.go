@@ -10,7 +10,7 @@ import (
 )
 
 // listImage lists the files and processes of a host, except those of the kernel, systemd and logins.
-const listImage = `find / /tmp /dev/shm /run -xdev \( -path /proc -o -path /sys -o -path /run/systemd -o -path /run/user -o -path /run/motd.dynamic -o -name 'systemd-private-*' \) -prune -o -print
+const listImage = `find / /home /tmp /var/tmp /dev/shm /run -xdev \( -path /proc -o -path /sys -o -path /run/systemd -o -path /run/user -o -path /run/motd.dynamic -o -name 'systemd-private-*' \) -prune -o -print
 ps -eo user,comm | grep -vE 'sshd|systemd|sd-pam|COMMAND| (ps|grep|sh)$'`
 
 // imageTasks use native and Python modules as the login, as root and as another user.
@@ -162,6 +162,26 @@ provisioner "shell" {
 		added := s.build("h1", provisioner, 0, "unreachable=0    failed=0")
 		if left := without(added, []string{"/etc/shop.conf", "/home/ops/note"}); len(left) > 0 {
 			t.Errorf("%s has left %q", provisioner, left)
+		}
+	}
+}
+
+// TestRealToolsPackerHardened builds on noexec mounts, where other runs have root install the agent.
+func TestRealToolsPackerHardened(t *testing.T) {
+	if !withRealTools(t) {
+		return
+	}
+	s := imageLab(t, 1)
+	s.must("volant shims ~/volant-bin; PATH=~/volant-bin:$PATH ANSIBLE_PIPELINING=1")
+	s.write("site.yml", imageTasks+"    - {command: id, become_user: nobody}\n")
+	const provisioner = "provisioner \"ansible\" {\nplaybook_file = \"site.yml\"\nuser = \"deploy\"\nuse_proxy = false\n}"
+
+	for _, dirs := range []string{"/var/tmp /tmp /dev/shm", "/home"} {
+		s.asRoot("h1", "set -e; for d in "+dirs+"; do mountpoint -q $d || mount --bind $d $d; mount -o remount,bind,noexec $d; done")
+		for _, added := range s.build("h1", provisioner, 0, "unreachable=0    failed=0") {
+			if added != "/etc/shop.conf" && !strings.Contains(added, "/.ansible") {
+				t.Errorf("with noexec on %s, the build has left %s", dirs, added)
+			}
 		}
 	}
 }

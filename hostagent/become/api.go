@@ -67,6 +67,8 @@ type Config struct {
 	Umask *int // of the become command; nil: the agent's
 	// Copy remembers the path of the copy if there is no Dir; nil: not remembered.
 	Copy *string
+	// NoRootCopy keeps root from installing a copy, which would outlive the run.
+	NoRootCopy bool
 
 	public []string // where a copy may lie that every user can run; nil: publicDirs
 }

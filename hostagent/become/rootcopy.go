@@ -61,7 +61,7 @@ func onlyRootWrites(path string) bool {
 
 // installRootCopy has root install the program, with the task's become method, and returns its path.
 func installRootCopy(ctx context.Context, cfg Config, p Params, digest string) (string, error) {
-	if cfg.Dir == "" || cfg.public != nil {
+	if cfg.Dir == "" || cfg.public != nil || cfg.NoRootCopy {
 		return "", errors.New("this requires an installed agent")
 	}
 	refusal.Lock()
