@@ -34,6 +34,9 @@ func (p *Session) prepareImageBuild() error {
 	}
 
 	p.BuildsImage = true
+	if !p.Config.IsSet("VOLANT_STATE_DIR") {
+		p.Config.Override("VOLANT_KEEP_JOURNALS", int64(0), "Packer") // the run cannot be resumed
+	}
 	for name, value := range map[string]string{
 		"VOLANT_AGENT":            "transient",
 		"VOLANT_KEEP_CONNECTIONS": "no",

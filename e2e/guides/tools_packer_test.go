@@ -10,7 +10,7 @@ import (
 )
 
 // listImage lists the files and processes of a host, except those of the kernel, systemd and logins.
-const listImage = `find / /home /tmp /var/tmp /dev/shm /run -xdev \( -path /proc -o -path /sys -o -path /run/systemd -o -path /run/user -o -path /run/motd.dynamic -o -name 'systemd-private-*' \) -prune -o -print
+const listImage = `find / /home /tmp /var/tmp /dev/shm /run -xdev \( -path /proc -o -path /sys -o -path /run/systemd -o -path /run/user -o -path /var/log/journal -o -path /run/motd.dynamic -o -name 'systemd-private-*' \) -prune -o -print
 ps -eo user,comm | grep -vE 'sshd|systemd|sd-pam|COMMAND| (ps|grep|sh)$'`
 
 // imageTasks use native and Python modules as the login, as root and as another user.
@@ -24,7 +24,8 @@ const imageTasks = `- hosts: all
 `
 
 // wipeTemporary is how many image playbooks end. Tasks follow, so that the directories are needed again.
-const wipeTemporary = `    - shell: rm -rf /tmp/* /var/tmp/* /root/.cache /home/*/.cache
+// It spares the files of ansible-core and Packer, which fail without them.
+const wipeTemporary = `    - shell: rm -rf /tmp/[!ap]* /var/tmp/* /root/.cache /home/*/.cache
     - {copy: {dest: /home/ops/note, content: "{{ 'x' * 100000 }}"}, become_user: ops}
     - {command: id, become: false}
 `
@@ -70,7 +71,9 @@ build {
 
 	before := s.listImage(host)
 	out, code := s.run("packer build -color=false image.pkr.hcl")
-	s.lab.Want(out, code, wantCode, wantText)
+	if code != wantCode || !strings.Contains(out, wantText) {
+		s.t.Errorf("expected exit code %d and %q, got %d:\n%s", wantCode, wantText, code, harness.Tail(out))
+	}
 	return without(s.listImage(host), before)
 }
 
@@ -96,7 +99,8 @@ func TestRealToolsPackerGuide(t *testing.T) {
 	}
 }
 
-// TestRealToolsPacker builds h1 with ansible-core and h2 with Volant, which must add nothing more.
+// TestRealToolsPacker builds h1 with ansible-core. However a playbook ends, Volant must add nothing
+// to h2 that h1 lacks.
 func TestRealToolsPacker(t *testing.T) {
 	if !withRealTools(t) {
 		return
@@ -110,25 +114,26 @@ func TestRealToolsPacker(t *testing.T) {
 				return fmt.Sprintf("provisioner \"ansible\" {\nplaybook_file = \"site.yml\"\nuser = \"deploy\"\ncommand = %q\n%s\n}", command, options)
 			}
 
+			s.write("site.yml", imageTasks+wipeTemporary)
+			s.build("h1", provisioner("ansible-playbook"), 0, "unreachable=0    failed=0")
+			reference := s.listImage("h1")
+
 			for _, c := range []struct {
 				name, tasks string
 				code        int
 				recap       string
 			}{
 				{"a failure", "    - command: /bin/false\n", 1, "unreachable=0    failed=1"},
-				{"a reboot", "    - reboot:\n    - command: id\n", 0, "unreachable=0    failed=0"},
 				{"cleaning up", wipeTemporary, 0, "unreachable=0    failed=0"},
+				{"a reboot", "    - reboot: {reboot_timeout: 120}\n    - command: id\n", 0, "unreachable=0    failed=0"},
 				{"removing the key", "    - file: {path: /home/deploy/.ssh, state: absent}\n    - command: id\n", 0, "unreachable=0    failed=0"},
 				{"removing the user", "    - user: {name: deploy, state: absent, remove: true, force: true}\n", 0, "unreachable=0    failed=0"},
 			} {
 				t.Log("the playbook ends with", c.name)
 				s.write("site.yml", imageTasks+c.tasks)
-				for _, host := range []string{"h1", "h2"} {
-					s.asRoot(host, "cp -an /home/deploy/.ssh /root/saved || true; cp -aT /root/saved /home/deploy/.ssh")
-				}
-				core := s.build("h1", provisioner("ansible-playbook"), c.code, c.recap)
-				ours := s.build("h2", provisioner("/home/ana/volant-bin/ansible-playbook"), c.code, c.recap)
-				if left := without(without(ours, core), s.listImage("h1")); len(left) > 0 {
+				s.asRoot("h2", "cp -an /home/deploy/.ssh /root/saved || true; cp -aT /root/saved /home/deploy/.ssh")
+				added := s.build("h2", provisioner("/home/ana/volant-bin/ansible-playbook"), c.code, c.recap)
+				if left := without(added, reference); len(left) > 0 {
 					t.Errorf("after %s, only Volant has left %q", c.name, left)
 				}
 			}
