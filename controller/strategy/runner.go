@@ -409,6 +409,11 @@ func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values
 	}
 	clear(r.failed)
 	defer b.updateLogins(ctx)
+	if r.opt.Disconnect != nil {
+		// A device's connection keeps the network OS and the password with which it was opened, and
+		// the next play may have others.
+		defer r.opt.Disconnect(context.WithoutCancel(ctx), "")
+	}
 	if code, err = b.run(ctx, run); err != nil {
 		return code, false, err
 	}
