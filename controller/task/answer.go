@@ -117,9 +117,10 @@ func summary(v any, depth int) error {
 	e := &usererr.Error{Msg: msg, AsIs: true}
 	e.Help, _ = d.Str("help_text")
 	if chain, ok := d.Lookup("chain").(*value.Dict); ok {
-		follow, has := chain.Get("follow")
-		if next := summary(chain.Lookup("event"), depth+1); next != nil && (!has || value.Truth(follow)) {
-			e.Cause = next
+		if follow, has := chain.Get("follow"); has && !value.Truth(follow) {
+			e.During = true
+		} else {
+			e.Cause = summary(chain.Lookup("event"), depth+1)
 		}
 	}
 	return e

@@ -21,3 +21,19 @@ class ActionModule(ActionBase):
 	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [local_ping: {}]}\n")
 	l.Want(out, code, 2, "[ERROR]: Task failed: Module failed: boom\n")
 }
+
+// An exception that a module raises while it handles another is shown apart from the task's message.
+func TestModuleFailsWhileHandlingException(t *testing.T) {
+	t.Parallel()
+	l := harness.NewLab(t, "process", "1")
+	l.File("library/fragile.py", `#!/usr/bin/python
+from ansible.module_utils.basic import AnsibleModule
+AnsibleModule({})
+try:
+    raise KeyError("first")
+except KeyError:
+    raise ValueError("second")
+`)
+	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [fragile: {}]}\n")
+	l.Want(out, code, 2, "[ERROR]: Task failed: Module failed: second\n\nTask failed: Module failed.\n", "<<< caused by >>>\n\nsecond\n")
+}
