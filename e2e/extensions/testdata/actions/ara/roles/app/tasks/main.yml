@@ -1,0 +1,2 @@
+- block:
+    - ara_record: {key: versions, value: {app: "{{ 1 + 1 }}"}, type: dict}
