@@ -179,8 +179,14 @@ func (b *bridge) outcome(v any) (actions.Result, error) {
 	if res == nil {
 		return nil, errors.New("the action plugin did not return a dict")
 	}
+	if diff, ok := d.Lookup("diff").(bool); ok && diff != b.r.Diff {
+		b.running.PluginSetDiff(diff)
+	}
 	if text, ok := res.Str("exception"); ok && b.exceptions[text] != nil {
 		res.Set("exception", b.exceptions[text])
+	}
+	if len(b.exceptions) > 0 {
+		b.describeExceptions(res)
 	}
 	if msg, skipped := d.Str("skip"); skipped {
 		return nil, &actions.Skip{Msg: msg, Result: res}
@@ -190,6 +196,24 @@ func (b *bridge) outcome(v any) (actions.Result, error) {
 		return nil, &actions.Failure{Msg: err.Error(), Result: res, Cause: errors.Unwrap(err), During: d.Bool("during")}
 	}
 	return res, nil
+}
+
+// describeExceptions replaces the texts that stand for exceptions in the results of modules that a
+// plugin has put into its own.
+func (b *bridge) describeExceptions(v any) {
+	switch v := v.(type) {
+	case *value.List:
+		for _, item := range v.Items {
+			b.describeExceptions(item)
+		}
+	case *value.Dict:
+		for _, item := range v.All() {
+			b.describeExceptions(item)
+		}
+		if text, ok := v.Str("exception"); ok && b.exceptions[text] != nil {
+			v.Set("exception", "(traceback unavailable)")
+		}
+	}
 }
 
 // bridge gives an action plugin its host.

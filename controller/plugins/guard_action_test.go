@@ -34,6 +34,8 @@ func (f *fakeRun) Basedir() string { return f.dir + "/play" }
 
 func (f *fakeRun) PluginScope() (*template.Scope, func(bool)) { return f.scope, func(bool) {} }
 
+func (f *fakeRun) PluginSetDiff(bool) {}
+
 func (f *fakeRun) PluginTask() (task *playbook.Task, connection, shell string) {
 	f.task = cmp.Or(f.task, &playbook.Task{Pos: value.Pos{File: f.Basedir() + "/site.yml"}, Parent: &playbook.Block{Play: &playbook.Play{}}})
 	return f.task, "ssh", "sh"

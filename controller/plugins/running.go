@@ -18,6 +18,8 @@ type running interface {
 	// PluginLogin returns the result of reach.Host.PluginKeywords, and the named variables of the
 	// host that the task connects to, rendered. untrusted are the values with text of a managed host.
 	PluginLogin(names []string) (keywords, variables *value.Dict, untrusted []any, err error)
+	// PluginSetDiff says that the action has changed its task's diff keyword, as fact_diff does.
+	PluginSetDiff(diff bool)
 }
 
 // task returns what every action reads of its task. objects.py asks for the rest.

@@ -62,6 +62,13 @@ func (c *controllerSide) PluginKeywords() (written playbook.Keywords, resolved *
 	return written, resolved, untrusted
 }
 
+// PluginSetDiff changes whether callbacks show the diff of the item. With --diff they still do.
+func (c *controllerSide) PluginSetDiff(diff bool) {
+	shown := *c.out.Shown
+	shown.Diff = diff || c.runner.opt.Diff
+	c.out.Shown = &shown
+}
+
 // pluginEnvironment returns the task's environment. Numbers and booleans that are written as such
 // keep their types.
 func (c *controllerSide) pluginEnvironment() *value.Dict {
