@@ -24,6 +24,9 @@ func answer(d *value.Dict, c codec) (any, error) {
 	return c.decode(d.Lookup("value"), 0)
 }
 
+// endings are the kinds of the exceptions that do something other than fail a task.
+var endings = map[string]usererr.Kind{"unreachable": usererr.Unreachable, "skipped": usererr.Skipped, "exited": usererr.Exited}
+
 // exceptions makes errors of what Python raised, outermost first. What a plugin
 // raises of its own is an exception, what ansible-core words is an error with
 // its text.
@@ -41,10 +44,12 @@ func exceptions(chain []any) error {
 		if i < len(chain)-1 {
 			cause = err
 		}
-		if cause == nil && help == "" && !d.Bool("confidential") {
+		ending, _ := d.Str("ending")
+		kind := endings[ending]
+		if cause == nil && help == "" && !d.Bool("confidential") && kind == usererr.Generic {
 			err = value.Raise(class, "%s", msg)
 		} else {
-			err = &usererr.Error{Class: class, Msg: msg, Help: help, Cause: cause, Confidential: d.Bool("confidential")}
+			err = &usererr.Error{Kind: kind, Class: class, Msg: msg, Help: help, Cause: cause, Confidential: d.Bool("confidential")}
 		}
 	}
 	return err

@@ -192,6 +192,10 @@ def marker(v):
     return tagged('undefined', core.hint(v))
 
 
+# The exceptions that do something other than fail a task. See endings in answer.go.
+ENDINGS = {'AnsibleConnectionFailure': 'unreachable', 'AnsibleActionSkip': 'skipped', 'SystemExit': 'exited'}
+
+
 def report(ex):
     """An exception and what caused it, outermost first."""
     out = []
@@ -200,7 +204,8 @@ def report(ex):
         cause = ex.__cause__ or getattr(ex, 'orig_exc', None)
         if not isinstance(msg, str) or not isinstance(ex, AnsibleError):
             msg = str(ex) or type(ex).__name__
-        out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': help_text, 'confidential': core.confidential(ex)})
+        out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': help_text, 'confidential': core.confidential(ex),
+                    'ending': next((ENDINGS[kind.__name__] for kind in type(ex).__mro__ if kind.__name__ in ENDINGS), '')})
         ex = cause
     return out
 
@@ -302,7 +307,7 @@ class Helper:
             return {'value': out.json if isinstance(out, Encoded) else encode(out, keep=tags if frame.get('view') else None)}
         except Gone:
             raise
-        except Exception as ex:  # a plugin may raise anything
+        except (Exception, SystemExit) as ex:  # a plugin may raise anything
             source = getattr(ex, 'source', None)
             if is_marker(source):
                 return {'undefined': marker(source)['v']}

@@ -70,8 +70,9 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 // askFailedWhen evaluates failed_when for an action that ended in an error. The error stays unless
 // failed_when is false.
 func (it *item) askFailedWhen(ctx context.Context, err error) (*value.Dict, error) {
+	ending := it.pluginEnding(err)
 	if len(it.conditionsOf(playbook.FailedWhen)) == 0 || it.out.refused || isCancel(ctx, err) || it.runner.opt.Behavior.Has(compat.TemplateReturnsMissingSource) ||
-		errors.As(err, new(*actions.Skip)) || errors.As(err, new(*actions.Unreachable)) || errors.As(err, new(*timedOut)) {
+		errors.As(ending, new(*actions.Skip)) || errors.As(ending, new(*actions.Unreachable)) || errors.As(err, new(*timedOut)) {
 		return nil, err
 	}
 	res, _ := it.failedDict(err)

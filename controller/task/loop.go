@@ -179,7 +179,7 @@ func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 			}
 			stop = stop && len(lv.breakWhen) > 0
 		}
-		if stop || io.refused || ctx.Err() != nil {
+		if stop || io.refused || x.fatal != nil || ctx.Err() != nil {
 			break
 		}
 	}

@@ -249,6 +249,7 @@ func (x *HostTask) failedDict(err error) (*value.Dict, error) {
 		late *timedOut
 	)
 	block := x.block(cause(err))
+	err = x.pluginEnding(err)
 	res := value.NewDict(4)
 	switch {
 	case errors.As(err, &skip):
@@ -284,6 +285,25 @@ func (x *HostTask) failedDict(err error) (*value.Dict, error) {
 	}
 	setDefault(res, "changed", false)
 	return res, block
+}
+
+// pluginEnding translates an exception by which a Python plugin skips its task, makes the host
+// unreachable or ends the run. A lookup can raise these too. Other errors are returned as they are.
+func (x *HostTask) pluginEnding(err error) error {
+	if errors.As(err, new(*actions.Failure)) { // The plugin has caught the exception.
+		return err
+	}
+	raised := usererr.Find(err, usererr.Unreachable, usererr.Skipped, usererr.Exited)
+	switch {
+	case raised == nil:
+		return err
+	case raised.Kind == usererr.Unreachable:
+		return &actions.Unreachable{Err: err}
+	case raised.Kind == usererr.Skipped:
+		return &actions.Skip{Msg: raised.Msg}
+	}
+	x.fatal = &usererr.Error{Msg: "A worker was found in a dead state", Help: "A plugin called sys.exit: " + raised.Msg}
+	return err
 }
 
 func setDefault(d *value.Dict, key string, v any) {

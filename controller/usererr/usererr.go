@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"volant/internal/py/value"
@@ -26,6 +27,11 @@ const (
 	Template  Kind = 4 // any other failure of a template
 	NotFound  Kind = 5 // a controller file is missing
 	Omitted   Kind = 6 // a template gave omit where a value is needed
+
+	// A Python plugin decides how its task ends.
+	Unreachable Kind = 7 // it raised AnsibleConnectionFailure
+	Skipped     Kind = 8 // it raised AnsibleActionSkip
+	Exited      Kind = 9 // it called sys.exit
 )
 
 // Error is one link of a chain of messages.
@@ -92,14 +98,16 @@ func (e *Error) Error() string { return Brief(e) }
 func (e *Error) Unwrap() error { return e.Cause }
 
 // Is reports whether err's chain has a link of that kind.
-func Is(err error, kind Kind) bool {
-	for err != nil {
-		if e, ok := err.(*Error); ok && e.Kind == kind { //nolint:errorlint // every link is looked at
-			return true
+func Is(err error, kind Kind) bool { return Find(err, kind) != nil }
+
+// Find returns the first link that has one of the kinds, or nil.
+func Find(err error, kinds ...Kind) *Error {
+	for ; err != nil; err = errors.Unwrap(err) {
+		if e, ok := err.(*Error); ok && slices.Contains(kinds, e.Kind) { //nolint:errorlint // every link is looked at
+			return e
 		}
-		err = errors.Unwrap(err)
 	}
-	return false
+	return nil
 }
 
 // KindOf is the kind of the first link that has one other than Generic.
