@@ -20,6 +20,28 @@ type Python struct {
 	AdHoc   bool
 	Running *plugins.Callbacks // nil: there are none
 	screen  bool               // one of them writes standard output
+
+	stop        context.CancelFunc // ends the run; nil unless Stoppable was called
+	interrupted func() error       // is not nil once something else has ended it
+	status      int
+	exited      bool
+}
+
+// Stoppable returns the context for the run, which ends when a callback calls sys.exit. Close
+// releases it.
+func (c *Python) Stoppable(ctx context.Context) context.Context {
+	c.interrupted = ctx.Err
+	ctx, c.stop = context.WithCancel(ctx)
+	return ctx
+}
+
+// Exited returns, after Close, the status with which a callback has ended a run that was Stoppable.
+// An exit on the signal that interrupted the run does not count.
+func (c *Python) Exited() (status int, ok bool) {
+	if c == nil || c.stop == nil || c.interrupted() != nil {
+		return 0, false
+	}
+	return c.status, c.exited
 }
 
 // InPython sorts the callbacks that the configuration names into those in Python and the
@@ -69,6 +91,10 @@ func (p *Loader) InPython(stdout string, opt *PlaybookRun) (python plugins.Callb
 			continue
 		}
 		python.Prints = python.Prints || printsLines.Match(text.Bytes())
+		if mayExit(text.Bytes()) {
+			python.MayExit = true
+			python.MayExitLater = python.MayExitLater || handlesTaskEvents.Match(text.Bytes())
+		}
 		if setsVariables.Match(text.Bytes()) {
 			python.SetsVariables, python.Setters = true, append(python.Setters, p.callbackFile(n, opt))
 			python.SetsVariablesLater = python.SetsVariablesLater || handlesTaskEvents.Match(text.Bytes())
@@ -96,7 +122,7 @@ func (p *Loader) AddSetters(ctx context.Context, bus *events.Bus, opt *PlaybookR
 func (c *Python) start(ctx context.Context, p *Loader, opt plugins.CallbackOptions) (events.Callback, error) {
 	opt.Args, opt.AdHoc, opt.Verbosity = c.Args, c.AdHoc, p.Display.Verbosity
 	opt.Display, opt.Out, opt.Err, opt.Inventory = p.Display, p.Streams.Direct(), p.Streams.DirectError(), p.ReadInventory
-	opt.SetVariables, opt.Interrupted = p.SetVariables, ctx.Done()
+	opt.SetVariables, opt.Interrupted, opt.Stop = p.SetVariables, ctx.Done(), c.stop
 	running, err := p.Python().Callbacks(opt)
 	if err != nil {
 		return nil, err
@@ -115,7 +141,11 @@ func (c *Python) HasScreen() bool { return c != nil && c.screen }
 func (c *Python) Close(ctx context.Context) {
 	if c.Running != nil {
 		c.Running.Close(ctx)
+		c.status, c.exited = c.Running.Exited()
 		c.Running = nil
+	}
+	if c.stop != nil {
+		c.stop()
 	}
 }
 
@@ -129,6 +159,23 @@ var (
 	setsVariables     = lazyregexp.New(`\.vars\b|\bset_(?:variable|host_variable|host_facts|nonpersistent_facts)\b|extra_vars(?:\[[^\]\n]*\]\s*=[^=]|\.update\b)`)
 	handlesTaskEvents = lazyregexp.New(`\bv2_(?:runner_\w+|playbook_on_(?:handler_)?task_start|on_any)\b`)
 )
+
+// functionsAndExits matches the heads of functions, and the statements that end a Python process.
+var functionsAndExits = lazyregexp.New(`\bdef \w+\([^)]*\)|(?:\bsys\.|[^\w.])exit\(|\braise SystemExit\b`)
+
+// mayExit reports whether the source of a callback ends its process outside of a signal handler.
+// ARA exits only there, and hosts must not wait for its requests.
+func mayExit(source []byte) bool {
+	inHandler := false
+	for _, found := range functionsAndExits.Regexp().FindAll(source, -1) {
+		if bytes.HasPrefix(found, []byte("def ")) {
+			inHandler = bytes.HasSuffix(found, []byte("frame)"))
+		} else if !inHandler {
+			return true
+		}
+	}
+	return false
+}
 
 // printsLines matches the source of a callback that writes to the screen.
 var printsLines = lazyregexp.New(`\.(?:display|banner)\(|\bp?print\(|\bsys\.std(?:out|err)\b`)

@@ -275,6 +275,8 @@ type Outcome struct {
 	Warnings     []Warning
 	Deprecations []Deprecation
 	Timing       Timing
+	// Keywords is nil unless the task has rendered a template in its keywords.
+	Keywords Keywords
 	// Spent divides the time of a task that ended at Ended. Both are set only for --profile.
 	Spent []stopwatch.Item
 	Ended time.Time
@@ -467,3 +469,9 @@ func (Stopped) event()          {}
 
 // PathAgentless is SubTask.Path of a whole task that ansible-core ran without an agent.
 const PathAgentless = "agentless"
+
+// Keywords are those of a task for one host and item.
+type Keywords interface {
+	// Rendered returns the values of those that are written as templates. They may hold secrets.
+	Rendered() *value.Dict
+}

@@ -102,9 +102,19 @@ func (c masked) outcome(host string, o *Outcome) *Outcome {
 	m := c.m.For(host)
 	if o = maskedOutcome(m, o); c.data && o != nil {
 		o.Args = m.MaskDict(o.Args)
+		if o.Keywords != nil {
+			o.Keywords = maskedKeywords{m, o.Keywords}
+		}
 	}
 	return o
 }
+
+type maskedKeywords struct {
+	m *masking.Masker
+	Keywords
+}
+
+func (k maskedKeywords) Rendered() *value.Dict { return k.m.MaskDict(k.Keywords.Rendered()) }
 
 // maskedOutcome returns a copy of o without registered secrets in its result and messages.
 func maskedOutcome(m *masking.Masker, o *Outcome) *Outcome {

@@ -28,6 +28,7 @@ func (c *Callbacks) Event(e events.Event) {
 	case events.NoHostsRemaining:
 		c.tell("plain", "v2_playbook_on_no_hosts_remaining", "method", "v2_playbook_on_no_hosts_remaining")
 	case events.TaskStart:
+		c.sendRoles()
 		if id, ok := c.task(e.Task.Source); ok {
 			c.tell("task", "", "task", id, "name", nameOf(e.Task))
 			c.sync(e)
@@ -44,6 +45,7 @@ func (c *Callbacks) Event(e events.Event) {
 			c.tell("host", "v2_runner_on_start", "task", id, "host", e.Host)
 		}
 	case events.Include:
+		c.sendRoles()
 		if e.Task == nil {
 			return
 		}
@@ -164,15 +166,55 @@ func jsonCompatible(v any, depth int) any {
 
 // play sends the start of a play, or of one batch of it.
 func (c *Callbacks) play(p *events.Play) {
-	if play := c.outline.refer(p.Source); play != nil {
-		c.tell("play", "", "play", play, "name", p.Name, "hosts", hostsOf(p))
+	play, ok := p.Source.(*playbook.Play)
+	if !ok {
+		return
 	}
+	c.playing, c.roles = play, len(play.Roles)
+	c.tell("play", "", "play", c.introduce(play), "name", p.Name, "hosts", hostsOf(p), "batch", value.Strings(p.Hosts...))
 }
 
 // task returns the reference to the task that an event is about.
 func (c *Callbacks) task(source any) (any, bool) {
 	t, ok := source.(*playbook.Task)
-	return c.outline.refer(t), ok
+	if !ok {
+		return nil, false
+	}
+	return c.introduce(t), true
+}
+
+// introduce returns the reference to a play, block or task. The first time, it sends the
+// description and those of the parents, so that the callbacks need not ask and wait for them.
+func (c *Callbacks) introduce(thing any) any {
+	reference, ok := c.outline.refer(thing).(*value.List)
+	if !ok {
+		return nil
+	}
+	if c.described[thing] {
+		return reference
+	}
+	c.described[thing] = true
+	switch t := thing.(type) {
+	case *playbook.Task:
+		c.introduce(t.Parent)
+	case *playbook.Block:
+		c.introduce(t.Parent)
+	}
+	frame := value.DictOf("op", "describe", "number", reference.Items[1])
+	if kept, err := c.outline.thing(frame); err == nil {
+		said, _ := c.outline.describe(kept)
+		frame.Set("said", said)
+		c.send(frame)
+	}
+	return reference
+}
+
+// sendRoles tells the callbacks of the roles that include_role has added to the play.
+func (c *Callbacks) sendRoles() {
+	if c.playing != nil && len(c.playing.Roles) != c.roles {
+		c.roles = len(c.playing.Roles)
+		c.tell("roles", "", "roles", referAll(&c.outline, c.playing.Roles))
+	}
 }
 
 // outcome sends the result of a host.
@@ -199,6 +241,9 @@ func (c *Callbacks) outcome(op, method, host string, t *events.Task, o *events.O
 	}
 	if o.Args != nil {
 		fields.Set("args", o.Args)
+	}
+	if o.Keywords != nil {
+		fields.Update(o.Keywords.Rendered())
 	}
 	res := o.Value
 	if res == nil {

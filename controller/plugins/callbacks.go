@@ -44,6 +44,10 @@ type CallbackOptions struct {
 	SetsVariables, SetsVariablesLater bool
 	Setters                           []string // the files of those callbacks
 	Interrupted                       <-chan struct{}
+	// MayExit and MayExitLater have the run wait likewise for callbacks that may call sys.exit.
+	MayExit, MayExitLater bool
+	// Stop, unless nil, is called before a playbook, play or task once a callback has done so.
+	Stop func()
 	// SetVariables gives effect to those variables. play is the one about to start, or nil.
 	SetVariables func(play *playbook.Play, changes []VariableChange)
 }
@@ -62,7 +66,12 @@ type Callbacks struct {
 	failed  error           // why they ended; likewise, and set before over is closed
 	over    chan struct{}
 
-	outline outline
+	exit atomic.Pointer[int] // the status that a callback gave to sys.exit
+
+	outline   outline
+	described map[any]bool // the plays, blocks and tasks whose descriptions were sent
+	roles     int          // of the current play, as far as they were sent
+	playing   *playbook.Play
 
 	syncs   int64            // sync frames that were sent
 	synced  atomic.Int64     // and answered
@@ -91,6 +100,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 		return nil, err
 	}
 	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(opt.Prints || h.opt.NoFastPaths), ready: make(chan struct{}), over: make(chan struct{}), news: make(chan struct{}, 1)}
+	c.described = map[any]bool{}
 	if h.opt.NoFastPaths {
 		c.opt.SetsVariables, c.opt.SetsVariablesLater = true, true
 	}
@@ -141,6 +151,14 @@ func (c *Callbacks) Ready(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// Exited returns the status with which a callback has called sys.exit, if one has.
+func (c *Callbacks) Exited() (status int, ok bool) {
+	if p := c.exit.Load(); p != nil {
+		return *p, true
+	}
+	return 0, false
 }
 
 // Settle waits until the pending output is written. The feed limits that time.
@@ -234,6 +252,10 @@ func (c *Callbacks) readFrames() (interrupted bool, failed error) {
 		}
 		switch {
 		case frame.Has("interrupted"):
+			interrupted = true
+		case frame.Has("exit"):
+			status, _ := value.ToInt(frame.Lookup("exit"))
+			c.exit.Store(new(int(status)))
 			interrupted = true
 		case frame.Has("synced"):
 			c.handleSync(frame)

@@ -160,6 +160,14 @@ def work(feed, world):
         feed.done += 1
 
 
+def send_exit(feed, status):
+    """Tells the controller that a callback has called sys.exit, which ends ansible-core's run."""
+    if status is not None and not isinstance(status, int):
+        print(status, file=sys.stderr)
+        status = 1
+    feed.send({'exit': (status or 0) & 0xff})
+
+
 def serve_callbacks():
     feed = Feed()
     feed.follow()  # the controller does not wait for the imports, and loading asks it to decrypt files of extra variables
@@ -171,6 +179,9 @@ def serve_callbacks():
             start = core.take_secrets(feed.answer())
         world, methods = begin(feed, start)
     except Gone:
+        return
+    except SystemExit as ex:
+        send_exit(feed, ex.code)
         return
     except Exception as ex:
         feed.send({'failed': report(ex) if 'AnsibleError' in globals() else [{'msg': '%s: %s' % (type(ex).__name__, ex), 'help': ''}]})
@@ -185,6 +196,8 @@ def serve_callbacks():
         pass
     except KeyboardInterrupt:  # the controller gets one, too
         feed.send({'interrupted': True})
+    except SystemExit as ex:
+        send_exit(feed, ex.code)
     except Exception as ex:  # which ansible-core lets end the run
         feed.send({'failed': report(ex)})
     world.plugins.clear()  # some write their last line when they are gone

@@ -24,14 +24,18 @@ type VariableChange struct {
 }
 
 // sync gives effect to the variables that callbacks have set, when a playbook, play or task
-// begins. The run waits for callbacks only if they are expected to set any.
+// begins, and stops the run if one has exited. The run waits for callbacks only if they are
+// expected to do either.
 func (c *Callbacks) sync(e events.Event) {
 	var play *playbook.Play
 	_, isTask := e.(events.TaskStart)
 	if start, ok := e.(events.PlayStart); ok {
 		play, _ = start.Play.Source.(*playbook.Play)
 	}
-	waits := c.opt.SetsVariables && (!isTask || c.opt.SetsVariablesLater)
+	waits := c.opt.SetsVariables || c.opt.MayExit
+	if isTask {
+		waits = c.opt.SetsVariablesLater || c.opt.MayExitLater
+	}
 	if waits {
 		select {
 		case <-c.ready:
@@ -51,6 +55,10 @@ func (c *Callbacks) sync(e events.Event) {
 		case <-c.opt.Interrupted:
 			waits = false
 		}
+	}
+	if _, exited := c.Exited(); exited && c.opt.Stop != nil {
+		c.opt.Stop()
+		return
 	}
 	c.mu.Lock()
 	changes := c.changes

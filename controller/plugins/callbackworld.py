@@ -70,14 +70,16 @@ class World:
     def __init__(self, feed, start):
         self.feed = feed
         self.loader = new_loader(feed.ask)
+        load_before_listing(self.loader, lambda: self.book and self.book.get_plays())
         self.made = classes(self)
         self.hosts = {}
         self.data = None
         self.filling = threading.RLock()
-        self.book = None
+        self.book = self.play = None
         self.results = []  # that may have set variables
         C.CACHE_PLUGIN = 'memory'  # the controller keeps the facts
         self.inventory = core.lazy_inventory(self.loader, start['sources'], self.inventory_data)
+        self.inventory.subset(command_options().get('subset'))
         self.variables = self.made.Variables(loader=self.loader, inventory=self.inventory, version_info=start['version'])
         self.objects = Objects(feed.ask, self.loader, self.variables)
         self.changes = []  # of variables, since the last sync
@@ -176,7 +178,11 @@ class World:
     def remember(self):
         """Takes over what tasks set, as far as nobody has asked for it yet."""
         results, self.results = self.results, []
-        for host, task, result in results:
+        for host, task, result, registers in results:
+            if registers:
+                registered = {k: v for k, v in result.items() if not k.startswith('_ansible_')}
+                self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, dict.fromkeys(result_names(task), registered))
+                continue
             for r in [r for r in result.get('results', ()) if isinstance(r, dict)] or [result]:
                 facts = r.get('ansible_facts')
                 if not isinstance(facts, dict):
@@ -185,9 +191,6 @@ class World:
                     self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, dict(facts))
                 else:
                     self.made.Variables.__base__.set_host_facts(self.variables, host, dict(facts))
-            for name in result_names(task):
-                registered = {k: v for k, v in result.items() if not k.startswith('_ansible_')}
-                self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, {name: registered})
 
     def load(self, path):
         """A playbook with all its plays. What is to be said of them was said by the controller."""
@@ -202,8 +205,14 @@ class World:
         written = self.objects.get(frame['task'])
         if not hasattr(written, 'checked'):
             written.checked = checked = finalized(written)
+            if isinstance(checked.delay, int) and checked.fattributes['delay'].isa == 'float':
+                checked.delay = float(checked.delay)
+            if checked.environment and all(isinstance(e, dict) for e in checked.environment) and core.tagged:
+                checked.environment = [{k: v for e in checked.environment for k, v in e.items()}]
             checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)
+        if frame['final']:  # only the items of a loop have it as a list
+            task.loop = written.loop
         for name, v in frame['fields'].items():
             setattr(task, name, v)
         if task.collections and '{' not in task.action:
@@ -240,12 +249,19 @@ class World:
     # The events.
 
     def do_start(self, frame):
-        self.loader.set_basedir(os.path.dirname(os.path.abspath(frame['path'])))  # for its group_vars and host_vars
         self.book = core.lazy_playbook(self.loader, frame['path'], lambda: self.load(frame['path']))
         self.call('v2_playbook_on_start', self.book)
 
+    def do_describe(self, frame):
+        self.objects.descriptions[frame['number']] = lambda: decode(frame['said'])
+
+    def do_roles(self, frame):
+        self.play.roles = self.objects.all(frame['roles'])
+
     def do_play(self, frame):
-        play = self.objects.get(frame['play'])
+        self.play = play = self.objects.get(frame['play'])
+        self.loader.set_basedir(directory_of(play, self.book))  # for its group_vars and host_vars
+        self.inventory.restrict_to_hosts([types.SimpleNamespace(name=name) for name in frame['batch']])
         play.name, play.hosts = frame['name'], frame['hosts']
         core.finalize(play)
         for callback in self.plugins:
@@ -263,6 +279,7 @@ class World:
         before = duplicate([task.args, task.vars])
         if isinstance(task, kinds.Handler):
             self.call('v2_playbook_on_handler_task_start', task)
+            task.notified_hosts = []
         else:
             self.call('v2_playbook_on_task_start', task, is_conditional=False)
         if not same([task.args, task.vars], before):
@@ -273,12 +290,14 @@ class World:
 
     def do_result(self, frame):
         task, result, fields = self.result(frame)
-        if frame['final'] and (task.register or 'ansible_facts' in result or 'results' in result):
-            self.results.append((frame['host'], task, result))
+        if frame['final'] and ('ansible_facts' in result or 'results' in result):
+            self.results.append((frame['host'], task, result, False))
         kwargs = {}
         if 'ignored' in frame:  # None where no keyword says anything
             kwargs['ignore_errors'] = frame['ignored'] or (None if self.objects.get(frame['task']).ignore_errors is None else False)
         self.call(frame['method'], core.task_result(self.host(frame['host']), task, result, fields), **kwargs)
+        if frame['final'] and task.register:  # ansible-core registers a result after the callbacks have seen it
+            self.results.append((frame['host'], task, result, True))
 
     def do_poll(self, frame):
         _, result, _ = self.result(frame)
@@ -288,7 +307,7 @@ class World:
 
     def do_include(self, frame):
         task, hosts = self.objects.get(frame['task']), [self.host(h) for h in frame['hosts']]
-        self.call('v2_playbook_on_include', core.included_file(frame['file'], frame['vars'], task, isinstance(task, kinds.IncludeRole), hosts))
+        self.call('v2_playbook_on_include', included_file(frame['file'], frame['vars'], task, hosts))
 
     def do_notify(self, frame):
         handler, host = self.objects.get(frame['task']), self.host(frame['host'])

@@ -73,6 +73,20 @@ type playSnapshot struct {
 	handlers []*playbook.Block
 }
 
+// allHandlers returns the handlers of the listed roles and their dependencies, and then the play's.
+func (p *playSnapshot) allHandlers() []*playbook.Block {
+	var blocks []*playbook.Block
+	for _, listed := range p.roles {
+		if listed.FromInclude {
+			continue
+		}
+		for _, r := range append(listed.AllDependencies(), listed) {
+			blocks = append(blocks, r.HandlerBlocks...)
+		}
+	}
+	return append(blocks, p.handlers...)
+}
+
 func referAll[T any](o *outline, things []T) *value.List {
 	list := &value.List{Items: make([]any, len(things))}
 	for i, thing := range things {
@@ -138,7 +152,7 @@ func (o *outline) describePlay(p *playSnapshot) *value.Dict {
 		groups.Set(action, value.Strings(p.ActionGroups(action)...))
 	}
 	d.Update(value.DictOf("included_path", p.IncludedDir, "action_groups", groups, "parts", value.DictOf(
-		"roles", referAll(o, p.roles), "handlers", referAll(o, p.handlers),
+		"roles", referAll(o, p.roles), "handlers", referAll(o, p.allHandlers()),
 		"pre_tasks", referAll(o, p.PreTasks), "tasks", referAll(o, p.Tasks), "post_tasks", referAll(o, p.PostTasks))))
 	return d
 }
@@ -173,6 +187,9 @@ func (o *outline) describeTask(t *playbook.Task) *value.Dict {
 	d.Update(value.DictOf("source", asWritten(t.Source), "parent", o.refer(t.Parent), "role", o.refer(t.Role), "action", value.Str(t.Action),
 		"resolved_action", resolvedAction(t.Resolved), "args", asWritten(t.Args), "implicit", t.Implicit,
 		"static", t.Include == playbook.ImportTasks || t.Include == playbook.ImportRole))
+	if keywords, _ := d.Lookup("keywords").(*value.Dict); len(t.Listen) > 0 {
+		keywords.Set("listen", value.Strings(t.Listen...))
+	}
 	if t.RoleArgs != nil {
 		d.Update(value.DictOf("role_name", value.Str(t.RoleArgs.Name), "role_path", t.RoleArgs.Path))
 	}

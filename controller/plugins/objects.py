@@ -215,7 +215,7 @@ def set_keyword(thing: Any, name: str, v: Any) -> None:
 
 def finalize(task: Any) -> None:
     """Marks a task whose keywords include the inherited ones, and gives them the form that they have when it runs."""
-    task._squashed = task._finalized = task._validated = True
+    task._squashed = task._finalized = True
     for name, attribute in task.fattributes.items():
         v = vars(task).get("_" + name)
         if attribute.isa == "list" and isinstance(v, str | int | dict) and name != "register":
@@ -229,6 +229,7 @@ class Objects:
         self.ask, self.loader = ask, loader
         self.variable_manager = variable_manager or Unavailable("_variable_manager")
         self.things: dict[int, Any] = {}
+        self.descriptions: dict[int, Callable[[], Any]] = {}  # those that the controller has sent unasked
 
     def get(self, reference: Any, /, **known: object) -> Any:
         """Returns the object of a reference, which may be None. Equal references give the same object."""
@@ -243,13 +244,13 @@ class Objects:
         return [self.get(reference) for reference in references]
 
     def fill(self, thing: Any, number: int) -> None:
-        said = self.ask("describe", number=number)
+        said = self.descriptions.pop(number)() if number in self.descriptions else self.ask("describe", number=number)
         getattr(self, "fill_" + said["kind"])(thing, said)
         thing._loader, thing._variable_manager, thing._uuid = self.loader, self.variable_manager, said["uuid"]
         self.place(thing, dict(said.get("source") or said["keywords"]), *said["position"])
         for name, v in said["keywords"].items():
             set_keyword(thing, name, v)
-        thing.vars = said["vars"] or {}
+        thing.vars, thing._validated = said["vars"] or {}, True
         for name, references in said.get("parts", {}).items():
             setattr(thing, name, self.all(references))
         if "resolved" in said:  # its keywords include the inherited ones
@@ -326,6 +327,35 @@ def finalized(task: Any) -> Any:
         setattr(done, name, getattr(task, name))
     finalize(done)
     return done
+
+
+def directory_of(play: Any, book: Any) -> Any:
+    """Returns the directory of the playbook that a play is written in, which book may have imported."""
+    return play._included_path or book._basedir
+
+
+def included_file(path: str, variables: object, task: Any, hosts: list[Any]) -> Any:
+    from ansible.playbook.included_file import IncludedFile
+
+    is_role = isinstance(task, playbook_class("IncludeRole"))
+    args = {k: v for k, v in task.args.items() if k not in ("name", "role", "file", "_raw_params")}
+    included = IncludedFile(path, args, variables, finalized(task) if is_role else task, is_role=is_role)
+    included._hosts = hosts
+    return included
+
+
+def load_before_listing(loader: Any, load: Callable[[], object]) -> None:
+    """Has a loader call load before it lists the files that it has read. ARA lists them to store those of a playbook."""
+
+    def loading(method: Callable[[Any], object]) -> Callable[[Any], object]:
+        def listing(cache: object) -> object:
+            load()
+            return method(cache)
+
+        return listing
+
+    methods = {name: loading(getattr(dict, name)) for name in ("__iter__", "keys", "values", "items")}
+    loader._FILE_CACHE = type("dict", (dict,), methods)()
 
 
 def play_context(keywords: Mapping[str, Any], verbosity: int) -> Any:

@@ -96,6 +96,9 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 		it.recordResult(ctx, res)
 	}
 	o.Args = it.args.Dict
+	if it.keywords != nil && it.keywords.templated != nil {
+		o.Keywords = it.keywords
+	}
 	x.noLog(ctx, it)
 	failedItem{it}.addSuggestion()
 	x.putWarnings(o)

@@ -32,6 +32,29 @@ type keywords struct {
 	anyErrorsFatal bool
 	throttle       int64
 	debugger       string
+
+	templated playbook.Keywords // all keywords as written, if one of those above is a template
+}
+
+// Rendered implements events.Keywords. With no_log it leaves out the environment, which commonly
+// holds the secrets of such a task.
+func (f *keywords) Rendered() *value.Dict {
+	d := value.NewDict(0)
+	for _, s := range f.templated {
+		if !hasTemplate(s.Value) {
+			continue
+		}
+		if s.Key == playbook.Environment && !f.noLog {
+			environment := value.NewDict(len(f.environment))
+			for _, v := range f.environment {
+				environment.Set(v.Name, v.Value)
+			}
+			d.Set("environment", value.ListOf(environment))
+		} else if v, ok := f.get(s.Key); ok && s.Key != playbook.Connection && s.Key != playbook.NoLog {
+			d.Set(s.Key.String(), v) // Events have those two already.
+		}
+	}
+	return d
 }
 
 // defaultKeywords are the fields of a task that sets nothing.
@@ -68,8 +91,14 @@ func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook
 		if k.Value == nil && k.Key == playbook.CheckMode {
 			f.check = false // it overrides the command line, too
 		}
+		if k.Key == playbook.Environment && hasTemplate(k.Value) {
+			f.templated = kw
+		}
 		if renderedElsewhere[k.Key] || k.Value == nil {
 			continue
+		}
+		if hasTemplate(k.Value) {
+			f.templated = kw
 		}
 		v, err := keyword(s, k)
 		if err != nil {

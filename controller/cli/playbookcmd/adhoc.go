@@ -195,6 +195,7 @@ func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request)
 	defer prepared.Close()
 	p.recording.Hosts(p.Project, u, &r, recordedCallback(p.adhocCallback(opt), "minimal"))
 	p.python = &callbacks.Python{Args: opt.coreArgs(), AdHoc: true}
+	ctx = p.python.Stoppable(ctx)
 	return p.finish(nil, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		return prepared.RunTask(ctx, func(bus *events.Bus) error {

@@ -212,6 +212,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	c.Begin(plan.NewKey(p.VaultPasswords()), sources)
 	var made *plan.Plan
 	p.python = &callbacks.Python{Args: book.coreArgs()}
+	ctx = p.python.Stoppable(ctx)
 	err = p.finish(&run.Journal{}, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		s, err := prepared.Run(ctx, func(bus *events.Bus) error {

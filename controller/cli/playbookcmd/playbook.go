@@ -230,6 +230,7 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 		return err
 	}
 	p.python = &callbacks.Python{Args: opt.coreArgs()}
+	ctx = p.python.Stoppable(ctx)
 	return p.finish(log, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		return prepared.Run(ctx, func(bus *events.Bus) error {

@@ -149,6 +149,9 @@ func (p *runner) finish(log *run.Journal, do func(more func(*events.Bus)) (*run.
 		p.meter.Recap(s.Stats)
 		p.recording.Ended(s.Stats)
 	}
+	if status, ok := p.python.Exited(); ok {
+		return &cli.Exit{Code: status}
+	}
 	switch {
 	case errors.Is(err, run.ErrQuit):
 		return &cli.Exit{Code: run.CodeInterrupted}

@@ -33,6 +33,8 @@ class CallbackModule(CallbackBase):
 
     def probe_result(self, method, result):
         place = f"{result._result.get('item', '')} on {result._host}".strip()
+        if hasattr(result._task, "notified_hosts"):
+            result._task.notified_hosts = []  # Which hosts are left depends on timing.
         self.probe(method, place, result=result, task=result._task, host=result._host)
 
     def set_play_context(self, play_context):

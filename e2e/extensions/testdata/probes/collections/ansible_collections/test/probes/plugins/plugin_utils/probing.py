@@ -44,6 +44,7 @@ READERS = {
     "connection.set_option": exists,
     "host._uuid": bool,
     "host.get_vars": lambda f: {k: v for k, v in f().items() if k.startswith(("of_", "group_", "inventory_"))},
+    "host.groups": lambda groups: sorted(map(str, groups)),
     "host.vars": names,
     "inventory.add_child": lambda f: f("probed", "added"),
     "inventory.add_group": lambda f: f("probed"),
@@ -68,8 +69,10 @@ READERS = {
     "shell.path_has_trailing_slash": lambda f: f("a/"),
     "stats.summarize": lambda f: f("near"),
     "task._uuid": bool,
+    "task.args": lambda args: {k: v for k, v in args.items() if k != "apply"},  # ansible-core makes a block of it in place.
     "task.dump_attrs": FIELDS,
     "task.is_host_notified": lambda f: f(None),
+    "task.notified_hosts": lambda hosts: sorted(map(str, hosts)),
     "task.serialize": FIELDS,
     "task_vars[ansible_delegated_vars]": lambda v: {host: chosen("inventory_hostname", "ansible_connection")(v[host]) for host in v},
     "task_vars[hostvars]": sorted,
