@@ -63,6 +63,7 @@ type Callbacks struct {
 
 	ready   chan struct{}
 	methods map[string]bool // that a callback has; set before ready is closed
+	modules []string        // their own, which they have imported; likewise
 	failed  error           // why they ended; likewise, and set before over is closed
 	over    chan struct{}
 
@@ -122,6 +123,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	} else {
 		opt.Display.Through(func(_ events.Line, write func()) { c.feed.hold(write) })
 	}
+	h.callbacks.Store(c)
 	c.end.Add(3)
 	go c.listen()     // ends with the process
 	go c.sendFrames() // ends when the feed does, with the process
@@ -214,6 +216,7 @@ func (c *Callbacks) listen() {
 	interrupted, err := c.readFrames()
 	code := c.p.cmd.Wait()
 	_ = c.p.raw.Close()
+	_ = c.p.control.Close()
 	if err == nil && !interrupted && !c.ended() {
 		err = fmt.Errorf("the callback plugin process exited: %w", errors.Join(code, errOver))
 	}
@@ -274,7 +277,7 @@ func (c *Callbacks) readFrames() (interrupted bool, failed error) {
 			}
 			c.feed.answer(data)
 		case frame.Has("methods"):
-			c.methods = map[string]bool{}
+			c.methods, c.modules = map[string]bool{}, texts(frame.Lookup("modules"))
 			for _, m := range texts(frame.Lookup("methods")) {
 				c.methods[m] = true
 			}

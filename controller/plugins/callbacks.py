@@ -155,7 +155,10 @@ def work(feed, world):
         if frame['op'] == 'end':
             feed.send({'done': feed.done})
             return
-        if frame['op'] != 'secrets':
+        if frame['op'] == 'fork':
+            sys.stdout.flush()
+            fork_helper(frame['source'], {'disk_cache': disk_cache, 'imports_done': imports_done})
+        elif frame['op'] != 'secrets':
             getattr(world, 'do_' + frame['op'])(frame)
         feed.done += 1
 
@@ -186,7 +189,8 @@ def serve_callbacks():
     except Exception as ex:
         feed.send({'failed': report(ex) if 'AnsibleError' in globals() else [{'msg': '%s: %s' % (type(ex).__name__, ex), 'help': ''}]})
         return
-    feed.send({'methods': methods, 'plugins': [c._load_name for c in world.plugins] if world else []})
+    plugins = world.plugins if world else []
+    feed.send({'methods': methods, 'plugins': [c._load_name for c in plugins], 'modules': own_modules(plugins)})
     if world is None:
         feed.events.get()  # the end
         return

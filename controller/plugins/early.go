@@ -67,7 +67,7 @@ func (h *Helper) callbackProcess(opt CallbackOptions) (*process, error) {
 
 // launchCallbacks starts a process for callbacks. With screen, one of them writes standard output.
 func (h *Helper) launchCallbacks(screen bool, stdout, stderr io.Writer) (*process, error) {
-	p, err := h.launch(shortcutsSource+helperSource+callbackWorldSource+callbacksSource, stdout, stderr)
+	p, err := h.launchForking(shortcutsSource+helperSource+inheritanceSource+callbackWorldSource+callbacksSource, stdout, stderr)
 	if err != nil {
 		return nil, err
 	}

@@ -107,6 +107,9 @@ type Helper struct {
 	earlyCallbacks            atomic.Pointer[process] // see StartEarly
 	usedHelper, usedCallbacks atomic.Bool
 
+	callbacks atomic.Pointer[Callbacks] // of the run
+	imports   sync.Map                  // of actions and lookups: kind and name to the names of modules
+
 	overrides overrides
 	compared  sync.Map // of filters with a native version: name to a func that returns the result of checkSources
 

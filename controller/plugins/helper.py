@@ -28,8 +28,8 @@ class Channel:
     nested = None  # answers a call that the controller makes while it works out an answer
 
     def __init__(self):
-        os.set_inheritable(3, False)
-        os.set_inheritable(4, False)
+        for descriptor in 3, 4, 5:
+            os.set_inheritable(descriptor, False)
         self.inp = os.fdopen(3, 'rb')
         self.out = os.fdopen(4, 'wb')
 
@@ -463,6 +463,10 @@ class Helper:
     def do_raw_params(self, frame):
         return bool(getattr(loading.action_loader.get(frame['name'], class_only=True), 'supports_raw_params', False))
 
+    def do_imports(self, frame):
+        path = getattr(loading, frame['kind'] + '_loader').find_plugin(frame['name'])
+        return [name for names in imported_modules(path) for name in names] if path else []
+
     def do_action(self, frame):
         if self.action is None:
             self.action = bridge(self.channel)
@@ -563,7 +567,6 @@ def main():
         if d not in settings.DEFAULT_MODULE_PATH:  # from --module-path
             loading.module_loader.add_directory(d)
     guard.roots = {normal(p) for p in [*sys.path, *(start.get('collections') or [])] if p.startswith('/')}
-    os.set_inheritable(5, False)
     state = {'__name__': '__main__'}
     exec(disk_cache.compile(start['state'], '<string>'), state)
     names['State'] = state['State']

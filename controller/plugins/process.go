@@ -86,7 +86,7 @@ type process struct {
 	cmd     *exec.Cmd // nil for a worker
 	os      *os.Process
 	parent  *process    // of a worker
-	control *os.File    // of a helper: carries the sockets of its workers
+	control *os.File    // carries the sockets of its forks; nil for a worker
 	warmed  int         // how much of workers.warm it has loaded
 	last    *value.Dict // the frame that ended the latest call
 
@@ -153,27 +153,47 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 	return p, nil
 }
 
-// start starts a helper and tells it where things are.
-func (h *Helper) start(ctx context.Context) (*process, error) {
-	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "interpreter").End()
+// launchForking is launch for a process that can be asked to fork.
+func (h *Helper) launchForking(source string, stdout, stderr io.Writer) (*process, error) {
 	control, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
 	}
 	defer theirs.Close() //nolint:errcheck // a socket
-	p, err := h.launch(shortcutsSource+helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+becomeSource+elsewhereSource+readOnlySource+actionSource, h.opt.Stdout, nil, theirs)
+	p, err := h.launch(source, stdout, stderr, theirs)
 	if err != nil {
 		_ = control.Close()
 		return nil, err
 	}
 	p.control = control
+	return p, nil
+}
+
+// helperProgram returns the source that only helpers run.
+func helperProgram() string {
+	return shortcutsSource + helperSource + inheritanceSource + textsSource + rulesSource + guardSource + inventorySource +
+		varsSource + cacheSource + becomeSource + elsewhereSource + readOnlySource + actionSource
+}
+
+// hello returns the first frame for a helper.
+func (h *Helper) hello() *value.Dict {
 	hello := value.DictOf("state", stateSource)
 	hello.Set("fast", !h.opt.NoFastPaths)
 	hello.Set("path", h.opt.Path)
 	hello.Set("library", value.Strings(h.opt.Configured["module"]...))
 	hello.Set("activated", value.Strings(h.opt.Activated...))
 	hello.Set("collections", value.Strings(h.opt.Collections...))
-	tmp, err := p.call(ctx, hello, nil)
+	return hello
+}
+
+// start starts a helper and tells it where things are.
+func (h *Helper) start(ctx context.Context) (*process, error) {
+	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "interpreter").End()
+	p, err := h.launchForking(helperProgram(), h.opt.Stdout, nil)
+	if err != nil {
+		return nil, err
+	}
+	tmp, err := p.call(ctx, h.hello(), nil)
 	if err != nil {
 		p.end()
 		return nil, fmt.Errorf("ansible-core's Python (%s) cannot load plugins: %w", h.opt.Python, err)
@@ -188,8 +208,9 @@ func (h *Helper) start(ctx context.Context) (*process, error) {
 
 // end kills the process. A helper waits for its workers when it next forks.
 func (p *process) end() {
-	if p.parent == nil && p.control != nil {
+	if p.control != nil {
 		p.reap()
+		_ = p.control.Close()
 	}
 	_ = p.to.Close()
 	_ = p.os.Kill()
@@ -202,7 +223,6 @@ func (p *process) end() {
 	}
 	_ = p.cmd.Wait()
 	_ = p.raw.Close()
-	_ = p.control.Close()
 }
 
 // reap has a helper wait for the workers that have ended, so that none is left to init.

@@ -124,6 +124,10 @@ func (s *session) end(ctx context.Context) {
 
 // call runs a frame in the session's worker. plugin names the plugin if its calls may be watched.
 func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on serve) (any, error) {
+	if c := s.h.callbacksFor(ctx, frame); c != nil {
+		return c.callInFork(ctx, frame, on)
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := s.h.workers
