@@ -38,6 +38,16 @@ var (
 // IsIP reports whether name is an IPv4 or IPv6 address.
 func IsIP(name string) bool { return ipv4Pattern.MatchString(name) || ipv6Pattern.MatchString(name) }
 
+// ShortName returns a host's name up to the first dot, or all of it if it is an IP address.
+func ShortName(name string) string {
+	short, _, dotted := strings.Cut(name, ".")
+	mayBeIP := strings.Trim(short, "0123456789") == "" || strings.Contains(short, ":") // saves compiling the patterns
+	if dotted && mayBeIP && IsIP(name) {
+		return name
+	}
+	return short
+}
+
 // isHostname reports whether s is dotted labels of letters, digits, dashes and
 // underscores, with ranges allowed, none of which begins with a dash or ends
 // with a dash or underscore.

@@ -350,10 +350,6 @@ func (inv *Inventory) hostVars(h *Host, dirs *VarsDirs) (*value.Dict, error) {
 
 // Magic are the variables that a host's place in the inventory gives it.
 func (h *Host) Magic() *value.Dict {
-	short := h.Name
-	if !IsIP(h.Name) {
-		short, _, _ = strings.Cut(h.Name, ".")
-	}
 	var names []string
 	for _, g := range h.Groups {
 		if g.Name != "all" {
@@ -361,5 +357,5 @@ func (h *Host) Magic() *value.Dict {
 		}
 	}
 	slices.Sort(names)
-	return value.DictOf("inventory_hostname", h.Name, "inventory_hostname_short", short, "group_names", value.Strings(names...))
+	return value.DictOf("inventory_hostname", h.Name, "inventory_hostname_short", ShortName(h.Name), "group_names", value.Strings(names...))
 }

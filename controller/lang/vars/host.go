@@ -2,7 +2,6 @@ package vars
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -267,14 +266,6 @@ func (s *Store) Include(host, name string, v any, marked bool) {
 	}
 	h.included.set(name, v, marked)
 	s.versions.of(name).Add(1)
-}
-
-// short is a host's name up to the first dot.
-func short(name string) string {
-	if i := strings.IndexByte(name, '.'); i >= 0 {
-		return name[:i]
-	}
-	return name
 }
 
 // NameMarked reports whether a managed host influenced the name that add_host gave to a host.

@@ -23,7 +23,7 @@ func hostMagic(c *Context, name string) (any, bool) {
 		}
 		return host, true
 	case "inventory_hostname_short":
-		return short(host), true
+		return inventory.ShortName(host), true
 	case "group_names":
 		return c.layer.groupNames, true
 	}
