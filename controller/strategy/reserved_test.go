@@ -54,3 +54,20 @@ func TestReservedNamesWarnOnce(t *testing.T) {
 		t.Errorf("%q\nwant %q\n%s", got, want, out)
 	}
 }
+
+// TestReservedNamesWarnInOrder: the warnings have the order of the variables.
+func TestReservedNamesWarnInOrder(t *testing.T) {
+	names := []string{"tags", "name", "port", "timeout", "action", "serial"}
+	site := "- {hosts: all, gather_facts: false, tasks: [debug: {msg: x}]}\n"
+	_, out, err := runIn(t.Context(), t, t.TempDir(), "h1 "+strings.Join(names, "=1 ")+"=1\n", site, &scripted{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want []string
+	for _, name := range names {
+		want = append(want, "[WARNING]: Found variable using reserved name '"+name+"'.")
+	}
+	if got := lines(out, "[WARNING]"); !slices.Equal(got, want) {
+		t.Errorf("%q\nwant %q", got, want)
+	}
+}

@@ -45,12 +45,13 @@ func (s *Store) noteReserved(d *value.Dict) {
 }
 
 // warnReserved warns once of each reserved name among the variables, where it
-// is written first: in the lowest of the layers that have it.
+// is written first: in the lowest of the layers that have it. The warnings have the order of Names.
 func (c *Context) warnReserved() {
 	s := c.store
 	if !s.anyTaken.Load() {
 		return
 	}
+	var found []place
 	s.taken.Range(func(k, _ any) bool {
 		name, _ := k.(string)
 		var lowest *value.Dict
@@ -65,10 +66,18 @@ func (c *Context) warnReserved() {
 		}
 		pos := lowest.KeyPos(name)
 		if _, said := s.looked.LoadOrStore(place{name, pos}, true); !said {
-			s.WarnReserved(name, pos)
+			found = append(found, place{name, pos})
 		}
 		return true
 	})
+
+	if len(found) > 1 {
+		order := c.names("", func(name string) bool { return reserved[name] }, func(string) bool { return false })
+		slices.SortFunc(found, func(a, b place) int { return slices.Index(order, a.name) - slices.Index(order, b.name) })
+	}
+	for _, p := range found {
+		s.WarnReserved(p.name, p.pos)
+	}
 }
 
 // place is a reserved name that was warned of.
