@@ -96,6 +96,7 @@ func (p *Process) ShowResult(ctx context.Context, err error) int {
 		f *usererr.Error
 		b *usererr.Bug
 		u *run.Unexpected
+		x *usererr.Exit
 	)
 	if failed := p.OutputError(); failed != nil {
 		p.ShowError(failed)
@@ -112,6 +113,8 @@ func (p *Process) ShowResult(ctx context.Context, err error) int {
 	case errors.As(err, &u):
 		p.ShowError(u)
 		return run.CodeUnexpected
+	case errors.As(err, &x):
+		return x.Code
 	case errors.As(err, &e):
 		if e.Err != nil {
 			p.ShowError(e.Err)

@@ -191,12 +191,16 @@ func (d *Display) showFiltered(l Line) {
 }
 
 // raw writes what a plugin printed, which may be a part of a line.
-func (d *Display) raw(text string) {
+func (d *Display) raw(text string, stderr bool) {
 	text = d.filter(text)
-	d.pass(Line{Text: text, Piece: true}, func() {
+	d.pass(Line{Text: text, Stderr: stderr, Piece: true}, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		_, _ = io.WriteString(d.out, text)
+		w := d.out
+		if stderr {
+			w = d.err
+		}
+		_, _ = io.WriteString(w, text)
 	})
 }
 

@@ -21,6 +21,7 @@ const (
 	DeprecationMessage MessageKind = 6
 	ErrorMessage       MessageKind = 7
 	OutputMessage      MessageKind = 8 // a piece of what a plugin in Python printed, as it came
+	ErrorOutputMessage MessageKind = 9 // the same for standard error
 )
 
 // String names the kind as records write it.
@@ -42,6 +43,8 @@ func (k MessageKind) String() string {
 		return "error"
 	case OutputMessage:
 		return "output"
+	case ErrorOutputMessage:
+		return "error output"
 	}
 	return fmt.Sprintf("kind %d", int(k))
 }
@@ -124,12 +127,18 @@ func (r Reporter) Error(err error) {
 }
 
 // Output returns a writer that reports what is written to it as it comes.
-func (r Reporter) Output() io.Writer { return outputWriter{r} }
+func (r Reporter) Output() io.Writer { return outputWriter{r, OutputMessage} }
 
-type outputWriter struct{ r Reporter }
+// ErrorOutput is Output for standard error.
+func (r Reporter) ErrorOutput() io.Writer { return outputWriter{r, ErrorOutputMessage} }
+
+type outputWriter struct {
+	r    Reporter
+	kind MessageKind
+}
 
 func (w outputWriter) Write(p []byte) (int, error) {
-	w.r.send(Message{Kind: OutputMessage, Text: string(p)})
+	w.r.send(Message{Kind: w.kind, Text: string(p)})
 	return len(p), nil
 }
 
@@ -161,8 +170,8 @@ func (s Screen) Event(e Event) {
 		s.d.deprecated(m.Err)
 	case ErrorMessage:
 		s.d.Error(m.Err, true)
-	case OutputMessage:
-		s.d.raw(m.Text)
+	case OutputMessage, ErrorOutputMessage:
+		s.d.raw(m.Text, m.Kind == ErrorOutputMessage)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 type Foreign interface {
 	// Wants finds the plugin of that name and asks it whether it reads source.
 	// known is what the plugin calls itself, "" when there is none; err says
-	// why it does not load.
+	// why it does not load, or what it has raised instead of an answer.
 	Wants(ctx context.Context, name, source string) (known string, wants bool, err error)
 	// Read lets the plugin read a source, and returns what it adds; beside an
 	// error, what it had added before it failed, or nil.
@@ -38,14 +38,16 @@ type Addition struct {
 
 // AddedHost is a host and its new variables.
 type AddedHost struct {
-	Name string
-	Vars *value.Dict
+	Name   string
+	Vars   *value.Dict
+	Places map[string]value.Pos // where the names of variables were written, if in a file
 }
 
 // AddedGroup is a group, its new variables and its new members.
 type AddedGroup struct {
 	Name            string
 	Vars            *value.Dict
+	Places          map[string]value.Pos // as for a host
 	Priority        int
 	Children, Hosts []string
 }
@@ -56,7 +58,7 @@ func (inv *Inventory) foreign(ctx context.Context, name, source string) (p plugi
 		return plugin{}, false, nil
 	}
 	known, wants, err := inv.opt.Plugins.Wants(ctx, name, source)
-	if err != nil || known == "" {
+	if known == "" {
 		return plugin{}, false, err
 	}
 	return plugin{
@@ -75,7 +77,7 @@ func (inv *Inventory) foreign(ctx context.Context, name, source string) (p plugi
 			}
 			return err
 		},
-	}, true, nil
+	}, true, err
 }
 
 // add makes an addition part of the inventory.
@@ -84,10 +86,7 @@ func (inv *Inventory) add(a *Addition) error {
 		if err := inv.addHost(h.Name, "", 0); err != nil {
 			return err
 		}
-		for k, v := range h.Vars.All() {
-			inv.hosts[h.Name].Vars.Set(k, v)
-			inv.traceVariable(inv.hosts[h.Name].Vars, h.Name, k, v, value.Pos{})
-		}
+		inv.addVars(inv.hosts[h.Name].Vars, h.Name, h.Vars, h.Places)
 	}
 	names := make([]string, len(a.Groups))
 	for i, g := range a.Groups {
@@ -96,10 +95,7 @@ func (inv *Inventory) add(a *Addition) error {
 			return err
 		}
 		names[i] = name
-		for k, v := range g.Vars.All() {
-			inv.groups[name].Vars.Set(k, v)
-			inv.traceVariable(inv.groups[name].Vars, name, k, v, value.Pos{})
-		}
+		inv.addVars(inv.groups[name].Vars, name, g.Vars, g.Places)
 		inv.groups[name].Priority = g.Priority
 	}
 	for i, g := range a.Groups {
@@ -120,6 +116,18 @@ func (inv *Inventory) add(a *Addition) error {
 	}
 	inv.drop(a.Gone)
 	return nil
+}
+
+// addVars sets variables of a host or group. The plugin has already merged them with the old ones.
+func (inv *Inventory) addVars(to *value.Dict, entity string, vars *value.Dict, places map[string]value.Pos) {
+	if len(places) > 0 && to.Places == nil {
+		to.Places = &value.Places{} // without a file, which the other variables would claim as theirs
+	}
+	for k, v := range vars.All() {
+		name, _ := value.Text(k)
+		setVar(to, k, v, places[name], false)
+		inv.traceVariable(to, entity, k, v, places[name])
+	}
 }
 
 // drop takes hosts out.

@@ -23,6 +23,9 @@ type plugin struct {
 	parse func(ctx context.Context, inv *Inventory, source string) error
 }
 
+// exited reports whether a plugin in Python has ended the run.
+func exited(err error) bool { return errors.As(err, new(*usererr.Exit)) }
+
 // builtin are ansible-core's inventory plugins. (A function, since auto looks
 // other plugins up in it.)
 func builtin() map[string]plugin {
@@ -39,7 +42,8 @@ func builtin() map[string]plugin {
 	}
 }
 
-// findPlugin finds the plugin of a name for a source.
+// findPlugin finds the plugin of a name for a source. If it is found, an error says why it does not
+// want the source.
 func (inv *Inventory) findPlugin(ctx context.Context, name, source string) (plugin, bool, error) {
 	if p, ok := builtin()[strings.TrimPrefix(strings.TrimPrefix(name, "ansible.builtin."), "ansible.legacy.")]; ok {
 		return p, true, nil
@@ -120,7 +124,10 @@ func (inv *Inventory) readSource(ctx context.Context, source string, depth int) 
 	known := false
 	for _, name := range inv.set.enabled {
 		p, ok, err := inv.findPlugin(ctx, name, source)
-		if err != nil {
+		if exited(err) {
+			return false, err
+		}
+		if err != nil && !ok {
 			inv.opt.Sink.Warning(&usererr.Error{Msg: "Failed to load inventory plugin " + value.Repr(name) + ".", Cause: err})
 		}
 		if !ok {
@@ -137,6 +144,9 @@ func (inv *Inventory) readSource(ctx context.Context, source string, depth int) 
 			inv.processed = append(inv.processed, source)
 			inv.opt.Sink.Verbose(3, "Parsed "+source+" inventory source with "+p.name+" plugin")
 			return true, nil
+		}
+		if exited(err) {
+			return false, err
 		}
 		var e *usererr.Error
 		if !errors.As(err, &e) {

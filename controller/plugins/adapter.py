@@ -266,9 +266,11 @@ class Inventories(Values):
     """Inventory and vars plugins."""
 
     def set_extra_vars(self, variables: dict[str, Any]) -> None:
+        from ansible.plugins import inventory
         from ansible.utils.vars import load_extra_vars
 
         load_extra_vars.extra_vars = variables
+        inventory.load_extra_vars = lambda loader: variables  # without any, the original parses the command line
 
     def inventory_for(self, plugin: object, data: object, description: str) -> Any:
         """Returns what an inventory plugin is given to fill data."""

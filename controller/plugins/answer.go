@@ -46,10 +46,10 @@ func exceptions(chain []any) error {
 		}
 		ending, _ := d.Str("ending")
 		kind := endings[ending]
-		if cause == nil && help == "" && !d.Bool("confidential") && kind == usererr.Generic {
+		if cause == nil && help == "" && !d.Bool("confidential") && !d.Bool("during") && kind == usererr.Generic {
 			err = value.Raise(class, "%s", msg)
 		} else {
-			err = &usererr.Error{Kind: kind, Class: class, Msg: msg, Help: help, Cause: cause, Confidential: d.Bool("confidential")}
+			err = &usererr.Error{Kind: kind, Class: class, Msg: msg, Help: help, Cause: cause, Confidential: d.Bool("confidential"), During: d.Bool("during")}
 		}
 	}
 	return err

@@ -230,10 +230,11 @@ func (c codec) decodeTagged(kind string, v any, depth int) (any, error) {
 	case "undefined":
 		return &value.Undefined{Hint: text}, nil
 	case "datetime":
-		iso, name, named := strings.Cut(text, " ")
+		iso, zone, named := strings.Cut(text, " ")
 		parsed, err := value.ParseTime(time.Time{}, iso)
 		if t, ok := parsed.(time.Time); ok && named {
-			return t.In(time.FixedZone(name, value.ZoneOf(t).Offset)), nil
+			name, repr, _ := strings.Cut(zone, "\n")
+			return t.In(value.Zone{Offset: value.ZoneOf(t).Offset, Name: name, Repr: repr}.Location()), nil
 		}
 		return parsed, err
 	case "date":
@@ -274,10 +275,15 @@ func (c codec) decodePairs(list *value.List, depth int) (any, error) {
 	return out, nil
 }
 
-// zoneSuffix is a space and the name of t's zone, if it has one.
+// zoneSuffix is a space and the name of t's zone, if it has one. The representation of a library's
+// zone follows on a second line.
 func zoneSuffix(t time.Time) string {
-	if name := value.ZoneOf(t).Name; name != "" && !value.IsNaive(t) {
-		return " " + name
+	zone := value.ZoneOf(t)
+	switch {
+	case zone.Repr != "":
+		return " " + zone.Name + "\n" + zone.Repr
+	case zone.Name != "" && !value.IsNaive(t):
+		return " " + zone.Name
 	}
 	return ""
 }

@@ -107,6 +107,8 @@ def encode(v, depth=0, keep=None):
         return tagged('bytes', base64.b64encode(bytes(v)).decode('ascii'))
     if isinstance(v, datetime.datetime):
         name = v.tzname() or 'UTC'
+        if v.utcoffset() is not None and not isinstance(v.tzinfo, datetime.timezone):
+            return tagged('datetime', '%s %s\n%r' % (v.isoformat(), name, v.tzinfo))
         return tagged('datetime', v.isoformat() + ('' if name.startswith('UTC') else ' ' + name))
     if isinstance(v, datetime.date):
         return tagged('date', v.isoformat())
@@ -131,6 +133,28 @@ def encode(v, depth=0, keep=None):
     raise TypeError('Type %r is unsupported for variable storage.' % type(v).__name__)
 
 
+class LibraryZone(datetime.tzinfo):
+    """A library's own kind of time zone, such as dateutil's tzlocal(), at the offset of one time."""
+
+    def __init__(self, offset, name, shown):
+        self.offset, self.name, self.shown = offset, name, shown
+
+    def __getinitargs__(self):  # for copy and pickle
+        return self.offset, self.name, self.shown
+
+    def __repr__(self):
+        return self.shown
+
+    def utcoffset(self, when):
+        return self.offset
+
+    def dst(self, when):
+        return datetime.timedelta(0)
+
+    def tzname(self, when):
+        return self.name
+
+
 def decode(v):
     if isinstance(v, list):
         return [decode(i) for i in v]
@@ -145,7 +169,10 @@ def decode(v):
         return base64.b64decode(inner)
     if kind == 'datetime':
         text, _, name = inner.partition(' ')
+        name, _, shown = name.partition('\n')
         when = datetime.datetime.fromisoformat(text)
+        if shown:
+            return when.replace(tzinfo=LibraryZone(when.utcoffset(), name, shown))
         return when.replace(tzinfo=datetime.timezone(when.utcoffset(), name)) if name else when
     if kind == 'date':
         return datetime.date.fromisoformat(inner)
@@ -206,6 +233,9 @@ def report(ex):
             msg = str(ex) or type(ex).__name__
         out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': help_text, 'confidential': core.confidential(ex),
                     'ending': next((ENDINGS[kind.__name__] for kind in type(ex).__mro__ if kind.__name__ in ENDINGS), '')})
+        out[-1]['during'] = cause is None and ex.__context__ is not None and not ex.__suppress_context__
+        if core.tagged and cause is not None and ex.__cause__ is None:
+            Display().warning('The `orig_exc` argument to `%s` was given without using `raise ... from orig_exc`.' % type(ex).__name__)
         ex = cause
     return out
 

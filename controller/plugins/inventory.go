@@ -1,8 +1,11 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
+	"fmt"
+	"io"
 	"strings"
 
 	"volant/controller/inventory"
@@ -25,13 +28,13 @@ func (h *Helper) Wants(ctx context.Context, name, source string) (known string, 
 	frame := op("wants")
 	frame.Set("name", name)
 	frame.Set("source", source)
-	v, err := h.call(ctx, frame, notes(h.sink()))
+	v, err := h.call(ctx, frame, h.sources())
 	if err != nil {
 		return "", false, err
 	}
 	d, _ := v.(*value.Dict)
 	known, _ = d.Str("name")
-	return known, d.Bool("wants"), nil
+	return known, d.Bool("wants"), failure(d)
 }
 
 // Read implements inventory.Foreign.
@@ -40,7 +43,6 @@ func (h *Helper) Read(ctx context.Context, name string, from inventory.From) (*i
 	frame := op("inventory")
 	frame.Set("name", name)
 	frame.Set("source", from.Source)
-	frame.Set("basedir", h.opt.Dir)
 	frame.Set("cache", from.Cache)
 	frame.Set("processed", value.Strings(from.Processed...))
 	extra, err := codec{raw: true}.encodeDict(from.Extra, 0)
@@ -48,29 +50,106 @@ func (h *Helper) Read(ctx context.Context, name string, from inventory.From) (*i
 		return nil, err
 	}
 	frame.Set("extra", extra)
-	have, err := everything(from)
+	groups, err := encodeGroups(from.Groups)
 	if err != nil {
 		return nil, err
 	}
-	frame.Set("have", have)
-	v, err := h.call(ctx, frame, h.sources())
-	if err != nil {
+	hosts := &value.List{}
+	for _, host := range from.Hosts {
+		hosts.Items = append(hosts.Items, host.Name)
+	}
+	frame.Set("have", value.DictOf("groups", groups, "hosts", hosts))
+
+	r := &reading{from: from, codec: codec{raw: true, vault: h.opt.Vault}, others: h.sources()}
+	v, err := h.call(ctx, frame, r.serve)
+	if err := cmp.Or(err, r.err); err != nil {
 		return nil, err
 	}
-	a := addition(v)
 	d, _ := v.(*value.Dict)
-	if failed, ok := d.Lookup("failed").(*value.List); ok && failed.Len() > 0 {
-		return a, exceptions(failed.Items)
+	return &inventory.Addition{Hosts: r.added, Groups: addedGroups(d), Gone: texts(d.Lookup("gone"))}, failure(d)
+}
+
+// reading serves a plugin that reads a source. The variables of hosts travel apart from the call
+// and its answer, because those of a large fleet do not fit in one frame.
+type reading struct {
+	from   inventory.From
+	codec  codec
+	others serve
+	added  []inventory.AddedHost
+	err    error // the first in a note, which has no reply
+}
+
+func (r *reading) serve(frame *value.Dict) *value.Dict {
+	if what, _ := frame.Str("ask"); what == "host" {
+		return r.hostVars(frame)
 	}
-	return a, nil
+	if kind, _ := frame.Str("note"); kind == "hosts" {
+		r.err = cmp.Or(r.err, r.addHosts(frame))
+		return nil
+	}
+	return r.others(frame)
+}
+
+// hostVars returns the variables of a host from an earlier source.
+func (r *reading) hostVars(frame *value.Dict) *value.Dict {
+	index, ok := value.ToInt(frame.Lookup("index"))
+	if !ok || index < 0 || int(index) >= len(r.from.Hosts) {
+		return refusal("the inventory has no such host")
+	}
+	vars, err := r.codec.encodeDict(r.from.Hosts[index].Vars, 0)
+	if err != nil {
+		return refusal(err.Error())
+	}
+	return value.DictOf("value", vars)
+}
+
+func (r *reading) addHosts(frame *value.Dict) error {
+	v, err := r.codec.decode(frame.Lookup("hosts"), 0)
+	if err != nil {
+		return fmt.Errorf("reading the hosts of a plugin: %w", err)
+	}
+	hosts, _ := v.(*value.List)
+	for _, e := range items(hosts) {
+		host, _ := e.(*value.Dict)
+		name, _ := host.Str("name")
+		vars, _ := host.Lookup("vars").(*value.Dict)
+		r.added = append(r.added, inventory.AddedHost{Name: name, Vars: vars, Places: places(host)})
+	}
+	return nil
+}
+
+// failure returns what a plugin has raised, or nil.
+func failure(answer *value.Dict) error {
+	if code, ok := value.ToInt(answer.Lookup("exit")); ok {
+		return &usererr.Exit{Code: int(code)}
+	}
+	if chain, ok := answer.Lookup("failed").(*value.List); ok {
+		return exceptions(chain.Items)
+	}
+	return nil
 }
 
 // everything encodes the hosts and groups there are.
 func everything(from inventory.From) (*value.Dict, error) {
-	raw := codec{raw: true}
-	groups, hosts := &value.List{}, &value.List{}
-	for _, g := range from.Groups {
-		vars, err := raw.encodeDict(g.Vars, 0)
+	groups, err := encodeGroups(from.Groups)
+	if err != nil {
+		return nil, err
+	}
+	hosts := &value.List{}
+	for _, host := range from.Hosts {
+		vars, err := codec{raw: true}.encodeDict(host.Vars, 0)
+		if err != nil {
+			return nil, err
+		}
+		hosts.Items = append(hosts.Items, value.ListOf(host.Name, vars))
+	}
+	return value.DictOf("groups", groups, "hosts", hosts), nil
+}
+
+func encodeGroups(all []*inventory.Group) (*value.List, error) {
+	groups := &value.List{}
+	for _, g := range all {
+		vars, err := codec{raw: true}.encodeDict(g.Vars, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -84,29 +163,12 @@ func everything(from inventory.From) (*value.Dict, error) {
 		groups.Items = append(groups.Items, value.DictOf("name", g.Name, "vars", vars, "priority", int64(g.Priority),
 			"children", children, "hosts", members))
 	}
-	for _, host := range from.Hosts {
-		vars, err := raw.encodeDict(host.Vars, 0)
-		if err != nil {
-			return nil, err
-		}
-		hosts.Items = append(hosts.Items, value.ListOf(host.Name, vars))
-	}
-	return value.DictOf("groups", groups, "hosts", hosts), nil
+	return groups, nil
 }
 
-// addition reads what the helper says was added.
-func addition(v any) *inventory.Addition {
-	d, _ := v.(*value.Dict)
-	out := &inventory.Addition{Gone: texts(d.Lookup("gone"))}
-	hosts, _ := d.Lookup("hosts").(*value.List)
-	for _, e := range items(hosts) {
-		if pair, ok := e.(*value.List); ok && pair.Len() == 2 {
-			name, _ := value.Text(pair.Items[0])
-			vars, _ := pair.Items[1].(*value.Dict)
-			out.Hosts = append(out.Hosts, inventory.AddedHost{Name: name, Vars: vars})
-		}
-	}
-	groups, _ := d.Lookup("groups").(*value.List)
+func addedGroups(answer *value.Dict) []inventory.AddedGroup {
+	var out []inventory.AddedGroup
+	groups, _ := answer.Lookup("groups").(*value.List)
 	for _, e := range items(groups) {
 		g, ok := e.(*value.Dict)
 		if !ok {
@@ -115,11 +177,38 @@ func addition(v any) *inventory.Addition {
 		name, _ := g.Str("name")
 		vars, _ := g.Lookup("vars").(*value.Dict)
 		priority, _ := value.ToInt(g.Lookup("priority"))
-		out.Groups = append(out.Groups, inventory.AddedGroup{
-			Name: name, Vars: vars, Priority: int(priority), Children: texts(g.Lookup("children")), Hosts: texts(g.Lookup("hosts")),
+		out = append(out, inventory.AddedGroup{
+			Name: name, Vars: vars, Places: places(g), Priority: int(priority),
+			Children: texts(g.Lookup("children")), Hosts: texts(g.Lookup("hosts")),
 		})
 	}
 	return out
+}
+
+// places returns where the names of the variables of a host or group were written.
+func places(entity *value.Dict) map[string]value.Pos {
+	listed, _ := entity.Lookup("places").(*value.Dict)
+	if listed.Len() == 0 {
+		return nil
+	}
+	out := make(map[string]value.Pos, listed.Len())
+	for k, v := range listed.All() {
+		name, _ := value.Text(k)
+		out[name] = position(v)
+	}
+	return out
+}
+
+// position decodes a file, a line and a column. It returns zero for anything else.
+func position(v any) value.Pos {
+	list, ok := v.(*value.List)
+	if !ok || list.Len() != 3 {
+		return value.Pos{}
+	}
+	file, _ := value.Text(list.Items[0])
+	line, _ := value.ToInt(list.Items[1])
+	column, _ := value.ToInt(list.Items[2])
+	return value.Pos{File: file, Line: int(line), Column: int(column)}
 }
 
 func items(l *value.List) []any {
@@ -148,9 +237,18 @@ func (h *Helper) sink() usererr.Sink {
 	return h.opt.Sink
 }
 
+// errorScreen is a sink that also shows what plugins write to standard error.
+type errorScreen interface{ ErrorOutput() io.Writer }
+
 // sources answers what an inventory plugin asks, and shows its messages.
 func (h *Helper) sources() serve {
 	return func(frame *value.Dict) *value.Dict {
+		if text, ok := frame.Str("stderr"); ok {
+			if screen, ok := h.opt.Sink.(errorScreen); ok {
+				_, _ = io.WriteString(screen.ErrorOutput(), text)
+			}
+			return nil
+		}
 		if frame.Has("note") {
 			note(h.sink(), frame)
 			return nil

@@ -3,6 +3,8 @@ package plugins
 import (
 	"bytes"
 	"context"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -142,3 +144,92 @@ type notesOf struct {
 func (n *notesOf) Warning(err error)              { n.warnings = append(n.warnings, usererr.Verbose(err)) }
 func (n *notesOf) Deprecated(usererr.Deprecation) {}
 func (n *notesOf) Verbose(int, string)            {}
+
+const unusualSource = `
+import datetime, sys
+from ansible.errors import AnsibleError
+from ansible.plugins.inventory import BaseInventoryPlugin
+class Zone(datetime.tzinfo):
+    def utcoffset(self, when): return datetime.timedelta(hours=1)
+    def dst(self, when): return None
+    def tzname(self, when): return 'CET'
+    def __repr__(self): return 'tzlocal()'
+class InventoryModule(BaseInventoryPlugin):
+    def verify_file(self, path):
+        if path.endswith('misnamed.yml'):
+            raise AnsibleError('wrong name')
+        return True
+    def parse(self, inventory, loader, path, cache=True):
+        exec(loader.load_from_file(path)['code'], globals(), locals())
+`
+
+// screen keeps warnings and standard error.
+type screen struct {
+	notesOf
+	stderr strings.Builder
+}
+
+func (s *screen) ErrorOutput() io.Writer { return &s.stderr }
+
+// TestInventoryOutcomes checks what becomes of a plugin's values, output and exceptions.
+func TestInventoryOutcomes(t *testing.T) {
+	h, _ := project(t)
+	root := t.TempDir()
+	write := func(name, text string) {
+		t.Helper()
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("inventory_plugins/unusual.py", unusualSource)
+	write("inventory_plugins/mine.py", source)
+	h.AddDir(root)
+	var shown *screen
+	load := func(name, code string, more ...string) (*inventory.Inventory, error) {
+		shown = &screen{}
+		h.opt.Sink = shown
+		write(name, "plugin: unusual\ncode: |\n  "+code+"\n")
+		return inventory.Load(t.Context(), append([]string{name}, more...), inventory.Options{Dir: root, Sink: shown, Plugins: h})
+	}
+
+	write("second.mine.yml", "plugin: mine\ncompose:\n  port: 1 + 1\n  copy: born\n")
+	inv, err := load("values.yml", "for i in range(250): inventory.set_variable(inventory.add_host(f'h{i}'), 'born', "+
+		"datetime.datetime(2025, 1, 2, tzinfo=Zone()))", "second.mine.yml")
+	if err != nil || len(inv.Hosts()) != 251 {
+		t.Fatalf("got %v and %q, want the hosts of several frames", err, shown.warnings)
+	}
+	vars := inv.Host("h249").Vars
+	for _, name := range []string{"born", "copy"} {
+		if got := value.Repr(vars.Lookup(name)); got != "datetime.datetime(2025, 1, 2, 0, 0, tzinfo=tzlocal())" {
+			t.Errorf("%s is %s, want the zone of the library", name, got)
+		}
+	}
+	if got, want := vars.KeyPos("port"), (value.Pos{File: filepath.Join(root, "second.mine.yml"), Line: 3, Column: 3}); got != want {
+		t.Errorf("the composed variable is at %v, want %v", got, want)
+	}
+
+	if got := vars.KeyPos("born"); !got.IsZero() {
+		t.Errorf("the plugin's own variable is at %v, want no place", got)
+	}
+
+	for code, want := range map[string]struct {
+		exit   int
+		stderr string
+	}{
+		"print('why', file=sys.stderr); sys.exit(7)": {7, "why\n"},
+		"sys.exit('no library')":                     {1, "no library\n"},
+		"sys.exit()":                                 {0, ""},
+	} {
+		var exit *usererr.Exit
+		if _, err := load("exit.yml", code); !errors.As(err, &exit) || exit.Code != want.exit || shown.stderr.String() != want.stderr {
+			t.Errorf("%s: got %v and %q, want %v", code, err, &shown.stderr, want)
+		}
+	}
+
+	for name, want := range map[string]string{"misnamed.yml": "plugin: wrong name", "raise.yml": "raise.yml'>\n\n<<< caused by >>>\n\n'second'"} {
+		if _, err := load(name, "try: {}['first']\n  except KeyError: {}['second']"); err != nil || len(shown.warnings) == 0 || !strings.Contains(shown.warnings[0], want) {
+			t.Errorf("%s: got %v and %q, want the warning %q", name, err, shown.warnings, want)
+		}
+	}
+}

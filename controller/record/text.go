@@ -119,7 +119,7 @@ func (r *Recorder) message(m events.Message) {
 
 // messageKind is the kind of that name.
 func messageKind(name string) events.MessageKind {
-	for k := events.TextMessage; k <= events.OutputMessage; k++ {
+	for k := events.TextMessage; k <= events.ErrorOutputMessage; k++ {
 		if k.String() == name {
 			return k
 		}

@@ -29,6 +29,10 @@ type Unexpected = strategy.Unexpected
 
 // ErrorCode is the exit code of a run that err ended.
 func ErrorCode(err error) int {
+	var exit *usererr.Exit
+	if errors.As(err, &exit) {
+		return exit.Code
+	}
 	switch usererr.KindOf(err) {
 	case usererr.Parser:
 		return CodeParser

@@ -17,29 +17,62 @@ import (
 	"volant/internal/py/value"
 )
 
+// options are those of the command.
+type options struct {
+	cli.VerbosityOptions
+	cli.LockOptions
+	cli.VaultOptions
+	Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
+	Limit       string   `short:"l" help:"Further limit the hosts to a pattern."`
+	FlushCache  bool     `help:"Clear the fact cache of every host in the inventory."`
+	PlaybookDir string   `help:"Use this directory as the playbook directory."`
+	ExtraVars   []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
+	List        bool     `help:"Show all hosts."`
+	Host        string   `help:"Show one host."`
+	Graph       bool     `help:"Show the tree of groups."`
+	Yaml        bool     `short:"y" help:"Print YAML instead of JSON."`
+	Toml        bool     `help:"Print TOML instead of JSON."`
+	Vars        bool     `help:"With --graph: also show variables."`
+	Export      bool     `help:"With --list: format the output for reuse as an inventory."`
+	Output      string   `help:"With --list: write to this file."`
+	Domains     string   `placeholder:"NAME" help:"With --list: show only the failure domains that a rollout finds for by: NAME."`
+	Version     bool     `help:"Show the version."`
+	Group       string   `arg:"" optional:"" help:"The group to show with --graph."`
+}
+
+// coreArgs returns the command line of ansible-inventory, from which plugins get context.CLIARGS.
+func (o *options) coreArgs() []string {
+	args := []string{"ansible-inventory"}
+	for name, values := range map[string][]string{
+		"inventory": o.Inventory, "extra-vars": o.ExtraVars, "limit": {o.Limit},
+		"playbook-dir": {o.PlaybookDir}, "host": {o.Host}, "output": {o.Output},
+	} {
+		for _, v := range values {
+			if v != "" {
+				args = append(args, "--"+name+"="+v)
+			}
+		}
+	}
+	for name, on := range map[string]bool{
+		"list": o.List, "graph": o.Graph, "yaml": o.Yaml, "toml": o.Toml,
+		"vars": o.Vars, "export": o.Export, "flush-cache": o.FlushCache,
+	} {
+		if on {
+			args = append(args, "--"+name)
+		}
+	}
+	if o.Verbose > 0 {
+		args = append(args, "-"+strings.Repeat("v", o.Verbose))
+	}
+	if o.Group != "" {
+		args = append(args, "--", o.Group)
+	}
+	return args
+}
+
 // inventoryMain shows hosts, groups and their variables.
 func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
-	var opt struct {
-		cli.VerbosityOptions
-		cli.LockOptions
-		cli.VaultOptions
-		Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
-		Limit       string   `short:"l" help:"Further limit the hosts to a pattern."`
-		FlushCache  bool     `help:"Clear the fact cache of every host in the inventory."`
-		PlaybookDir string   `help:"Use this directory as the playbook directory."`
-		ExtraVars   []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
-		List        bool     `help:"Show all hosts."`
-		Host        string   `help:"Show one host."`
-		Graph       bool     `help:"Show the tree of groups."`
-		Yaml        bool     `short:"y" help:"Print YAML instead of JSON."`
-		Toml        bool     `help:"Print TOML instead of JSON."`
-		Vars        bool     `help:"With --graph: also show variables."`
-		Export      bool     `help:"With --list: format the output for reuse as an inventory."`
-		Output      string   `help:"With --list: write to this file."`
-		Domains     string   `placeholder:"NAME" help:"With --list: show only the failure domains that a rollout finds for by: NAME."`
-		Version     bool     `help:"Show the version."`
-		Group       string   `arg:"" optional:"" help:"The group to show with --graph."`
-	}
+	var opt options
 	if err := cli.Parse(p, &opt, "Show the inventory.", args); err != nil {
 		return err
 	}
@@ -64,6 +97,7 @@ func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	dir := j.PlaybookDir(opt.PlaybookDir)
+	j.CommandLine = opt.coreArgs()
 	defer j.EarlyPlugins(dir)()
 	if err := j.Gather(ctx, opt.ExtraVars, opt.Inventory, dir, opt.FlushCache); err != nil {
 		return err

@@ -283,6 +283,9 @@ func clockRepr(t time.Time) string {
 }
 
 func zoneRepr(z Zone) string {
+	if z.Repr != "" {
+		return z.Repr
+	}
 	if z == (Zone{}) {
 		return "datetime.timezone.utc"
 	}

@@ -94,7 +94,12 @@ func WithZone(t time.Time, zone *time.Location) time.Time {
 type Zone struct {
 	Offset int    // in seconds
 	Name   string // may be empty
+	Repr   string // of a library's own kind of zone, such as "tzlocal()"; otherwise empty
 }
+
+// reprSeparator comes between Name and Repr in the name of a time.Location, which has no other
+// place for Repr.
+const reprSeparator = "\x00"
 
 // ZoneOf returns the zone of a datetime that has one.
 func ZoneOf(t time.Time) Zone {
@@ -102,13 +107,17 @@ func ZoneOf(t time.Time) Zone {
 	if name == "UTC" && offset == 0 {
 		return Zone{}
 	}
-	return Zone{offset, name}
+	name, repr, _ := strings.Cut(name, reprSeparator)
+	return Zone{Offset: offset, Name: name, Repr: repr}
 }
 
 // Location is the zone for a time.Time.
 func (z Zone) Location() *time.Location {
 	if z == (Zone{}) {
 		return time.UTC
+	}
+	if z.Repr != "" {
+		return time.FixedZone(z.Name+reprSeparator+z.Repr, z.Offset)
 	}
 	return time.FixedZone(z.Name, z.Offset)
 }
