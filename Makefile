@@ -78,7 +78,7 @@ ci-needs: test-needs
 	@scripts/axe.sh $(CACHE)/axe
 	@scripts/site.sh tools
 	@scripts/reference.sh $(CACHE)/cloud "" 'moto[ec2]==5.2.7' boto3==1.45.12 flask==3.1.3 flask-cors==6.1.0
-	@scripts/collections.sh $(CACHE)/cloud $(CACHE)/cloud/collections amazon/aws
+	@scripts/collections.sh $(CACHE)/cloud $(CACHE)/cloud/collections amazon/aws community/proxmox hetzner/hcloud
 
 system-needs: ci-needs
 	@scripts/packages.sh services image podman

@@ -1,5 +1,5 @@
-// Package cloud tests the real inventory plugin amazon.aws.aws_ec2 against moto, which has the API
-// of EC2. The instances are lab hosts.
+// Package cloud compares real inventory plugins under Volant and ansible-core, against mocks of the
+// clouds. For amazon.aws.aws_ec2 it also runs playbooks, with moto's instances as lab hosts.
 package cloud
 
 import (

@@ -1,0 +1,12 @@
+<item><reservationId>r-NUMBER</reservationId><ownerId>123456789012</ownerId><groupSet/><instancesSet><item>
+  <instanceId>i-NUMBER</instanceId><imageId>ami-12345678</imageId><instanceType>t3.micro</instanceType>
+  <instanceState><code>16</code><name>running</name></instanceState>
+  <privateDnsName>NAME</privateDnsName><dnsName/><privateIpAddress>ADDRESS</privateIpAddress>
+  <launchTime>2025-03-04T05:06:07.000Z</launchTime><ebsOptimized>false</ebsOptimized>
+  <placement><availabilityZone>eu-west-1a</availabilityZone><tenancy>default</tenancy></placement>
+  <blockDeviceMapping><item>
+    <deviceName>/dev/sda1</deviceName>
+    <ebs><volumeId>vol-NUMBER</volumeId><status>attached</status><attachTime>2025-07-04T05:06:08.000Z</attachTime></ebs>
+  </item></blockDeviceMapping>
+  <tagSet><item><key>role</key><value>ROLE</value></item><item><key>note</key><value>NOTE</value></item></tagSet>
+</item></instancesSet></item>
