@@ -163,13 +163,13 @@ class InventoryModule(BaseInventoryPlugin):
         exec(loader.load_from_file(path)['code'], globals(), locals())
 `
 
-// screen keeps warnings and standard error.
-type screen struct {
+// terminal keeps warnings and standard error.
+type terminal struct {
 	notesOf
 	stderr strings.Builder
 }
 
-func (s *screen) ErrorOutput() io.Writer { return &s.stderr }
+func (s *terminal) ErrorOutput() io.Writer { return &s.stderr }
 
 // TestInventoryOutcomes checks what becomes of a plugin's values, output and exceptions.
 func TestInventoryOutcomes(t *testing.T) {
@@ -185,9 +185,9 @@ func TestInventoryOutcomes(t *testing.T) {
 	write("inventory_plugins/unusual.py", unusualSource)
 	write("inventory_plugins/mine.py", source)
 	h.AddDir(root)
-	var shown *screen
+	var shown *terminal
 	load := func(name, code string, more ...string) (*inventory.Inventory, error) {
-		shown = &screen{}
+		shown = &terminal{}
 		h.opt.Sink = shown
 		write(name, "plugin: unusual\ncode: |\n  "+code+"\n")
 		return inventory.Load(t.Context(), append([]string{name}, more...), inventory.Options{Dir: root, Sink: shown, Plugins: h})
