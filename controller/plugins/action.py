@@ -98,7 +98,11 @@ def bridge(channel):
         if frame.get('read_only'):
             gate.close(lambda cmd: channel.ask('admit', cmd=cmd), login.connection.transport == 'local', constants.DEFAULT_LOCAL_TMP)
         try:
-            return {'result': core.run_action(action, variables, said['host'])}
+            result = core.run_action(action, variables, said['host'])
+            # Of the keywords that an action may change, these two decide what is shown.
+            if is_filled(task) and task.no_log is True and isinstance(result, dict):
+                result = {**result, '_ansible_no_log': True}
+            return {'result': result, 'diff': task.diff}
         except NotAdmitted:
             return {'result': {}}  # the controller skips the task
         except AnsibleActionSkip as ex:

@@ -83,6 +83,11 @@ def deferred(kind: Any, fill: Callable[[Any], None], /, **known: object) -> Any:
     return thing
 
 
+def is_filled(thing: object) -> bool:
+    """Reports whether anything but the known attributes of a deferred object has been used."""
+    return type(thing) is thing.__class__
+
+
 class Unavailable:
     """A part of a run that only ansible-core's own process has. Every use of it fails with its name."""
 
@@ -135,7 +140,8 @@ def new_loader(ask: Ask, basedir: str | None = None) -> Any:
     from ansible.parsing.dataloader import DataLoader
 
     loader = DataLoader()
-    loader._vault = vault_classes()[0](ask)
+    # deepcopy shares a function, but would copy the channel of a method.
+    loader._vault = vault_classes()[0](lambda *args, **more: ask(*args, **more))
     if basedir is not None:
         loader.set_basedir(basedir)
     return loader
@@ -306,6 +312,7 @@ class Objects:
         return self.get(
             said["reference"], action=said["action"], args=args, async_val=said["async"], poll=said["poll"],
             check_mode=said["check"], diff=said["diff"], delegate_to=said["delegate_to"] or None,
+            get_search_path=lambda: list(said["search_path"]),  # or the search for a file would fill the task and its blocks
         )  # fmt: skip
 
     def executor_task(self, said: Mapping[str, Any], args: dict[str, Any]) -> Any:
@@ -402,6 +409,18 @@ def plugin_class(kind: str, name: str) -> Any:
     return type(base)(kind.title(), (base,), {**dict.fromkeys(base.__abstractmethods__), **names})
 
 
+@functools.cache
+def option_variables(kind: str, name: str) -> frozenset[str]:
+    """Returns the names of the variables that set the options of a plugin."""
+    return frozenset(sys.modules["ansible.constants"].config.get_plugin_vars(kind, plugin_class(kind, name)._load_name))
+
+
+@functools.cache
+def context_variables() -> frozenset[str]:
+    """Returns the names of the variables that a play context reads."""
+    return frozenset(name for names in sys.modules["ansible.constants"].MAGIC_VARIABLE_MAPPING.values() for name in names)
+
+
 class Login:
     """The play context and the connection of an action, with its shell and become plugins."""
 
@@ -418,32 +437,32 @@ class Login:
     @functools.cached_property
     def given(self) -> Any:
         """The keywords of the login, and the variables of the task's host, or delegate, that the plugins read."""
-        from ansible import constants
+        names = {name for kind in self.kinds for name in option_variables(kind, self.said[kind])}
+        return self.ask("login", names=sorted(names.union(context_variables(), ["inventory_hostname"])))
 
-        names = {"inventory_hostname", *(name for names in constants.MAGIC_VARIABLE_MAPPING.values() for name in names)}
-        for kind, plugin in self.kinds.items():
-            names.update(constants.config.get_plugin_vars(kind, plugin._load_name))
-        return self.ask("login", names=sorted(names))
+    @functools.cached_property
+    def task_keys(self) -> Any:
+        keys = self.task.dump_attrs()
+        del keys["retries"]  # those of a connection are others
+        return keys
 
     def options(self) -> dict[str, Any]:
         """Returns the arguments of set_options."""
-        keys = self.task.dump_attrs()
-        del keys["retries"]  # those of a connection are others
-        keys["timeout"] = self.play_context.timeout
+        keys = {**self.task_keys, "timeout": self.play_context.timeout}
         keys.update({name: v for name in ("password", "become_pass") if (v := getattr(self.play_context, name))})
         return {"task_keys": keys, "var_options": {**self.given["variables"], "_extras": {}}}
 
     def fill_context(self, context: Any) -> None:
-        from ansible.template import Templar
-
-        variables, templar = self.given["variables"], Templar(loader=self.task._loader)
+        variables = self.given["variables"]
         if self.task.delegate_to:
             variables = {"ansible_delegated_vars": {self.task.delegate_to: variables}}
         base = play_context(self.given["keywords"], self.said["verbosity"])
         base.force_handlers = self.given["force_handlers"] or command_options().get("force_handlers", False)
-        made = base.set_task_and_variable_override(task=self.task, variables=variables, templar=templar)
-        made.post_validate(templar=getattr(templar, "_engine", templar))
-        vars(context).update({**vars(base), **vars(made)})
+        made = base.set_task_and_variable_override(task=self.task, variables=variables, templar=None)
+        vars(context).update({**vars(base), **vars(made)}, _finalized=True)
+        for name, attribute in context.fattributes.items():  # as in post_validate, but the variables are rendered already
+            if attribute.isa in ("int", "bool", "string") and (v := getattr(context, name)) is not None:
+                setattr(context, name, context.get_validated_value(name, attribute, v, None))
         context.remote_addr, context.connection = context.remote_addr or self.said["host"], self.said["connection"]
         self.become = None
         if "become" in self.kinds:
@@ -464,8 +483,8 @@ class Login:
 
     def fill_connection(self, connection: Any) -> None:
         options = self.options()
-        new_stdin = None if core.tagged else sys.stdin
-        connection.__init__(self.play_context, new_stdin, task_uuid=self.task._uuid, ansible_playbook_pid=str(os.getppid()))
+        more = {"shell": self.shell, "task_uuid": self.task._uuid, "ansible_playbook_pid": str(os.getppid())}
+        connection.__init__(self.play_context, None if core.tagged else sys.stdin, **more)
         connection.set_become_plugin(self.become)
         connection.set_options(**options)
 
@@ -473,7 +492,14 @@ class Login:
 def prepare_classes() -> None:
     """Makes the classes that every action needs, so that a process can do so before it forks."""
     for name in "Task", "Block", "Role", "PlayContext":
-        deferred_class(playbook_class(name))
+        len(deferred_class(playbook_class(name)).__base__.fattributes)  # ansible-core caches them
     vault_classes()
+    context_variables()
+
+
+def prepare_plugin(kind: str, name: str) -> None:
+    """Does the same for a connection, shell or become plugin."""
+    deferred_class(plugin_class(kind, name))
+    option_variables(kind, name)
 
 

@@ -2,6 +2,7 @@ package plugins
 
 import (
 	"errors"
+	"strings"
 
 	"volant/actions"
 	"volant/controller/lang/playbook"
@@ -26,7 +27,12 @@ type running interface {
 func (b *bridge) task() *value.Dict {
 	r := b.r
 	task, connection, shell := b.running.PluginTask()
-	return value.DictOf("reference", b.outline.refer(task), "action", r.Action, "async", int64(r.Async), "poll", int64(r.Poll),
+	search := task.SearchPath()
+	if !strings.HasPrefix(task.Pos.File, "/") { // ansible-core's directory of an ad hoc task
+		search = append(search, "")
+	}
+	return value.DictOf("reference", b.outline.refer(task), "search_path", value.Strings(search...),
+		"action", r.Action, "async", int64(r.Async), "poll", int64(r.Poll),
 		"check", r.Check, "diff", r.Diff, "verbosity", int64(r.Verbosity), "delegate_to", r.Delegate, "host", r.Hostname,
 		"connection", connection, "shell", shell, "become", r.BecomeMethod)
 }

@@ -11,7 +11,8 @@ import (
 )
 
 // evaluating is an action that returns the value of the Python expression in its argument.
-const evaluating = `from ansible import context
+const evaluating = `import copy
+from ansible import context
 from ansible.parsing.vault import VaultLib
 from ansible.plugins.action import ActionBase
 from ansible.plugins.loader import connection_loader
@@ -57,6 +58,7 @@ func TestActionObjects(t *testing.T) {
         - ["VaultLib(self._loader._vault.secrets).decrypt(self._loader._vault.encrypt('plain')).decode()", plain]
         - ["self._loader._vault.secrets[0][1].bytes.decode()[-1]", "1"]
         - ["context.CLIARGS['forks']", 7]
+        - ["copy.deepcopy([self._loader, self._play_context, self._task])[2].get_name()", Values]
         - ["self.on_controller()._execute_module('command', {'argv': ['printenv', 'GIVEN']}, task_vars=task_vars)['stdout']", by the task]
     - name: A connection that ansible-core lacks
       value: {of: "[self._connection.transport, self._connection.get_option('remote_addr')]"}
