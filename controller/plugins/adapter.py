@@ -256,6 +256,15 @@ class Messages(Values):
                 out["exception"] = self._plain_event(chain.event)
         return out
 
+    def summary_as_data(self, v: object) -> object:
+        """Returns what templates see of an error, warning or deprecation in a module's result, or None for any other value."""
+        if not self.tagged:
+            return None
+        from ansible._internal._templating._transform import _type_transform_mapping
+
+        transform = _type_transform_mapping.get(type(v))
+        return transform(v) if transform else None
+
     def _plain_event(self, event: Any) -> dict[str, Any]:
         """Returns an error and its causes in the form that modules use."""
         chain = event.chain and {"follow": event.chain.follow, "event": self._plain_event(event.chain.event)}

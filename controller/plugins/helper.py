@@ -130,6 +130,8 @@ def encode(v, depth=0, keep=None):
         return [encode(i, depth + 1, keep) for i in v]
     if type(v).__name__ == 'EncryptedString':
         return str(v)
+    if (shown := core.summary_as_data(v)) is not None:
+        return encode(shown, depth + 1, keep)
     raise TypeError('Type %r is unsupported for variable storage.' % type(v).__name__)
 
 
