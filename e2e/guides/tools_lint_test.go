@@ -33,7 +33,7 @@ func TestRealToolsLint(t *testing.T) {
 				s.write("~/faulty/"+name, text)
 			}
 			lint := func(variables string) string {
-				out, code := s.run("(cd ~/faulty && " + variables + " ansible-lint --offline -q -f pep8 | sort)")
+				out, code := s.run("(cd ~/faulty && " + variables + " ansible-lint --offline -q -f pep8 2>/dev/null | sort)")
 				s.lab.Want(out, code, 2)
 				return out
 			}

@@ -52,7 +52,7 @@ func (s *shell) listImage(host string) []string {
 	if !strings.Contains(out, "/etc/passwd\n") {
 		s.t.Fatalf("expected the files of %s, got:\n%s", host, harness.Tail(out))
 	}
-	return strings.Split(out, "\n")
+	return slices.Compact(slices.Sorted(strings.SplitSeq(out, "\n")))
 }
 
 // build runs Packer with these provisioners, and returns what is new on the host.
@@ -165,7 +165,7 @@ provisioner "shell" {
 		"provisioner \"shell\" {\nscript = \"play.sh\"\n}",
 	} {
 		added := s.build("h1", provisioner, 0, "unreachable=0    failed=0")
-		if left := without(added, []string{"/etc/shop.conf", "/home/ops/note"}); len(left) > 0 {
+		if left := without(added, []string{"/etc/shop.conf", "/home/ops/note", "/tmp/packer-provisioner-ansible-local"}); len(left) > 0 {
 			t.Errorf("%s has left %q", provisioner, left)
 		}
 	}

@@ -65,7 +65,7 @@ type Config struct {
 	// Local words failures as the connection "local" of ansible-core does.
 	Local bool
 	Umask *int // of the become command; nil: the agent's
-	// Copy remembers the path of the copy if there is no Dir; nil: not remembered.
+	// Copy remembers the path of the copy, also without Dir; nil: not remembered.
 	Copy *string
 	// NoRootCopy keeps root from installing a copy, which would outlive the run.
 	NoRootCopy bool

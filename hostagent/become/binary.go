@@ -68,7 +68,8 @@ func reachable(cfg Config, p Params) (string, error) {
 			if err := os.WriteFile(note, []byte(path+"\n"), 0o600); err != nil {
 				return "", errors.Join(err, os.RemoveAll(filepath.Dir(path)))
 			}
-		} else if cfg.Copy != nil {
+		}
+		if cfg.Copy != nil {
 			*cfg.Copy = path
 		}
 		return path, nil
@@ -178,19 +179,23 @@ func copyTo(base, original string) (path string, err error) {
 // RemoveCopy removes the copy that workers of other users ran from, when there
 // is one: for the agent's uninstall, and for what it leaves at its end.
 func RemoveCopy(cfg Config) error {
+	copying.Lock()
+	defer copying.Unlock()
 	return errors.Join(removePublic(cfg), removeRootCopy(cfg))
 }
 
-// removePublic removes the copy in a public directory.
+// removePublic removes the copy in a public directory. The caller holds copying.
 func removePublic(cfg Config) error {
-	if cfg.Dir == "" {
-		copying.Lock()
-		defer copying.Unlock()
-		if cfg.Copy == nil || sound(*cfg.Copy, cfg.Binary) != nil {
-			return nil
+	// The note is gone if a task has removed the agent's home, as with the user of an image build.
+	if cfg.Copy != nil && *cfg.Copy != "" {
+		if err := removeCopyAt(*cfg.Copy); err != nil {
+			return err
 		}
-		return os.RemoveAll(filepath.Dir(*cfg.Copy))
 	}
+	if cfg.Dir == "" {
+		return nil
+	}
+
 	note := filepath.Join(cfg.Dir, "worker-copy")
 	b, err := os.ReadFile(note)
 	if errors.Is(err, os.ErrNotExist) {
@@ -199,13 +204,19 @@ func removePublic(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Dir(strings.TrimSpace(string(b)))
-	if st, err := os.Lstat(dir); err == nil && st.IsDir() && strings.HasPrefix(filepath.Base(dir), "volant-worker-") {
-		if owner, ok := st.Sys().(*syscall.Stat_t); ok && int(owner.Uid) == os.Geteuid() {
-			if err := os.RemoveAll(dir); err != nil {
-				return err
-			}
-		}
+	if err := removeCopyAt(strings.TrimSpace(string(b))); err != nil {
+		return err
 	}
 	return os.Remove(note)
+}
+
+// removeCopyAt removes the directory of the copy at path, if it belongs to this user.
+func removeCopyAt(path string) error {
+	dir := filepath.Dir(path)
+	if st, err := os.Lstat(dir); err == nil && st.IsDir() && strings.HasPrefix(filepath.Base(dir), "volant-worker-") {
+		if owner, ok := st.Sys().(*syscall.Stat_t); ok && int(owner.Uid) == os.Geteuid() {
+			return os.RemoveAll(dir)
+		}
+	}
+	return nil
 }

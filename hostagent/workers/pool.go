@@ -297,11 +297,11 @@ func (p *Pool) CloseController(key string) {
 	p.closeIf(func(k workerKey) bool { return k.controller == key }, p.retire)
 }
 
-// CloseAll ends the idle workers. An agent without a home also removes its program's copy.
+// CloseAll ends the idle workers. An agent without a lasting home also removes its program's copy.
 func (p *Pool) CloseAll() {
 	p.closeIf(func(workerKey) bool { return true }, p.retire)
-	if p.cfg.Become.Dir == "" {
-		_ = become.RemoveCopy(p.cfg.Become) // it is in a temporary directory
+	if dir := p.cfg.Become.Dir; dir == "" || home.Home(dir).Transient() {
+		_ = become.RemoveCopy(become.Config{Copy: p.cfg.Become.Copy}) // it is in a temporary directory
 	}
 }
 
