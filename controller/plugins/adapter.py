@@ -370,7 +370,7 @@ class Tasks(Messages):
     replaced: Mapping[str, Any] = types.MappingProxyType({})  # the original methods, once they are overridden
 
     def override_actions(
-        self, module: Callable[..., Any], command: Callable[..., Any], searching: Callable[[Any, Any], None], diverted: Callable[[Any], bool]
+        self, module: Callable[..., Any], command: Callable[..., Any], searching: Callable[..., None], diverted: Callable[[Any], bool]
     ) -> tuple[Any, Any]:
         """Replaces the methods by which actions run modules and commands, and returns the original ones.
 
@@ -381,8 +381,10 @@ class Tasks(Messages):
         from ansible.plugins.action import ActionBase
 
         def expand_user(action: Any, path: str, sudoable: bool = True, pathsep: object = None) -> Any:
-            temporary = diverted(action) and sys._getframe(1).f_code.co_name == "_make_tmp_path"
-            return self.replaced["_remote_expand_user"](action, path, sudoable or temporary)
+            temporary = sys._getframe(1).f_code.co_name == "_make_tmp_path"
+            if temporary and action._connection.transport == "local" and not action._connection.become:
+                return os.path.expanduser(path)  # as for modules: a job may have a HOME of its own, and no right to that of its user
+            return self.replaced["_remote_expand_user"](action, path, sudoable or (temporary and diverted(action)))
 
         def fix_permissions(action: Any, remote_paths: Any, remote_user: object = None, execute: bool = True) -> Any:
             if not diverted(action):

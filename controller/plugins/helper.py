@@ -9,6 +9,7 @@ import contextvars
 import datetime
 import gc
 import importlib
+import itertools
 import json
 import os
 import socket
@@ -300,7 +301,7 @@ class Helper:
         finally:
             os.close(fd)
         try:
-            guard.pid, self.state, self.modules = os.getpid(), State(), set(sys.modules)
+            guard.pid, self.state, self.modules = os.getpid(), State(), len(sys.modules)  # a set of them would copy many pages
             serve(self)
         finally:
             os._exit(0)
@@ -319,15 +320,15 @@ class Helper:
         elif kind == 'options':
             command_options()
         elif kind in ('connection', 'shell', 'become'):
-            deferred_class(plugin_class(kind, name))
+            prepare_plugin(kind, name)
         else:
             getattr(loading, kind + '_loader').get(name, class_only=True)
 
     def loaded_since(self):
         """The plugins and libraries that this worker has loaded and its helper has not."""
         libraries = tuple(p + '/' for p in sys.path if os.path.basename(p).startswith(('python3', 'lib-dynload', 'site-packages', 'dist-packages')))
-        fresh = [name for name in sys.modules if name not in self.modules]
-        self.modules.update(fresh)
+        fresh = list(itertools.islice(reversed(sys.modules), max(len(sys.modules) - self.modules, 0)))[::-1]
+        self.modules = len(sys.modules)
         names, self.loaded = self.loaded, []
         names += ['module ' + name for name in fresh if str(getattr(sys.modules[name], '__file__', '')).startswith(libraries)
                   and not name.startswith(('ansible.plugins.', 'ansible_collections'))]
