@@ -25,5 +25,9 @@ if [ ! -e "$packages" ]; then
   mv "$lab/packages.tar" "$packages"
 fi
 
+# The probes must print every attribute that a plugin of the package reads.
+"$dir/bin/python" -B scripts/test_plugin_survey.py -q
+"$dir/bin/python" -B scripts/plugin_survey.py --check e2e/extensions/testdata/probes/attributes.txt "$dir"/lib/python3*/site-packages
+
 scripts/isolate.sh env VOLANT_SYSTEMD_LAB=1 VOLANT_ANSIBLE_CORE="$reference" VOLANT_BIN="$PWD/bin" \
   go test -count=1 -timeout 1h -run TestCommunity ./e2e/extensions -community="$dir"

@@ -391,6 +391,7 @@ type (
 		Task  *Task
 		Vars  *value.Dict   // of the loop; may be nil
 		Mark  *secrecy.Mark // see Outcome
+		Play  any           // the batch's *playbook.Play, which has the included roles; nil in a replay
 	}
 	// Notify says that a handler was notified on a host.
 	Notify struct {

@@ -28,7 +28,6 @@ func (c *Callbacks) Event(e events.Event) {
 	case events.NoHostsRemaining:
 		c.tell("plain", "v2_playbook_on_no_hosts_remaining", "method", "v2_playbook_on_no_hosts_remaining")
 	case events.TaskStart:
-		c.sendRoles()
 		if id, ok := c.task(e.Task.Source); ok {
 			c.tell("task", "", "task", id, "name", nameOf(e.Task))
 			c.sync(e)
@@ -45,7 +44,7 @@ func (c *Callbacks) Event(e events.Event) {
 			c.tell("host", "v2_runner_on_start", "task", id, "host", e.Host)
 		}
 	case events.Include:
-		c.sendRoles()
+		c.sendRoles(e.Play)
 		if e.Task == nil {
 			return
 		}
@@ -170,8 +169,9 @@ func (c *Callbacks) play(p *events.Play) {
 	if !ok {
 		return
 	}
-	c.playing, c.roles = play, len(play.Roles)
-	c.tell("play", "", "play", c.introduce(play), "name", p.Name, "hosts", hostsOf(p), "batch", value.Strings(p.Hosts...))
+	c.roles = len(play.Roles)
+	c.tell("play", "", "play", c.introduce(play), "name", p.Name, "hosts", hostsOf(p),
+		"batch", value.Strings(p.Hosts...), "roles", referAll(&c.outline, play.Roles))
 }
 
 // task returns the reference to the task that an event is about.
@@ -210,10 +210,10 @@ func (c *Callbacks) introduce(thing any) any {
 }
 
 // sendRoles tells the callbacks of the roles that include_role has added to the play.
-func (c *Callbacks) sendRoles() {
-	if c.playing != nil && len(c.playing.Roles) != c.roles {
-		c.roles = len(c.playing.Roles)
-		c.tell("roles", "", "roles", referAll(&c.outline, c.playing.Roles))
+func (c *Callbacks) sendRoles(source any) {
+	if play, ok := source.(*playbook.Play); ok && len(play.Roles) != c.roles {
+		c.roles = len(play.Roles)
+		c.tell("roles", "", "roles", referAll(&c.outline, play.Roles))
 	}
 }
 

@@ -72,7 +72,6 @@ type Callbacks struct {
 	outline   outline
 	described map[any]bool // the plays, blocks and tasks whose descriptions were sent
 	roles     int          // of the current play, as far as they were sent
-	playing   *playbook.Play
 
 	syncs   int64            // sync frames that were sent
 	synced  atomic.Int64     // and answered

@@ -209,6 +209,8 @@ class World:
                 checked.delay = float(checked.delay)
             if checked.environment and all(isinstance(e, dict) for e in checked.environment) and core.tagged:
                 checked.environment = [{k: v for e in checked.environment for k, v in e.items()}]
+            if core.unified:
+                checked.ignore_errors, checked.ignore_unreachable = checked.ignore_errors or False, checked.ignore_unreachable or False
             checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)
         if frame['final']:  # only the items of a loop have it as a list
@@ -260,6 +262,7 @@ class World:
 
     def do_play(self, frame):
         self.play = play = self.objects.get(frame['play'])
+        self.do_roles(frame)  # an earlier batch may have included others
         self.loader.set_basedir(directory_of(play, self.book))  # for its group_vars and host_vars
         self.inventory.restrict_to_hosts([types.SimpleNamespace(name=name) for name in frame['batch']])
         play.name, play.hosts = frame['name'], frame['hosts']

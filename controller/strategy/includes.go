@@ -69,7 +69,7 @@ func (b *batch) includes(ctx context.Context, step *compile.Step, done []finishe
 		if inc.Role != "" {
 			name = inc.Role
 		}
-		b.runner.opt.Bus.Event(events.Include{File: name, Hosts: inc.Hosts, Label: inc.label, Task: inc.results[0].o.Shown, Vars: inc.Vars, Mark: inc.mark()})
+		b.runner.opt.Bus.Event(events.Include{File: name, Hosts: inc.Hosts, Label: inc.label, Task: inc.results[0].o.Shown, Vars: inc.Vars, Mark: inc.mark(), Play: b.play})
 	}
 	for h := range failed {
 		b.runner.failed[h.name] = true

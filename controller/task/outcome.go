@@ -293,6 +293,9 @@ func (x *HostTask) pluginEnding(err error) error {
 	if errors.As(err, new(*actions.Failure)) { // The plugin has caught the exception.
 		return err
 	}
+	if ex, ok := errors.AsType[*value.Exception](err); ok && ex.Class == "AnsibleActionFail" { // of a lookup
+		return &actions.Failure{Msg: ex.Msg}
+	}
 	raised := usererr.Find(err, usererr.Unreachable, usererr.Skipped, usererr.Exited)
 	switch {
 	case raised == nil:

@@ -130,8 +130,17 @@ func TestCommunityCallbacks(t *testing.T) {
 	t.Run("ara", func(t *testing.T) {
 		sideBySide(t, "export ARA_LOG_LEVEL=ERROR; ANSIBLE_CALLBACK_PLUGINS=$(python -m ara.setup.callback_plugins)"+run+`
 			ara playbook list -f value -c status -c tasks -c results -c hosts
+			ara playbook list --long -f value -c files
 			ara task list --long -f value -c status -c name -c action -c lineno -c handler
 			ara result list -f value -c status`, "completed 6 6 1")
+	})
+	t.Run("role variables", func(t *testing.T) {
+		sideBySide(t, `mkdir -p roles/web/{tasks,vars,defaults}
+			echo '- ping:' > roles/web/tasks/main.yml
+			echo 'port_of_web: 80' > roles/web/defaults/main.yml
+			echo 'ansible_callback_diy_runner_on_ok_msg: "{{ role_name }} {{ port_of_web }} {{ site }} {{ ansible_callback_diy.task.tags }}"' > roles/web/vars/main.yml
+			echo '- {hosts: all, gather_facts: false, roles: [{role: web, site: shop, tags: front}]}' > web.yml
+			ANSIBLE_STDOUT_CALLBACK=community.general.diy ansible-playbook -i hosts web.yml`, "web 80 shop ['front']")
 	})
 	t.Run("profile", func(t *testing.T) { // built in; sorted by duration
 		sideBySide(t, "ANSIBLE_CALLBACKS_ENABLED=ansible.posix.timer,ansible.posix.profile_tasks,ansible.posix.profile_roles"+run+" 2>&1 | grep [a-z] | sort", "Playbook run took")

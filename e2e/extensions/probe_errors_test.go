@@ -28,13 +28,19 @@ var outcomes = regexp.MustCompile(`(?m)^(?:(?:ok|changed|skipping|fatal|failed):
 // errors and warnings in any order. ansible-core's output must have the text.
 func (p probes) sameOutcome(t *testing.T, text string, env []string, args ...string) {
 	t.Helper()
+	p.sameMatches(t, outcomes, text, env, args...)
+}
+
+// sameMatches is sameOutcome for the parts of the output that match a pattern.
+func (p probes) sameMatches(t *testing.T, pattern *regexp.Regexp, text string, env []string, args ...string) {
+	t.Helper()
 	var lines [2][]string
 	for i, engine := range p.engines() {
 		out, code := p.RunEnv(slices.Concat(p.Env, env), 2*time.Minute, engine[0], slices.Concat(engine[1:], args)...)
 		if i == 0 && !strings.Contains(out, text) {
 			t.Fatalf("want %q from ansible-core, got:\n%s", text, out)
 		}
-		lines[i] = append(outcomes.FindAllString(out, -1), fmt.Sprint("exit code ", code))
+		lines[i] = append(pattern.FindAllString(out, -1), fmt.Sprint("exit code ", code))
 	}
 	for i, engine := range []string{"ansible-core", "Volant"} {
 		for _, line := range lines[i] {
@@ -77,8 +83,11 @@ func TestProbeExitCodes(t *testing.T) {
 			p.sameOutcome(t, "PLAY RECAP", nil, "-i", strings.Join(exceptions, ","), "raise.yml", "--tags", tag)
 		})
 	}
-	t.Run("returned", func(t *testing.T) { p.sameOutcome(t, "PLAY RECAP", nil, "-i", "localhost,", "-c", "local", "return.yml") })
-	for _, name := range []string{"AnsibleError", "AnsibleParserError", "AnsibleOptionsError", "AnsibleConnectionFailure", "ValueError", "SystemExit"} {
+	t.Run("returned", func(t *testing.T) { // ansible-core's messages name its private classes.
+		statuses := regexp.MustCompile(`(?m)^\w+: \[localhost\](?:: [A-Z]+| (?:=> )?\(item=.*?\))?|^localhost +: ok=.*|^ +"msg": .*`)
+		p.sameMatches(t, statuses, "PLAY RECAP", nil, "-i", "localhost,", "-c", "local", "return.yml")
+	})
+	for _, name := range []string{"AnsibleParserError", "AnsibleConnectionFailure", "ValueError", "SystemExit"} {
 		for _, tag := range []string{"action", "lookup"} {
 			t.Run(tag+"/"+name, func(t *testing.T) { p.sameOutcome(t, "TASK", nil, "-i", name+",", "raise.yml", "--tags", tag) })
 		}

@@ -35,7 +35,43 @@ func newProbes(l *harness.Lab, core string) probes {
 	}
 	l.Env = append(l.Env, "ANSIBLE_CONFIG="+config, "PROBE_LOG="+filepath.Join(l.Home, "log"),
 		"VOLANT_ANSIBLE_CORE="+core, "VOLANT_CORE_BEHAVIOR=auto", "LC_ALL=C.UTF-8")
+	if isOldCore(core) {
+		l.Env = append(l.Env, "VOLANT_CORE_BEHAVIOR=2.16")
+	}
 	return probes{l, core}
+}
+
+func isOldCore(core string) bool { return filepath.Base(core) == "core-2.16" }
+
+// documented are the attributes that differ, with the text by which the manual says so.
+var documented = []struct {
+	attribute   string // with the kind of plugin, as in attributes.txt
+	place       string // the beginning of the places in which it differs
+	onlyOldCore bool
+	manual      string
+}{
+	{"callback task.connection", "item ", false, "Before 2.21, `task.connection` is the keyword"},
+	{"action task.module_defaults", "", true, "`_task.module_defaults` is not"},
+	{"action task_vars[environment]", "", true, "`task_vars` are rendered"},
+	{"action task_vars[of_role]", "", true, "`task_vars` are rendered"},
+	{"lookup task_vars[environment]", "", true, "`task_vars` are rendered"},
+	{"lookup task_vars[of_role]", "", true, "`task_vars` are rendered"},
+}
+
+// undocumented returns the places in which the manual allows no difference in an attribute.
+func undocumented(t *testing.T, core, attribute string, places []string) []string {
+	t.Helper()
+	for _, d := range documented {
+		if d.attribute != attribute || (d.onlyOldCore && !isOldCore(core)) {
+			continue
+		}
+		manual, err := os.ReadFile("../../docs/develop/plugin-api.md")
+		if err != nil || !strings.Contains(string(manual), d.manual) {
+			t.Errorf("want %q in plugin-api.md; error: %v", d.manual, err)
+		}
+		places = slices.DeleteFunc(slices.Clone(places), func(place string) bool { return strings.HasPrefix(place, d.place) })
+	}
+	return places
 }
 
 // engines returns the commands that run a playbook with ansible-core and with Volant.
@@ -108,7 +144,10 @@ func compareProbes(t *testing.T, core string, args ...string) {
 				t.Fatalf("the probe ran in other places (-ansible-core +volant):\n%s", diff)
 			}
 			for _, attribute := range attributes {
-				compareAttribute(t, attribute, places, want[kind], got[kind])
+				if !slices.ContainsFunc(places, func(place string) bool { return want[kind][place][attribute] != nil }) {
+					t.Errorf("no probe printed %s", attribute)
+				}
+				compareAttribute(t, attribute, undocumented(t, core, kind+" "+attribute, places), want[kind], got[kind])
 			}
 		})
 	}
@@ -116,17 +155,12 @@ func compareProbes(t *testing.T, core string, args ...string) {
 
 func compareAttribute(t *testing.T, attribute string, places []string, want, got readings) {
 	t.Helper()
-	printed := false
 	var differences []string
 	for _, place := range places {
 		ours, theirs := got[place][attribute], want[place][attribute]
-		printed = printed || theirs != nil
 		if !bytes.Equal(ours, theirs) {
 			differences = append(differences, fmt.Sprintf("%s: ansible-core %s, Volant %s", place, theirs, ours))
 		}
-	}
-	if !printed {
-		t.Errorf("no probe printed %s", attribute)
 	}
 	if len(differences) > 0 {
 		t.Errorf("%s differs in %d places:\n%s", attribute, len(differences), strings.Join(differences, "\n"))

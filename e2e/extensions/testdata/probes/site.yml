@@ -17,6 +17,7 @@
     - include_vars: more.yml
     - include_role:
         name: included
+        public: true
         apply: {tags: [applied]}
     - tags: [of_block]
       become: true
@@ -34,7 +35,7 @@
           timeout: 300
     - test.probes.probe: {place: "{{ lookup('test.probes.probe', 'delegated ' ~ item) }}"}
       delegate_to: "{{ item }}"
-      loop: "{{ groups.targets }}"
+      loop: "{{ groups.targets | sort }}"
       when: inventory_hostname == 'near'
     - test.probes.probe: {place: hidden}
       no_log: true

@@ -54,6 +54,7 @@ READERS = {
     "loader._FILE_CACHE": lambda cache: sorted(path for path in cache if path.endswith(("site.yml", "tasks/main.yml"))),
     "loader._vault": lambda vault: vault.decrypt(read(VAULTED)),
     "loader.cleanup_tmp_file": lambda f: f(VAULTED),
+    "loader.get_basedir": lambda f: os.path.abspath(f()),
     "loader.get_real_file": lambda f: read(f(VAULTED)),
     "loader.get_text_file_contents": lambda f: f(VAULTED),
     "loader.load": lambda f: f("a: [1, yes]"),
@@ -75,7 +76,7 @@ READERS = {
     "task.notified_hosts": lambda hosts: sorted(map(str, hosts)),
     "task.serialize": FIELDS,
     "task_vars[ansible_delegated_vars]": lambda v: {host: chosen("inventory_hostname", "ansible_connection")(v[host]) for host in v},
-    "task_vars[hostvars]": sorted,
+    "task_vars[hostvars]": lambda v: sorted(set(v) - {"localhost"}),  # 2.16 lists the implicit host.
     "task_vars[vars]": chosen("of_play"),
     "templar.available_variables": chosen("of_play"),
     "templar.copy_with_new_env": lambda f: f(available_variables={"a": 1}).template(trust("{{ a + 1 }}")),
