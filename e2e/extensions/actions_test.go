@@ -38,5 +38,21 @@ func TestActionsOfAnsibleUtils(t *testing.T) {
 	t.Parallel()
 	l := harness.NewLab(t, "process", "1")
 	out, code := runActions(l, "utils", "builtin.yml")
-	l.Want(out, code, 0, "All assertions passed")
+	l.Want(out, code, 0, "-            443\n+            8443\n", "All assertions passed")
+}
+
+// An action that sets no_log on its task hides its result, as in ansible-core.
+func TestActionSetsNoLog(t *testing.T) {
+	t.Parallel()
+	l := harness.ProjectWith(t, map[string]string{
+		"action_plugins/hide.py": `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        self._task.no_log = True
+        return {"value": "private"}
+`,
+		"site.yml": "- {hosts: localhost, gather_facts: false, tasks: [hide: {}]}\n",
+	})
+	out, code := l.Run(time.Minute, "volant", "playbook", "-v", "site.yml")
+	l.Want(out, code, 0, `ok: [localhost] => {"censored": `)
 }
