@@ -23,7 +23,7 @@ class ActionModule(ActionBase):
 	l.Want(out, code, 2, "[ERROR]: Task failed: Module failed: boom\n")
 }
 
-// An exception that a module raises while it handles another is shown apart from the task's message.
+// An exception that a module raises while it handles another gets a block of its own.
 func TestModuleFailsWhileHandlingException(t *testing.T) {
 	t.Parallel()
 	l := harness.NewLab(t, "process", "1")

@@ -100,7 +100,8 @@ func (c *Cluster) start(t *testing.T, program string, args ...string) {
 	}
 	t.Cleanup(func() {
 		_ = cmd.Wait() // the end of the test has killed it
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
+		if t.Failed() {
+			text, _ := os.ReadFile(log.Name())
 			t.Logf("the log of %s ends with:\n%s", program, text[max(0, len(text)-1000):])
 		}
 	})
