@@ -578,13 +578,6 @@ class Callbacks(Tasks):
         """Reports whether the action is set_fact."""
         return action in sys.modules["ansible.constants"]._ACTION_SET_FACT
 
-    def included_file(self, path: str, variables: object, task: object, is_role: bool, hosts: list[Any]) -> Any:
-        from ansible.playbook.included_file import IncludedFile
-
-        included = IncludedFile(path, {}, variables, task, is_role=is_role)
-        included._hosts = hosts
-        return included
-
     def load_callbacks(self, loader: object, variables: object, stdout: str, others: bool, tree: bool) -> tuple[list[Any], Any]:
         """Returns the list of callback plugins, the one for standard output first, and the function that calls those in it."""
         from ansible.executor.task_queue_manager import TaskQueueManager

@@ -205,12 +205,8 @@ class World:
         written = self.objects.get(frame['task'])
         if not hasattr(written, 'checked'):
             written.checked = checked = finalized(written)
-            if isinstance(checked.delay, int) and checked.fattributes['delay'].isa == 'float':
-                checked.delay = float(checked.delay)
             if checked.environment and all(isinstance(e, dict) for e in checked.environment) and core.tagged:
                 checked.environment = [{k: v for e in checked.environment for k, v in e.items()}]
-            if core.unified:
-                checked.ignore_errors, checked.ignore_unreachable = checked.ignore_errors or False, checked.ignore_unreachable or False
             checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)
         if frame['final']:  # only the items of a loop have it as a list

@@ -346,7 +346,10 @@ class Helper:
                 return {'undefined': marker(source)['v']}
             if Undefined is not None and isinstance(ex, UndefinedError):
                 return {'undefined': str(ex)}
-            return {'error': report(ex)}
+            chain = report(ex)
+            if not core.tagged and frame['op'] in ('lookup', 'filter', 'test') and not isinstance(ex, SystemExit):
+                chain = [{**link, 'ending': ''} for link in chain]  # before 2.19, these only fail the task
+            return {'error': chain}
 
     def do_dirs(self, frame):
         for d in frame['dirs']:

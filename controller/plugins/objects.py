@@ -333,6 +333,10 @@ def finalized(task: Any) -> Any:
     for name in task.fattributes:
         setattr(done, name, getattr(task, name))
     finalize(done)
+    if isinstance(done.delay, int) and task.fattributes["delay"].isa == "float":
+        done.delay = float(done.delay)
+    if core.unified:
+        done.ignore_errors, done.ignore_unreachable = done.ignore_errors or False, done.ignore_unreachable or False
     return done
 
 
@@ -346,7 +350,10 @@ def included_file(path: str, variables: object, task: Any, hosts: list[Any]) -> 
 
     is_role = isinstance(task, playbook_class("IncludeRole"))
     args = {k: v for k, v in task.args.items() if k not in ("name", "role", "file", "_raw_params")}
-    included = IncludedFile(path, args, variables, finalized(task) if is_role else task, is_role=is_role)
+    if is_role:  # ansible-core validates a copy of such a statement
+        task = finalized(task)
+        task._squashed = False
+    included = IncludedFile(path, args, variables, task, is_role=is_role)
     included._hosts = hosts
     return included
 

@@ -137,6 +137,9 @@ func compareProbes(t *testing.T, core string, args ...string) {
 	t.Helper()
 	p := newProbes(harness.BecomeLab(t, "1"), core)
 	want, got := p.readings(p.engines()[0], args...), p.readings(p.engines()[1], args...)
+	if isOldCore(core) { // It has no event for the inclusion of a role.
+		delete(got["callback"], "include site.yml:18")
+	}
 	for kind, attributes := range listedAttributes(t) {
 		t.Run(kind, func(t *testing.T) {
 			places := slices.Sorted(maps.Keys(want[kind]))
