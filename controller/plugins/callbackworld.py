@@ -209,8 +209,8 @@ class World:
                 checked.environment = [{k: v for e in checked.environment for k, v in e.items()}]
             checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)
-        if frame['final']:  # only the items of a loop have it as a list
-            task.loop = written.loop
+        if frame['final'] and written.loop is not None:  # ansible-core converts keywords only for the items
+            task.loop, task.delay = written.loop, written.delay
         for name, v in frame['fields'].items():
             setattr(task, name, v)
         if task.collections and '{' not in task.action:

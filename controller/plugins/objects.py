@@ -465,7 +465,8 @@ class Login:
             variables = {"ansible_delegated_vars": {self.task.delegate_to: variables}}
         base = play_context(self.given["keywords"], self.said["verbosity"])
         base.force_handlers = self.given["force_handlers"] or command_options().get("force_handlers", False)
-        made = base.set_task_and_variable_override(task=self.task, variables=variables, templar=None)
+        rendered = types.SimpleNamespace(template=lambda text: text)  # 2.16 renders delegate_to again
+        made = base.set_task_and_variable_override(task=self.task, variables=variables, templar=rendered)
         vars(context).update({**vars(base), **vars(made)}, _finalized=True)
         for name, attribute in context.fattributes.items():  # as in post_validate, but the variables are rendered already
             if attribute.isa in ("int", "bool", "string") and (v := getattr(context, name)) is not None:

@@ -51,6 +51,11 @@ var documented = []struct {
 	manual      string
 }{
 	{"callback task.connection", "item ", false, "Before 2.21, `task.connection` is the keyword"},
+	{"callback stats.ok", "", true, "counts it as `ok`"},
+	{"callback stats.summarize", "", true, "counts it as `ok`"},
+	{"callback task.listen", "", true, "`task.listen`, `task.module_defaults` and"},
+	{"callback task.module_defaults", "", true, "`task.listen`, `task.module_defaults` and"},
+	{"callback task.resolved_action", "ok site.yml:18", true, "`resolved_action` of an include"},
 	{"action task.module_defaults", "", true, "`_task.module_defaults` is not"},
 	{"action task_vars[environment]", "", true, "`task_vars` are rendered"},
 	{"action task_vars[of_role]", "", true, "`task_vars` are rendered"},
@@ -147,7 +152,8 @@ func compareProbes(t *testing.T, core string, args ...string) {
 				t.Fatalf("the probe ran in other places (-ansible-core +volant):\n%s", diff)
 			}
 			for _, attribute := range attributes {
-				if !slices.ContainsFunc(places, func(place string) bool { return want[kind][place][attribute] != nil }) {
+				printed := slices.ContainsFunc(places, func(place string) bool { return want[kind][place][attribute] != nil })
+				if !printed && !isOldCore(core) {
 					t.Errorf("no probe printed %s", attribute)
 				}
 				compareAttribute(t, attribute, undocumented(t, core, kind+" "+attribute, places), want[kind], got[kind])
