@@ -44,6 +44,11 @@ type Options struct {
 	ControlPath    string        // ansible_control_path: of a connection that is shared
 	Unshared       bool          // make a new connection even if a shared one is open
 
+	// Kubectl completes a Command that is kubectl with its subcommand; nil for any other.
+	Kubectl *Kubectl `json:"-"`
+	// FailureIsFinal says that no other connection is to be tried if Command starts no shell.
+	FailureIsFinal bool `json:"-"`
+
 	// The controller's surroundings, filled by cmd: nothing below it reads the environment.
 	HomeDir   string // of the account that runs the controller: ~/.ssh, ~ in paths
 	LocalUser string // name of that user

@@ -26,6 +26,7 @@ type Client struct {
 	direct      bool              // the host's address is reachable from here as it was named
 	host        string            // as it was named
 	route       string            // see Destination
+	pipe        string            // the program of Options.Command; "" for SSH
 	showVerbose func(text string) // see Options; may be nil
 }
 

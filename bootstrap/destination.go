@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -59,7 +60,7 @@ type destinationEntry struct {
 // again.
 func (s *Shared) Destination(ctx context.Context, o Options) Destination {
 	if len(o.Command) > 0 {
-		return Destination{Route: digest(o.Command), HostName: o.Host, Opaque: true}
+		return Destination{Route: digest(slices.Concat(o.Command, o.Kubectl.identity())), HostName: o.Host, Opaque: true}
 	}
 	ds, key := &s.destinations, loginKey{o.Host, o.User, o.SSHArgs, o.CommonArgs, o.ExtraArgs, o.Executable, o.Port}
 	ds.mu.Lock()

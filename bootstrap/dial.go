@@ -55,7 +55,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 // dialOnce logs in by our own client or by the system's ssh.
 func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 	if len(o.Command) > 0 {
-		return dialPipe(o)
+		return dialPipe(ctx, o)
 	}
 	r, err := findRoute(ctx, o, 0)
 	if err != nil {

@@ -6,6 +6,10 @@ import "errors"
 // could not be started as a resident agent.
 var ErrNotResident = errors.New("the agent cannot remain installed on this host")
 
+// ErrNoShell is the cause of an error if Options.Command did not start a shell at the target, for
+// example because a container is missing or stopped.
+var ErrNoShell = errors.New("the connection program started no shell")
+
 // Lasting returns the error in err's chain that says why no agent can run on a host that accepted
 // the login, or nil if the failure may be temporary or has another cause.
 func Lasting(err error) *Error {

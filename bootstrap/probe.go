@@ -97,6 +97,9 @@ func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then,
 		p.sent = agent.sent()
 		return p, out, uploadError(out, p.sent, p)
 	}
+	if err != nil && c.pipe != "" {
+		return nil, out, hostError(KindNoise, errors.Join(ErrNoShell, err), "Failed to connect to the host via %s: %s", c.pipe, printed(out))
+	}
 	if err != nil {
 		return nil, out, hostError(KindNoise, err, "The login shell of %s on this host does not run commands correctly: %s", c.s.user, printed(out))
 	}

@@ -20,6 +20,7 @@ import (
 type program struct {
 	args    []string // of the program itself; the command for the host follows
 	env     []string
+	file    *os.File     // each process inherits it as inheritedFile; nil for none
 	ending  []string     // a command to run at the end; nil for none
 	dir     string       // of the control socket and of secrets' socket; removed at the end
 	secrets *secrets     // answers what ssh asks; nil for none
@@ -34,6 +35,13 @@ type program struct {
 }
 
 func (p *program) host() string { return p.address }
+
+func (p *program) extraFiles() []*os.File {
+	if p.file == nil {
+		return nil
+	}
+	return []*os.File{p.file}
+}
 
 func (p *program) open() (channel, error) {
 	p.mu.Lock()
@@ -70,6 +78,9 @@ func (p *program) Close() error {
 	}
 	if p.keys != nil {
 		_ = p.keys.Close()
+	}
+	if p.file != nil {
+		_ = p.file.Close()
 	}
 	if p.ending != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -112,7 +123,7 @@ func (c *programChannel) prepare(command string) *exec.Cmd {
 		args = append(args[:len(args):len(args)], command)
 	}
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = c.p.env
+	cmd.Env, cmd.ExtraFiles = c.p.env, c.p.extraFiles()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.WaitDelay = lateOutput
 	return cmd
@@ -232,10 +243,17 @@ const maxStderr = 32 << 10
 // dialPipe makes a connection of a program that runs commands at the target:
 // of a container engine, chroot, or anything like it. Whether that works is
 // seen with the first command.
-func dialPipe(o Options) (*Client, error) {
+func dialPipe(ctx context.Context, o Options) (*Client, error) {
 	if _, err := exec.LookPath(o.Command[0]); err != nil {
-		return nil, hostError(KindConfig, err, "%s: %s", o.Command[0], "No such file or directory")
+		return nil, hostError(KindConfig, errors.Join(ErrNoShell, err), "%s: %s", o.Command[0], "No such file or directory")
+	}
+	p := &program{args: o.Command, env: os.Environ()}
+	if o.Kubectl != nil {
+		if err := o.Kubectl.prepare(ctx, p); err != nil {
+			_ = p.Close()
+			return nil, hostError(KindConfig, errors.Join(ErrNoShell, err), "%v", err)
+		}
 	}
 	s := &settings{alias: o.Host, hostName: o.Host, user: cmp.Or(o.User, "the user"), timeout: o.Timeout}
-	return &Client{ssh: &program{args: o.Command, env: os.Environ()}, s: s, log: o.Log, verified: true}, nil
+	return &Client{ssh: p, pipe: o.Command[0], s: s, log: o.Log, verified: true}, nil
 }

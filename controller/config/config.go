@@ -307,6 +307,9 @@ func PluginOption(kind, plugin, option string) *Setting {
 	if rows == nil && kind == "become" {
 		rows = collectionBecome[plugin]
 	}
+	if rows == nil && kind == "connection" {
+		rows = collectionConnections[plugin]
+	}
 	for i := range rows {
 		if rows[i].Name == option {
 			return &rows[i]

@@ -33,6 +33,8 @@ type Target struct {
 	Transient string
 	// Fallback is what may replace an agent that cannot run on the host.
 	Fallback Fallback
+	// HasPlugin says that SSH.Command stands in for a connection plugin that is installed.
+	HasPlugin bool
 	// Way is how an agent is reached that was installed over SSH: WayRelay, WayAny, or "" for
 	// directly.
 	Way string

@@ -179,6 +179,25 @@ func (f *Fleet) connectOrFallBack(ctx context.Context, l *hostLink, d *dialer, t
 		f.choose(d.key, t, ToAgentless, cause.Kind, cause)
 		return ErrAgentless
 	}
+	if t.HasPlugin && t.Fallback == ToAgentless && ctx.Err() == nil {
+		return f.leaveToPlugin(d.key, t, err)
+	}
+	return err
+}
+
+// leaveToPlugin returns ErrAgentless if ansible-core's plugin is to try a pipe over which the agent
+// has not started. It then either runs the task, or fails in the way that playbooks expect.
+func (f *Fleet) leaveToPlugin(key linkKey, t *Target, err error) error {
+	cause, ok := errors.AsType[*bootstrap.Error](err)
+	switch {
+	case errors.Is(err, bootstrap.ErrNoShell) && t.SSH.FailureIsFinal:
+		return err
+	case errors.Is(err, bootstrap.ErrNoShell): // a later task may create or start the container
+		return ErrAgentless
+	case ok && (cause.Kind == bootstrap.KindStart || cause.Kind == bootstrap.KindUpload):
+		f.choose(key, t, ToAgentless, cause.Kind, cause)
+		return ErrAgentless
+	}
 	return err
 }
 

@@ -23,9 +23,9 @@ func (e *NotBuiltIn) Error() string {
 }
 
 // Agentless reports whether ansible-core's executor runs the host's tasks. It does so if the
-// connection plugin or the shell is not ours, or if the agent is set to "none".
+// connection plugin, one of its options or the shell is not ours, or if the agent is set to "none".
 func (h *Host) Agentless(ctx context.Context, connection string) bool {
-	if !Ours(connection) {
+	if !Ours(connection) || h.needsPlugin(ctx, connection) {
 		return true
 	}
 	if builtin(connection) == "local" {
@@ -65,7 +65,7 @@ func (h *Host) fallback(ctx context.Context, short string, t *Target) error {
 		}
 	}
 	switch {
-	case !allowed:
+	case !allowed && !pipePlugins[short].ignoresFallback:
 		t.NoFallback = "agent_fallback is off; with `volant_agent: none`, ansible-core runs the tasks of this host."
 	case short == "command":
 		t.Fleet.Fallback, t.NoFallback = fleet.ToTransient, "The connection volant.command requires the agent."

@@ -17,6 +17,11 @@ var onController = map[string]bool{
 	"ansible_ssh_private_key_file": true, "ansible_private_key_file": true, "ansible_ssh_pkcs11_provider": true,
 	"ansible_paramiko_private_key_file": true, "ansible_paramiko_proxy_command": true,
 	"ansible_control_path": true, "ansible_ssh_control_path": true, "ansible_control_path_dir": true, "ansible_ssh_control_path_dir": true,
+	"volant_command": true, "ansible_chroot_exe": true, "ansible_docker_extra_args": true,
+	"ansible_podman_executable": true, "ansible_podman_extra_args": true,
+	"ansible_kubectl_extra_args": true, "ansible_kubectl_local_env_vars": true, "ansible_kubectl_kubeconfig": true, "ansible_kubectl_config": true,
+	"ansible_kubectl_cert_file": true, "ansible_kubectl_client_cert": true, "ansible_kubectl_key_file": true, "ansible_kubectl_client_key": true,
+	"ansible_kubectl_ssl_ca_cert": true, "ansible_kubectl_ca_cert": true,
 }
 
 // runLocally are those that name what runs on the managed host, which may be the

@@ -23,7 +23,7 @@ func (h *Host) NeedsAgent(ctx context.Context, connection string) string {
 		return "it requires ansible-core 2.19 or newer"
 	case mode != "" && mode != "none":
 		return "the variable volant_agent selects the agent"
-	case short == "local":
+	case short == "local", h.set.installed(short).exists:
 		return ""
 	case short != "ssh":
 		return "the connection '" + connection + "' requires the agent"

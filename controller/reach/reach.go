@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"volant/bootstrap/enrol"
@@ -37,6 +38,8 @@ type Settings struct {
 	Secret func(texts ...string)
 	// BecomePlugins has the methods that are not among Becomes; may be nil.
 	BecomePlugins BecomePlugins
+	// ConnectionPlugins finds the plugins that a built-in connection stands in for; may be nil.
+	ConnectionPlugins ConnectionPlugins
 	// CoreVersion is that of the installed ansible-core; empty if there is none.
 	CoreVersion string
 	// IgnoreNone has Target describe hosts whose agent is set to "none", which may still have one.
@@ -44,6 +47,7 @@ type Settings struct {
 
 	options options
 	python  pythonDefaults
+	plugins sync.Map // short name -> func() *installedPlugin
 }
 
 // Variables are those of the host that is to be reached.
@@ -95,8 +99,9 @@ type Target struct {
 func Connections() []string { return slices.Clone(connections) }
 
 var connections = []string{
-	"ssh", "smart", "paramiko", "paramiko_ssh", "volant", "local", "chroot", "docker", "podman",
-	"community.general.chroot", "community.docker.docker", "containers.podman.podman", "volant.command", "volant.relay",
+	"ssh", "smart", "paramiko", "paramiko_ssh", "volant", "local", "buildah", "chroot", "docker", "kubectl", "lxd", "podman",
+	"community.docker.docker", "community.general.chroot", "community.general.incus", "community.general.lxd",
+	"containers.podman.buildah", "containers.podman.podman", "kubernetes.core.kubectl", "volant.command", "volant.relay",
 }
 
 // Ours reports whether Volant implements a connection plugin. ansible-core runs all others.
@@ -195,7 +200,7 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 		t.Fleet.Enrol.AsRoot = b
 	}
 	if piped { // nothing is installed in what may be gone tomorrow
-		t.Fleet.Transient = enrol.TransientAlways
+		t.Fleet.Transient, t.Fleet.HasPlugin = enrol.TransientAlways, h.set.installed(short).exists
 	}
 	if h.set.Login.Passive {
 		makePassive(&t.Fleet)

@@ -80,7 +80,7 @@ func (it *item) keepsFiles(ctx context.Context, connection string) bool {
 	switch {
 	case why != "":
 	case !it.reach.Local(ctx):
-		if !bootstrap.HasOpenSSH() {
+		if actions.Short(connection) == "ssh" && !bootstrap.HasOpenSSH() {
 			why = "ssh is not installed"
 		}
 	case it.keywords.async > 0: // the agent could not take over a job that has started

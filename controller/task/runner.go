@@ -65,6 +65,8 @@ type Shared struct {
 	PluginTask func(ctx context.Context) (task context.Context, end func())
 	// BecomePlugins has the become methods in Python; may be nil.
 	BecomePlugins reach.BecomePlugins
+	// ConnectionPlugins finds the connection plugins in Python; may be nil.
+	ConnectionPlugins reach.ConnectionPlugins
 	// Masker has the secrets of the run, and gets those of hosts and actions; may be nil.
 	Masker *masking.Masker
 	// Explain asks hosts who changed what check mode would change back.
@@ -182,7 +184,7 @@ func NewRunner(opt Shared) *Runner {
 		opt: opt,
 		reach: reach.Settings{
 			Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check,
-			Log: opt.Log, Secret: opt.Masker.DiscoverPassword, CoreVersion: opt.CoreVersion,
+			Log: opt.Log, Secret: opt.Masker.DiscoverPassword, CoreVersion: opt.CoreVersion, ConnectionPlugins: opt.ConnectionPlugins,
 		},
 
 		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),
