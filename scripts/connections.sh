@@ -1,9 +1,14 @@
 #!/usr/bin/env bash
-# connections.sh DIR: installs into DIR what e2e/connections needs beside Debian's packages: Incus,
-# and the root file system of its containers.
+# connections.sh CACHE: installs into the directory CACHE what e2e/connections needs beside Debian's
+# packages: the community package, Kubernetes, Incus, and the root file system of its containers.
 set -euo pipefail
-dir=$1
+cd "$(dirname "$0")/.."
+cache=$1 dir=$1/connections
 mkdir -p "$dir"
+
+[ -x "$cache/community/bin/pip" ] || "$cache/reference/bin/python" -m venv "$cache/community"
+"$cache/community/bin/pip" install -q --no-compile --disable-pip-version-check "ansible-core==$(scripts/core-release.sh)" 'ansible==12.*' 'cryptography<51'
+scripts/kubernetes.sh "$cache/kubernetes"
 
 # Incus is unpacked and not installed, because its source is not among those of the machine.
 if [ ! -d "$dir/incus" ]; then

@@ -235,6 +235,7 @@ func (y *Python) append(b []byte) []byte {
 	f.Text(12, y.Behavior)
 	f.Text(13, y.Profile)
 	f.Text(14, y.Extensions)
+	f.Text(15, y.CoreInterpreter)
 	return f.B
 }
 
@@ -270,6 +271,8 @@ func (y *Python) parse(p *Parser) error {
 			return p.Text(&y.Profile)
 		case 14:
 			return p.Text(&y.Extensions)
+		case 15:
+			return p.Text(&y.CoreInterpreter)
 		}
 		return p.Skip()
 	})

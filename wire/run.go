@@ -131,6 +131,9 @@ type Python struct {
 	Profile string `cbor:"13,keyasint,omitempty"`
 	// Extensions is a JSON object with the options of the debuggers that start before the module; empty for none.
 	Extensions string `cbor:"14,keyasint,omitempty"`
+	// CoreInterpreter is the one that ansible-core would start on the controller, if Interpreter
+	// replaces it only for its libraries. A native module needs none, and behaves as under this one.
+	CoreInterpreter string `cbor:"15,keyasint,omitempty"`
 }
 
 // Become tells as which user a sub-task runs, and how to become that user. For empty fields

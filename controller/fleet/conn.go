@@ -68,6 +68,8 @@ type conn struct {
 	asked    time.Time     // when a Ping went that no Pong answered yet; zero: none is due
 	askedN   uint64        // its number
 	answered time.Time     // when the last Pong came, or sub-tasks began
+
+	tunnelClosed chan struct{} // closed with the stream of a tunnel; nil for another connection
 }
 
 // slot is a stream over which the agent pulls sub-tasks.

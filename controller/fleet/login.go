@@ -218,7 +218,10 @@ func (f *Fleet) tunnel(ctx context.Context, rw io.ReadWriteCloser, agent ed25519
 		_ = e.Close()
 		return nil, err
 	}
+	c.tunnelClosed = make(chan struct{})
+	closed := c.tunnelClosed
 	if !f.spawn(func() { // ends with the connection
+		defer close(closed)
 		<-conn.Context().Done()
 		time.Sleep(closeGrace) // for the last packet, which says why
 		_ = e.Close()
@@ -227,6 +230,20 @@ func (f *Fleet) tunnel(ctx context.Context, rw io.ReadWriteCloser, agent ed25519
 		return nil, errOver
 	}
 	return c, nil
+}
+
+// End ends a transient agent, and waits until it has removed its files. The next sub-task starts
+// another. No sub-task may be running.
+func (l *hostLink) End(ctx context.Context) {
+	c := l.current()
+	if c == nil || c.tunnelClosed == nil {
+		return
+	}
+	l.goodbye()
+	select {
+	case <-c.tunnelClosed:
+	case <-ctx.Done():
+	}
 }
 
 // closeGrace is how long a tunnel outlives its connection.

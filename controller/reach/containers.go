@@ -109,6 +109,10 @@ func (p *pipe) buildah() []string {
 	return append(args, p.host, p.shell(), "-c")
 }
 
+func (p *pipe) incus() []string { return p.instance("incus") }
+
+func (p *pipe) lxd() []string { return p.instance("lxc") }
+
 // instance returns the command for Incus or LXD.
 func (p *pipe) instance(program string) []string {
 	p.loginFromOptions()

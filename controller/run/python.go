@@ -16,6 +16,15 @@ func playbookPython(p *Project) string {
 	return p.python()
 }
 
+// standInPython returns python3 on PATH and the Python of the private copy, if the first takes the
+// place of the second in playbookPython.
+func (p *Project) standInPython() (standIn, core string) {
+	if c := currentCore(p); c != nil && c.Private(p.coreDirs()) {
+		return p.python(), c.Executable()
+	}
+	return "", ""
+}
+
 // currentCore returns the project's ansible-core, or nil if there is none.
 func currentCore(p *Project) *union.Core {
 	if modules := p.modules.Load(); modules != nil {

@@ -272,6 +272,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	defer serveKey(&opt.Login)()
 	have := p.Have(r.Names)
 	have.Dirs = append(have.Dirs, dir)
+	opt.StandInPython = sync.OnceValues(p.standInPython)
 	opt.StrategyBase, opt.ConnectionPlugins = have.StrategyBase, &compile.ConnectionPlugins{Have: have}
 	if r.task != nil {
 		opt.Excerpt, opt.Internal, opt.Batches = r.task.shown, q.Task.Action, q.Task.Batches

@@ -54,6 +54,7 @@ func (h *managedHost) Background(ctx context.Context, name string, args *value.D
 
 // startAndPoll runs the action, and waits for its background job unless poll is 0.
 func (it *item) startAndPoll(ctx context.Context, run *actions.Run) (*value.Dict, error) {
+	defer it.host.releasePipe()
 	task := *run.Task // the action may replace its arguments
 	res, onAgent, err := it.startHeld(ctx, run)
 	if it.stopped != nil { // an action plugin may have caught the error

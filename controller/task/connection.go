@@ -7,6 +7,7 @@ import (
 	"volant/actions"
 	"volant/controller/compat"
 	"volant/controller/lang/playbook"
+	"volant/controller/inventory"
 	"volant/controller/reach"
 	"volant/controller/reads"
 	"volant/controller/usererr"
@@ -141,7 +142,22 @@ func (h *managedHost) interpreter(ctx context.Context, py *wire.Python) error {
 		return err
 	}
 	h.announceDiscovery(py.Interpreter)
+	if h.runner.opt.StandInPython != nil && h.reach.Local(ctx) {
+		if standIn, core := h.runner.opt.StandInPython(); py.Interpreter == standIn && h.onImplicitLocalhost() {
+			py.CoreInterpreter = core
+		}
+	}
 	return nil
+}
+
+// onImplicitLocalhost reports whether the item works on a localhost that no inventory names.
+func (it *item) onImplicitLocalhost() (implicit bool) {
+	name := it.targetName()
+	it.runner.opt.Store.Inventory(func(inv *inventory.Inventory) {
+		host := inv.Seen(name)
+		implicit = host != nil && host.Implicit
+	})
+	return implicit
 }
 
 // targetName is the inventory's name of the host that the item works on.

@@ -26,9 +26,10 @@ type managedHost struct {
 	sent      uint32        // sub-tasks sent for this attempt
 	target    *reach.Target // as decided
 	transport Transport
-	agentless bool // connecting showed that no agent can run on the host
-	started   bool // a sub-task may have run, if only before the run was resumed
-	continued bool // the executor served an action that had started with the agent
+	release   func() // of pipes.use; nil for none
+	agentless bool   // connecting showed that no agent can run on the host
+	started   bool   // a sub-task may have run, if only before the run was resumed
+	continued bool   // the executor served an action that had started with the agent
 	// interpreterFound is the interpreter that the last sub-task discovered, nil when it
 	// was named.
 	interpreterFound *wire.Interpreter

@@ -65,6 +65,9 @@ type Shared struct {
 	PluginTask func(ctx context.Context) (task context.Context, end func())
 	// BecomePlugins has the become methods in Python; may be nil.
 	BecomePlugins reach.BecomePlugins
+	// StandInPython returns the interpreter of the implicit localhost if it stands in for that of
+	// ansible-core, and then that one too. May be nil.
+	StandInPython func() (standIn, core string)
 	// ConnectionPlugins finds the connection plugins in Python; may be nil.
 	ConnectionPlugins reach.ConnectionPlugins
 	// Masker has the secrets of the run, and gets those of hosts and actions; may be nil.
@@ -173,6 +176,7 @@ type Runner struct {
 	closedDirs    hostPaths  // that other users could not enter after the tasks of a check run
 	markedFiles   hostPaths  // see item.noteMarkedFile
 	suggestions   suggestions
+	pipes         pipes
 	noFastPaths   bool
 	strictCheck   bool
 	readOnlyCheck bool // it is a check run of the server, or has strictCheck

@@ -61,6 +61,11 @@ func TestPodman(t *testing.T) {
 	p.sh("podman run --detach --name locked --read-only --read-only-tmpfs=false localhost/test sleep infinity")
 	manager{variables: "ansible_connection=containers.podman.podman", exec: "podman exec web", hasUsers: true, hasStopped: true, keepsProcesses: true}.test(p)
 
+	t.Run("read-only", func(t *testing.T) {
+		p := p.in(t)
+		p.File("locked", "locked ansible_connection=podman ansible_remote_tmp=/dev/shm\n")
+		p.volant("-i", "locked", p.File("raw.yml", "- {hosts: all, gather_facts: false, tasks: [raw: id]}\n"), "-u", "app").passes(t)
+	})
 	t.Run("commit", func(t *testing.T) {
 		p := p.in(t)
 		p.volant("-i", "hosts", p.File("commit.yml", `- hosts: web
@@ -183,15 +188,16 @@ cp .kube/config stranger; kubectl --kubeconfig stranger config set-credentials a
 		twins: []string{"ansible_kubectl_namespace=other", "ansible_kubectl_container=side"},
 	}.test(p)
 
+	t.Run("guide", func(t *testing.T) { p.in(t).followGuide() })
 	t.Run("context", func(t *testing.T) {
 		manager{variables: connection, twins: []string{"ansible_kubectl_context=other"}}.testTwins(p.in(t))
 	})
 	t.Run("read-only", func(t *testing.T) {
 		p := p.in(t)
 		p.File("locked", "web "+connection+" ansible_kubectl_container=locked ansible_remote_tmp=/dev/shm\n")
-		p.File("ping.yml", ping)
+		p.File("locked.yml", "- {hosts: all, gather_facts: false, environment: {TMPDIR: /dev/shm}, tasks: [ping: ]}\n")
 		p.Env = append(p.Env, "VOLANT_AGENT_FALLBACK=false")
-		p.volant("-i", "locked", "ping.yml").passes(t)
+		p.volant("-i", "locked", "locked.yml").passes(t)
 	})
 
 	ca := strings.TrimSuffix(cluster.Kubeconfig, "kubeconfig") + "apiserver.crt"

@@ -79,7 +79,14 @@ func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, e
 	}
 	defer stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter check").End()
 	launch := launchOf(henv.Environ, t)
-	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.executable(), Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core})
+	request := python.Request{Interpreter: found.executable(), Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core}
+	start := r.python(henv).Inspect(ctx, &request)
+	if start.Why != "" && !start.Absent && t.Python.CoreInterpreter != "" {
+		request.Interpreter = t.Python.CoreInterpreter
+		if core := r.python(henv).Inspect(ctx, &request); core.Why == "" {
+			start = core
+		}
+	}
 	switch {
 	case start.Missing && !found.asked && search(ctx, t, launch).Found: // a mistake, not a host without Python
 		return &python.Startup{Why: "the configured interpreter does not exist"}
