@@ -142,9 +142,13 @@ func TestNothingIsSilentlyIgnored(t *testing.T) {
 	covered := map[string]bool{}
 	// honored: the variable changes what is decided for a host, or a task reads it by name.
 	honored := func(name string) bool {
-		before, _ := effect(t, coreOption{}, input{})
-		after, _ := effect(t, coreOption{}, input{variable: name, text: "7"})
-		return before != after || regexp.MustCompile(`(Text|Var|Value|Own|text|get)\((ctx, )?"`+name+`"|p\.container\(.*"`+name+`"`).MatchString(code)
+		var host coreOption
+		if strings.HasPrefix(name, "ansible_docker_") {
+			host = coreOption{Kind: "connection", Plugin: "docker"}
+		}
+		before, _ := effect(t, host, input{})
+		after, _ := effect(t, host, input{variable: name, text: "7"})
+		return before != after || regexp.MustCompile(`(Text|Var|Value|Own|text|get)\((ctx, )?"`+name+`"`).MatchString(code)
 	}
 	for _, o := range list.Options {
 		s := config.PluginOption(o.Kind, o.Plugin, o.Name)

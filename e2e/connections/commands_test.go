@@ -92,7 +92,7 @@ func TestCommandLines(t *testing.T) {
 		host(&plain)
 		host(&variables, "ansible_ssh_host: root0", "ansible_ssh_user: ssh")
 		host(&variables, "ansible_ssh_host: root0", "ansible_host: root1", "ansible_ssh_user: ssh", "ansible_user: plain")
-		host(&variables, "ansible_user: root")
+		host(&variables, "ansible_user: root", "ansible_shell_executable: /bin/bash")
 		for _, option := range config.ConnectionOptions(plugin) {
 			if sample(plugin, option.Name, 0) == "" {
 				continue
@@ -134,7 +134,7 @@ func TestCommandLines(t *testing.T) {
 	p.sh("chmod +x */bin/sh")
 	p.File("variables.yml", "all:\n  hosts:\n"+variables.String())
 	p.File("plain.yml", "all:\n  hosts:\n"+plain.String())
-	const play = "- {hosts: %s, gather_facts: false, tasks: [{raw: MARK, args: {executable: /bin/sh}, %s}]}\n"
+	const play = "- {hosts: %s, gather_facts: false, tasks: [{raw: MARK, args: {executable: '{{ ansible_shell_executable }}'}, %s}]}\n"
 	p.File("site.yml", fmt.Sprintf(play, "all", ""))
 	p.File("keyword.yml", fmt.Sprintf(play, "all", "remote_user: keyword"))
 	p.File("delegate.yml", fmt.Sprintf(play, "localhost", `delegate_to: "{{ item }}", loop: "{{ groups.all }}"`))
