@@ -46,6 +46,9 @@ type Options struct {
 
 	// Kubectl completes a Command that is kubectl with its subcommand; nil for any other.
 	Kubectl *Kubectl `json:"-"`
+	// Paced slows the input of a Command that buffers what the target has not read yet. buildah
+	// passes such a backlog on at 64 KB for each 100 ms, unless more input arrives.
+	Paced bool `json:"-"`
 	// FailureIsFinal says that no other connection is to be tried if Command starts no shell.
 	FailureIsFinal bool `json:"-"`
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -28,6 +29,7 @@ type program struct {
 	// refusal says that a status is the program's own failure, not the command's.
 	refusal func(code int, stderr string) error
 	address string
+	paced   bool // see Options.Paced
 
 	mu     sync.Mutex // guards what follows
 	closed bool
@@ -193,7 +195,28 @@ func (c *programChannel) start(command string, stderr io.Writer) (io.WriteCloser
 		_ = cmd.Wait()
 		c.end()
 	}()
+	if c.p.paced {
+		in = pacedWriter{in}
+	}
 	return in, out, nil
+}
+
+// pacedWriter pauses after each large piece that it writes, which allows about 15 MB a second.
+type pacedWriter struct{ io.WriteCloser }
+
+// Write implements io.Writer.
+func (w pacedWriter) Write(p []byte) (written int, err error) {
+	const size = 16 << 10
+	for piece := range slices.Chunk(p, size) {
+		n, err := w.WriteCloser.Write(piece)
+		if written += n; err != nil {
+			return written, err
+		}
+		if n == size {
+			time.Sleep(time.Millisecond) // for the target to read it
+		}
+	}
+	return written, nil
 }
 
 func (c *programChannel) end() {
@@ -247,7 +270,7 @@ func dialPipe(ctx context.Context, o Options) (*Client, error) {
 	if _, err := exec.LookPath(o.Command[0]); err != nil {
 		return nil, hostError(KindConfig, errors.Join(ErrNoShell, err), "%s: %s", o.Command[0], "No such file or directory")
 	}
-	p := &program{args: o.Command, env: os.Environ()}
+	p := &program{args: o.Command, env: os.Environ(), paced: o.Paced}
 	if o.Kubectl != nil {
 		if err := o.Kubectl.prepare(ctx, p); err != nil {
 			_ = p.Close()

@@ -102,6 +102,7 @@ func (p *pipe) podman() []string {
 
 func (p *pipe) buildah() []string {
 	p.host, p.user = p.playAddress(), p.playUser()
+	p.options.Paced = true
 	args := []string{"buildah", "run"}
 	if p.user != "" && p.user != "root" { // for root, the plugin keeps the user of the image
 		args = append(args, "--user", p.user)

@@ -39,6 +39,13 @@ func TestBuildah(t *testing.T) {
 	p.sh("buildah from --name web --pull-never localhost/test")
 	manager{variables: "ansible_connection=containers.podman.buildah", exec: "buildah run web", hasUsers: true}.test(p)
 
+	t.Run("large file", func(t *testing.T) {
+		p := p.in(t)
+		p.sh("head -c 20M /dev/urandom >large")
+		run := p.volant("-i", "hosts", p.File("large.yml", "- {hosts: web, gather_facts: false, tasks: [copy: {src: large, dest: /large}]}\n")).usesAgent(t, 2)
+		p.sh("buildah run web cat /large | cmp - large")
+		t.Logf("the run took %v", run.took)
+	})
 	t.Run("commit", func(t *testing.T) {
 		p := p.in(t)
 		p.File("build.sh", "buildah commit web localhost/built && buildah rm web && buildah from --name web localhost/test && buildah config --env FLAVOR=lime web")
