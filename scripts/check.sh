@@ -20,6 +20,7 @@
 #   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
 #   debian-testing      modules, plans, updates and become with dnf5, rpm 6, sudo-rs and uutils
 #                       (root; PARTS="modules diff hosts" ONLY=^file)
+#   connections         the agent over real kubectl, Incus, LXD, buildah and podman, compared with ansible-core (root)
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image-test          the archive of make image, run by podman as a server and a controller (root)
@@ -130,6 +131,13 @@ debian-testing)
   prepare system-needs native
   # shellcheck disable=SC2086 # a list of names
   isolated_test "$core" "$collections" scripts/debian-testing.sh ${PARTS-}
+  ;;
+connections)
+  prepare native reference
+  scripts/packages.sh test connections
+  scripts/connections.sh "$cache"
+  go test -vet=off -c -o bin/connections.test ./e2e/connections
+  env -C e2e/connections "$bin" "$core" "$collections" ../../scripts/connections-lab.sh ../../bin/connections.test -test.v -test.timeout 30m -cache="$cache"
   ;;
 arm)
   prepare every-agent reference

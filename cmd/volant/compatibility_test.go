@@ -103,8 +103,8 @@ func pluginTables(w io.Writer) {
 	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "Others run as Python plugins.")
 	row(w, "vars", code("host_group_vars"), "")
 	row(w, "shell", codes(run.Shells), "A host with another shell [gets no agent](plugins.md#hosts-without-an-agent).")
-	fmt.Fprint(w, "\nThe SSH connections and `volant` use SSH and the agent. `chroot`, `docker`, `podman` and `volant.command` run the agent over a pipe;\n"+
-		"`volant_command` is any program that runs a command on the target. `volant.relay` is for [outbound agents](../outbound-agents.md).\n")
+	fmt.Fprint(w, "\nThe SSH connections and `volant` use SSH and the agent. Those of [containers and pods](hosts.md#containers-and-pods) run the agent over a pipe.\n"+
+		"`volant.relay` is for [outbound agents](../outbound-agents.md).\n")
 	fmt.Fprint(w, "\n[Python plugins](plugins.md) describes how the plugins of projects, roles and collections run.\n")
 }
 
