@@ -6,8 +6,8 @@ import (
 
 	"volant/actions"
 	"volant/controller/compat"
-	"volant/controller/lang/playbook"
 	"volant/controller/inventory"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
 	"volant/controller/reads"
 	"volant/controller/usererr"

@@ -121,7 +121,9 @@ func (m manager) testErrors(p *project) {
     - ping:
 `), "--forks=1"}
 	want, got := p.ansible(args...), p.volant(args...)
-	summary := func(o outcome) string { return fmt.Sprint(o.code, harness.Recap(o.out), slices.Sorted(slices.Values(o.linesWith("SEEN")))) }
+	summary := func(o outcome) string {
+		return fmt.Sprint(o.code, harness.Recap(o.out), slices.Sorted(slices.Values(o.linesWith("SEEN"))))
+	}
 	if want.code != 4 || summary(want) != summary(got) {
 		p.T.Errorf("expected %s, got %s:\n%s", summary(want), summary(got), got.out)
 	}
