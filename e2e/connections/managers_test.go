@@ -60,6 +60,7 @@ func TestBuildah(t *testing.T) {
 			t.Errorf("expected nothing of the agent in the image, found:\n%s", found)
 		}
 	})
+	p.sh("buildah rm web")
 }
 
 func TestPodman(t *testing.T) {

@@ -47,6 +47,14 @@ func TestAgentMakesWayForItsManager(t *testing.T) {
 `)).usesAgent(t, 4)
 }
 
+func TestUpgradeInstallsNothing(t *testing.T) {
+	p := quickProject(t, "web ansible_connection=kubectl")
+	p.script("kubectl", lastArgument)
+	if run := p.play(p.Bin+"/volant", "agent", "upgrade", "-i", "hosts", "all").passes(t); len(run.calls) > 0 {
+		t.Errorf("expected the pod to be left alone, got %q:\n%s", run.calls, run.out)
+	}
+}
+
 func TestPluginReportsAMissingInstance(t *testing.T) {
 	p := quickProject(t, "web ansible_connection=community.general.lxd")
 	p.script("lxc", "echo 'Error: Instance not found' >&2; exit 1")
