@@ -20,7 +20,7 @@
 #   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
 #   debian-testing      modules, plans, updates and become with dnf5, rpm 6, sudo-rs and uutils
 #                       (root; PARTS="modules diff hosts" ONLY=^file)
-#   connections         the agent over real kubectl, Incus, LXD, buildah and podman, compared with ansible-core (root)
+#   connections         real kubectl, Incus, LXD, buildah and podman, beside ansible-core (root)
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image-test          the archive of make image, run by podman as a server and a controller (root)

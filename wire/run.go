@@ -132,7 +132,8 @@ type Python struct {
 	// Extensions is a JSON object with the options of the debuggers that start before the module; empty for none.
 	Extensions string `cbor:"14,keyasint,omitempty"`
 	// CoreInterpreter is the one that ansible-core would start on the controller, if Interpreter
-	// replaces it only for its libraries. A native module needs none, and behaves as under this one.
+	// replaces it only for its libraries. A native module needs none, and behaves as under this
+	// one.
 	CoreInterpreter string `cbor:"15,keyasint,omitempty"`
 }
 

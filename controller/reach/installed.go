@@ -13,8 +13,8 @@ import (
 type ConnectionPlugins interface {
 	// Replaces reports whether the project has its own plugin of that name.
 	Replaces(name string) bool
-	// Options returns the options that the plugin of a collection documents, by its full name. ok is
-	// false if it is not installed.
+	// Options returns the options that the plugin of a collection documents, by its full name. ok
+	// is false if it is not installed.
 	Options(name string) (options []config.Setting, ok bool)
 }
 
@@ -70,8 +70,8 @@ func inOnlyOne[T comparable](a, b []T) []T {
 	return slices.DeleteFunc(slices.Concat(a, b), inBoth)
 }
 
-// needsPlugin reports whether only the plugin in Python connects as the user has asked. An option of
-// another release of it, if dropped, could send tasks to the wrong container or user.
+// needsPlugin reports whether only the plugin in Python connects as the user has asked. An option
+// of another release of it, if dropped, could send tasks to the wrong container or user.
 func (h *Host) needsPlugin(ctx context.Context, connection string) bool {
 	short := builtin(connection)
 	if pipePlugins[short].collection == "" || h.set.ConnectionPlugins == nil {

@@ -16,9 +16,10 @@ type pipedLink interface {
 	End(ctx context.Context)
 }
 
-// pipes has the agents that must make way for tasks on the controller. ansible-core leaves no process
-// in a container between tasks, so playbooks commit, replace or reconfigure one at any point. The
-// agent's files would then be in the image, and later tasks would run in the old container.
+// pipes has the agents that must make way for tasks on the controller. ansible-core leaves no
+// process in a container between tasks, so playbooks commit, replace or reconfigure one at any
+// point. The agent's files would then be in the image, and later tasks would run in the old
+// container.
 type pipes struct {
 	mu    sync.Mutex // guards what follows, and is held while agents end
 	links map[pipedLink]*pipeUse

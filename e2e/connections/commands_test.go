@@ -24,7 +24,8 @@ const recorder = `case " $* " in *" version "*) echo 28.0.0; exit;; esac
 printf '%s\n' "$(printf '%s\t' "${0##*/}" "$FLAVOR" "$@")" >>"$HOME/calls"
 exit 1`
 
-// sample returns a value of an option that differs for each n, or "" if another test has the option.
+// sample returns a value of an option that differs for each n, or "" if another test has the
+// option.
 func sample(plugin, option string, n int) string {
 	switch option {
 	case "kubectl_token", "kubectl_password": // they must not be arguments
@@ -71,8 +72,8 @@ func (o outcome) commands(text string) (commands []string) {
 	return slices.Compact(commands)
 }
 
-// TestCommandLines compares the command that each real plugin builds with Volant's, for every source
-// of every option. The programs only record their arguments.
+// TestCommandLines compares the command that each real plugin builds with Volant's, for every
+// source of every option. The programs only record their arguments.
 func TestCommandLines(t *testing.T) {
 	p := newProject(t)
 	for _, program := range []string{"other0", "other1"} {

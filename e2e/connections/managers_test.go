@@ -18,8 +18,8 @@ func rootfs() string { return *cache + "/connections/rootfs.tar" }
 // containersProject has the image localhost/test in a store of podman and buildah.
 func containersProject(t *testing.T) *project {
 	p := newProject(t)
-	// crun does not support machines with both versions of cgroups, and the default limits may exceed
-	// those of the test.
+	// crun does not support machines with both versions of cgroups, and the default limits may
+	// exceed those of the test.
 	p.Env = append(p.Env, "BUILDAH_RUNTIME=runc", "CONTAINERS_CONF="+p.File("containers.conf", `[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 netns = "host"

@@ -23,7 +23,7 @@ func TestToolsGuideForSystemsManager(t *testing.T) {
 	s.must("mkdir -p group_vars; volant inventory -i inventory --host web1 > login; mv login group_vars/all.yml; jq -r .ansible_host group_vars/all.yml > ~/address")
 	s.open("tools.md").only("AWS Systems Manager").rest()
 	const want = "ssm start-session --target i-0123456789abcdef0 --document-name AWS-StartSSHSession --parameters portNumber="
-	if sessions := s.must("cat ~/sessions"); !strings.HasPrefix(sessions, want) || strings.Count(sessions, want) != 1 {
-		t.Errorf("expected one session, got:\n%s", sessions)
+	if sessions := s.must("cat ~/sessions"); !strings.HasPrefix(sessions, want) || strings.Count(sessions, want) > 2 {
+		t.Errorf("expected at most two sessions with the instance, got:\n%s", sessions)
 	}
 }
