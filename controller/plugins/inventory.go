@@ -21,7 +21,9 @@ func legacy(name string) string { return strings.TrimPrefix(name, "ansible.legac
 
 // Wants implements inventory.Foreign.
 func (h *Helper) Wants(ctx context.Context, name, source string) (known string, wants bool, err error) {
-	if strings.HasPrefix(name, "ansible.builtin.") || !h.may("inventory", legacy(name)) {
+	// ansible-core's loader warns of a collection that is not installed, so it is asked even then.
+	inCollection := strings.Count(legacy(name), ".") >= 2
+	if strings.HasPrefix(name, "ansible.builtin.") || (!inCollection && !h.may("inventory", legacy(name))) {
 		return "", false, nil
 	}
 	defer stopwatch.Begin(ctx, stopwatch.PythonInventory, name).End()

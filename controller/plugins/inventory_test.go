@@ -227,6 +227,11 @@ func TestInventoryOutcomes(t *testing.T) {
 		}
 	}
 
+	write("missing.yml", "plugin: no.such.plugin\n")
+	if _, err := load("empty.yml", "pass", "missing.yml"); err != nil || !strings.Contains(strings.Join(shown.warnings, ""), "'ansible_collections.no'") {
+		t.Errorf("got %v and %q, want a warning about the missing collection", err, shown.warnings)
+	}
+
 	for name, want := range map[string]string{"misnamed.yml": "plugin: wrong name", "raise.yml": "raise.yml'>\n\n<<< caused by >>>\n\n'second'"} {
 		if _, err := load(name, "try: {}['first']\n  except KeyError: {}['second']"); err != nil || len(shown.warnings) == 0 || !strings.Contains(shown.warnings[0], want) {
 			t.Errorf("%s: got %v and %q, want the warning %q", name, err, shown.warnings, want)

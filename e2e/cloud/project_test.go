@@ -104,11 +104,12 @@ func (p *project) command(t *testing.T, e engine, name string, args ...string) *
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Dir = p.dir
 	cmd.Env = append([]string{
-		"PATH=" + os.Getenv("PATH"),
+		"PATH=" + filepath.Join(p.core, "bin") + ":" + os.Getenv("PATH"),
 		"LANG=C.UTF-8",
 		"HOME=" + filepath.Join(p.dir, "home"),
 		"PYTHONPATH=" + p.libraries,
 		"VOLANT_ANSIBLE_CORE=" + p.core,
+		"VOLANT_CORE_BEHAVIOR=auto",
 		"ANSIBLE_COLLECTIONS_PATH=" + p.collections,
 		"REQUESTS_CA_BUNDLE=" + p.api.certificate,
 	}, p.env...)
