@@ -19,7 +19,8 @@
     - name: Push without become
       ansible.posix.synchronize: {src: site/, dest: /srv/site}
       register: denied
-      failed_when: denied.rc != 11
+      failed_when: denied.msg is not search('Permission denied')
+      no_log: true  # the rest of the message depends on which of rsync's processes ends first
     - name: Push as root
       ansible.posix.synchronize: {src: site/, dest: /srv/site, owner: false}
       become: true
