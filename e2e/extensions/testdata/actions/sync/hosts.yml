@@ -19,8 +19,8 @@
     - name: Push without become
       ansible.posix.synchronize: {src: site/, dest: /srv/site}
       register: denied
-      failed_when: denied.msg is not search('Permission denied')
-      no_log: true  # the rest of the message depends on which of rsync's processes ends first
+      failed_when: denied.rc != 11
+      no_log: true  # rsync may exit before ssh has passed on the message of the other side
     - name: Push as root
       ansible.posix.synchronize: {src: site/, dest: /srv/site, owner: false}
       become: true
