@@ -9,7 +9,7 @@ import (
 	"volant/e2e/harness"
 )
 
-// listImage lists the files and processes of a host, except those of the kernel, systemd and logins.
+// listImage lists the files and processes of a host, except those of systemd and logins.
 const listImage = `find / /home /tmp /var/tmp /dev/shm /run -xdev \( -path /proc -o -path /sys -o -path /run/systemd -o -path /run/user -o -path /var/log/journal -o -path /run/motd.dynamic -o -name 'systemd-private-*' \) -prune -o -print
 ps -eo user,comm | grep -vE 'sshd|systemd|sd-pam|COMMAND| (ps|grep|sh)$'`
 
@@ -23,7 +23,7 @@ const imageTasks = `- hosts: all
     - getent: {database: passwd}
 `
 
-// wipeTemporary is how many image playbooks end. Tasks follow, so that the directories are needed again.
+// wipeTemporary is how many image playbooks end. Tasks follow, which need the directories again.
 // It spares the files of ansible-core and Packer, which fail without them.
 const wipeTemporary = `    - shell: rm -rf /tmp/[!ap]* /var/tmp/* /root/.cache /home/*/.cache
     - {copy: {dest: /home/ops/note, content: "{{ 'x' * 100000 }}"}, become_user: ops}
@@ -171,7 +171,7 @@ provisioner "shell" {
 	}
 }
 
-// TestRealToolsPackerHardened builds on noexec mounts, where other runs have root install the agent.
+// TestRealToolsPackerHardened builds on noexec mounts, where other runs install a copy as root.
 func TestRealToolsPackerHardened(t *testing.T) {
 	if !withRealTools(t) {
 		return

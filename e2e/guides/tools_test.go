@@ -61,7 +61,7 @@ func TestRealToolsOpenTofu(t *testing.T) {
 	}
 	s := newShop(t, "process", "web1")
 	s.must("PATH=" + *toolsDir + "/opentofu/bin:$PATH")
-	// OpenTofu waits until its pipes are closed, so the pool that outlives the run must not hold them.
+	// OpenTofu waits for its pipes to close, so the pool must not hold them after the run.
 	s.must("VOLANT_AGENT_LISTEN=none VOLANT_KEEP_CONNECTIONS=1h")
 	s.open("tools.md").only("OpenTofu").rest()
 	s.expectRuns(1)
