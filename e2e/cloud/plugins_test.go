@@ -64,8 +64,9 @@ var clouds = []cloud{
 const constructed = `compose:
   port: 8000 + 80
   purpose: ROLE | upper
-groups:
+groups: &groups
   databases: ROLE == 'db'
+conditional_groups: *groups # Azure's name
 keyed_groups:
   - key: ROLE
     prefix: role
