@@ -16,7 +16,8 @@
 #   fast-paths          plays with fast paths and undo on and off (root; SEED=n RUNS=n)
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
-#   clouds              the inventories of six clouds against mocks, compared with ansible-core (root; HOSTS=n compares CPU time)
+#   clouds              the inventories of six clouds against mocks, compared with ansible-core
+#                       (root; HOSTS=n also compares CPU time)
 #   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
 #   debian-testing      modules, plans, updates and become with dnf5, rpm 6, sudo-rs and uutils
 #                       (root; PARTS="modules diff hosts" ONLY=^file)
