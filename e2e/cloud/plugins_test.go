@@ -64,9 +64,8 @@ var clouds = []cloud{
 const constructed = `compose:
   port: 8000 + 80
   purpose: ROLE | upper
-groups: &groups
+groups:
   databases: ROLE == 'db'
-conditional_groups: *groups # Azure's name
 keyed_groups:
   - key: ROLE
     prefix: role
@@ -151,7 +150,8 @@ func compareConstructed(t *testing.T, p *project) {
 	if p.cloud.literalSecret {
 		encrypted = []byte(goodSecret)
 	}
-	p.configure(t, string(encrypted), constructed)
+	const azureGroups = "conditional_groups: {databases: ROLE == 'db'}\n" // its name for groups
+	p.configure(t, string(encrypted), constructed+azureGroups)
 	p.compare(t, "inventory", "--graph", "--vars").expect(t, 0, "@role_web_server", "@databases", "purpose = DB")
 
 	p.configure(t, goodSecret, constructed)
