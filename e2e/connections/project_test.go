@@ -94,7 +94,8 @@ func (p *project) daemon(name, script string) {
 	}
 	p.T.Cleanup(func() {
 		_ = cmd.Wait() // the end of the test has killed it
-		if text, _ := os.ReadFile(log); p.T.Failed() {
+		if p.T.Failed() {
+			text, _ := os.ReadFile(log)
 			p.T.Logf("the output of %s ends with:\n%s", name, text[max(0, len(text)-1500):])
 		}
 	})
@@ -146,7 +147,8 @@ func (o outcome) passes(t *testing.T) outcome {
 // usesAgent fails the test unless the run has succeeded with at most that many executions.
 func (o outcome) usesAgent(t *testing.T, executions int) outcome {
 	t.Helper()
-	if o.passes(t); len(o.calls) == 0 || len(o.calls) > executions {
+	o.passes(t)
+	if len(o.calls) == 0 || len(o.calls) > executions {
 		t.Fatalf("expected 1 to %d executions, got %d:\n%.2000s\n%s", executions, len(o.calls), strings.Join(o.calls, ""), o.out)
 	}
 	return o
