@@ -14,7 +14,7 @@ modules() (
   lab() { "$VOLANT_BIN/volant-lab" "$1" --dir "$work/lab" "${@:2}"; }
   trap 'lab down && rm -rf "$work"' EXIT
   "$VOLANT_BIN/volant-lab" systemd up --profile testing --hosts 1 --dir "$work/lab"
-  lab exec h1 'lab-install cron git unzip xz-utils >/dev/null'
+  lab exec h1 'lab-install cron git unzip xz-utils bzip2 zstd >/dev/null'
 
   root=$work/lab/hosts/h1/root
   lab exec h1 'python3 -m venv --without-pip /test/core'

@@ -88,7 +88,8 @@ func TestPackageVersions(t *testing.T) {
 		profiles = *versionProfiles
 		cases = append(cases, heldPackageIsStale, supersededNameIsApplied, skippedRepositoryIsShown,
 			loopsAndConstraints, removals, removedDependencyNeedsANewPlan, addedRepository,
-			alteredDownloadIsStale, fullDiskIsStale, selectedUpgrades, backgroundTask, withoutFastPaths, killedApply)
+			alteredDownloadIsStale, fullDiskIsStale, selectedUpgrades, backgroundTask, withoutFastPaths,
+			localRepositoryAndOtherPython, lockedVersionIsStale, killedApply)
 	}
 	for profile := range strings.SplitSeq(profiles, ",") {
 		t.Run(profile, func(t *testing.T) {
@@ -291,6 +292,32 @@ func withoutFastPaths(m *mirror) {
 	m.Publish(pkg{Name: "demo", Version: "5"})
 	m.volant("apply site.plan", 0)
 	m.expect("demo", "4")
+}
+
+// The module starts again with the system's Python, because the virtual environment lacks dnf.
+func localRepositoryAndOtherPython(m *mirror) {
+	if !m.isDNF {
+		return
+	}
+	m.MustExec("h1", "python3 -m venv --without-pip /opt/venv")
+	before := m.MustExec("h1", "ls -R /srv/rpm")
+	m.planTasks("{dnf: {name: lab-app}, vars: {ansible_python_interpreter: /opt/venv/bin/python}}", "+ package  lab-app  2.0-R")
+	m.volant("apply site.plan", 0)
+	m.expect("lab-app", "2.0", "lab-lib", "1.0")
+	if after := m.MustExec("h1", "ls -R /srv/rpm"); after != before {
+		m.T.Fatalf("expected the repository to keep its files:\n%s\ngot:\n%s", before, after)
+	}
+}
+
+func lockedVersionIsStale(m *mirror) {
+	if _, code := m.Exec("h1", "command -v dnf5"); code != 0 { // dnf 4 needs a plugin for it
+		return
+	}
+	m.planTasks("dnf: {name: other, state: latest, update_cache: true}", "other  1-R -> 3-R")
+	m.MustExec("h1", "dnf versionlock add other")
+	m.volant("apply site.plan", 6, "held, excluded or changed since the plan: other")
+	m.MustExec("h1", "dnf versionlock clear")
+	m.expect("other", "1")
 }
 
 func killedApply(m *mirror) {

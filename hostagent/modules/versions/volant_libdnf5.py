@@ -13,7 +13,7 @@ import os
 import shutil
 import sys
 import time
-from typing import Any, Dict, List
+from typing import Any, Container, Dict, List
 
 HERE = os.path.dirname(__file__)
 
@@ -197,7 +197,7 @@ class Versions:
         packages = list(chosen.values())
         self.download(packages)
         hidden = self.available()
-        for package in packages + self.named_but_unneeded(packages):
+        for package in packages + self.named_but_unneeded(chosen):
             hidden.remove(package)
         self.base.get_rpm_package_sack().add_user_excludes(hidden)
         if self.request["filtered"]:
@@ -231,7 +231,7 @@ class Versions:
         repo = package.get_repo()
         return repo.get_priority(), repo.get_cost(), repo.get_id()
 
-    def named_but_unneeded(self, planned: List[Any]) -> List[Any]:
+    def named_but_unneeded(self, planned: Container[str]) -> List[Any]:
         """Return the matches of the names that match no installed or planned package.
 
         The module must find them to see that a newer version or a replacement satisfies the task.
@@ -241,7 +241,7 @@ class Versions:
         for name in self.request["names"] or []:
             matches = libdnf5.rpm.PackageQuery(self.base)
             matches.resolve_pkg_spec(name, libdnf5.base.ResolveSpecSettings(), False)
-            if not any(p.is_installed() for p in matches) and not any(matches.contains(p) for p in planned):
+            if not any(p.is_installed() or p.get_nevra() in planned for p in matches):
                 unneeded.extend(matches)
         return unneeded
 
@@ -255,17 +255,17 @@ class Versions:
         if size > self.request["room"]:
             raise UnavailableError("the packages do not fit", size)
 
-        remote = [package for package in needed if not self.copy_from_host(package)]
+        remote = {package.get_nevra(): package for package in needed if not self.copy_from_host(package)}
         if remote:
             downloader = libdnf5.repo.PackageDownloader(self.base)
-            for package in remote:
+            for package in remote.values():
                 downloader.add(package)
             downloader.download()
         for package in packages:
             path = package.get_package_path()
             if not path.startswith(self.cache + os.sep):  # dnf5 reads a local repository in place
                 source = path
-            elif package in remote:
+            elif package.get_nevra() in remote:
                 source = path
                 replace_with_link(path, self.stored(package))
             else:
