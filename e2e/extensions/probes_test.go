@@ -56,6 +56,7 @@ var documented = []struct {
 	{"callback task.listen", "", true, "`task.listen`, `task.module_defaults` and"},
 	{"callback task.module_defaults", "", true, "`task.listen`, `task.module_defaults` and"},
 	{"callback task.resolved_action", "ok site.yml:18", true, "`resolved_action` of an include"},
+	{"callback task.resolved_action", "task site.yml:18", true, "`resolved_action` of an include"},
 	{"action task.module_defaults", "", true, "`_task.module_defaults` is not"},
 	{"action task_vars[environment]", "", true, "`task_vars` are rendered"},
 	{"action task_vars[of_role]", "", true, "`task_vars` are rendered"},
