@@ -75,7 +75,7 @@ var varyingValues = regexp.MustCompile(strings.Join([]string{
 	`\b10\.\d+\.\d+\.\d+\b`, `127\.0\.0\.1:\d{4,}`,
 	`\d{4}-\d\d-\d\dT?`, `\d+:\d\d:\d\d(\.\d+)?`, `"(mtime|elapsed|duration)": [\d.]+`,
 	`[0-9a-f]{8}-[0-9a-f-]{27}`, `"resourceVersion": "\d+"`, `0x[0-9a-f]{8,}`,
-	`/tmp/tmp\w+`,
+	`/tmp/tmp\w+`, `"src": "[^"]*/\.source"`,
 }, "|"))
 
 // errorsLast makes a script print its standard error at the end. ansible-core buffers standard
