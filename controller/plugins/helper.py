@@ -251,6 +251,7 @@ class Helper:
         self.warm = set()
         self.functions = {}
         self.action = None
+        self.has_forked = False
         self.inventory = None
         self.variables = None
         self.facts = None
@@ -290,6 +291,10 @@ class Helper:
                 self.warm.add(name)
                 with contextlib.suppress(Exception):  # the worker that needs it reports the error
                     self.load(*name.split(' ', 1))
+            if self.action is not None and self.has_forked:  # or the workers of all hosts would each parse it
+                with contextlib.suppress(Exception, SystemExit):  # as above
+                    command_options()
+            self.has_forked = True
             sys.stdout.flush()
             gc.freeze()  # a collection in the worker would copy every page
             pid = os.fork()
