@@ -47,7 +47,8 @@ type Options struct {
 	// Configured are the configured plugin directories by kind.
 	Configured map[string][]string
 	// CommandLine is that of the run as a command of ansible-core would have it: ansible,
-	// ansible-playbook or ansible-inventory, then its arguments. Without one, the run lists the inventory.
+	// ansible-playbook or ansible-inventory, then its arguments. Without one, the run lists the
+	// inventory.
 	CommandLine []string
 	// Vault opens what inventory plugins read encrypted. May be nil.
 	Vault Decrypter

@@ -15,9 +15,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// outline describes plays, roles, blocks and tasks to objects.py, which makes ansible-core's objects
-// of them. Python gets a reference first, and asks for the description when a plugin uses the object.
-// An outline is safe for concurrent use, and its zero value is empty.
+// outline describes plays, roles, blocks and tasks to objects.py, which makes ansible-core's
+// objects of them. Python gets a reference first, and asks for the description when a plugin uses
+// the object. An outline is safe for concurrent use, and its zero value is empty.
 type outline struct {
 	mu      sync.Mutex // guards what follows
 	numbers map[any]int64
@@ -144,7 +144,8 @@ func description(kind string, id uint64, pos value.Pos, keywords playbook.Keywor
 
 func (o *outline) describePlay(p *playSnapshot) *value.Dict {
 	d := description("play", playNumber(p.Play), p.Pos, p.Keywords, p.Vars)
-	if keywords, _ := d.Lookup("keywords").(*value.Dict); p.Values != nil {
+	if p.Values != nil {
+		keywords, _ := d.Lookup("keywords").(*value.Dict)
 		keywords.Update(value.DictOf("name", p.Values.Name, "hosts", value.Strings(p.Values.Hosts...)))
 	}
 	groups := value.NewDict(0)
@@ -187,7 +188,8 @@ func (o *outline) describeTask(t *playbook.Task) *value.Dict {
 	d.Update(value.DictOf("source", asWritten(t.Source), "parent", o.refer(t.Parent), "role", o.refer(t.Role), "action", value.Str(t.Action),
 		"resolved_action", resolvedAction(t.Resolved), "args", asWritten(t.Args), "implicit", t.Implicit,
 		"static", t.Include == playbook.ImportTasks || t.Include == playbook.ImportRole))
-	if keywords, _ := d.Lookup("keywords").(*value.Dict); len(t.Listen) > 0 {
+	if len(t.Listen) > 0 {
+		keywords, _ := d.Lookup("keywords").(*value.Dict)
 		keywords.Set("listen", value.Strings(t.Listen...))
 	}
 	if t.RoleArgs != nil {

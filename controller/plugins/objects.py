@@ -163,7 +163,8 @@ def command_class(name: str) -> Any:
     agent.launch_ssh_agent = lambda: None
     sys.modules.setdefault(agent.__name__, agent)
     module, kind = COMMAND_CLASSES[name]
-    # The import ends the process under LC_ALL=C or with a nonblocking terminal, which Volant accepts.
+    # The import ends the process under LC_ALL=C or with a nonblocking terminal, which Volant
+    # accepts.
     with replaced(os, "get_blocking", lambda fd: True), replaced(locale, "getlocale", lambda: (None, "UTF-8")):
         with replaced(locale, "setlocale", lambda *args: None), replaced(sys, "getfilesystemencoding", lambda: "utf-8"):
             return getattr(importlib.import_module("ansible.cli." + module), kind)

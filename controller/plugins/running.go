@@ -11,13 +11,16 @@ import (
 
 // running is the controller's side of a task, which describes it to an action plugin.
 type running interface {
-	// PluginTask returns the task as it was written, and the names of its connection and shell plugins.
+	// PluginTask returns the task as it was written, and the names of its connection and shell
+	// plugins.
 	PluginTask() (task *playbook.Task, connection, shell string)
-	// PluginKeywords returns the keywords of the task with the inherited ones, as written; the values
-	// of those that are rendered before an action runs; and the values that may hold a host's text.
+	// PluginKeywords returns the keywords of the task with the inherited ones, as written; the
+	// values of those that are rendered before an action runs; and the values that may hold a
+	// host's text.
 	PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted []any)
 	// PluginLogin returns the result of reach.Host.PluginKeywords, and the named variables of the
-	// host that the task connects to, rendered. untrusted are the values with text of a managed host.
+	// host that the task connects to, rendered. untrusted are the values with text of a managed
+	// host.
 	PluginLogin(names []string) (keywords, variables *value.Dict, untrusted []any, err error)
 	// PluginSetDiff says that the action has changed its task's diff keyword, as fact_diff does.
 	PluginSetDiff(diff bool)

@@ -7,9 +7,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// PluginVariables returns those of the named variables that the host has, rendered, for the options of
-// connection, shell and become plugins in Python. untrusted are the values that hold text of a managed
-// host. Passwords among them are masked from then on.
+// PluginVariables returns those of the named variables that the host has, rendered, for the options
+// of connection, shell and become plugins in Python. untrusted are the values that hold text of a
+// managed host. Passwords among them are masked from then on.
 func (h *Host) PluginVariables(ctx context.Context, names []string) (variables *value.Dict, untrusted []any, err error) {
 	before := h.untrusted
 	defer func() { h.untrusted = before }() // as in Variable

@@ -21,14 +21,15 @@ func (c *controllerSide) PluginScope() (s *template.Scope, done func(untrusted b
 	return c.Scope(c.ctx, c.vars), c.read
 }
 
-// PluginTask returns the task of an action plugin, and the names of its connection and shell plugins.
+// PluginTask returns the task of an action plugin, and the names of its connection and shell
+// plugins.
 func (c *controllerSide) PluginTask() (task *playbook.Task, connection, shell string) {
 	connection, _ = c.reached(c.ctx).Connection(c.ctx) // an error fails the task when it connects
 	return c.Task, reach.ExecutorConnection(connection), cmp.Or(c.connText(c.ctx, "ansible_shell_type"), "sh")
 }
 
-// PluginKeywords returns the keywords of the task with the inherited ones, as written; the values of
-// those that are rendered before an action runs; and the values that may hold a host's text.
+// PluginKeywords returns the keywords of the task with the inherited ones, as written; the values
+// of those that are rendered before an action runs; and the values that may hold a host's text.
 func (c *controllerSide) PluginKeywords() (written playbook.Keywords, resolved *value.Dict, untrusted []any) {
 	k, written := c.keywords, c.Step.Keywords
 	resolved = value.DictOf("resolved_action", c.resolved, "timeout", k.timeoutSeconds, "environment", value.ListOf(c.pluginEnvironment()))
@@ -121,8 +122,8 @@ func (f *keywords) get(k playbook.Keyword) (v any, ok bool) {
 }
 
 // PluginLogin returns what the task and the command line give to connection and become plugins, and
-// the named variables of the host that the task connects to. untrusted are the values that hold text
-// of a managed host.
+// the named variables of the host that the task connects to. untrusted are the values that hold
+// text of a managed host.
 func (c *controllerSide) PluginLogin(names []string) (keywords, variables *value.Dict, untrusted []any, err error) {
 	host := c.reached(c.ctx)
 	if keywords, err = host.PluginKeywords(c.ctx); err != nil {
