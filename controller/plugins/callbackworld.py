@@ -211,6 +211,8 @@ class World:
         task = copy.copy(written.checked)
         if frame['final'] and written.loop is not None:  # ansible-core converts keywords only for the items
             task.loop, task.delay = written.loop, written.delay
+        elif written.loop is not None:  # and gives these two their defaults only for the whole task
+            task.ignore_errors, task.ignore_unreachable = written.ignore_errors, written.ignore_unreachable
         for name, v in frame['fields'].items():
             setattr(task, name, v)
         if task.collections and '{' not in task.action:

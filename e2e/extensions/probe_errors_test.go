@@ -40,6 +40,7 @@ func (p probes) sameMatches(t *testing.T, pattern *regexp.Regexp, text string, e
 		if i == 0 && !strings.Contains(out, text) {
 			t.Fatalf("want %q from ansible-core, got:\n%s", text, out)
 		}
+		out = strings.ReplaceAll(out, " A plugin called sys.exit: 7", "") // Volant adds the cause.
 		lines[i] = append(pattern.FindAllString(out, -1), fmt.Sprint("exit code ", code))
 	}
 	for i, engine := range []string{"ansible-core", "Volant"} {
@@ -100,7 +101,11 @@ func TestProbeExitCodes(t *testing.T) {
 		for _, raises := range []string{"init:X", "start:X,play:X,task:X,ok:X,stats:X"} {
 			t.Run("callback/"+name+"/"+raises[:4], func(t *testing.T) {
 				env := []string{"ANSIBLE_CALLBACKS_ENABLED=test.probes.probe", "PROBE_RAISES=" + strings.ReplaceAll(raises, "X", name)}
-				p.sameOutcome(t, "", env, "-i", "one,", "raise.yml", "--tags", "always")
+				pattern := outcomes
+				if name == "SystemExit" { // An imported module exits, so tasks may start first.
+					pattern = regexp.MustCompile(`(?m)^\[(?:ERROR|WARNING)\].*`)
+				}
+				p.sameMatches(t, pattern, "", env, "-i", "one,", "raise.yml", "--tags", "always")
 			})
 		}
 	}
