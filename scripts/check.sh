@@ -18,7 +18,7 @@
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   clouds              the inventories of six clouds against mocks, compared with ansible-core
 #                       (root; HOSTS=n also compares CPU time)
-#   tools               Packer, ansible-lint, Molecule with podman, OpenTofu and 300 CI jobs start Volant (root)
+#   tools               Packer, ansible-lint, Molecule, OpenTofu and 300 CI jobs (root)
 #   debian-testing      modules, plans, updates and become with dnf5, rpm 6, sudo-rs and uutils
 #                       (root; PARTS="modules diff hosts" ONLY=^file)
 #   connections         real kubectl, Incus, LXD, buildah and podman, beside ansible-core (root)
