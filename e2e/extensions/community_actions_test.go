@@ -26,6 +26,20 @@ var actionsOutput = flag.String("actions.output", "", "a directory in which Test
 // the reason.
 var unrunnableActions = map[string]string{}
 
+// actionsOfModules are the action plugins that run for a module of another name: by the prefix of
+// a network module, by the routing of its collection, or as the base class of such an action.
+var actionsOfModules = map[string][]string{
+	"ansible.netcommon.grpc_get":          {"ansible.netcommon.grpc"},
+	"ansible.netcommon.netconf_get":       {"ansible.netcommon.netconf"},
+	"arista.eos.eos_command":              {"arista.eos.eos"},
+	"cisco.ios.ios_command":               {"cisco.ios.ios", "ansible.netcommon.network"},
+	"cisco.iosxr.iosxr_command":           {"cisco.iosxr.iosxr"},
+	"cisco.nxos.nxos_command":             {"cisco.nxos.nxos"},
+	"f5networks.f5_modules.bigip_command": {"f5networks.f5_modules.bigip"},
+	"junipernetworks.junos.junos_command": {"junipernetworks.junos.junos"},
+	"vyos.vyos.vyos_command":              {"vyos.vyos.vyos"},
+}
+
 // TestCommunityActions runs every action plugin of the community package, and those of ARA, with
 // ansible-core and with Volant. The projects are in testdata/actions.
 func TestCommunityActions(t *testing.T) {
@@ -112,7 +126,9 @@ func (s *actionSuite) compare(t *testing.T, c actionCase) {
 	}
 	for _, task := range taskBanner.FindAllStringSubmatch(strings.Join(outputs["volant"], "\n"), -1) {
 		if task[2] != "skipping" {
-			s.ran.Store(task[1], true)
+			for _, name := range append([]string{task[1]}, actionsOfModules[task[1]]...) {
+				s.ran.Store(name, true)
+			}
 		}
 	}
 }

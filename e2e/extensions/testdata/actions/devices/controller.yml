@@ -18,6 +18,9 @@
     - f5networks.f5_modules.bigip_command: {commands: [show sys version], provider: "{{ provider }}"}
     - f5networks.f5_modules.bigip_imish_config: {lines: [router bgp 1], provider: "{{ provider }}"}
     - f5networks.f5_modules.bigiq_device_info: {gather_subset: [system-info], provider: "{{ provider }}"}
+    # No module of these collections leads to these two actions by its full name.
+    - f5networks.f5_modules.bigiq: {provider: "{{ provider }}"}
+    - dellemc.enterprise_sonic.api: {url: data/system, method: GET, status_code: 200}
     - microsoft.ad.debug_ldap_client:
     - community.crypto.openssl_privatekey_pipe: {type: Ed25519}
       register: key
