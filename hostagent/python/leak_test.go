@@ -2,11 +2,14 @@ package python
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"volant/internal/py/value"
 )
@@ -88,5 +91,26 @@ func TestNothingLeaks(t *testing.T) {
 	}
 	if n := len(s.waiting); n != 0 {
 		t.Errorf("%d requests are still waited for", n)
+	}
+}
+
+// TestCloseLeavesNoZombie stands in for the first process of a container, which reaps no orphans.
+func TestCloseLeavesNoZombie(t *testing.T) {
+	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0) })
+	r := newRig(t)
+	req := r.source(t, "quick", "print('{}')\n", value.DictOf())
+	if _, err := r.pool.Run(t.Context(), req, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	idle := r.ahead(t)
+
+	if err := r.pool.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := unix.Wait4(idle, nil, 0, nil); !errors.Is(err, unix.ECHILD) {
+		t.Errorf("expected the server to reap its idle child, but it became an orphan (%v)", err)
 	}
 }

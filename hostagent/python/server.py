@@ -427,6 +427,7 @@ class Server(object):
             server.environ, server.code = self.environ, {req['path']: code}
             server.preload(req, code)
             server.serve()
+            server.end()
         finally:
             os._exit(0)
 
@@ -445,7 +446,10 @@ class Server(object):
         self.prepare()
 
     def end(self) -> None:
-        """Gives the servers forked from this one a moment to end, so that none is left to init."""
+        """Gives the idle forks a moment to end. The first process of a container may never reap them."""
+        if self.ahead is not None:
+            self.forks.add(self.ahead.pid)
+            self.dismiss()
         until = time.monotonic() + 0.5
         while self.forks and time.monotonic() < until:
             time.sleep(0.002)
