@@ -83,6 +83,8 @@ var unguarded = map[string]string{
 	"(a *apt) pins":         stagedFiles,
 	"(a *apt) restrict":     stagedFiles,
 	"(d *dnf) configured":   stagedFiles,
+	"(d *dnf) addPlugin":    stagedFiles,
+	"(d *dnf) addWrapper":   stagedFiles,
 	"(a *apt) freshLists":   packageStore,
 	"(a *apt) copyLists":    packageStore,
 	"(a *apt) downloadFrom": packageStore,
