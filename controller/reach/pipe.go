@@ -23,23 +23,18 @@ type pipePlugin struct {
 	collection string
 	// command returns the program and its arguments, to which a command line for sh is appended.
 	command func(p *pipe) []string
-	// managers are those of Target.
-	managers []string
 	// ignoresFallback is set if agent_fallback does not keep the collection's plugin from running.
 	ignoresFallback bool
 }
 
-// anyTask is part of every text. It is for connections that build images, often with a script.
-var anyTask = []string{""}
-
 var pipePlugins = map[string]pipePlugin{
-	"buildah": {collection: "containers.podman", command: (*pipe).buildah, managers: anyTask, ignoresFallback: true},
-	"chroot":  {collection: "community.general", command: (*pipe).chroot, managers: anyTask},
-	"docker":  {collection: "community.docker", command: (*pipe).docker, managers: []string{"docker"}},
-	"incus":   {collection: "community.general", command: (*pipe).incus, managers: []string{"incus", "lxd"}, ignoresFallback: true},
-	"kubectl": {collection: "kubernetes.core", command: (*pipe).kubectl, managers: []string{"kubectl", "kubeconfig", ".kube"}, ignoresFallback: true},
-	"lxd":     {collection: "community.general", command: (*pipe).lxd, managers: []string{"lxc", "lxd"}, ignoresFallback: true},
-	"podman":  {collection: "containers.podman", command: (*pipe).podman, managers: []string{"podman", "buildah"}},
+	"buildah": {collection: "containers.podman", command: (*pipe).buildah, ignoresFallback: true},
+	"chroot":  {collection: "community.general", command: (*pipe).chroot},
+	"docker":  {collection: "community.docker", command: (*pipe).docker},
+	"incus":   {collection: "community.general", command: (*pipe).incus, ignoresFallback: true},
+	"kubectl": {collection: "kubernetes.core", command: (*pipe).kubectl, ignoresFallback: true},
+	"lxd":     {collection: "community.general", command: (*pipe).lxd, ignoresFallback: true},
+	"podman":  {collection: "containers.podman", command: (*pipe).podman},
 	"command": {command: (*pipe).custom},
 }
 

@@ -92,9 +92,9 @@ type Target struct {
 	Become *wire.Become
 	// NoFallback tells users why ansible-core may not replace the agent; "" if it may.
 	NoFallback string
-	// Managers are set for an agent in a container. A task on the controller whose module or
-	// arguments contain one of these words may act on that container.
-	Managers []string
+	// InContainer says that the agent runs in a container or chroot, on which tasks on the
+	// controller may act.
+	InContainer bool
 }
 
 // Connections are the built-in connection plugins, by the names that a playbook may use (also with the
@@ -204,7 +204,7 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 	}
 	if piped { // nothing is installed in what may be gone tomorrow
 		t.Fleet.Transient, t.Fleet.HasPlugin = enrol.TransientAlways, h.set.installed(short).exists
-		t.Managers = pipePlugins[short].managers
+		t.InContainer = pipePlugins[short].collection != ""
 	}
 	if h.set.Login.Passive {
 		makePassive(&t.Fleet)

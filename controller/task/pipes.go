@@ -2,12 +2,7 @@ package task
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"sync"
-
-	"volant/internal/py/value"
-	"volant/wire"
 )
 
 // pipedLink is a link to an agent that runs in the pipe of a container manager.
@@ -21,51 +16,34 @@ type pipedLink interface {
 // point. The agent's files would then be in the image, and later tasks would run in the old
 // container.
 type pipes struct {
-	mu    sync.Mutex // guards what follows, and is held while agents end
-	links map[pipedLink]*pipeUse
-}
-
-type pipeUse struct {
-	items    int      // those that are using the link
-	managers []string // see reach.Target
+	mu    sync.Mutex        // guards users, and is held while agents end
+	users map[pipedLink]int // the number of items that are using each link
 }
 
 // use keeps the agent of a link running until the returned function is called.
-func (p *pipes) use(link pipedLink, managers []string) (release func()) {
+func (p *pipes) use(link pipedLink) (release func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.links == nil {
-		p.links = map[pipedLink]*pipeUse{}
+	if p.users == nil {
+		p.users = map[pipedLink]int{}
 	}
-	u := p.links[link]
-	if u == nil {
-		u = &pipeUse{managers: managers}
-		p.links[link] = u
-	}
-	u.items++
+	p.users[link]++
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		u.items--
+		p.users[link]--
 	}
 }
 
-// makeWay ends the idle agents whose containers a sub-task on the controller may act on.
-func (p *pipes) makeWay(ctx context.Context, task *wire.Task) {
+// makeWay ends the idle agents before a sub-task on the controller. Its arguments cannot tell
+// whether it acts on a container, because it may run a script that does.
+func (p *pipes) makeWay(ctx context.Context) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.links) == 0 {
-		return
-	}
-	text := task.Module
-	if task.Args.Dict != nil {
-		text += " " + value.Repr(task.Args.Dict)
-	}
-	isNamed := func(manager string) bool { return strings.Contains(text, manager) }
 	var ending sync.WaitGroup
-	for link, u := range p.links {
-		if u.items == 0 && slices.ContainsFunc(u.managers, isNamed) {
-			delete(p.links, link)
+	for link, users := range p.users {
+		if users == 0 {
+			delete(p.users, link)
 			ending.Go(func() { link.End(ctx) })
 		}
 	}

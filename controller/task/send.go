@@ -125,7 +125,7 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 		if req.Task.Session, err = h.localSession(ctx); err != nil {
 			return nil, err
 		}
-		h.runner.pipes.makeWay(ctx, &req.Task)
+		h.runner.pipes.makeWay(ctx)
 		ans, err := h.transport.Run(ctx, req)
 		h.runner.opt.Ahead.Note(req, ans, err)
 		return ans, err
@@ -224,9 +224,9 @@ func (h *managedHost) connect(ctx context.Context) error {
 	if !t.Local {
 		h.noteConnected()
 	}
-	if link, ok := h.transport.(pipedLink); ok && t.Managers != nil {
+	if link, ok := h.transport.(pipedLink); ok && t.InContainer {
 		h.releasePipe()
-		h.release = h.runner.pipes.use(link, t.Managers)
+		h.release = h.runner.pipes.use(link)
 	}
 	return nil
 }

@@ -34,15 +34,14 @@ func TestTokenIsNoArgument(t *testing.T) {
 	}
 }
 
-func TestAgentMakesWayForItsManager(t *testing.T) {
+func TestAgentMakesWayForLocalTasks(t *testing.T) {
 	p := quickProject(t, "web ansible_connection=community.general.lxd")
 	p.script("lxc", lastArgument)
 	p.volant("-i", "hosts", p.File("site.yml", `- hosts: web
   gather_facts: false
   tasks:
-    - raw: "true"
-    - {raw: ls agent/*/bin/volant-agent-*, delegate_to: localhost}
-    - {raw: ": lxc publish; ! ls agent/*/bin/volant-agent-*", delegate_to: localhost}
+    - raw: ls $HOME/agent/*/bin/volant-agent-*
+    - {raw: "! ls agent/*/bin/volant-agent-*", delegate_to: localhost}
     - raw: "true"
 `)).usesAgent(t, 4)
 }

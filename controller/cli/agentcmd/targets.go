@@ -101,7 +101,7 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
 		}
-		if opt.Action == "upgrade" && t.Managers != nil { // no run would use it, and an image would have it
+		if opt.Action == "upgrade" && t.InContainer { // no run would use it, and an image would have it
 			agentless = append(agentless, agentState{Host: h.Name, State: "agentless", Cause: "a container gets an agent for each run"})
 			continue
 		}
