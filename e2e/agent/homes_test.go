@@ -111,6 +111,13 @@ func TestTransientLeavesNoFiles(t *testing.T) {
 	releaseHeld(l)
 	l.Eventually("h1", "ls /tmp/done; "+files, strings.TrimSpace("/tmp/done\n"+clean))
 
+	// A shutdown sends SIGTERM to a job.
+	out, code = l.Playbook(becomePlay+"    - {command: tail -f /dev/null, async: 600, poll: 0, become: true}\n", transient...)
+	l.Want(out, code, 0)
+	l.Eventually("h1", "pgrep -cx tail", "1")
+	mustExec(t, l, "h1", "kill $(ps -o ppid= -C tail) $(pgrep -x tail)")
+	l.Eventually("h1", files, clean)
+
 	slow := l.File("slow.yml", becomePlay+"    - {command: sleep 60, become: true}\n")
 	sleeping := func() bool { _, code := l.Exec("h1", "pgrep -x sleep"); return code == 0 }
 	l.Interrupted(sleeping, append([]string{"playbook", "-i", l.Inventory(), slow}, transient...)...)

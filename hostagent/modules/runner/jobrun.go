@@ -8,8 +8,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -42,7 +44,7 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	if err := json.Unmarshal(b, &s); err != nil {
 		return fmt.Errorf("reading the job: %w", err)
 	}
-	release, err := home.Home(filepath.Dir(s.Cache)).Hold()
+	release, err := holdHome(home.Home(filepath.Dir(s.Cache)))
 	if err != nil {
 		return err
 	}
@@ -81,6 +83,23 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 		_ = os.Remove(filepath.Dir(s.Status)) // if it is empty
 	}
 	return err
+}
+
+// holdHome is Home.Hold for a job. It also releases a transient home when SIGTERM ends the process,
+// or a job that shuts the machine down would leave that home in its image.
+func holdHome(h home.Home) (release func(), err error) {
+	if release, err = h.Hold(); err != nil || !h.Transient() {
+		return release, err
+	}
+	release = sync.OnceFunc(release)
+	terminated := make(chan os.Signal, 1)
+	signal.Notify(terminated, syscall.SIGTERM)
+	go func() { // ends with the process
+		<-terminated
+		release()
+		os.Exit(128 + int(syscall.SIGTERM))
+	}()
+	return release, nil
 }
 
 // lockJob marks a job's directory as in use by this process.
