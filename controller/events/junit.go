@@ -2,7 +2,6 @@ package events
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,15 +16,13 @@ import (
 
 // JUnitOptions are the settings of the junit callback.
 type JUnitOptions struct {
-	Dir                      string
+	Dir                      string // if it is empty, only Report gives the report
 	ClassPerFile             bool   // task_class
 	RelativeTo               string // task_relative_path, empty for none
 	OutOfTree                *string
 	FailOnChange, FailIgnore bool
 	HideSetup, HideArgs      bool
 	Prefix                   string
-	// Out, where set, is written to instead of a file in Dir.
-	Out io.Writer
 	// Now is the clock; nil is time.Now.
 	Now func() time.Time
 }
@@ -75,7 +72,7 @@ func (c *JUnit) Event(e Event) {
 	case Include:
 		c.included(e)
 	case StatsReady:
-		if err := c.report(); err != nil {
+		if err := c.save(); err != nil {
 			c.d.Note("junit: %s", err)
 		}
 	}
@@ -210,8 +207,10 @@ func tracebacks(err error) string {
 	return out
 }
 
-// report writes the tasks so far.
-func (c *JUnit) report() error {
+// Report returns the report of the tasks so far. failure says why the run did not succeed, or is
+// empty. It becomes a test case if no task has failed, so that a run with an unreachable host or a
+// missing handler does not look successful.
+func (c *JUnit) Report(failure string) string {
 	all := &junitCase{}
 	format := Format{DiffContext: 3}
 	for _, t := range c.list {
@@ -222,19 +221,28 @@ func (c *JUnit) report() error {
 			c.testCase(all, &format, t, h)
 		}
 	}
+	if failure != "" && all.errs+all.failures == 0 {
+		all.tests++
+		all.errs++
+		fmt.Fprintf(&all.b, "\t\t<testcase classname=\"%s\" name=\"run\">\n\t\t\t<error message=\"%s\" type=\"error\"/>\n\t\t</testcase>\n",
+			escape(c.name), escape(failure))
+	}
 	attrs := fmt.Sprintf(`disabled="0" errors="%d" failures="%d"`, all.errs, all.failures)
 	secs := fmt.Sprintf("%.9f", all.total.Seconds())
-	out := fmt.Sprintf("<?xml version=\"1.0\" ?>\n<testsuites %s tests=\"%d\" time=\"%s\">\n\t<testsuite %s name=\"%s\" skipped=\"%d\" tests=\"%d\" time=\"%s\">\n%s\t</testsuite>\n</testsuites>\n",
+	return fmt.Sprintf("<?xml version=\"1.0\" ?>\n<testsuites %s tests=\"%d\" time=\"%s\">\n\t<testsuite %s name=\"%s\" skipped=\"%d\" tests=\"%d\" time=\"%s\">\n%s\t</testsuite>\n</testsuites>\n",
 		attrs, all.tests, secs, attrs, escape(c.name), all.skipped, all.tests, secs, all.b.String())
-	if c.opt.Out != nil {
-		_, err := io.WriteString(c.opt.Out, out)
-		return err
+}
+
+// save writes the report into a new file in Dir.
+func (c *JUnit) save() error {
+	if c.opt.Dir == "" {
+		return nil
 	}
 	if err := os.MkdirAll(c.opt.Dir, 0o755); err != nil {
 		return err
 	}
 	file := filepath.Join(c.opt.Dir, fmt.Sprintf("%s-%.7f.xml", c.name, float64(time.Now().UnixNano())/1e9))
-	return atomicfile.Write(file, []byte(out), atomicfile.Options{Mode: 0o666})
+	return atomicfile.Write(file, []byte(c.Report("")), atomicfile.Options{Mode: 0o666})
 }
 
 func (c *JUnit) testCase(all *junitCase, f *Format, t *junitTask, h *junitHost) {

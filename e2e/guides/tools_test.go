@@ -45,6 +45,17 @@ func TestToolsGuideForCI(t *testing.T) {
 	if report := s.must("cat report.xml"); !strings.Contains(report, "Write the greeting") {
 		t.Errorf("expected the task in the report, got:\n%s", report)
 	}
+
+	for want, playbook := range map[string]string{
+		"no-such-handler": "- {hosts: all, tasks: [{command: id, notify: no-such-handler}]}",
+		"exit code 4":     "- {hosts: all, vars: {ansible_connection: volant.command, volant_command: 'false'}}",
+	} {
+		s.write("site.yml", playbook+"\n")
+		report := s.must("! sh job.sh > job.log 2>&1 && cat report.xml")
+		if !strings.Contains(report, `errors="1"`) || !strings.Contains(report, want) {
+			t.Errorf("expected an error with %q in the report, got:\n%s", want, report)
+		}
+	}
 }
 
 func TestToolsGuideForRunner(t *testing.T) {

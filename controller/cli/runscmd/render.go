@@ -140,9 +140,11 @@ func eventsOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	at := time.Now()
 	clock := func() time.Time { return at }
 	var callback events.Callback
+	var junit *events.JUnit
 	switch opt.Format {
 	case "junit":
-		callback = events.NewJUnit(j.Display, events.JUnitOptions{Out: j.Stdout, Now: clock, HideSetup: true})
+		junit = events.NewJUnit(j.Display, events.JUnitOptions{Now: clock, HideSetup: true})
+		callback = junit
 	case "runner":
 		runner := events.NewRunner(j.Stdout, id, clock, j.Callbacks().DefaultOptions(nil))
 		defer runner.Flush()
@@ -157,7 +159,24 @@ func eventsOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	if err != nil {
 		return err
 	}
-	return readLines(s, p.Line)
+	if err := readLines(s, p.Line); err != nil || junit == nil {
+		return err
+	}
+	_, err = fmt.Fprint(j.Stdout, junit.Report(failureOf(s.End)))
+	return err
+}
+
+// failureOf says why a run did not succeed. It returns "" if it did.
+func failureOf(end *record.End) string {
+	switch {
+	case end == nil:
+		return "The run was interrupted, or is still in progress."
+	case end.Error != "":
+		return end.Error
+	case end.Code != 0:
+		return fmt.Sprintf("The run ended with exit code %d (%s).", end.Code, end.State)
+	}
+	return ""
 }
 
 // exportRun copies a record to a file.
