@@ -57,7 +57,7 @@ type Fault struct {
 // Module is a module or action that tasks use, and how it runs.
 type Module struct {
 	Name  string `json:"name"`
-	Path  string `json:"path"` // native, python, host (which module depends on it), controller or nothing
+	Path  string `json:"path"` // native, python, host (which module depends on it), plugin, controller or nothing
 	Tasks int    `json:"tasks"`
 }
 
@@ -98,11 +98,6 @@ func checkOnce(ctx context.Context, loader *callbacks.Loader, in Input, met *vau
 	c.misspellings()
 	for _, unknown := range in.UnknownSettings {
 		c.problem(unknown, unknown.Pos)
-	}
-	if h := c.Python(); h != nil {
-		for _, w := range h.Unsupported() {
-			c.warn(w.Msg, w.Pos)
-		}
 	}
 	c.configuredPlugins()
 	if err := c.callbacksLoad(ctx, loader); err != nil {

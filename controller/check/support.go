@@ -236,6 +236,8 @@ func (w *watching) path(t *playbook.Task, name string) string {
 		return "host"
 	case w.Action(name, nil) != "":
 		return "nothing"
+	case w.c.HasAction(name):
+		return "plugin"
 	case own && (short == "package" || short == "service"):
 		return "host"
 	case strings.HasPrefix(name, "ansible.legacy."): // a file of the project

@@ -223,7 +223,6 @@ type bridge struct {
 	view *view
 
 	running running
-	outline outline
 
 	fatal error // the host could not be reached or the sub-task is lost
 	// exceptions are those of modules' results, by the text that stands for

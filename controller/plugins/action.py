@@ -88,7 +88,7 @@ def bridge(channel):
     def run(helper, frame):
         nonlocal login
         said, variables, loader = frame['task'], Vars(channel), helper.files(frame['basedir'])
-        task = Objects(channel.ask, loader).running_task(said, decode(frame['args']))
+        task = Objects(channel.ask, loader, variable_manager).running_task(said, decode(frame['args']))
         login = Login(channel.ask, task, said, ways_to_host)
         action = loading.action_loader.get(frame['name'], task=task, connection=login.connection, play_context=login.play_context,
                                            loader=loader, templar=Templar(loader=loader, variables=variables), shared_loader_obj=loading)

@@ -159,9 +159,11 @@ class Templating(Values):
         """Returns the host and the source of a HostVarsVars."""
         return host_vars._host, host_vars._vars
 
-    def deny_hostvars_internals(self, deny: Callable[[str], Any]) -> None:
-        for name in "_inventory", "_variable_manager":
-            setattr(self.HostVars, name, deny(name))
+    def give_hostvars(self, manager: Callable[[], Any]) -> None:
+        """Gives hostvars the variable manager that manager returns, with its inventory and loader."""
+        parts = {"_variable_manager": manager, "_inventory": lambda: manager()._inventory, "_loader": lambda: manager()._loader}
+        for name, part in parts.items():
+            setattr(self.HostVars, name, property(lambda hostvars, part=part: part(), lambda hostvars, v: None))  # type: ignore[misc]
 
     def hook_templating(
         self, resolvers: Mapping[type, Callable[[Any], Any]], layer: Callable[[Any], Any], compiled: Callable[[str, Any], Any]
@@ -201,6 +203,9 @@ class Messages(Values):
         module = sys.modules["ansible.module_utils._internal._deprecator"]
         found = module.get_best_deprecator(deprecator=deprecator, collection_name=collection)
         return found.resolved_name or "", str(found.type or "")
+
+    def colored(self, text: str, color: str) -> Any:
+        return sys.modules["ansible.utils.color"].stringc(text, color)
 
     def warn_of_error(self, text: str, error: Exception) -> None:
         display = sys.modules["ansible.utils.display"].Display()
@@ -491,7 +496,7 @@ class Tasks(Messages):
         return getattr(connection, "_socket_path", None)
 
 
-def lazy_attribute(name: str, fill: Callable[[Any], None]) -> property:
+def lazy_attribute(name: str, fill: Callable[[Any], object]) -> property:
     """Returns an attribute that fill sets when it is first read."""
     key = " " + name
 
@@ -529,11 +534,12 @@ class Callbacks(Tasks):
         kinds = AggregateStats, Playbook, Block, Handler, HandlerTaskInclude, LoopControl, Play, PlayContext, IncludeRole, Task, TaskInclude
         return types.SimpleNamespace(VariableManager=VariableManager, **{kind.__name__: kind for kind in kinds})
 
-    def lazy_inventory(self, loader: object, sources: list[str], data: Callable[[], object]) -> Any:
-        """Returns an inventory manager that calls data for its hosts and groups."""
+    def lazy_inventory(self, loader: object, sources: list[str], data: Callable[[], object], **more: object) -> Any:
+        """Returns an inventory manager that calls data for its hosts and groups. more are attributes of its class."""
         from ansible.inventory.manager import InventoryManager
 
-        kind = type("InventoryManager", (InventoryManager,), {"_inventory": property(lambda manager: data(), lambda manager, v: None)})
+        more["_inventory"] = property(lambda manager: data(), lambda manager, v: None)
+        kind = type("InventoryManager", (InventoryManager,), more)
         return kind(loader, sources=sources, parse=False)
 
     def lazy_playbook(self, loader: object, path: str, load: Callable[[], Any]) -> Any:

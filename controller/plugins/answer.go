@@ -1,6 +1,8 @@
 package plugins
 
 import (
+	"io"
+
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -60,6 +62,19 @@ func notes(sink usererr.Sink) serve {
 	return func(frame *value.Dict) *value.Dict {
 		note(sink, frame)
 		return nil
+	}
+}
+
+// displayError shows what a plugin displays on standard error.
+func (h *Helper) displayError(frame *value.Dict) {
+	text, _ := frame.Str("msg")
+	if frame.Bool("once") {
+		if _, shown := h.shownErrors.LoadOrStore(text, true); shown {
+			return
+		}
+	}
+	if h.opt.Stderr != nil {
+		_, _ = io.WriteString(h.opt.Stderr, text) // there is nowhere else to report it
 	}
 }
 

@@ -14,7 +14,7 @@ class Feed(Channel):
     def __init__(self):
         super().__init__()
         self.events, self.answers = queue.SimpleQueue(), queue.SimpleQueue()
-        self.writing, self.asking = threading.Lock(), threading.Lock()
+        self.asking = threading.Lock()
         self.done = 0  # so many events
 
     def follow(self):
@@ -33,10 +33,6 @@ class Feed(Channel):
                 self.answers.put(data)
             if data is None:
                 return
-
-    def send(self, frame):
-        with self.writing:
-            super().send(frame)
 
     def answer(self):
         """The next frame that is not an event."""
@@ -100,7 +96,6 @@ def begin(feed, start):
     from ansible import constants as C
     start['version'] = parse_command_line(start['args'])
     from ansible.errors import AnsibleError
-    from ansible.inventory.data import InventoryData
     from ansible.plugins import loader as loading
     from ansible.utils.display import Display
     from jinja2 import Undefined

@@ -4,7 +4,6 @@
 import copy
 import inspect
 import os
-import threading
 
 
 def duplicate(v):
@@ -32,17 +31,8 @@ def trusted(text, tag=trusted):
     return tag(text)
 
 
-def classes(world):
-    """ansible-core's classes, whose costly parts are made when they are read."""
-    from ansible.inventory.host import Host
-
-    class ThisHost(Host):
-        def __init__(self, name):
-            super().__init__(name)
-            del self.vars, self.groups
-
-    ThisHost.vars, ThisHost.groups = (lazy_attribute(name, lambda host: world.inventory_data()) for name in ('vars', 'groups'))
-    ThisHost.__name__ = ThisHost.__qualname__ = 'Host'
+def variables_class(world):
+    """ansible-core's variable manager, which tells the world what callbacks set."""
 
     class Variables(kinds.VariableManager):
         def get_vars(self, *args, **kwargs):
@@ -61,27 +51,24 @@ def classes(world):
             world.note('set_fact', host, facts)
             super().set_nonpersistent_facts(host, facts)
 
-    return types.SimpleNamespace(Host=ThisHost, Variables=Variables)
+    return Variables
 
 
-class World:
+class World(Hosts):
     """What callbacks see of a run."""
 
     def __init__(self, feed, start):
+        super().__init__(feed.ask)
         self.feed = feed
         self.loader = new_loader(feed.ask)
         load_before_listing(self.loader, lambda: self.book and self.book.get_plays())
-        self.made = classes(self)
-        self.hosts = {}
-        self.data = None
-        self.filling = threading.RLock()
         self.book = self.play = None
         self.results = []  # that may have set variables
         C.CACHE_PLUGIN = 'memory'  # the controller keeps the facts
         self.inventory = core.lazy_inventory(self.loader, start['sources'], self.inventory_data)
         self.inventory.subset(command_options().get('subset'))
-        self.variables = self.made.Variables(loader=self.loader, inventory=self.inventory, version_info=start['version'])
-        self.objects = Objects(feed.ask, self.loader, self.variables)
+        self.variables = variables_class(self)(loader=self.loader, inventory=self.inventory, version_info=start['version'])
+        self.objects = Objects(feed.ask, self.loader, lambda: self.variables)
         self.changes = []  # of variables, since the last sync
         self.watched = {}  # by kind and owner: how to get the variables, and a copy of them
         self.untrusted = False  # callbacks may have seen text of a managed host
@@ -107,34 +94,12 @@ class World:
 
     def host(self, name):
         if name not in self.hosts:
-            self.hosts[name] = self.made.Host(name)
             self.data = None  # a task may have added it
-        return self.hosts[name]
-
-    def inventory_data(self):
-        with self.filling:
-            if self.data is None:
-                self.fill(InventoryData(), self.feed.ask('inventory'))
-        return self.data
+        return super().host(name)
 
     def fill(self, data, have):
         self.compare()
-        for host in self.hosts.values():
-            host.vars, host.groups = {}, []
-        for name, variables in have['hosts']:
-            host = data.hosts[name] = self.hosts.get(name) or self.made.Host(name)
-            self.hosts[name] = host
-            host.vars, host.groups = variables, []
-            if data.localhost is None and name in C.LOCALHOST:
-                data.localhost = host
-        for g in have['groups']:
-            data.add_group(g['name'])
-        for g in have['groups']:
-            group = data.groups[g['name']]
-            group.vars, group.priority = g['vars'], g['priority']
-            for member in g['children'] + g['hosts']:
-                data.add_child(group.name, member)
-        self.data = data
+        super().fill(data, have)
         for kind, things in ('host', data.hosts), ('group', data.groups):
             for name, thing in things.items():
                 self.watch(kind, name, lambda thing=thing: thing.vars)
@@ -181,16 +146,16 @@ class World:
         for host, task, result, registers in results:
             if registers:
                 registered = {k: v for k, v in result.items() if not k.startswith('_ansible_')}
-                self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, dict.fromkeys(result_names(task), registered))
+                kinds.VariableManager.set_nonpersistent_facts(self.variables, host, dict.fromkeys(result_names(task), registered))
                 continue
             for r in [r for r in result.get('results', ()) if isinstance(r, dict)] or [result]:
                 facts = r.get('ansible_facts')
                 if not isinstance(facts, dict):
                     continue
                 if core.facts_action(task.action):
-                    self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, dict(facts))
+                    kinds.VariableManager.set_nonpersistent_facts(self.variables, host, dict(facts))
                 else:
-                    self.made.Variables.__base__.set_host_facts(self.variables, host, dict(facts))
+                    kinds.VariableManager.set_host_facts(self.variables, host, dict(facts))
 
     def load(self, path):
         """A playbook with all its plays. What is to be said of them was said by the controller."""

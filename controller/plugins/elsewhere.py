@@ -118,7 +118,7 @@ def prepare_direct(variables: dict, tainted: set, frame: dict) -> None:
 
 
 def executor_task(frame: dict, loader: object) -> object:
-    task = Objects(controller.ask, loader).executor_task(frame['task'], decode(frame['args']))
+    task = Objects(controller.ask, loader, variable_manager).executor_task(frame['task'], decode(frame['args']))
     for name in ('become', 'become_user', 'become_method', 'become_exe', 'become_flags', 'remote_user', 'port'):
         setattr(task, name, frame['keywords'][name])
     task.connection = frame['connection']

@@ -32,7 +32,9 @@ type Options struct {
 	Dir         string   // working directory
 	Environ     []string // environment; nil is our own
 	Stdout      io.Writer
-	Sink        usererr.Sink // takes the messages of action plugins; nil drops them
+	// Stderr gets what plugins display on standard error. It may be nil.
+	Stderr io.Writer
+	Sink   usererr.Sink // takes the messages of action plugins; nil drops them
 	// Routed says where ansible-core's routing sends a name without dots of a
 	// kind (filter, test, lookup), "" for nowhere. May be nil.
 	Routed func(kind, name string) string
@@ -114,7 +116,8 @@ type Helper struct {
 	overrides overrides
 	compared  sync.Map // of filters with a native version: name to a func that returns the result of checkSources
 
-	bypassing sync.Map // of action plugins: file to the result of bypassesHostLoop
+	bypassing   sync.Map // of action plugins: file to the result of bypassesHostLoop
+	shownErrors sync.Map // the texts of Display.error
 
 	becomes becomes
 	sockets sync.Map // of persistent connections: path to the name of the host

@@ -15,6 +15,7 @@ import os
 import socket
 import struct
 import sys
+import threading
 from collections import ChainMap
 
 MAX_FRAME = 64 << 20
@@ -25,14 +26,36 @@ class Gone(Exception):
     """The controller went away."""
 
 
+class Turn:
+    """The right to ask the controller, which one of the threads of a call has at a time."""
+
+    def __init__(self, outer=None):
+        self.lock, self.outer, self.over = threading.RLock(), outer, False
+
+    def take(self):
+        """Waits for the turn, and returns the lock to release. A thread may outlive a nested call."""
+        self.lock.acquire()
+        if not self.over:
+            return self.lock
+        self.lock.release()
+        return self.outer.take()
+
+
 class Channel:
     nested = None  # answers a call that the controller makes while it works out an answer
+    forks_worker = False  # the process that is being forked gets a channel of its own
 
     def __init__(self):
         for descriptor in 3, 4, 5:
             os.set_inheritable(descriptor, False)
-        self.inp = os.fdopen(3, 'rb')
-        self.out = os.fdopen(4, 'wb')
+        self.attach(os.fdopen(3, 'rb'), os.fdopen(4, 'wb'))
+
+    def attach(self, inp, out):
+        self.inp, self.out = inp, out
+        self.writing, self.outermost = threading.RLock(), Turn()
+
+    def turn(self):
+        return getattr(threading.current_thread(), 'turn_to_ask', None) or self.outermost
 
     def _take(self, n):
         data = self.inp.read(n)
@@ -50,31 +73,117 @@ class Channel:
         data = json.dumps(core.give_secrets(frame)).encode('ascii')
         if len(data) > MAX_FRAME:
             data = json.dumps({'error': [{'class': 'ValueError', 'msg': 'the result of the plugin exceeds 64 MiB'}]}).encode('ascii')
-        self.out.write(struct.pack('>I', len(data)) + data)
-        self.out.flush()
+        with self.writing:
+            self.out.write(struct.pack('>I', len(data)) + data)
+            self.out.flush()
+
+    def exchange(self, question):
+        """Returns the frame that answers a question. The caller has the turn."""
+        self.send(question)
+        while 'op' in (answer := self.receive()):
+            self.send(self.answer_nested(answer))
+        if 'own' in answer:
+            guard.learn(answer.get('value'), answer['own'], question.get('name'))
+        elif 'foreign' in answer:
+            guard.learn(answer['foreign'][0], [], answer['foreign'][1])
+        elif question['ask'] == 'ref' and question['name'] is None and 'value' in answer:
+            guard.learn_own(answer['value'])
+        return answer
+
+    def answer_nested(self, call):
+        """Only the threads that a nested call starts may ask during it: the controller answers for that call."""
+        thread, inner = threading.current_thread(), Turn(self.turn())
+        thread.turn_to_ask = inner
+        try:
+            return self.nested(call)
+        finally:
+            with inner.lock:
+                thread.turn_to_ask, inner.over = inner.outer, True
 
     def ask(self, what, **more):
         """Asks the controller while a call goes on. The result is MISSING for a variable that nobody set."""
         watching = sys.getprofile()
         sys.setprofile(None)
+        lock = self.turn().take()
         try:
-            self.send(dict(more, ask=what))
-            while 'op' in (answer := self.receive()):
-                self.send(self.nested(answer))
+            answer = self.exchange(dict(more, ask=what))
             if 'error' in answer:
                 raise AnsibleError(answer['error'])
             if 'missing' in answer:
                 return MISSING
-            if 'own' in answer:
-                guard.learn(answer.get('value'), answer['own'], more.get('name'))
-            elif 'foreign' in answer:
-                guard.learn(answer['foreign'][0], [], answer['foreign'][1])
-            elif what == 'ref' and more['name'] is None:
-                guard.learn_own(answer.get('value'))
             Ref.variable = more.get('name')
             return decode(answer.get('value'))
         finally:
+            lock.release()
             sys.setprofile(watching)
+
+    def share(self):
+        """Lets the threads and the forks of plugins ask.
+
+        A fork asks through its parent. So it cannot leave half a frame if it is killed, and the parent's guard learns of the
+        hosts' texts that the fork may pass on to it.
+        """
+        start, forking, relayed = threading.Thread.start, threading.local(), set()
+
+        def start_in_turn(thread):
+            thread.turn_to_ask = self.turn()
+            start(thread)
+
+        def before():
+            forking.ends = None
+            if not self.forks_worker:
+                ends = socket.socketpair()
+                for end in ends:
+                    end.settimeout(None)  # a plugin may have set a default
+                forking.lock = self.turn().take()  # the fork must not begin in the middle of a frame or of a nested call
+                self.writing.acquire()
+                forking.ends = ends
+
+        def in_parent():
+            if forking.ends:
+                ours, theirs = forking.ends
+                theirs.close()
+                relayed.add(ours)
+                self.writing.release()
+                forking.lock.release()
+                threading.Thread(target=relay, args=(ours,), daemon=True).start()
+
+        def in_child():
+            if forking.ends:
+                ours, theirs = forking.ends
+                for end in self.inp, self.out, ours, *relayed:
+                    end.close()
+                relayed.clear()
+                threading.current_thread().turn_to_ask = None
+                descriptor = theirs.detach()
+                self.attach(os.fdopen(descriptor, 'rb'), os.fdopen(os.dup(descriptor), 'wb'))
+
+        def relay(end):
+            with end, contextlib.suppress(Gone, OSError, struct.error):  # the fork has ended
+                while True:
+                    (n,) = struct.unpack('>I', read(end, 4))
+                    frame = json.loads(read(end, n))
+                    if 'ask' not in frame:
+                        self.send(frame)
+                        continue
+                    lock = self.turn().take()
+                    try:
+                        data = json.dumps(self.exchange(frame)).encode('ascii')
+                    finally:
+                        lock.release()
+                    end.sendall(struct.pack('>I', len(data)) + data)
+            relayed.discard(end)
+
+        def read(end, n):
+            data = bytearray()
+            while len(data) < n:
+                if not (more := end.recv(n - len(data))):
+                    raise Gone()
+                data += more
+            return data
+
+        threading.Thread.start = start_in_turn
+        os.register_at_fork(before=before, after_in_parent=in_parent, after_in_child=in_child)
 
     def decrypt(self, data):
         return self.ask('decrypt', data=base64.b64encode(data).decode('ascii'))
@@ -297,7 +406,8 @@ class Helper:
             self.has_forked = True
             sys.stdout.flush()
             gc.freeze()  # a collection in the worker would copy every page
-            pid = os.fork()
+            with replaced(self.channel, 'forks_worker', True):
+                pid = os.fork()
             if pid:
                 return pid
             os.close(5)
@@ -535,10 +645,14 @@ def note_loads(helper):
 
 
 def serve(helper):
+    channel = helper.channel
+    call = channel.receive()
     while True:
-        answer = helper.answer(helper.channel.receive())
+        answer = helper.answer(call)
         sys.stdout.flush()  # what plugins printed: this process ends by being killed
-        helper.channel.send(answer)
+        with channel.outermost.lock:  # a thread that a plugin left behind must not ask between calls
+            channel.send(answer)
+            call = channel.receive()
 
 
 def deprecation(msg, help_text, version, date, name, kind):
@@ -573,6 +687,16 @@ def quiet(channel):
     def verbose(self, msg, host=None, caplevel=2):
         channel.send({'note': 'verbose', 'level': caplevel + 1, 'msg': str(msg) if host is None else '<%s> %s' % (host, msg)})
 
+    def display(self, msg, color=None, stderr=False, screen_only=False, log_only=False, newline=True, **kwargs):
+        if not stderr or log_only:
+            return show(self, msg, color, stderr, screen_only, log_only, newline, **kwargs)
+        sys.stdout.flush()
+        text = msg.removesuffix('\n')
+        ending = '\n' if newline or text != msg else ''
+        once = sys._getframe(1).f_code.co_name in ('error', '_error')  # ansible-core shows an error once for all hosts
+        channel.send({'note': 'stderr', 'once': once, 'msg': (core.colored(text, color) if color else text) + ending})
+
+    show, Display.display = Display.display, display
     Display.warning = warning
     Display.error_as_warning = error_as_warning
     Display.deprecated = deprecated
@@ -613,6 +737,8 @@ def main():
     names['State'] = state['State']
     adapt(channel)
     guard.watch_forks()
+    channel.share()
+    names.pop('__file__', None)  # multiprocessing would have a spawned process run the file <stdin>
     helper = Helper(channel)
     channel.nested = helper.answer_nested
     defer_command_line(channel.ask, helper.parsing)
@@ -730,28 +856,40 @@ class Vars(dict):
 
     raw = True
 
-    def __init__(self, channel, host=''):
+    def __init__(self, channel, host='', of=None, special=('hostvars', 'vars')):
+        """of has the arguments of get_vars. special are the variables that the controller does not list."""
         super().__init__()
-        self._channel, self._host = channel, host
+        self._channel, self._host, self._of, self._special = channel, host, of, () if host else special
         self._names, self._has, self._rendered = None, {}, {}
+        self._written = {}  # values that came together with the names
         self._tainted = set()  # names whose values hold text of a managed host
         self._edited = False  # then the controller's variables are no longer these
 
+    def _question(self, what, **more):
+        return self._channel.ask(what, host=self._host, of=self._of, **more)
+
     def _ask(self, name, **how):
-        if not self._host and name == 'vars':
-            return self
-        if not self._host and name == 'hostvars' and not self._channel.ask('has', name=name):
+        if name == 'vars' and name in self._special:  # what get_vars returns is serialized, and must not contain itself
+            return self._without_vars() if self._of else self
+        if name == 'hostvars' and name in self._special and not self._question('has', name=name):
             return of_task('hostvars', None, None)
+        if self._of and name in ('hostvars', 'vars') and not self._question('has', name=name):
+            return MISSING
         before = guard.reads
-        v = self._channel.ask('variable', name=name, host=self._host, **how)
+        v = self._question('variable', name=name, **how)
         if guard.reads != before:
             self._tainted.add(name)
         return v
 
+    def _without_vars(self):
+        inner = type(self)(self._channel, '', self._of, self._special[:-1])
+        inner._written = self._written
+        return inner
+
     def _fetch(self, name):
         if not self.raw or not core.tagged:
             return self._ask(name, whole=True)
-        v = self._ask(name, raw=True)
+        v = self._written[name] if name in self._written else self._ask(name, raw=True)
         if isinstance(v, str) and '{' in v and not name.startswith('ansible_'):
             guard.templates.add(str.__str__(v))
         return v
@@ -764,8 +902,9 @@ class Vars(dict):
 
     def _all(self):
         if self._names is None:
-            names = self._channel.ask('names', host=self._host)
-            self._names = dict.fromkeys([*names, *([] if self._host else ['hostvars', 'vars'])])
+            self._names = dict.fromkeys([*self._question('names'), *self._special])
+            if self._of and core.tagged and not self._written:  # a question for each variable is slower than ansible-core
+                self._written = self._question('written', raw=True)
         return self._names
 
     def __contains__(self, name):
@@ -774,7 +913,7 @@ class Vars(dict):
         if not isinstance(name, str):
             return False
         if name not in self._has:
-            self._has[name] = not self._host and name in ('hostvars', 'vars') or self._channel.ask('has', name=name, host=self._host) is True
+            self._has[name] = name in self._special or self._question('has', name=name) is True
         return self._has[name]
 
     def __iter__(self):
@@ -833,7 +972,7 @@ class Vars(dict):
         return abc.ValuesView(self)
 
     def copy(self):
-        new = type(self)(self._channel, self._host)
+        new = type(self)(self._channel, self._host, self._of, self._special)
         dict.update(new, dict.items(self))
         new._names, new._edited, new._tainted = self._names and dict(self._names), self._edited, self._tainted
         return new
@@ -844,6 +983,9 @@ class Vars(dict):
         new = memo[id(self)] = self.copy()
         dict.update(new, importlib.import_module('copy').deepcopy(dict(dict.items(self)), memo))
         return new
+
+    def __reduce_ex__(self, protocol):
+        return dict, (), None, None, iter(self.items())
 
     def __or__(self, other):
         new = self.copy()
@@ -891,6 +1033,12 @@ class Rendered(abc.Mapping):
 
     def __contains__(self, name):
         return name in self.source
+
+    def __reduce__(self):
+        return dict, (self.source,)
+
+    def __deepcopy__(self, memo):
+        return self
 
     def __iter__(self):
         return iter(self.source)
@@ -945,6 +1093,18 @@ def host_variables(host):
     return core.HostVarsVars(Rendered(Vars(controller, host)), loader=None, host=host)
 
 
+def variable_manager():
+    """The variable manager of the call that is going on."""
+    def variables(of, hostvars):
+        in_play = of['play'] or of.get('task')
+        return Vars(controller, '', of, ('hostvars',) * bool(hostvars) + ('vars',) * bool(in_play))
+
+    call = guard.frame
+    if 'manager' not in call:
+        call.setdefault('manager', task_manager(controller.ask, new_loader(controller.ask, call.get('basedir')), variables, variable_manager))
+    return call['manager']
+
+
 def adapt_hostvars(channel):
     """Has ansible-core's own class for hostvars ask the controller."""
     HostVars = core.HostVars
@@ -955,17 +1115,12 @@ def adapt_hostvars(channel):
     def entry(make):
         return lambda self, host_name: make(str.__str__(host_name)) if host_name in self else core.undefined('hostvars[%r]' % (host_name,))
 
-    def unsupported(name):
-        def fail(self):
-            raise AnsibleError('hostvars.%s is private to ansible-core, and Volant does not support it.' % name)
-        return property(fail)
-
     HostVars.__contains__ = known
     HostVars.__iter__ = lambda self: iter(channel.ask('hosts'))
     HostVars.__len__ = lambda self: len(channel.ask('hosts'))
     HostVars.__getitem__ = entry(host_variables)
     HostVars.raw_get = entry(lambda host: Vars(channel, host))
-    core.deny_hostvars_internals(unsupported)
+    core.give_hostvars(variable_manager)
 
 
 def adapt(channel):

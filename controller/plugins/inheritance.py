@@ -78,6 +78,8 @@ def become_helper(source: str, names: dict[str, Any], frames: int, forks: int) -
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         # The loaders are ready, and a second call would warn.
         vars(sys.modules["ansible.plugins.loader"])["init_plugin_loader"] = lambda paths: None
-        exec(names["disk_cache"].compile(source, "<stdin>"), {"__name__": "__main__", **names})
+        main = sys.modules["__main__"] = type(sys)("__main__")  # pickle finds classes there
+        vars(main).update(names)
+        exec(names["disk_cache"].compile(source, "<stdin>"), vars(main))
     finally:
         os._exit(0)

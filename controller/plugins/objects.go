@@ -120,6 +120,18 @@ func (o *outline) thing(question *value.Dict) (any, error) {
 	return o.things[number], nil
 }
 
+// task returns the task with a _uuid among those that were referred to, or nil.
+func (o *outline) task(uuid string) *playbook.Task {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, thing := range o.things {
+		if t, ok := thing.(*playbook.Task); ok && uuidOf("task", t.ID) == uuid {
+			return t
+		}
+	}
+	return nil
+}
+
 // describe returns the encoded description of a result of thing, and the variables in it that a
 // managed host may have given to an include.
 func (o *outline) describe(thing any) (d *value.Dict, variables []any) {
@@ -243,8 +255,12 @@ func uuidOf(kind string, id uint64) string {
 func playNumber(p *playbook.Play) uint64 { return uint64(reflect.ValueOf(p.Vars).Pointer()) }
 
 // aboutRun answers the questions that a plugin of any kind may cause: those about the command line
-// and the vault secrets. It returns nil for others.
+// and the vault secrets. It returns nil for others. It also shows what a plugin displays on
+// standard error.
 func (h *Helper) aboutRun(question *value.Dict) *value.Dict {
+	if question.Lookup("note") == "stderr" {
+		h.displayError(question)
+	}
 	switch question.Lookup("ask") {
 	case "command_line":
 		args := h.opt.CommandLine

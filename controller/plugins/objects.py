@@ -1,7 +1,8 @@
 # The builder of the objects that ansible-core gives to plugins of every kind: the loader, the
-# options of the command line, plays, roles, blocks, tasks, play contexts and connections. All are
-# instances of ansible-core's classes. Each gets its values from the controller (objects.go) when a
-# plugin first uses it, because most plugins read little, and each action starts in a new process.
+# options of the command line, the inventory, plays, roles, blocks, tasks, play contexts and
+# connections. All are instances of ansible-core's classes. Each gets its values from the controller
+# (objects.go) when a plugin first uses it, because most plugins read little, and each action starts
+# in a new process.
 # Like adapter.py, this file uses the private API of ansible-core.
 import base64
 import contextlib
@@ -11,12 +12,13 @@ import importlib
 import locale
 import os
 import sys
+import threading
 import types
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:  # process.go joins the files
-    from controller.plugins.adapter import core
+    from controller.plugins.adapter import core, lazy_attribute
 
 Ask = Callable[..., Any]  # Channel.ask
 
@@ -36,44 +38,49 @@ def playbook_class(name: str) -> Any:
     return getattr(importlib.import_module("ansible.playbook." + CLASS_MODULES[name]), name)
 
 
+FILLING: dict[int, Any] = {}  # the locks of the deferred objects that are being filled, by id
+
+
 @functools.cache
 def deferred_class(kind: Any) -> Any:
-    """Returns the class that an object of deferred has until it is used."""
+    """Returns the class that an object of deferred has until it is filled."""
 
     def complete(self: Any) -> None:
         state = object.__getattribute__(self, "__dict__")
-        before = dict(state)
-        state.clear()
-        object.__setattr__(self, "__class__", kind)
-        try:
-            before["fill"](self)
-        except BaseException:  # the next use must fail too, and not find half an object
-            object.__setattr__(self, "__class__", waiting)
+        with FILLING.setdefault(id(self), threading.RLock()):  # another thread must not find half an object
+            if type(self) is kind or "fill" not in state:  # it is filled, or this thread is filling it
+                return
+            before = dict(state)
             state.clear()
-            state.update(before)
-            raise
-        for name, v in before["known"].items():
-            setattr(self, name, v)
+            try:
+                before["fill"](self)
+            except BaseException:  # the next use must fail too
+                state.clear()
+                state.update(before)
+                raise
+            for name, v in before["known"].items():
+                setattr(self, name, v)
+            object.__setattr__(self, "__class__", kind)
+            del FILLING[id(self)]
 
     def read(self: Any, name: str) -> Any:
-        known = object.__getattribute__(self, "__dict__")["known"]
+        known = object.__getattribute__(self, "__dict__").get("known", ())
         if name in known:
             return known[name]
         if name == "__class__":  # isinstance reads it, also for state.py
             return kind
         complete(self)
-        return getattr(self, name)
+        return kind.__getattribute__(self, name)
 
     def write(self: Any, name: str, v: object) -> None:
-        known = object.__getattribute__(self, "__dict__")["known"]
+        known = object.__getattribute__(self, "__dict__").get("known", ())
         if name in known:
             known[name] = v
             return
         complete(self)
-        setattr(self, name, v)
+        kind.__setattr__(self, name, v)
 
-    waiting = type(kind)(kind.__name__, (kind,), {"__module__": kind.__module__, "__getattribute__": read, "__setattr__": write})
-    return waiting
+    return type(kind)(kind.__name__, (kind,), {"__module__": kind.__module__, "__getattribute__": read, "__setattr__": write})
 
 
 def deferred(kind: Any, fill: Callable[[Any], None], /, **known: object) -> Any:
@@ -86,19 +93,6 @@ def deferred(kind: Any, fill: Callable[[Any], None], /, **known: object) -> Any:
 def is_filled(thing: object) -> bool:
     """Reports whether anything but the known attributes of a deferred object has been used."""
     return type(thing) is thing.__class__
-
-
-class Unavailable:
-    """A part of a run that only ansible-core's own process has. Every use of it fails with its name."""
-
-    def __init__(self, name: str) -> None:
-        self.__name = name
-
-    def __getattr__(self, attribute: str) -> Any:
-        if attribute.startswith("__"):  # copy and isinstance look for such names
-            raise AttributeError(attribute)
-        error = sys.modules["ansible.errors"].AnsibleError
-        raise error(f"{self.__name}.{attribute} is private to ansible-core, and Volant does not support it.")
 
 
 @functools.cache
@@ -116,6 +110,9 @@ def vault_classes() -> tuple[Any, Any]:
         def _bytes(self) -> Any:
             return self.ask("vault_password", number=self.number)
 
+        def __reduce__(self) -> Any:  # the process that unpickles it may have no controller
+            return vault.VaultSecret, (self.bytes,)
+
     class VaultLib(vault.VaultLib):  # type: ignore[misc]
         """The controller decrypts, so that it knows what to mask."""
 
@@ -132,6 +129,12 @@ def vault_classes() -> tuple[Any, Any]:
             data = vaulttext.encode() if isinstance(vaulttext, str) else vaulttext
             return self.ask("decrypt", data=base64.b64encode(data).decode("ascii"))
 
+        def __reduce__(self) -> Any:  # as for a secret
+            return vault.VaultLib, (self.secrets,)
+
+        def __deepcopy__(self, memo: object) -> Any:  # the controller still decrypts for a copy
+            return VaultLib(self.ask)
+
     return VaultLib, VaultSecret
 
 
@@ -140,8 +143,7 @@ def new_loader(ask: Ask, basedir: str | None = None) -> Any:
     from ansible.parsing.dataloader import DataLoader
 
     loader = DataLoader()
-    # deepcopy shares a function, but would copy the channel of a method.
-    loader._vault = vault_classes()[0](lambda *args, **more: ask(*args, **more))
+    loader._vault = vault_classes()[0](ask)
     if basedir is not None:
         loader.set_basedir(basedir)
     return loader
@@ -229,12 +231,119 @@ def finalize(task: Any) -> None:
             setattr(task, name, [v])
 
 
+class Hosts:
+    """The hosts and groups of a run. The controller sends them when more than a host's name is read."""
+
+    def __init__(self, ask: Ask) -> None:
+        from ansible.inventory.host import Host
+
+        def reduce(host: Any, protocol: int) -> Any:
+            plain = Host(host.name)
+            plain.vars, plain.groups, plain._uuid = host.vars, host.groups, host._uuid
+            return Host, (host.name,), plain.__reduce_ex__(protocol)[2]
+
+        lazy = {name: lazy_attribute(name, lambda host: self.inventory_data()) for name in ("vars", "groups")}
+        self.ask, self.host_class = ask, type("Host", (Host,), {**lazy, "__reduce_ex__": reduce})
+        self.hosts: dict[str, Any] = {}
+        self.data: Any = None
+        self.filling = threading.RLock()
+
+    def host(self, name: str) -> Any:
+        if name not in self.hosts:
+            host = self.host_class(name)
+            del host.vars, host.groups
+            self.hosts.setdefault(name, host)
+        return self.hosts[name]
+
+    def inventory_data(self) -> Any:
+        from ansible.inventory.data import InventoryData
+
+        with self.filling:
+            if self.data is None:
+                self.fill(InventoryData(), self.ask("inventory"))
+            return self.data
+
+    def fill(self, data: Any, have: Mapping[str, Any]) -> None:
+        for host in list(self.hosts.values()):
+            host.vars, host.groups = {}, []
+        for name, variables in have["hosts"]:
+            host = data.hosts[name] = Hosts.host(self, name)
+            host.vars, host.groups = variables, []
+            if data.localhost is None and name in sys.modules["ansible.constants"].LOCALHOST:
+                data.localhost = host
+        for g in have["groups"]:
+            data.add_group(g["name"])
+        for g in have["groups"]:
+            group = data.groups[g["name"]]
+            group.vars, group.priority = g["vars"], g["priority"]
+            for member in g["children"] + g["hosts"]:
+                data.add_child(group.name, member)
+        self.data = data
+
+
+def task_manager(ask: Ask, loader: Any, variables: Callable[..., Any], current: Callable[[], Any]) -> Any:
+    """Returns the variable manager of a running task, with its inventory.
+
+    The controller does the work of get_vars: variables(of, hostvars) returns the result for the
+    arguments that of describes. current returns the manager in the process that unpickles one.
+    """
+    from ansible.vars import manager
+
+    hosts = Hosts(ask)
+    changed: dict[str, dict[str, Any]] = {}  # by host; as in ansible-core, only this task sees them
+
+    def get_host(inventory: Any, hostname: str) -> Any:
+        if hosts.data is not None or hostname in sys.modules["ansible.constants"].LOCALHOST:
+            return hosts.inventory_data().get_host(hostname)
+        known = isinstance(hostname, str) and (hostname in hosts.hosts or ask("known", name=str.__str__(hostname)))
+        return hosts.host(hostname) if known else None
+
+    def restrict(inventory: Any) -> None:
+        batch = variables({"play": True}, False).get("ansible_play_batch")
+        inventory.restrict_to_hosts(batch and [hosts.host(name) for name in batch])
+
+    @functools.cache
+    def inventory() -> Any:
+        made = core.lazy_inventory(
+            loader, ask("sources"), hosts.inventory_data, get_host=get_host, __reduce__=lambda self: (getattr, (current(), "_inventory")),
+            _subset=lazy_attribute("_subset", lambda self: self.subset(command_options().get("subset"))),
+            _restriction=lazy_attribute("_restriction", restrict),
+        )  # fmt: skip
+        del made._subset, made._restriction
+        return made
+
+    class VariableManager(manager.VariableManager):  # type: ignore[misc]
+        _loader = loader
+        _inventory = property(lambda self: inventory())
+        _hostvars = core.HostVars.__new__(core.HostVars)
+        _extra_vars = property(lambda self: command_options() and manager.load_extra_vars(loader))
+        _options_vars = property(lambda self: command_options() and manager.load_options_vars(None))
+
+        def get_vars(self, play: Any = None, host: Any = None, task: Any = None, include_hostvars: bool = True, *_: Any, **__: Any) -> Any:
+            of = {"play": play is not None, "host": str(host.name) if host else "", "task": task._uuid if task else ""}
+            found = variables(of, include_hostvars)
+            found.update(changed.get(host.name, {}) if host else {})
+            return found
+
+        def set_host_variable(self, host: str, varname: str, value: object) -> None:
+            self.set_host_facts(host, {varname: value})
+
+        def set_host_facts(self, host: str, facts: Mapping[str, Any]) -> None:
+            changed.setdefault(str(host), {}).update(facts)
+
+        set_nonpersistent_facts = set_host_facts
+
+        def __reduce__(self) -> Any:
+            return current, ()
+
+    return VariableManager.__new__(VariableManager)
+
+
 class Objects:
     """The plays, roles, blocks and tasks of a run. The controller refers to each as [class, number, known attributes]."""
 
-    def __init__(self, ask: Ask, loader: Any, variable_manager: Any = None) -> None:
-        self.ask, self.loader = ask, loader
-        self.variable_manager = variable_manager or Unavailable("_variable_manager")
+    def __init__(self, ask: Ask, loader: Any, variable_manager: Callable[[], Any]) -> None:
+        self.ask, self.loader, self.variable_manager = ask, loader, variable_manager
         self.things: dict[int, Any] = {}
         self.descriptions: dict[int, Callable[[], Any]] = {}  # those that the controller has sent unasked
 
@@ -253,7 +362,7 @@ class Objects:
     def fill(self, thing: Any, number: int) -> None:
         said = self.descriptions.pop(number)() if number in self.descriptions else self.ask("describe", number=number)
         getattr(self, "fill_" + said["kind"])(thing, said)
-        thing._loader, thing._variable_manager, thing._uuid = self.loader, self.variable_manager, said["uuid"]
+        thing._loader, thing._variable_manager, thing._uuid = self.loader, self.variable_manager(), said["uuid"]
         self.place(thing, dict(said.get("source") or said["keywords"]), *said["position"])
         for name, v in said["keywords"].items():
             set_keyword(thing, name, v)
@@ -313,7 +422,7 @@ class Objects:
         return self.get(
             said["reference"], action=said["action"], args=args, async_val=said["async"], poll=said["poll"],
             check_mode=said["check"], diff=said["diff"], delegate_to=said["delegate_to"] or None,
-            get_search_path=lambda: list(said["search_path"]),  # or the search for a file would fill the task and its blocks
+            get_search_path=functools.partial(list, said["search_path"]),  # or a search would fill the task and its blocks
         )  # fmt: skip
 
     def executor_task(self, said: Mapping[str, Any], args: dict[str, Any]) -> Any:
@@ -502,6 +611,7 @@ def prepare_classes() -> None:
     """Makes the classes that every action needs, so that a process can do so before it forks."""
     for name in "Task", "Block", "Role", "PlayContext":
         len(deferred_class(playbook_class(name)).__base__.fattributes)  # ansible-core caches them
+    importlib.import_module("ansible.vars.manager")
     vault_classes()
     context_variables()
 

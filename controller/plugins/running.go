@@ -34,7 +34,7 @@ func (b *bridge) task() *value.Dict {
 	if !strings.HasPrefix(task.Pos.File, "/") { // ansible-core's directory of an ad hoc task
 		search = append(search, "")
 	}
-	return value.DictOf("reference", b.outline.refer(task), "search_path", value.Strings(search...),
+	return value.DictOf("reference", b.view.outline.refer(task), "search_path", value.Strings(search...),
 		"action", r.Action, "async", int64(r.Async), "poll", int64(r.Poll),
 		"check", r.Check, "diff", r.Diff, "verbosity", int64(r.Verbosity), "delegate_to", r.Delegate, "host", r.Hostname,
 		"connection", connection, "shell", shell, "become", r.BecomeMethod)
@@ -42,18 +42,18 @@ func (b *bridge) task() *value.Dict {
 
 // describe answers the question for a play, role, block or task.
 func (b *bridge) describe(question *value.Dict) *value.Dict {
-	thing, err := b.outline.thing(question)
+	thing, err := b.view.outline.thing(question)
 	if err != nil {
 		return refusal(err.Error())
 	}
-	d, suspect := b.outline.describe(thing)
+	d, suspect := b.view.outline.describe(thing)
 	if task, _, _ := b.running.PluginTask(); thing == task {
 		written, resolved, untrusted := b.running.PluginKeywords()
 		suspect = append(suspect, untrusted...)
 		action, _ := resolved.Str("resolved_action")
 		d.Update(value.DictOf("keywords", writtenKeywords(written), "resolved", simple(resolved), "resolved_action", resolvedAction(action)))
 	}
-	return b.withForeign(d, suspect)
+	return b.view.withForeign(d, suspect)
 }
 
 // login answers the question for what the play context and the connection are made of.
@@ -68,7 +68,7 @@ func (b *bridge) login(question *value.Dict) *value.Dict {
 	}
 	task, _, _ := b.running.PluginTask()
 	d := value.DictOf("keywords", keywords, "variables", encoded, "force_handlers", forcesHandlers(task))
-	return b.withForeign(d, untrusted)
+	return b.view.withForeign(d, untrusted)
 }
 
 func forcesHandlers(t *playbook.Task) bool {
@@ -82,7 +82,7 @@ func forcesHandlers(t *playbook.Task) bool {
 
 // withForeign returns an answer that also tells the guard which texts in suspect are a managed
 // host's. It judges them like facts, because a plugin reads them without being told to.
-func (b *bridge) withForeign(d *value.Dict, suspect []any) *value.Dict {
+func (w *view) withForeign(d *value.Dict, suspect []any) *value.Dict {
 	answer := value.DictOf("value", d)
 	known, all := textsOf(suspect...), textsOf()
 	if !known.untrusted {
@@ -95,7 +95,7 @@ func (b *bridge) withForeign(d *value.Dict, suspect []any) *value.Dict {
 			foreign.Items = append(foreign.Items, text)
 		}
 	}
-	b.view.untrusted, b.view.s.tainted = true, true
+	w.untrusted, w.s.tainted = true, true
 	d.Set("foreign", foreign)
 	answer.Set("foreign", value.ListOf(foreign, "ansible_facts"))
 	return answer

@@ -20,6 +20,9 @@ type view struct {
 	c    *jinja.Context // nil for an action
 	sink usererr.Sink
 
+	outline    outline // the objects that an action was given
+	selections map[selection]template.Outside
+
 	untrusted bool                        // an answer held text of a managed host
 	sources   map[string]string           // the trusted texts that were sent
 	secrets   map[string]string           // the decrypted texts that were sent, by ciphertext
@@ -232,6 +235,17 @@ func (w *view) answer(frame *value.Dict) *value.Dict {
 		noteAt(w.sink, frame, at)
 		return nil
 	}
+	if what := frame.Lookup("ask"); what == "inventory" || what == "sources" {
+		return w.aboutInventory(frame)
+	}
+	if of, ok := frame.Lookup("of").(*value.Dict); ok {
+		out, err := w.selected(of)
+		if err != nil {
+			return refusal(err.Error())
+		}
+		defer func(own template.Outside) { w.out = own }(w.out)
+		w.out = out
+	}
 	v, found, untrusted, err := w.asked(frame)
 	if err == nil && !found {
 		return value.DictOf("missing", true)
@@ -296,6 +310,8 @@ func (w *view) asked(frame *value.Dict) (v any, found, untrusted bool, err error
 			names.Items = append(names.Items, n)
 		}
 		return names, true, false, nil
+	case "written":
+		return w.written(vars), true, false, nil
 	case "has":
 		_, _, found = vars.Lookup(name)
 		return found, true, false, nil

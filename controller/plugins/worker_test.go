@@ -132,19 +132,3 @@ func TestNoWorkerIsReusedWithoutFastPaths(t *testing.T) {
 		t.Errorf("counted %s calls and kept %d workers, want 2 and 0", got, len(h.workers.slots))
 	}
 }
-
-func TestUnsupportedNamesPrivateUses(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, "action_plugins"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	source := "# self._task.get_variable_manager()\nx = task_vars['hostvars']._inventory\ny = self._task._role, self._task._parent, self._task.get_play()\n"
-	if err := os.WriteFile(filepath.Join(dir, "action_plugins", "a.py"), []byte(source), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	h := New(Options{})
-	h.AddDir(dir)
-	if got := h.Unsupported(); len(got) != 1 || got[0].Pos.Line != 2 || !strings.Contains(got[0].Msg, "_inventory") {
-		t.Errorf("got %v, want one warning about _inventory in line 2", got)
-	}
-}

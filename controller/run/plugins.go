@@ -69,7 +69,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	core := u.Core()
 	opt := plugins.Options{
 		CoreVersion: core.Version, Follow: u.Follow,
-		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Sink: p.tell(), Routed: names.Routed,
+		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Stderr: p.tell().ErrorOutput(), Sink: p.tell(), Routed: names.Routed,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
 		Activated: p.activatedPackages(), Watch: p.Watch, CommandLine: p.CommandLine,
 		Configured: map[string][]string{
@@ -109,7 +109,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	}
 	p.plugins = plugins.New(opt)
 	helper := p.plugins
-	names.Actions = p.hasAction
+	names.Actions = p.HasAction
 	names.Dir = func(dir string) {
 		if helper.AddDir(dir) {
 			p.Engine.PluginsChanged()
@@ -254,8 +254,8 @@ func (p *Project) elsewhere() func(e *actions.Elsewhere) actions.Spec {
 	return p.plugins.Elsewhere
 }
 
-// hasAction reports whether an action plugin in Python runs the action.
-func (p *Project) hasAction(resolved string) bool {
+// HasAction reports whether an action plugin in Python runs the action.
+func (p *Project) HasAction(resolved string) bool {
 	_, ok := p.foreignAction(resolved)
 	return ok
 }

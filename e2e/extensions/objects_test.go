@@ -65,8 +65,6 @@ func TestActionObjects(t *testing.T) {
       vars: {ansible_connection: volant.command, ansible_host: there}
       register: got
       failed_when: got.value != ['volant.command', 'there']
-    - value: {of: "self._task.get_variable_manager().extra_vars"}
-      ignore_errors: true
     - command: echo {{ item }}
       loop: ["/bin/dash", "'A=1 touch `+touched+`; B'"]
       register: said
@@ -82,7 +80,7 @@ func TestActionObjects(t *testing.T) {
 	env := append(l.Env, "LC_ALL=C") // ansible-core's own commands refuse this locale
 	out, code := l.RunEnv(env, 2*time.Minute, "volant", "playbook", "-i", l.Inventory(), "--forks", "7",
 		"--vault-password-file", filepath.Join(l.Home, "password"), "-vvv", site)
-	l.Want(out, code, 0, "ignored=3", "_variable_manager.extra_vars is private to ansible-core",
+	l.Want(out, code, 0, "ignored=2",
 		"the command '/bin/dash' of this 'value' action was named by a managed host", "has the invalid name")
 	if strings.Contains(out, "vault-password-1") || strings.Contains(out, "become-password-2") {
 		t.Errorf("want no password in the output, got:\n%s", out)

@@ -116,6 +116,7 @@ func checkText(p *cli.Process, r *check.Report) {
 			fmt.Fprintf(p.Stdout, "%s:\n", map[string]string{
 				"controller": "Run on the controller", "native": "Run natively (unsupported cases fall back to Python)",
 				"host":   "Run by a host-specific module, natively or in Python",
+				"plugin": "Run by an action plugin on the controller, which may run modules on the host",
 				"python": "Run in Python on the host", "nothing": "Cannot run",
 			}[m.Path])
 			path = m.Path

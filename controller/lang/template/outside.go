@@ -20,6 +20,21 @@ func OutsideOf(c *jinja.Context) (o Outside, ok bool) { return Outside{of(c), c}
 // Outside returns the Outside of a scope in which nothing is being rendered.
 func (s *Scope) Outside() Outside { return Outside{s, s.context(value.Pos{})} }
 
+// Beside returns the Outside of other variables, those of host, that the same task reads.
+func (o Outside) Beside(host string, vars Vars) Outside {
+	s := o.s
+	return (&Scope{e: s.e, ctx: s.ctx, vars: vars, opt: s.opt, state: s.state, depth: s.depth, host: host}).Outside()
+}
+
+// HandOut notes that a plugin gets variables as they were written, so that the secrets among them
+// are masked.
+func (o Outside) HandOut(vars *value.Dict) {
+	for k, v := range vars.All() {
+		name, _ := value.Text(k)
+		o.s.opt.Secrets.Variable(name, v, false)
+	}
+}
+
 // Scope is the scope that is read.
 func (o Outside) Scope() *Scope { return o.s }
 

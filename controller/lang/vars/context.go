@@ -35,6 +35,7 @@ type Context struct {
 	overlay []overlay // one for each name
 
 	reader *reads.Set // is notified of what is looked up; may be nil
+	peer   bool       // the task of another host reads them, although they have its play
 
 	// Fallback is asked for variables that are not found otherwise: those that
 	// ansible-core sets about the connection. It may be nil.

@@ -56,7 +56,7 @@ func (c *Context) noteLookup(name string, defined bool) {
 		return
 	}
 	c.reader.VariableOf(c.host, name, defined)
-	if c.play == nil {
+	if c.play == nil || c.peer {
 		c.store.checkPeerVariable(c.reader, c.host, name, defined)
 	}
 	if c.play != nil && playHostNames[name] {
