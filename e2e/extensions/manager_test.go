@@ -9,7 +9,7 @@ import (
 )
 
 // managing is an action like evaluating, with functions that run an expression elsewhere.
-const managing = `import copy, json, multiprocessing, operator, pickle
+const managing = `import copy, inspect, json, multiprocessing, operator, pickle
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
@@ -19,7 +19,8 @@ def of(name, **more):
     task = action._task
     manager = task.get_variable_manager()
     given = {"play": task.get_play(), "task": task, "host": manager._inventory.get_host(name), **more}
-    return HostVarsVars(manager.get_vars(**given), loader=action._loader, host=name)
+    named = {"host": name} if "host" in inspect.signature(HostVarsVars).parameters else {}  # since 2.19
+    return HostVarsVars(manager.get_vars(**given), loader=action._loader, **named)
 
 def greeting(name):
     return str(of(name)["greeting"])
