@@ -29,8 +29,7 @@ type Unexpected = strategy.Unexpected
 
 // ErrorCode is the exit code of a run that err ended.
 func ErrorCode(err error) int {
-	var exit *usererr.Exit
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*usererr.Exit](err); ok {
 		return exit.Code
 	}
 	switch usererr.KindOf(err) {

@@ -75,13 +75,13 @@ func (a *api) tunnel(w http.ResponseWriter) {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return
 	}
-	defer server.Close()
+	defer server.Close() //nolint:errcheck // the plugin reports a broken tunnel
 	client, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	defer client.Close()
+	defer client.Close() //nolint:errcheck // the same
 
 	_, _ = io.WriteString(client, "HTTP/1.1 200 OK\r\n\r\n")
 	go func() { _, _ = io.Copy(client, server) }() // ends when this function closes both

@@ -150,7 +150,7 @@ func compareConstructed(t *testing.T, p *project) {
 	if p.cloud.literalSecret {
 		encrypted = []byte(goodSecret)
 	}
-	const azureGroups = "conditional_groups: {databases: ROLE == 'db'}\n" // its name for groups
+	const azureGroups = "conditional_groups:\n  databases: ROLE == 'db'\n" // its name for groups
 	p.configure(t, string(encrypted), constructed+azureGroups)
 	p.compare(t, "inventory", "--graph", "--vars").expect(t, 0, "@role_web_server", "@databases", "purpose = DB")
 
