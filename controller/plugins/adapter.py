@@ -102,6 +102,23 @@ class Values:
         else:  # each value has its own vault
             vault = types.SimpleNamespace(decrypt=lambda data, **kwargs: decrypt(data if isinstance(data, bytes) else data.encode()))
             self.Encrypted.vault = property(lambda v: vault, lambda v, ignored: None)
+        self.report_decryptions(decrypt)
+
+    @staticmethod
+    def report_decryptions(decrypt: Decrypt) -> None:
+        """Has the controller repeat what a plugin's own VaultLib decrypts, or records would have that text unmasked."""
+        from ansible.errors import AnsibleError
+        from ansible.parsing.vault import VaultLib
+
+        own = VaultLib.decrypt_and_get_vault_id
+
+        def reporting(vault: Any, vaulttext: str | bytes, *args: object, **kwargs: object) -> Any:
+            result = own(vault, vaulttext, *args, **kwargs)
+            with contextlib.suppress(AnsibleError):  # the password may be the plugin's own
+                decrypt(vaulttext if isinstance(vaulttext, bytes) else vaulttext.encode())
+            return result
+
+        VaultLib.decrypt_and_get_vault_id = reporting
 
 
 class Templating(Values):

@@ -57,6 +57,41 @@ class ActionModule(ActionBase):
         return {"value": eval(self._task.args["of"], {**globals(), "self": self, "task_vars": task_vars})}
 `
 
+// TestVaultOfAPluginIsMasked decrypts with ansible-core's own VaultLib and the run's passwords.
+func TestVaultOfAPluginIsMasked(t *testing.T) {
+	t.Parallel()
+	l := harness.ProjectWith(t, map[string]string{
+		"action_plugins/value.py": managing + `
+from ansible.parsing.vault import VaultLib, VaultSecret
+
+def opened(vault):
+    return vault.decrypt(open("secret.txt").read()).decode()
+
+def own_password():
+    vault = VaultLib([("default", VaultSecret(b"of the plugin"))])
+    return vault.decrypt(vault.encrypt("public text")).decode()
+`,
+		"password":   "vault-password-1\n",
+		"secret.txt": "the-content-of-the-vault",
+		"site.yml":   "- {hosts: localhost, gather_facts: false, tasks: [{value: {of: '{{ of }}'}, changed_when: true}]}\n",
+	})
+	l.Env = append(l.Env, "ANSIBLE_VAULT_PASSWORD_FILE=password")
+	out, code := l.Run(time.Minute, "volant", "vault", "encrypt", "secret.txt")
+	l.Want(out, code, 0)
+	for _, of := range []string{
+		"[opened(VaultLib(self._loader._vault.secrets)), own_password()]",
+		"[processes(opened, [self._loader._vault]), own_password()]",
+	} {
+		out, code = l.Run(time.Minute, "volant", "playbook", "site.yml", "-e", "{of: '"+of+"'}")
+		l.Want(out, code, 0)
+		out, code = l.Run(time.Minute, "volant", "runs", "events", "last", "--format", "record")
+		l.Want(out, code, 0, "changed")
+		if strings.Contains(out, "the-content-of-the-vault") {
+			t.Errorf("%s: the record has the content of the vault:\n%s", of, out)
+		}
+	}
+}
+
 // TestVariableManager has the variable manager and the inventory of actions and filters, and the
 // use of their objects in threads and in other processes.
 func TestVariableManager(t *testing.T) {
