@@ -46,10 +46,14 @@ func coreOfWrapper(script, from string) *Core {
 
 // askWrapper returns the ansible-core that `ansible --version` reports, or nil.
 func askWrapper(program, from string) *Core {
+	// The program may be a wrapper of Volant. If that asked in turn, processes would start without end.
+	if os.Getenv("VOLANT_ANSIBLE_CORE") == os.DevNull {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, "--version")
-	cmd.Env = append(os.Environ(), "VOLANT_ANSIBLE_CORE="+os.DevNull) // a wrapper of volant must not ask in turn
+	cmd.Env = append(os.Environ(), "VOLANT_ANSIBLE_CORE="+os.DevNull)
 	cmd.WaitDelay = time.Second
 	out, err := cmd.Output()
 	pkg, python := moduleLocation.FindSubmatch(out), pythonLocation.FindSubmatch(out)

@@ -28,3 +28,23 @@ func TestFindCoreBehindWrapper(t *testing.T) {
 		}
 	}
 }
+
+// TestAskedProcessDoesNotAsk covers a wrapper on PATH that starts Volant again.
+func TestAskedProcessDoesNotAsk(t *testing.T) {
+	dir := t.TempDir()
+	wrapper, seen := filepath.Join(dir, "ansible-playbook"), filepath.Join(dir, "seen")
+	if err := os.WriteFile(wrapper, []byte("#!/bin/sh\nprintf %s \"$VOLANT_ANSIBLE_CORE\" >>"+seen+"\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	askWrapper(wrapper, wrapper)
+	given, err := os.ReadFile(seen)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	t.Setenv("VOLANT_ANSIBLE_CORE", string(given))
+	askWrapper(wrapper, wrapper)
+	if now, _ := os.ReadFile(seen); len(given) == 0 || string(now) != string(given) {
+		t.Errorf("expected the wrapper to run once, but it wrote %q", now)
+	}
+}
