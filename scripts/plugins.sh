@@ -19,7 +19,7 @@ packages=$dir/../host-packages.tar
 if [ ! -e "$packages" ]; then
   lab=$(mktemp -d)
   trap 'bin/volant-lab down --dir "$lab/lab" >/dev/null; rm -rf "$lab"' EXIT
-  bin/volant-lab systemd up --dir "$lab/lab" --hosts 1 >/dev/null
+  scripts/isolate.sh bin/volant-lab systemd up --dir "$lab/lab" --hosts 1 >/dev/null
   bin/volant-lab exec --dir "$lab/lab" h1 'apt-get update -qq >&2 && apt-get install -qq -d --no-install-recommends iptables patch rsync >&2 &&
     cd /var/cache/apt/archives && tar -c *.deb' >"$lab/packages.tar"
   mv "$lab/packages.tar" "$packages"

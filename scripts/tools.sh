@@ -19,5 +19,10 @@ if [ ! -f "$tools/debian.tar" ]; then
   mmdebstrap --quiet --variant=essential --include=python3 --format=tar bookworm "$tools/debian.new" http://deb.debian.org/debian
   mv "$tools/debian.new" "$tools/debian.tar"
 fi
+# The tests have no network, so the image of their hosts is built here.
+lab=$(mktemp -d)
+scripts/isolate.sh bin/volant-lab systemd up --hosts 1 --dir "$lab/lab" >/dev/null
+bin/volant-lab down --dir "$lab/lab" >/dev/null
+rm -rf "$lab"
 scripts/isolate.sh env VOLANT_SYSTEMD_LAB=1 VOLANT_BIN="$PWD/bin" VOLANT_ANSIBLE_CORE="$cache/reference" VOLANT_TEST_COLLECTIONS="$cache/collections" \
   go test -vet=off -trimpath -count=1 -v -timeout 1h -run '^TestRealTools' ./e2e/guides -tools="$tools" "$@"

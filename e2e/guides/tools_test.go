@@ -38,6 +38,12 @@ func (s *shell) expectRuns(n int) {
 	}
 }
 
+// stopPool ends the pool that a run has started. It may still be starting when the run ends.
+func (s *shell) stopPool() {
+	s.t.Helper()
+	s.must("until rm ~/.local/state/volant/pool*.sock 2>/dev/null; do sleep 0.1; done")
+}
+
 func TestToolsGuideForCI(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "process", "web1")
@@ -76,7 +82,7 @@ func TestRealToolsOpenTofu(t *testing.T) {
 	s.must("VOLANT_AGENT_LISTEN=none VOLANT_KEEP_CONNECTIONS=1h")
 	s.open("tools.md").only("OpenTofu").rest()
 	s.expectRuns(1)
-	s.must("rm ~/.local/state/volant/pool*.sock")
+	s.stopPool()
 
 	s.write("~/.tofurc", fmt.Sprintf("provider_installation {\n  dev_overrides {\n    \"ansible/ansible\" = %q\n  }\n}\n", *toolsDir+"/providers"))
 	s.write("main.tf", `terraform {
@@ -102,7 +108,7 @@ output "log" {
 	out, code := s.run("tofu apply -auto-approve -no-color")
 	s.lab.Want(out, code, 0, "ok=2    changed=0")
 	s.expectRuns(2)
-	s.must("rm ~/.local/state/volant/pool*.sock")
+	s.stopPool()
 }
 
 func TestRealToolsMolecule(t *testing.T) {
