@@ -140,6 +140,11 @@ type gatekeeper interface {
 	Admit(command string) bool
 }
 
+// scratchHost is a host that can keep the temporary files of an action out of the run's changes.
+type scratchHost interface {
+	BeginScratch() (end func())
+}
+
 // scoped is the controller's side of a task, which gives action plugins their variables.
 type scoped interface {
 	PluginScope() (s *template.Scope, done func(untrusted bool))
@@ -281,6 +286,9 @@ const stagedFile = "VOLANT_STAGED_FILE"
 // done does what the plugin asks for.
 func (b *bridge) done(frame *value.Dict) (any, error) {
 	word := func(key string) string { s, _ := frame.Str(key); return s }
+	if host, ok := b.r.Host.(scratchHost); ok && frame.Bool("scratch") {
+		defer host.BeginScratch()()
+	}
 	switch c := b.r.Controller; word("ask") {
 	case "admit":
 		keeper, ok := c.(gatekeeper)

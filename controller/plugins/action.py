@@ -14,9 +14,9 @@ def bridge(channel):
         """Reports whether the agent serves an action's connection. A plugin may make one of its own, such as local."""
         return getattr(action._connection, 'served_by_agent', False)
 
-    def raw(cmd, executable=None, in_data=None):
+    def raw(cmd, executable=None, in_data=None, scratch=False):
         more = {'stdin': base64.b64encode(in_data.encode() if isinstance(in_data, str) else in_data).decode()} if in_data else {}
-        got = channel.ask('raw', cmd=os.fsdecode(cmd), executable=executable or '', **more)
+        got = channel.ask('raw', cmd=os.fsdecode(cmd), executable=executable or '', scratch=scratch, **more)
         return got['rc'], os.fsencode(str(got['stdout'])), os.fsencode(str(got['stderr']))
 
     def exec_command(cmd, in_data=None, sudoable=True):
@@ -27,7 +27,7 @@ def bridge(channel):
         guard.sent(in_path)
         gate.allow(login.shell.tmpdir)
         gate.write(out_path)
-        channel.ask('put', path=os.path.abspath(os.fsdecode(in_path)), dest=os.fsdecode(out_path))
+        channel.ask('put', path=os.path.abspath(os.fsdecode(in_path)), dest=os.fsdecode(out_path), scratch=is_within(out_path, login.shell.tmpdir))
 
     def fetch_file(in_path, out_path):
         guard.sent(out_path)
@@ -68,7 +68,7 @@ def bridge(channel):
             cmd = self._connection._shell.append_command('cd %s' % chdir, cmd)
         if login.said['shell'] != 'sh':  # the command is in the syntax of that shell
             executable = executable or self._play_context.executable
-        rc, out, err = raw(cmd, executable, in_data)
+        rc, out, err = raw(cmd, executable, in_data, is_scratch_command(sys._getframe(1), self._connection._shell.tmpdir))
         if process_result := kwargs.get('process_result'):
             rc, out, err = process_result(rc, out, err)
         out, err = core.literal(text(out)), core.literal(text(err))

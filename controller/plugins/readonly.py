@@ -114,6 +114,25 @@ class ReadOnlyGate:
                     self.write(args[position])
 
 
+def is_within(path: Any, directory: str | None) -> bool:
+    """Reports whether a path is a directory or lies below it."""
+    return bool(directory) and (os.path.normpath(os.fsdecode(path)) + "/").startswith(os.path.normpath(directory or "") + "/")
+
+
+def is_scratch_command(frame: Any, directory: str | None) -> bool:
+    """Reports whether ActionBase, running in a frame, only reads or manages the temporary directory of its action."""
+    while frame.f_globals.get("__name__") == "ansible.plugins.action":
+        method = frame.f_code.co_name
+        if method in HARMLESS_METHODS:
+            return True
+        if method == "_remove_tmp_path":
+            return is_within(frame.f_locals["tmp_path"], directory)
+        if method == "_remote_chmod":
+            return all(is_within(path, directory) for path in frame.f_locals["paths"])
+        frame = frame.f_back
+    return False
+
+
 def command_line(arguments: Any) -> str:
     """Returns the shell command for the arguments of a program."""
     if isinstance(arguments, str | bytes):

@@ -115,9 +115,17 @@ func (it *item) loginChosen(ctx context.Context) bool {
 	return false
 }
 
+// BeginScratch says that the sub-tasks until the call of end only concern the temporary directory
+// of an action plugin. They are no changes, or a run with config_template could never be undone
+// completely.
+func (h *managedHost) BeginScratch() (end func()) {
+	h.scratch = true
+	return func() { h.scratch = false }
+}
+
 // askForUndo sets Task.Undo, unless the sub-task cannot have undo data. h is connected.
 func (h *managedHost) askForUndo(task *wire.Task) {
-	if h.runner.opt.Changes == nil || task.Check {
+	if h.runner.opt.Changes == nil || task.Check || h.scratch {
 		return
 	}
 	h.noUndo = h.runner.noUndoData(h.target)
@@ -158,7 +166,7 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 		c.reported = c.reported || alwaysChanged[actions.Short(h.resolved)] || (out.Result.Dict != nil && IsChanged(out.Result.Dict))
 	}
 	fault := out.Fault
-	if req.SentTo == nil || inspects(task) || out.ReadOnly ||
+	if req.SentTo == nil || h.scratch || inspects(task) || out.ReadOnly ||
 		fault != nil && !fault.Started && fault.Code != wire.FaultLost && fault.Code != wire.FaultSilent {
 		return
 	}

@@ -40,6 +40,7 @@ type managedHost struct {
 	portMoved  bool            // see connectLogin
 	readAhead  bool            // the last answer was read ahead
 	firstSent  time.Time       // of its sub-tasks, also those that were read ahead
+	scratch    bool            // see BeginScratch
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
 	noTree     bool            // directories are copied entry by entry
 	polled     *polledJob      // nil unless the action has made an async job that is polled

@@ -35,7 +35,7 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 			return err
 		}
 	}
-	if task.Check || !h.needsGuard(ctx) {
+	if task.Check || h.scratch || !h.needsGuard(ctx) {
 		return nil
 	}
 	switch {

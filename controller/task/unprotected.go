@@ -18,7 +18,7 @@ type unprotectedItem struct{ *item }
 // sub-task may change it. h is connected.
 func (h *managedHost) warnUnprotected(task *wire.Task) {
 	link, ok := h.transport.(interface{ Info() wire.Hello })
-	if !ok || h.target.Local || inspects(task) {
+	if !ok || h.target.Local || h.scratch || inspects(task) {
 		return
 	}
 	agent := link.Info()
