@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 
 	"volant/controller/usererr"
 )
@@ -126,19 +127,29 @@ func (r Reporter) Error(err error) {
 	r.send(Message{Kind: ErrorMessage, Text: usererr.Brief(err), Err: err})
 }
 
-// Output returns a writer that reports what is written to it as it comes.
-func (r Reporter) Output() io.Writer { return outputWriter{r, OutputMessage} }
+// PluginOutput reports what plugins print, as it comes. It is safe for concurrent use.
+type PluginOutput struct {
+	To     Callback
+	secret atomic.Bool
+}
 
-// ErrorOutput is Output for standard error.
-func (r Reporter) ErrorOutput() io.Writer { return outputWriter{r, ErrorOutputMessage} }
+// MarkSecret marks all further output as Secret. The processes of plugins share their standard
+// output, so it cannot be told which task has printed a text.
+func (o *PluginOutput) MarkSecret() { o.secret.Store(true) }
+
+// Stdout returns the writer for standard output.
+func (o *PluginOutput) Stdout() io.Writer { return outputWriter{o, OutputMessage} }
+
+// Stderr returns the writer for standard error.
+func (o *PluginOutput) Stderr() io.Writer { return outputWriter{o, ErrorOutputMessage} }
 
 type outputWriter struct {
-	r    Reporter
+	o    *PluginOutput
 	kind MessageKind
 }
 
 func (w outputWriter) Write(p []byte) (int, error) {
-	w.r.send(Message{Kind: w.kind, Text: string(p)})
+	w.o.To.Event(Message{Kind: w.kind, Text: string(p), Secret: w.o.secret.Load()})
 	return len(p), nil
 }
 

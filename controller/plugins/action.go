@@ -159,6 +159,7 @@ func (h *Helper) bridge(ctx context.Context, s *session, r *actions.Run) (b *bri
 	scope, done := c.PluginScope()
 	w := &view{s: s, out: scope.Outside(), sink: template.SinkOf(scope)}
 	w.out.ReadEnvironment()
+	w.noteSecrets()
 	earlier := s.tainted // the plugin may have kept a host's text from then
 	return &bridge{ctx: ctx, r: r, view: w, running: task}, func() { done(earlier || w.untrusted) }, nil
 }

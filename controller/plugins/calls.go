@@ -53,7 +53,9 @@ func (h *Helper) viewOf(c *jinja.Context) (w *view, done func(), err error) {
 		return nil, nil, errors.New("a Python plugin was called outside of a task")
 	}
 	s, done := h.session(c.Ctx())
-	return &view{s: s, out: out, c: c, sink: template.SinkOf(c.Data())}, done, nil
+	w = &view{s: s, out: out, c: c, sink: template.SinkOf(c.Data())}
+	w.noteSecrets()
+	return w, done, nil
 }
 
 // invoke runs a filter, test or lookup. Only those texts of its result are known as the operator's

@@ -34,7 +34,10 @@ type Options struct {
 	Stdout      io.Writer
 	// Stderr gets what plugins display on standard error. It may be nil.
 	Stderr io.Writer
-	Sink   usererr.Sink // takes the messages of action plugins; nil drops them
+	// GivenSecret is called before a plugin gets a secret that masking cannot cover. It may be nil.
+	GivenSecret func()
+
+	Sink usererr.Sink // takes the messages of action plugins; nil drops them
 	// Routed says where ansible-core's routing sends a name without dots of a
 	// kind (filter, test, lookup), "" for nowhere. May be nil.
 	Routed func(kind, name string) string

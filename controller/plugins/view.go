@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 
+	"volant/controller/events"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/template"
 	"volant/controller/lang/trust"
@@ -225,8 +226,17 @@ func (w *view) call(ctx context.Context, plugin string, frame *value.Dict, own *
 	return codec{view: w}.decode(v, 0)
 }
 
+// noteSecrets tells Options.GivenSecret if the plugin's task has read such a secret.
+func (w *view) noteSecrets() {
+	task, ok := w.sink.(interface{ Report() events.Reporter })
+	if given := w.s.h.opt.GivenSecret; ok && given != nil && task.Report().Secret {
+		given()
+	}
+}
+
 // answer answers a question about variables, or shows a message.
 func (w *view) answer(frame *value.Dict) *value.Dict {
+	defer w.noteSecrets()
 	if frame.Has("note") {
 		var at value.Pos
 		if frame.Bool("about") && w.c != nil { // the value came from the template that called the plugin

@@ -112,6 +112,9 @@ func (r *Recorder) message(m events.Message) {
 	r.split()
 	if m.Secret {
 		m.Text, m.Err = Hidden, nil
+		if m.Kind == events.OutputMessage || m.Kind == events.ErrorOutputMessage {
+			m.Text += "\n" // it is replayed as it is
+		}
 	}
 	hider := r.Secrets.of(m.Host)
 	r.Line(&Message{Kind: m.Kind.String(), Level: m.Level, Text: hider.kept(m.Text), Host: m.Host, Error: hider.text(m.Err, 0)})

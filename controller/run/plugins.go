@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"volant/actions"
+	"volant/controller/events"
 	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/jinja"
@@ -67,9 +68,11 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 		return names, func() {}
 	}
 	core := u.Core()
+	printed := &events.PluginOutput{To: p.tell().To}
 	opt := plugins.Options{
 		CoreVersion: core.Version, Follow: u.Follow,
-		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Stderr: p.tell().ErrorOutput(), Sink: p.tell(), Routed: names.Routed,
+		Python: core.Python, Dir: p.Dir, Sink: p.tell(), Routed: names.Routed,
+		Stdout: printed.Stdout(), Stderr: printed.Stderr(), GivenSecret: printed.MarkSecret,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
 		Activated: p.activatedPackages(), Watch: p.Watch, CommandLine: p.CommandLine,
 		Configured: map[string][]string{

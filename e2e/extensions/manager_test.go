@@ -92,6 +92,32 @@ def own_password():
 	}
 }
 
+func TestPrintsOfPluginsWithSecretsAreHidden(t *testing.T) {
+	t.Parallel()
+	l := harness.ProjectWith(t, map[string]string{
+		"action_plugins/value.py": managing + `
+def show(text):
+    Display().error(text[::-1])
+    Display().display(text[::-1])
+`,
+		"filter_plugins/own.py": `class FilterModule:
+    def filters(self):
+        return {"show": lambda text: print(text[::-1], flush=True)}
+`,
+	})
+	for _, task := range []string{`value: {of: "show(task_vars['db_password'])"}`, `debug: {msg: "{{ short_password | show }}"}`} {
+		site := l.File("site.yml", "- hosts: localhost\n  gather_facts: false\n  vars: {db_password: abcdefghijkl, short_password: abcdefg}\n  tasks:\n"+
+			"    - value: {of: \"show('cilbup')\"}\n    - "+task+"\n")
+		out, code := l.Run(time.Minute, "volant", "playbook", site)
+		l.Want(out, code, 0, "gfedcba")
+		out, code = l.Run(time.Minute, "volant", "runs", "events", "last", "--format", "record")
+		l.Want(out, code, 0, "[ERROR]: public")
+		if strings.Contains(out, "gfedcba") {
+			t.Errorf("%s: the record has the reversed password:\n%s", task, out)
+		}
+	}
+}
+
 // TestVariableManager has the variable manager and the inventory of actions and filters, and the
 // use of their objects in threads and in other processes.
 func TestVariableManager(t *testing.T) {
