@@ -83,6 +83,7 @@ func TestRealToolsOpenTofu(t *testing.T) {
 	s.open("tools.md").only("OpenTofu").rest()
 	s.expectRuns(1)
 	s.stopPool()
+	s.must("mv ~/.local/state/volant ~/first-state") // or the pool that is ending could keep the next from starting
 
 	s.write("~/.tofurc", fmt.Sprintf("provider_installation {\n  dev_overrides {\n    \"ansible/ansible\" = %q\n  }\n}\n", *toolsDir+"/providers"))
 	s.write("main.tf", `terraform {
@@ -107,7 +108,7 @@ output "log" {
 	s.must("sed -n 's/^web1 //p' inventory > address; volant inventory -i inventory --host web1 > login.yml")
 	out, code := s.run("tofu apply -auto-approve -no-color")
 	s.lab.Want(out, code, 0, "ok=2    changed=0")
-	s.expectRuns(2)
+	s.expectRuns(1)
 	s.stopPool()
 }
 

@@ -38,10 +38,13 @@
     - name: Copy within the host
       ansible.posix.synchronize: {src: "{{ www }}/", dest: /home/deploy/copy}
       delegate_to: "{{ inventory_hostname }}"
-    - name: Copy within the controller
-      ansible.posix.synchronize: {src: site/, dest: "{{ playbook_dir }}/local-{{ inventory_hostname }}"}
+    - name: Push with the controller as the delegate
+      ansible.posix.synchronize:
+        src: site/
+        dest: /home/deploy/delegated
+        private_key: "{{ ansible_ssh_private_key_file }}"
+        dest_port: "{{ ansible_port | default(22) }}"
       delegate_to: localhost
-      ignore_errors: true
 
 - hosts: h2
   gather_facts: false
