@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"strings"
 
 	"volant/controller/inventory"
@@ -239,18 +238,9 @@ func (h *Helper) sink() usererr.Sink {
 	return h.opt.Sink
 }
 
-// errorScreen is a sink that also shows what plugins write to standard error.
-type errorScreen interface{ ErrorOutput() io.Writer }
-
 // sources answers what an inventory plugin asks, and shows its messages.
 func (h *Helper) sources() serve {
 	return func(frame *value.Dict) *value.Dict {
-		if text, ok := frame.Str("stderr"); ok {
-			if screen, ok := h.opt.Sink.(errorScreen); ok {
-				_, _ = io.WriteString(screen.ErrorOutput(), text)
-			}
-			return nil
-		}
 		if frame.Has("note") {
 			note(h.sink(), frame)
 			return nil

@@ -42,7 +42,7 @@ class ErrorOutput(io.RawIOBase):
     def write(self, data):
         if self.channel is None:  # a logger has kept it after the call
             return os.write(2, data)
-        self.channel.send({'note': 'stderr', 'stderr': bytes(data).decode(errors='replace')})
+        self.channel.send({'note': 'stderr', 'msg': bytes(data).decode(errors='replace')})
         return len(data)
 
 

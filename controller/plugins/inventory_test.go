@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -169,8 +168,6 @@ type terminal struct {
 	stderr strings.Builder
 }
 
-func (s *terminal) ErrorOutput() io.Writer { return &s.stderr }
-
 // TestInventoryOutcomes checks what becomes of a plugin's values, output and exceptions.
 func TestInventoryOutcomes(t *testing.T) {
 	h, _ := project(t)
@@ -188,7 +185,7 @@ func TestInventoryOutcomes(t *testing.T) {
 	var shown *terminal
 	load := func(name, code string, more ...string) (*inventory.Inventory, error) {
 		shown = &terminal{}
-		h.opt.Sink = shown
+		h.opt.Sink, h.opt.Stderr = shown, &shown.stderr
 		write(name, "plugin: unusual\ncode: |\n  "+code+"\n")
 		return inventory.Load(t.Context(), append([]string{name}, more...), inventory.Options{Dir: root, Sink: shown, Plugins: h})
 	}
