@@ -166,8 +166,8 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 		c.reported = c.reported || alwaysChanged[actions.Short(h.resolved)] || (out.Result.Dict != nil && IsChanged(out.Result.Dict))
 	}
 	fault := out.Fault
-	if req.SentTo == nil || h.scratch || inspects(task) || out.ReadOnly ||
-		fault != nil && !fault.Started && fault.Code != wire.FaultLost && fault.Code != wire.FaultSilent {
+	refused := fault != nil && !fault.Started && fault.Code != wire.FaultLost && fault.Code != wire.FaultSilent
+	if req.SentTo == nil || h.scratch || inspects(task) || out.ReadOnly || refused {
 		return
 	}
 	c.lost = c.lost || fault != nil

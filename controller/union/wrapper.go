@@ -46,7 +46,7 @@ func coreOfWrapper(script, from string) *Core {
 
 // askWrapper returns the ansible-core that `ansible --version` reports, or nil.
 func askWrapper(program, from string) *Core {
-	// The program may be a wrapper of Volant. If that asked in turn, processes would start without end.
+	// The program may wrap Volant. If that asked in turn, processes would start without end.
 	if os.Getenv("VOLANT_ANSIBLE_CORE") == os.DevNull {
 		return nil
 	}
