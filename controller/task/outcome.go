@@ -305,6 +305,10 @@ func (x *HostTask) pluginEnding(err error) error {
 	case raised.Kind == usererr.Skipped:
 		return &actions.Skip{Msg: raised.Msg}
 	}
+	// An error that only says where the plugin was called repeats the kind.
+	for usererr.Is(raised.Cause, usererr.Exited) {
+		raised = usererr.Find(raised.Cause, usererr.Exited)
+	}
 	x.fatal = &usererr.Error{Msg: "A worker was found in a dead state", Help: "A plugin called sys.exit: " + raised.Msg}
 	return err
 }
