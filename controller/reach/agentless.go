@@ -65,7 +65,7 @@ func (h *Host) fallback(ctx context.Context, short string, t *Target) error {
 		}
 	}
 	switch {
-	case !allowed && !pipePlugins[short].ignoresFallback:
+	case !allowed:
 		t.NoFallback = "agent_fallback is off; with `volant_agent: none`, ansible-core runs the tasks of this host."
 	case short == "command":
 		t.Fleet.Fallback, t.NoFallback = fleet.ToTransient, "The connection volant.command requires the agent."

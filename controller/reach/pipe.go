@@ -23,17 +23,15 @@ type pipePlugin struct {
 	collection string
 	// command returns the program and its arguments, to which a command line for sh is appended.
 	command func(p *pipe) []string
-	// ignoresFallback is set if agent_fallback does not keep the collection's plugin from running.
-	ignoresFallback bool
 }
 
 var pipePlugins = map[string]pipePlugin{
-	"buildah": {collection: "containers.podman", command: (*pipe).buildah, ignoresFallback: true},
+	"buildah": {collection: "containers.podman", command: (*pipe).buildah},
 	"chroot":  {collection: "community.general", command: (*pipe).chroot},
 	"docker":  {collection: "community.docker", command: (*pipe).docker},
-	"incus":   {collection: "community.general", command: (*pipe).incus, ignoresFallback: true},
-	"kubectl": {collection: "kubernetes.core", command: (*pipe).kubectl, ignoresFallback: true},
-	"lxd":     {collection: "community.general", command: (*pipe).lxd, ignoresFallback: true},
+	"incus":   {collection: "community.general", command: (*pipe).incus},
+	"kubectl": {collection: "kubernetes.core", command: (*pipe).kubectl},
+	"lxd":     {collection: "community.general", command: (*pipe).lxd},
 	"podman":  {collection: "containers.podman", command: (*pipe).podman},
 	"command": {command: (*pipe).custom},
 }

@@ -204,8 +204,12 @@ cp .kube/config stranger; kubectl --kubeconfig stranger config set-credentials a
 		p := p.in(t)
 		p.File("locked", "web "+connection+" ansible_kubectl_container=locked ansible_remote_tmp=/dev/shm\n")
 		p.File("locked.yml", "- {hosts: all, gather_facts: false, environment: {TMPDIR: /dev/shm}, tasks: [ping: ]}\n")
-		p.Env = append(p.Env, "VOLANT_AGENT_FALLBACK=false")
 		p.volant("-i", "locked", "locked.yml").passes(t)
+
+		p.Env = append(p.Env, "VOLANT_AGENT_FALLBACK=false")
+		if run := p.volant("-i", "locked", "locked.yml"); run.code != 4 {
+			t.Errorf("expected an unreachable host without the fallback, got exit code %d:\n%s", run.code, run.out)
+		}
 	})
 
 	ca := strings.TrimSuffix(cluster.Kubeconfig, "kubeconfig") + "apiserver.crt"
