@@ -67,6 +67,7 @@ nav:
           - reference/settings.md
           - reference/controller.md
           - reference/hosts.md
+          - reference/ssh.md
           - reference/security.md
           - reference/performance.md
       - Command line:
