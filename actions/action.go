@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"volant/controller/compat"
 	"volant/internal/masking"
@@ -42,8 +43,9 @@ type Host interface {
 	Raw(ctx context.Context, cmd, executable string, files ...stage.File) (Result, error)
 	// Get streams the host's file at path into sink.
 	Get(ctx context.Context, path string, sink stage.Sink) error
-	// Reconnect drops the link and builds a new one; it returns the host's boot id.
-	Reconnect(ctx context.Context) (bootID string, err error)
+	// Reset makes the next call log in again, and fail as *Unreachable if it cannot. It sends no
+	// sub-task. A connectTimeout other than 0 replaces that of the connection for this task.
+	Reset(ctx context.Context, connectTimeout time.Duration) error
 	// Facts is what is known of the host the modules run on (the delegate's
 	// when delegated), without the ansible_ prefix. Never nil, not to be changed.
 	Facts() *value.Dict

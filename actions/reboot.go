@@ -11,6 +11,7 @@ import (
 
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
+	"volant/internal/throttle"
 )
 
 var rebootArgs = []string{
@@ -254,16 +255,10 @@ func (b *rebooter) program(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("Unable to find command \"%s\" in search paths: %s", name, value.Str(paths)) //nolint:staticcheck // ansible-core's text
 }
 
-// checkBoot reconnects and succeeds when the boot id has changed. An agent
+// checkBoot logs in again and succeeds when the boot id has changed. An agent
 // that merely restarted keeps the old id and does not count.
 func (b *rebooter) checkBoot(ctx context.Context, before string) error {
-	dial, cancel := ctx, context.CancelFunc(func() {})
-	if b.connect > 0 {
-		dial, cancel = context.WithTimeout(ctx, b.connect)
-	}
-	_, err := b.Host.Reconnect(dial)
-	cancel()
-	if err != nil {
+	if err := b.Host.Reset(ctx, b.connect); err != nil {
 		return err
 	}
 	now, err := b.bootID(ctx)
@@ -283,7 +278,7 @@ func (b *rebooter) test(ctx context.Context) error {
 	}
 	res, err := b.Host.Raw(ctx, cmd, "")
 	if err != nil {
-		_, _ = b.Host.Reconnect(ctx) // another reboot may have ended the link; the next try says so
+		_ = b.Host.Reset(ctx, 0) // another reboot may have ended the link; the next try says so
 		return err
 	}
 	if rc, _ := res.Lookup("rc").(int64); rc != 0 {
@@ -294,10 +289,11 @@ func (b *rebooter) test(ctx context.Context) error {
 
 // until tries with growing pauses until try succeeds or reboot_timeout is over.
 func (b *rebooter) until(ctx context.Context, try func(context.Context) error) error {
-	end := time.Now().Add(seconds(b.limit))
-	wait, cancel := context.WithDeadline(ctx, end)
+	wait, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for n := 0; time.Now().Before(end); n++ {
+	wait, budget := throttle.WithBudget(wait, seconds(b.limit), cancel)
+	defer budget.Stop()
+	for n := 0; budget.Left() > 0; n++ {
 		err := try(wait)
 		if err == nil {
 			return nil
@@ -307,7 +303,7 @@ func (b *rebooter) until(ctx context.Context, try func(context.Context) error) e
 		}
 		jitter := time.Duration(rand.IntN(1000)) * time.Millisecond
 		pause := min(time.Second<<min(n, 10), 12*time.Second) + jitter
-		if err := sleep(ctx, "reboot", min(pause, time.Until(end))); err != nil {
+		if err := sleep(ctx, "reboot", min(pause, budget.Left())); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"golang.org/x/tools/txtar"
 
@@ -203,7 +204,7 @@ func staged(t *testing.T, files []stage.File) string {
 }
 
 func (h *scriptedHost) Module(ctx context.Context, name string, args *value.Dict, files ...stage.File) (Result, error) {
-	if _, bounded := ctx.Deadline(); bounded && len(h.script) > 1 && h.script[1] == "< never" {
+	if len(h.script) > 1 && h.script[1] == "< never" {
 		h.script[1] = "! never"
 		<-ctx.Done()
 	}
@@ -233,13 +234,9 @@ func (h *scriptedHost) Get(_ context.Context, path string, sink stage.Sink) erro
 	return sink.Close(nil)
 }
 
-func (h *scriptedHost) Reconnect(context.Context) (string, error) {
-	res, err := h.call("reconnect")
-	if err != nil {
-		return "", err
-	}
-	id, _ := res.Str("boot_id")
-	return id, nil
+func (h *scriptedHost) Reset(context.Context, time.Duration) error {
+	_, err := h.call("reset")
+	return err
 }
 
 func (h *scriptedHost) Facts() *value.Dict { return h.facts }

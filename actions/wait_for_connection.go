@@ -8,6 +8,7 @@ import (
 
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
+	"volant/internal/throttle"
 )
 
 // waitForConnection tries the whole path to the host until it answers.
@@ -29,10 +30,11 @@ func waitForConnection(ctx context.Context, r *Run) (Result, error) {
 	if err := sleep(ctx, "wait_for_connection", seconds(opt["delay"])); err != nil {
 		return nil, err
 	}
-	end := time.Now().Add(seconds(opt["timeout"]))
+	ctx, budget := throttle.WithBudget(ctx, seconds(opt["timeout"]), func() {}) // the last attempt may finish
+	defer budget.Stop()
 	var last error
-	for time.Now().Before(end) {
-		if last = pingAnew(ctx, r, seconds(opt["connect_timeout"])); last == nil {
+	for budget.Left() > 0 {
+		if last = pingAnew(ctx, r); last == nil {
 			break
 		}
 		if errors.Is(last, ErrAgentless) {
@@ -51,12 +53,11 @@ func waitForConnection(ctx context.Context, r *Run) (Result, error) {
 	return res, nil
 }
 
-// pingAnew drops the link, builds another and runs the ping module over it.
-func pingAnew(ctx context.Context, r *Run, limit time.Duration) error {
-	dial, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+// pingAnew runs the ping module after a new login. As in ansible-core, the timeout of the
+// connection applies to that, and connect_timeout does not.
+func pingAnew(ctx context.Context, r *Run) error {
 	if !r.Local {
-		if _, err := r.Host.Reconnect(dial); err != nil {
+		if err := r.Host.Reset(ctx, 0); err != nil {
 			return err
 		}
 	}

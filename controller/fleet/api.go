@@ -112,12 +112,6 @@ type Link interface {
 	// was changed unless Fault.Started) or the context's, after the agent said
 	// that the cancelled sub-task is over (bounded to 15 s).
 	Run(ctx context.Context, r *Request) (*Answer, error)
-	// Reconnect drops the connection, asks SSH when the agent does not answer,
-	// and returns the host's boot id. It tries once, within ctx.
-	Reconnect(ctx context.Context) (bootID string, err error)
-	// Reset ends what the agent keeps warm for this controller, drops the
-	// connection and builds the path again, over SSH.
-	Reset(ctx context.Context) error
 	// Info is what the agent said of itself when it was last met.
 	Info() wire.Hello
 }

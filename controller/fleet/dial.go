@@ -11,6 +11,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
+	"volant/internal/throttle"
 	"volant/wire/session"
 )
 
@@ -54,8 +55,11 @@ type dialer struct {
 	refused   atomic.Bool
 	held      heldLogin
 	forwarder agentForwarder
-	// renew makes the next build go to SSH first; restart also replaces the agent.
-	renew, restart atomic.Bool
+	queued    throttle.Queue
+	// renew makes the next build go to SSH first.
+	renew atomic.Bool
+	// proven are the options of the last login after a reset; nil if there was none.
+	proven atomic.Pointer[bootstrap.Options]
 	// strayed says that a repeated login led to another destination than that of key.
 	strayed atomic.Bool
 	// demoted says that no resident agent can be started, so one is started for the run.
@@ -71,10 +75,16 @@ type dialer struct {
 }
 
 func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
-	c, err := d.reach(ctx, attempt)
+	reach := func() (*conn, error) {
+		if o := newLogin(ctx); o != nil {
+			return d.logInAgain(ctx, *o)
+		}
+		return d.reach(ctx, attempt)
+	}
+	c, err := reach()
 	for logins := 1; logins < maxLogins && errors.Is(err, errLoginOutdated); logins++ {
 		d.renew.Store(true)
-		c, err = d.reach(ctx, attempt)
+		c, err = reach()
 	}
 	// A host that refuses SSH is up. A link that was up before is retried by its caller.
 	if firstLink := d.lastMet.Load() == nil; d.mayBeBusy.Swap(false) && firstLink && sshRefused(err) {
@@ -265,13 +275,7 @@ func (d *dialer) redialInParallel(ctx context.Context, suspected func() bool) (*
 // markPortClosed says that nothing listens at the agent's port any more.
 func (d *dialer) markPortClosed() { d.refused.Store(true) }
 
-// relogin goes back to SSH, which renews what only a login gives: environment,
-// groups and limits. An agent that is not root's has to be replaced for that.
-func (d *dialer) relogin(c *conn) {
-	d.f.shared.ForgetDestinations()
-	d.renew.Store(true)
-	d.restart.Store(c == nil || c.hello.UID != 0)
-}
+func (d *dialer) queue() *throttle.Queue { return &d.queued }
 
 // end lets go of what was kept for the run.
 func (d *dialer) end() {
@@ -379,4 +383,7 @@ func (localBuilder) redialInParallel(context.Context, func() bool) (*conn, error
 func (localBuilder) agentSocket(context.Context) string { return "" }
 func (localBuilder) end()                               {}
 func (localBuilder) markPortClosed()                    {}
-func (localBuilder) relogin(*conn)                      {}
+func (localBuilder) queue() *throttle.Queue             { return &neverQueued }
+
+// neverQueued is the queue of a link without logins.
+var neverQueued throttle.Queue

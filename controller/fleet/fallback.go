@@ -159,7 +159,7 @@ func (f *Fleet) connectOrFallBack(ctx context.Context, l *hostLink, d *dialer, t
 		case NoFallback:
 		}
 	}
-	_, err := l.get(ctx, time.Now())
+	_, err := l.connect(ctx, t)
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok && e.Kind == bootstrap.KindBecome {
 		return e.Err // the task fails; the host is reachable
 	}
@@ -171,7 +171,7 @@ func (f *Fleet) connectOrFallBack(ctx context.Context, l *hostLink, d *dialer, t
 		cause := err
 		d.demoted.Store(true)
 		var c *conn
-		if c, err = l.get(ctx, time.Now()); err == nil && c.hello.Transient {
+		if c, err = l.connect(ctx, t); err == nil && c.hello.Transient {
 			f.choose(d.key, t, ToTransient, bootstrap.KindStart, cause)
 		}
 	}

@@ -95,7 +95,9 @@ type Fleet struct {
 	upgrades Upgrades
 	many     atomic.Bool // see manyHosts
 	shapes   wire.Shapes
+	resets   resets
 	ssh      chan struct{} // a token per SSH session
+	reserved chan struct{} // see reservedLogins
 	dials    chan struct{} // a token per QUIC handshake
 	probes   chan struct{} // a token per silent link that is probed
 	opens    chan struct{} // a token per link that is opened through the pool
@@ -201,6 +203,7 @@ func New(cfg Config) (*Fleet, error) {
 		sockets: map[string]*outbound.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
 	}
 	f.unanswered, f.probes = make(chan struct{}, pacedPerProcessor*runtime.NumCPU()), make(chan struct{}, maxSuspects)
+	f.reserved = make(chan struct{}, reservedLogins)
 	f.upgrades.StateDir, f.upgrades.Release, f.upgrades.Warn = cfg.StateDir, cfg.Version, f.warn
 	f.choices.exist.Store(f.pins.hasChoices())
 	if cfg.Pooling != nil {
@@ -230,9 +233,8 @@ func (f *Fleet) Link(ctx context.Context, t Target) (Link, error) {
 		return f.Local(ctx)
 	}
 	if d.strayed.Swap(false) {
-		if err := l.Reset(ctx); err != nil {
-			return nil, err
-		}
+		f.shared.ForgetDestinations()
+		l.requireLogin()
 	}
 	err := f.connectOrFallBack(ctx, l, d, &t)
 	if trial := d.trial.Load(); trial != nil {

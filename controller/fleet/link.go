@@ -23,9 +23,8 @@ type builder interface {
 	redialInParallel(ctx context.Context, still func() bool) (*conn, error)
 	// markPortClosed says that nothing listens where the agent was.
 	markPortClosed()
-	// relogin makes the next build go back to SSH and replace an agent that cannot
-	// renew what a login gives.
-	relogin(lv *conn)
+	// queue tells when an attempt waits for its turn to log in.
+	queue() *throttle.Queue
 	// agentSocket is a socket on the host behind which the user's ssh-agent is, "" for none.
 	agentSocket(ctx context.Context) string
 	// end lets go of what was kept for the run.
@@ -49,6 +48,9 @@ type hostLink struct {
 	union            map[wire.Hash]bool       // union blobs sent
 	countedManifests map[wire.Hash]bool       // manifests counted by unionUsed
 	waitingSince     time.Time                // see awaitEarlierRun
+
+	// A login is due while resetAt is greater; see resets.
+	resetAt, loggedInAt uint64
 }
 
 // attempt is one try to connect that any number of callers wait for.
@@ -60,11 +62,16 @@ type attempt struct {
 	// parallel: the attempt began while a connection was up. Its failure does not count
 	// if that connection is lost meanwhile.
 	parallel bool
+	// satisfies is the number of the last reset before an attempt that must log in; 0 for others.
+	satisfies uint64
+	// queued is how long the attempt has waited in the queue of logins.
+	queued time.Duration
 }
 
-// wait waits for the end of the attempt, which may install the agent within the transfer limit.
-func (a *attempt) wait(ctx context.Context) error {
+// waitFor waits for the end of an attempt, which may install the agent within the transfer limit.
+func (l *hostLink) waitFor(ctx context.Context, a *attempt) error {
 	defer throttle.Pause(ctx)()
+	defer l.build.queue().Follow(ctx)()
 	select {
 	case <-a.done:
 		return nil
@@ -120,28 +127,31 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 				l.build.markPortClosed()
 			}
 			a = &attempt{done: make(chan struct{}), began: time.Now()}
-			if !l.f.spawn(func() { l.try(a, n, bound) }) { // ends with the attempt, bounded by f.ctx
+			if !l.f.spawn(func() { l.try(l.f.ctx, a, n, bound) }) { // ends with the attempt, bounded by f.ctx
 				l.mu.Unlock()
 				return nil, &Unreachable{Host: l.name, Err: errOver}
 			}
 			l.attempt = a
 		}
 		l.mu.Unlock()
-		if err := a.wait(ctx); err != nil {
+		if err := l.waitFor(ctx, a); err != nil {
 			return nil, err
 		}
 		if a.err == nil {
 			return a.conn, nil
 		}
+		if !since.IsZero() {
+			since = since.Add(min(a.queued, time.Since(since)))
+		}
 		if a.parallel {
 			n--
 			continue
 		}
-		if excused < maxExcused && !final(a.err) && time.Since(a.began) >= callTimeout && l.f.overload.since(a.began) && l.f.ctx.Err() == nil {
+		if excused < maxExcused && l.failedFromOverload(a) {
 			excused++
 			n--
 			if !since.IsZero() {
-				since = since.Add(time.Since(a.began))
+				since = since.Add(time.Since(a.began) - a.queued)
 			}
 			continue
 		}
@@ -156,6 +166,12 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// failedFromOverload reports whether the controller's own load may have made an attempt fail.
+func (l *hostLink) failedFromOverload(a *attempt) bool {
+	slow := time.Since(a.began)-a.queued >= callTimeout
+	return slow && !final(a.err) && l.f.overload.since(a.began) && l.f.ctx.Err() == nil
 }
 
 // final tells errors that trying again does not mend.
@@ -175,14 +191,15 @@ func final(err error) bool {
 }
 
 // try makes one attempt, within bound when that is not zero.
-func (l *hostLink) try(a *attempt, n int, bound time.Duration) {
-	ctx := l.f.ctx
+func (l *hostLink) try(ctx context.Context, a *attempt, n int, bound time.Duration) {
 	if bound > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = throttle.WithTimeout(ctx, bound, errors.New("the connection was not restored in time"))
 		defer cancel()
 	}
+	queuedBefore := l.build.queue().Total()
 	a.conn, a.err = l.build.build(ctx, n)
+	a.queued = l.build.queue().Total() - queuedBefore
 	l.finish(a)
 	if a.err == nil {
 		l.f.prepareHeap(a.conn)
@@ -211,11 +228,15 @@ func (l *hostLink) finish(a *attempt) {
 			l.f.cfg.Metrics.Reconnected()
 		}
 		l.conn, l.lastHello = a.conn, a.conn.hello
+		l.loggedInAt = max(l.loggedInAt, a.satisfies)
 		for id := range l.cancels {
 			cancels = append(cancels, id)
 		}
 		l.cancels, l.failures = nil, failures{}
 	} else if !a.parallel && l.lastHello != nil {
+		if !l.failures.first.IsZero() {
+			l.failures.first = l.failures.first.Add(a.queued)
+		}
 		l.failures.add(a.err)
 	}
 	l.mu.Unlock()
@@ -223,32 +244,6 @@ func (l *hostLink) finish(a *attempt) {
 		a.conn.send(&wire.Cancel{ID: id})
 	}
 	close(a.done)
-}
-
-// Reconnect implements Link.
-func (l *hostLink) Reconnect(ctx context.Context) (string, error) {
-	if c := l.current(); c != nil {
-		_ = c.quic.Close(session.CodeReconnect, "reconnect requested")
-	}
-	c, err := l.get(ctx, time.Time{}) // no window: one attempt
-	if err != nil {
-		return "", err
-	}
-	return c.hello.BootID, nil
-}
-
-// Reset implements Link.
-func (l *hostLink) Reset(ctx context.Context) error {
-	c := l.current()
-	if c != nil {
-		c.reset(ctx)
-	}
-	l.build.relogin(c)
-	if c != nil {
-		_ = c.quic.Close(session.CodeReconnect, "reset")
-	}
-	_, err := l.get(ctx, time.Time{})
-	return err
 }
 
 // goodbye ends the session on the agent.

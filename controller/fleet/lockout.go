@@ -39,8 +39,13 @@ func (f *Fleet) Lockout(ctx context.Context, t Target, home, program string, r *
 		}
 		return AskLockout(ctx, l.Run, r)
 	}
-	t.SSH.Unshared, t.SSH.Retries = true, 0
-	ssh, err := f.cfg.Dial(ctx, t.SSH)
+	release, err := acquire(ctx, f.reserved)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	t.SSH.Retries = 0
+	ssh, err := f.cfg.Dial(ctx, unshared(t.SSH))
 	if err != nil {
 		return nil, err
 	}

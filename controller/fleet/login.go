@@ -17,12 +17,6 @@ import (
 	"volant/wire/session"
 )
 
-// login logs in over SSH. It counts against the sessions at once only until then
-// and while bootstrap works.
-func (d *dialer) login(ctx context.Context) (bootstrap.Session, error) {
-	return d.f.cfg.Dial(ctx, d.target.SSH)
-}
-
 func (d *dialer) enrolment() bootstrap.Enrolment {
 	e := d.target.Enrol
 	e.Controller, e.Name, e.Protocol = d.f.id.Public(), d.f.cfg.Name, wire.Version
@@ -64,8 +58,7 @@ func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Se
 		return nil, info, explainRefusal(err, callErr)
 	}
 	e := d.enrolment()
-	var ve *versionError
-	if e.Restart = e.Restart || d.restart.Load(); errors.As(callErr, &ve) {
+	if errors.As(callErr, new(*versionError)) {
 		e.Restart = true
 	}
 	upgrade := d.prepareUpgrade(&e)
@@ -74,7 +67,6 @@ func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Se
 	if err != nil {
 		return ssh, info, err
 	}
-	d.restart.Store(false)
 	if err = d.speaks(info); err != nil {
 		return ssh, info, err
 	}

@@ -38,15 +38,6 @@ type trial struct {
 	err      error // of the link afterward
 }
 
-// acquireLogin waits until there is room for another SSH session. A host on trial does not wait,
-// because the hosts that have the sessions may be waiting for it.
-func (d *dialer) acquireLogin(ctx context.Context) (release func(), err error) {
-	if d.trial.Load() != nil {
-		return func() {}, nil
-	}
-	return acquireBehindTransfers(ctx, d.f.ssh)
-}
-
 // admission holds the upgrade that an enrollment has begun, if any.
 type admission struct{ upgrade *Upgrade }
 
@@ -121,11 +112,16 @@ func (d *dialer) revert(ctx context.Context, l *hostLink, t *trial) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	release, err := d.acquireLogin(ctx)
+	if err != nil {
+		return err
+	}
 	ssh, err := d.login(ctx)
 	if err == nil {
 		err = bootstrap.RevertUpgrade(ctx, ssh, t.reply.Home)
 		_ = ssh.Close()
 	}
+	release()
 	if err != nil {
 		d.f.log.Warn("Cannot revert the agent's upgrade; the host does so itself", "host", d.target.Name, "err", err)
 	}

@@ -346,8 +346,7 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 		}
 		return nil, err
 	case "reset":
-		_, err := b.r.Host.Reconnect(b.ctx)
-		return nil, err
+		return nil, b.r.Host.Reset(b.ctx, 0)
 	}
 	return nil, errors.New("the Python plugin helper sent an unsupported request")
 }

@@ -101,15 +101,8 @@ func (t *links) Remote(ctx context.Context, target fleet.Target) (task.Transport
 	return t.forRun(l, err)
 }
 
-// Reset implements execute.Transports: the next sub-task finds a new connection, and no warm process
-// of the old one.
-func (t *links) Reset(ctx context.Context, tr task.Transport) error {
-	if l, ok := tr.(fleet.Link); ok {
-		return l.Reset(ctx)
-	}
-	_, err := tr.Reconnect(ctx)
-	return err
-}
+// Reset implements execute.Transports.
+func (t *links) Reset(ctx context.Context, target fleet.Target) { t.fleet.Reset(ctx, target) }
 
 // Close disconnects from every agent.
 func (t *links) Close() {

@@ -236,7 +236,7 @@ func among(names, all []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !known[name] })
 }
 
-// resetConnection ends what is kept warm for the host.
+// resetConnection ends what is kept warm for the host, and makes its next task log in.
 func (b *batch) resetConnection(ctx context.Context, step *compile.Step, h *host) error {
 	x := b.newExec(step, h, &events.Task{}, func(events.Event) {})
 	var err error
@@ -263,12 +263,10 @@ func (b *batch) resetConnection(ctx context.Context, step *compile.Step, h *host
 	if agentless {
 		return nil
 	}
-	tr, err := b.runner.opt.Transport.Remote(ctx, t.Fleet)
-	if err == nil {
-		err = b.runner.opt.Transport.Reset(ctx, tr)
-	}
-	if err != nil {
+	// An earlier run may have left a become worker, which only a link can end.
+	if _, err := b.runner.opt.Transport.Remote(ctx, t.Fleet); err != nil {
 		x.Report().Verbose(4, "resetting the connection: "+err.Error())
 	}
+	b.runner.opt.Transport.Reset(ctx, t.Fleet)
 	return nil
 }

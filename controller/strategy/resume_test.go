@@ -55,7 +55,7 @@ func (w *world) Local(context.Context) (task.Transport, error) {
 func (w *world) Remote(_ context.Context, t fleet.Target) (task.Transport, error) {
 	return worldLink{w, t.Name}, nil
 }
-func (w *world) Reset(context.Context, task.Transport) error { return nil }
+func (w *world) Reset(context.Context, fleet.Target) {}
 
 // snap notes a moment. mu is held.
 func (w *world) snap(format string, args ...any) {
@@ -77,8 +77,6 @@ type worldLink struct {
 	w    *world
 	host string
 }
-
-func (l worldLink) Reconnect(context.Context) (string, error) { return "boot", nil }
 
 func (l worldLink) Run(_ context.Context, r *fleet.Request) (*fleet.Answer, error) {
 	w, id := l.w, r.Task.ID

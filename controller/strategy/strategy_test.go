@@ -58,7 +58,7 @@ func (s *scripted) Remote(_ context.Context, t fleet.Target) (task.Transport, er
 	return link{s, t.Name}, nil
 }
 
-func (s *scripted) Reset(context.Context, task.Transport) error { return nil }
+func (s *scripted) Reset(context.Context, fleet.Target) {}
 
 type link struct {
 	s    *scripted
@@ -79,8 +79,6 @@ func (l link) Run(ctx context.Context, r *fleet.Request) (*fleet.Answer, error) 
 	}
 	return &fleet.Answer{Outcome: &wire.Outcome{Result: wire.Dict{Dict: d}, Path: "native"}}, nil
 }
-
-func (l link) Reconnect(context.Context) (string, error) { return "boot", nil }
 
 // run runs a playbook on hosts and returns the code, what was shown and the error.
 // Results keep the order of the hosts only for a second, so a test of their order needs synctest.

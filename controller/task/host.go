@@ -351,15 +351,18 @@ func (h *managedHost) Tree(ctx context.Context, args *value.Dict, files ...stage
 	return ans, nil
 }
 
-// Reconnect implements actions.Host.
-func (h *managedHost) Reconnect(ctx context.Context) (string, error) {
-	if err := h.connect(ctx); err != nil {
-		return "", err
-	}
-	id, err := h.transport.Reconnect(ctx)
-	h.runner.opt.Ahead.Acted()
+// Reset implements actions.Host.
+func (h *managedHost) Reset(ctx context.Context, connectTimeout time.Duration) error {
+	t, err := h.resolveTarget(ctx)
 	if err != nil {
-		return "", h.sendError(ctx, err)
+		return h.explainNoAgent(err)
 	}
-	return id, nil
+	if t.Local || h.runner.opt.Transport == nil {
+		return nil
+	}
+	t.Fleet.SSH.Timeout = cmp.Or(connectTimeout, t.Fleet.SSH.Timeout)
+	h.runner.opt.Transport.Reset(ctx, t.Fleet)
+	h.runner.opt.Ahead.Acted()
+	h.transport = nil
+	return nil
 }

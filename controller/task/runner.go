@@ -122,8 +122,6 @@ type Shared struct {
 type Transport interface {
 	// Run runs one sub-task, see fleet.Link.
 	Run(ctx context.Context, r *fleet.Request) (*fleet.Answer, error)
-	// Reconnect drops the connection and makes a new one.
-	Reconnect(ctx context.Context) (bootID string, err error)
 }
 
 // Transports makes connections. It is safe for concurrent use.
@@ -132,8 +130,8 @@ type Transports interface {
 	Local(ctx context.Context) (Transport, error)
 	// Remote links to a host over the network.
 	Remote(ctx context.Context, t fleet.Target) (Transport, error)
-	// Reset ends what an account's agent keeps warm (meta: reset_connection).
-	Reset(ctx context.Context, t Transport) error
+	// Reset makes the next Remote for the host log in again; see fleet.Fleet.Reset.
+	Reset(ctx context.Context, t fleet.Target)
 }
 
 // Modules resolves module names; *union.Union is one.

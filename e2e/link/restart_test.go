@@ -2,7 +2,6 @@ package link
 
 import (
 	"bytes"
-	"context"
 	"crypto/ed25519"
 	"errors"
 	"net"
@@ -176,9 +175,7 @@ func TestDamagedJournalLosesTask(t *testing.T) {
 		t.Errorf("got %v\n%s", err, p.log())
 	}
 	run(t, l, task("echo"))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	if id, err := l.Reconnect(ctx); err != nil || id != stage.BootID() {
-		t.Errorf("reconnecting: %q, %v", id, err)
+	if id := l.Info().BootID; id != stage.BootID() {
+		t.Errorf("the boot id is %q", id)
 	}
 }

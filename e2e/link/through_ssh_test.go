@@ -312,18 +312,11 @@ func TestKilledIsNoticed(t *testing.T) {
 		}
 	})
 	t.Run("reset", func(t *testing.T) {
-		before, logins := p.last().PID, s.logins.Load()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if err := l.Reset(ctx); err != nil {
-			t.Fatal(err)
-		}
-		run(t, l, task("echo"))
+		logins := s.logins.Load()
+		f.Reset(t.Context(), target("h"))
+		run(t, linkOf(t, f, target("h")), task("echo"))
 		if s.logins.Load() == logins {
 			t.Error("SSH was not asked")
-		}
-		if os.Getuid() != 0 && p.last().PID == before {
-			t.Error("the agent is the old one")
 		}
 	})
 }

@@ -1,0 +1,36 @@
+package fleet
+
+import (
+	"context"
+
+	"volant/bootstrap"
+	"volant/internal/throttle"
+)
+
+// The SSH logins of a run wait in one queue, Fleet.ssh, in the order of their arrival. A login
+// holds its place until it has failed or has done its work, such as starting the agent.
+
+// reservedLogins is the number of further places for logins without which a host reverts a change:
+// those of an upgrade on trial and of a lockout guard. The host's timer would expire behind a
+// thousand ordinary logins, and those may themselves be waiting for the trial. The number exceeds
+// the 224 that the guards of a run use at once.
+const reservedLogins = 256
+
+// acquireLogin waits for a place in the run's queue of logins. The wait counts neither toward the
+// timeouts of ctx nor toward those of the tasks that wait for the link.
+func (d *dialer) acquireLogin(ctx context.Context) (release func(), err error) {
+	if d.trial.Load() != nil {
+		return waitInLine(ctx, d.f.reserved, &d.queued)
+	}
+	return waitInLine(ctx, d.f.ssh, &d.queued)
+}
+
+func waitInLine(ctx context.Context, places chan struct{}, q *throttle.Queue) (release func(), err error) {
+	defer q.Enter(ctx)()
+	return acquire(ctx, places)
+}
+
+// login logs in over SSH. The caller has a place from acquireLogin.
+func (d *dialer) login(ctx context.Context) (bootstrap.Session, error) {
+	return d.f.cfg.Dial(ctx, d.loginOptions(ctx))
+}
