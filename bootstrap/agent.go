@@ -97,8 +97,8 @@ func agentLine(onUsable, onBlocked string, args []string) string {
 
 // enrolInstalled is EnsureAgent with the program that is installed; ErrNoAgent when there is none.
 func (c *Client) enrolInstalled(ctx context.Context, e Enrolment) (AgentInfo, error) {
-	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
-	e.LoginKey = c.loginKey
+	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route, LoginEnds: int64(c.ends)}
+	e.LoginKey, e.LoginEnds = c.loginKey, int64(c.ends)
 	request, err := json.Marshal(e)
 	if err != nil {
 		return info, hostError(KindConfig, err, "encoding the enrollment: %v", err)

@@ -109,6 +109,7 @@ type AgentInfo struct {
 	HostKey     []byte    // the SSH host key that vouched for it, wire format
 	HostKeyOK   bool      // that key was verified, not just accepted
 	Route       string    // of the login; see Destination
+	LoginEnds   int64     // see enrol.Request
 	Installed   bool      // this call uploaded a binary
 	Build       string    // the first 16 hex digits of the agent's SHA-256 where it is the one of Binaries; "": another one serves
 	Python      string    // a python3 found by the probe; "" none

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -164,8 +165,8 @@ func (a *authenticator) close() {
 	}
 }
 
-// signers returns, in ssh's order: the agent's keys that belong to an identity
-// file, its others unless only identities count, and key files.
+// signers returns, in ssh's order: the certificates of CertificateFile, the agent's keys that
+// belong to an identity file, its others unless only identities count, and key files.
 func (a *authenticator) signers() []ssh.Signer {
 	agentKeys := a.agentSigners()
 	held := map[string]ssh.Signer{}
@@ -174,38 +175,29 @@ func (a *authenticator) signers() []ssh.Signer {
 		wire := string(s.PublicKey().Marshal())
 		held[wire], a.inAgent[wire] = s, true
 	}
-	named := map[string]string{} // keys of identity files, and where they lie
-	var first, others, files []ssh.Signer
-	for _, id := range a.s.identities {
-		if id.path == givenKeyFile && a.s.privateKey != "" {
-			if s := a.givenKey(); s != nil {
-				files = append(files, a.certified("", s)...)
-			}
-			continue
-		}
-		signer, public := a.keyFile(id, held)
-		if public != nil {
-			wire := string(public.Marshal())
-			if _, again := named[wire]; again {
-				continue
-			}
-			if named[wire] = id.path; held[wire] != nil {
-				continue
-			}
-		}
-		if signer != nil {
-			files = append(files, a.certified(id.path, signer)...)
+	named, private := a.identityKeys(held)
+	var certified, first, others, files []ssh.Signer
+	for _, s := range agentKeys {
+		wire := string(s.PublicKey().Marshal())
+		switch {
+		case slices.ContainsFunc(named, func(k ssh.PublicKey) bool { return string(k.Marshal()) == wire }):
+			first, private[wire] = append(first, s), s
+		case !a.s.identitiesOnly:
+			others, private[wire] = append(others, s), s
 		}
 	}
-	for _, s := range agentKeys {
-		if path, ok := named[string(s.PublicKey().Marshal())]; ok {
-			first = append(first, a.certified(path, s)...)
-		} else if !a.s.identitiesOnly {
-			others = append(others, a.certified("", s)...)
+	for _, file := range a.s.certificates {
+		if cert := asCertificate(readPublicKey(file)); cert != nil {
+			certified = appendSigner(certified, cert, private)
+		}
+	}
+	for _, key := range named {
+		if !a.inAgent[string(key.Marshal())] {
+			files = appendSigner(files, key, private)
 		}
 	}
 	var all []ssh.Signer
-	for _, s := range slices.Concat(first, others, files) {
+	for _, s := range slices.Concat(certified, first, others, files) {
 		if key := s.PublicKey(); rsaBits(key) > 0 && rsaBits(key) < a.s.minRSA {
 			continue
 		}
@@ -258,7 +250,7 @@ func (a *authenticator) keyFile(id identity, held map[string]ssh.Signer) (signer
 	}
 	defer f.Close()
 	st, err := f.Stat()
-	if err != nil || st.Size() > 1<<20 {
+	if err != nil || st.Size() > maxKeyFile {
 		note("Load key %q: invalid format", id.path)
 		return nil, public
 	}
@@ -335,30 +327,55 @@ func parseKey(text, passphrase string) (any, error) {
 	return key, err
 }
 
-// certified is a key with its certificates, which are offered first: those of
-// CertificateFile, and the one next to the key's file.
-func (a *authenticator) certified(path string, signer ssh.Signer) []ssh.Signer {
-	files := a.s.certificates
-	if path != "" {
-		files = append(files[:len(files):len(files)], path+"-cert.pub")
-	}
-	var out []ssh.Signer
-	for _, f := range files {
-		b, err := os.ReadFile(f)
-		if err != nil || len(b) > 1<<20 {
-			continue
-		}
-		k, _, _, _, err := ssh.ParseAuthorizedKey(b)
-		if err != nil {
-			continue
-		}
-		if cert, ok := k.(*ssh.Certificate); ok {
-			if s, err := ssh.NewCertSigner(cert, signer); err == nil { // of this key
-				out = append(out, s)
-			}
+// identityKeys returns the public keys and certificates that the identities name, each once, and
+// the private keys in their files by public key. As in ssh, the certificate beside a key comes
+// after it, and only if there is no CertificateFile.
+func (a *authenticator) identityKeys(held map[string]ssh.Signer) (named []ssh.PublicKey, private map[string]ssh.Signer) {
+	private = map[string]ssh.Signer{}
+	add := func(key ssh.PublicKey) {
+		if !slices.ContainsFunc(named, func(k ssh.PublicKey) bool { return bytes.Equal(k.Marshal(), key.Marshal()) }) {
+			named = append(named, key)
 		}
 	}
-	return append(out, signer)
+	for _, id := range a.s.identities {
+		var signer ssh.Signer
+		var public ssh.PublicKey
+		if id.path == givenKeyFile && a.s.privateKey != "" {
+			signer = a.givenKey()
+		} else {
+			signer, public = a.keyFile(id, held)
+		}
+		if signer != nil {
+			public = signer.PublicKey()
+			private[string(public.Marshal())] = signer
+		}
+		if public != nil {
+			add(public)
+		}
+		if cert := asCertificate(readPublicKey(id.path + "-cert")); cert != nil && len(a.s.certificates) == 0 {
+			add(cert)
+		}
+	}
+	return named, private
+}
+
+// appendSigner appends the signer of a key or certificate, if its private key is known.
+func appendSigner(list []ssh.Signer, key ssh.PublicKey, private map[string]ssh.Signer) []ssh.Signer {
+	cert := asCertificate(key)
+	if cert != nil {
+		key = cert.Key
+	}
+	signer := private[string(key.Marshal())]
+	if signer == nil {
+		return list
+	}
+	if cert == nil {
+		return append(list, signer)
+	}
+	if certified, err := ssh.NewCertSigner(cert, signer); err == nil {
+		list = append(list, certified)
+	}
+	return list
 }
 
 // banner keeps what PAM says about an attempt, such as the text of /etc/nologin. The banner that

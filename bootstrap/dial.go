@@ -126,9 +126,14 @@ func dialNative(ctx context.Context, r *route) (*Client, error) {
 		}
 	}
 	for try := 1; ; try++ {
+		began := time.Now()
 		c, hurry, err := login(ctx, r.o, r.s, via)
 		if err == nil {
-			c.via = via
+			if c.via = via; via != nil {
+				c.ends = c.ends.earlier(via.ends)
+			} else { // a ProxyCommand may have run ssh
+				c.ends = c.ends.earlier(firstExpiry(r.hopCertificates(ctx, began, 0)))
+			}
 			return c, nil
 		}
 		if !hurry || try == hurriedTries || ctx.Err() != nil {
@@ -206,7 +211,7 @@ func login(ctx context.Context, o Options, s *settings, via *Client) (c *Client,
 	}
 	return &Client{
 		ssh: native{ssh.NewClient(sc, channels, requests)}, s: s, log: o.Log, hostKey: check.seen.Marshal(), verified: check.verified,
-		direct: via == nil && s.proxyCommand == "", loginKey: auth.used.fingerprint(),
+		direct: via == nil && s.proxyCommand == "", loginKey: auth.used.fingerprint(), ends: auth.used.expiry(),
 	}, false, nil
 }
 

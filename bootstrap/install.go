@@ -60,7 +60,7 @@ func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, sk
 	if len(e.Controller) == 0 {
 		return AgentInfo{}, hostError(KindConfig, nil, "no controller key to enroll")
 	}
-	e.LoginKey = c.loginKey
+	e.LoginKey, e.LoginEnds = c.loginKey, int64(c.ends)
 	request, err := json.Marshal(e)
 	if err != nil {
 		return AgentInfo{}, hostError(KindConfig, err, "encoding the enrollment: %v", err)
@@ -73,7 +73,7 @@ func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, sk
 	if err != nil {
 		return AgentInfo{}, err
 	}
-	info := AgentInfo{Python: p.python, HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
+	info := AgentInfo{Python: p.python, HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route, LoginEnds: int64(c.ends)}
 	damaged := func() bool {
 		_, err := enrol.ParseReply(string(out.Stdout))
 		return errors.Is(err, enrol.ErrNoReply)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
@@ -69,6 +70,7 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
+	began := time.Now()
 	said, err := p.login(ctx, append(append([]string{program, "-v"}, options...), s.alias, ":"))
 	if err != nil {
 		return nil, err
@@ -80,7 +82,7 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 	ready = true
 	return &Client{
 		ssh: p, s: s, log: o.Log, loginKey: usedFingerprint(said), hostKey: met.hostKey, verified: met.known || shared && s.strict != strictNo,
-		direct: met.address != "" && r.via == nil && s.proxyCommand == "",
+		direct: met.address != "" && r.via == nil && s.proxyCommand == "", ends: r.programExpiry(ctx, said, began),
 	}, nil
 }
 

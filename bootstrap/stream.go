@@ -59,8 +59,8 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 	if e.Transient == "" {
 		e.Transient = enrol.TransientAlways
 	}
-	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
-	e.LoginKey = c.loginKey
+	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route, LoginEnds: int64(c.ends)}
+	e.LoginKey, e.LoginEnds = c.loginKey, int64(c.ends)
 	request, err := json.Marshal(e)
 	if err != nil {
 		return info, nil, hostError(KindConfig, err, "encoding the enrollment: %v", err)

@@ -15,6 +15,7 @@ import (
 type usedKey struct {
 	mu     sync.Mutex // guards what follows
 	key    ssh.PublicKey
+	ends   expiry        // of all keys that signed, since a host may require several
 	failed ssh.PublicKey // could not sign; nil: none since failure was called
 }
 
@@ -51,6 +52,13 @@ func (u *usedKey) last() ssh.PublicKey {
 	return u.key
 }
 
+// expiry returns when the first of the certificates that signed ends.
+func (u *usedKey) expiry() expiry {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.ends
+}
+
 // fingerprint returns the key's fingerprint as ssh-keygen prints it, or "" if no key has signed.
 func (u *usedKey) fingerprint() string {
 	if key := u.last(); key != nil {
@@ -74,6 +82,7 @@ func (w watchedSigner) note(err error) {
 		return
 	}
 	w.used.key = w.PublicKey()
+	w.used.ends = w.used.ends.earlier(expiryOf(w.used.key))
 }
 
 // Sign implements ssh.Signer.
@@ -117,7 +126,11 @@ func usedFingerprint(said string) string {
 		return ""
 	}
 	if keys := acceptsLine.FindAllStringSubmatch(said, 64); len(keys) > 0 {
-		return keys[len(keys)-1][1]
+		// ssh prints the same fingerprint for a key and its certificate, but the host has
+		// other rules for them.
+		if last := keys[len(keys)-1]; !acceptsCertificate.MatchString(last[0]) {
+			return last[1]
+		}
 	}
 	return ""
 }

@@ -54,6 +54,9 @@ type Request struct {
 	// LoginKey is the fingerprint (SHA256:...) of the key by which this SSH session
 	// was let in; "": by something else, or not known.
 	LoginKey string `json:"login_key,omitempty"`
+	// LoginEnds is when the first certificate of this SSH session ends, including those for jump
+	// hosts, in Unix seconds. It is zero if none is known, and in the past if the end is unknown.
+	LoginEnds int64 `json:"login_ends,omitempty"`
 	// Call is a server that the agent is to call from now on, as hostagent/home.Call has it.
 	Call json.RawMessage `json:"call,omitempty"`
 	// Passive is for a controller that only listens. It installs and upgrades nothing, and

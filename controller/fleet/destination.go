@@ -28,14 +28,16 @@ func keyOf(ctx context.Context, shared *bootstrap.Shared, t *Target) (linkKey, b
 	return linkKey{t.SSH.Host, t.SSH.Port, cmp.Or(t.SSH.User, t.SSH.LocalUser), to.Route}, to
 }
 
-// needsLogin reports whether only a login can confirm that the pinned agent is the right one.
+// needsLogin reports whether only a login can confirm that the pinned agent is the right one,
+// and that this controller may still use it.
 func (d *dialer) needsLogin() bool {
 	p := d.pin.Load()
-	return d.target.Way == "" && d.lastMet.Load() == nil && (d.to.Opaque || d.f.cfg.NoFastPaths || p != nil && p.Elsewhere)
+	return d.target.Way == "" && d.lastMet.Load() == nil && (d.to.Opaque || d.f.cfg.NoFastPaths || (p != nil && p.singleUse()))
 }
 
 // noteRoute completes a new pin with what its login showed of the route.
 func (d *dialer) noteRoute(p *pin, info bootstrap.AgentInfo) {
+	p.LoginEnds = info.LoginEnds
 	p.Resolved, p.Elsewhere = true, !d.to.Opaque && info.Route != d.key.route
 	if old := d.pin.Load(); p.Elsewhere && d.lastMet.Load() != nil && old != nil && !old.Elsewhere {
 		d.strayed.Store(true)

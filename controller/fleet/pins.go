@@ -45,6 +45,14 @@ type pin struct {
 	Elsewhere bool `json:"elsewhere,omitzero"`
 	// Connection is SSH_CONNECTION of the login; empty in pins of earlier releases.
 	Connection string `json:"connection,omitempty"`
+	// LoginEnds is when the certificates of the login end; see enrol.Request.
+	LoginEnds int64 `json:"login_ends,omitempty"`
+}
+
+// singleUse reports whether the login allows no further run, not even over a pooled connection.
+// The agent checks the end too, by the clock that its SSH server uses.
+func (p *pin) singleUse() bool {
+	return p.Elsewhere || (p.LoginEnds != 0 && time.Now().Unix() >= p.LoginEnds)
 }
 
 // maxConnection bounds pin.Connection, in bytes: two addresses with zones and two ports.

@@ -65,7 +65,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 	if f.pool == nil || !f.pool.Found() || p == nil || d.lastMet.Load() != nil || d.target.Way != "" {
 		return nil
 	}
-	if d.needsLogin() && (p.Elsewhere || !p.throughSSH()) { // a kept SSH connection is a login, as with ControlPersist
+	if d.needsLogin() && (p.singleUse() || !p.throughSSH()) { // a kept SSH connection is a login, as with ControlPersist
 		return nil
 	}
 	release, err := f.backlog.acquire(ctx, f.opens)
@@ -102,7 +102,7 @@ func (l *hostLink) forPool(hosts int) (h pool.Host, ok bool) {
 		return h, false
 	}
 	p := d.pin.Load()
-	if p == nil || p.Elsewhere || p.throughSSH() != (c.udp == nil) {
+	if p == nil || p.singleUse() || p.throughSSH() != (c.udp == nil) {
 		return h, false
 	}
 	var ssh *bootstrap.Options

@@ -45,6 +45,9 @@ type Login struct {
 	Rules string `json:"rules"` // see Host
 	// Daemon is Host.Daemon if Host.DaemonMayDiffer was set.
 	Daemon string `json:"daemon,omitempty"`
+	// Ends is when the first certificate of the login ends, in Unix seconds. It is zero if the
+	// controller did not tell.
+	Ends int64 `json:"ends,omitempty"`
 	// Format changes with the inputs of Rules and Host.All. It is zero up to release 0.4.0.
 	Format int `json:"format,omitempty"`
 }
@@ -65,6 +68,9 @@ type Host struct {
 	// DaemonMayDiffer says that a reload could change the rules although Rules stays the same:
 	// sshd's settings are unreadable, or newer than those that it uses.
 	DaemonMayDiffer bool
+
+	certificates bool              // the account accepts certificates
+	expired      map[string]string // like Keys, for the lines whose expiry-time has passed
 
 	Changed time.Time // when one of the files last changed
 	until   time.Time // when the answer may change without a change of the files
@@ -88,15 +94,19 @@ func (h *Host) Login(key string) Login {
 // accepted; zero stands for a new link.
 //
 // As with ssh, changed rules apply to new connections only: a playbook may change the login settings of its
-// own host. The removal of the key also ends an open link, and one that is older than Again is checked like a
-// new one.
+// own host. So does the end of a certificate or key. The removal of the key also ends an open link,
+// and one that is older than Again is checked like a new one.
 func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 	fresh := up.IsZero() || now.Sub(up) > Again // a link that stays up is checked like a new one each day
 	age := now.Sub(login).Abs()                 // a login in the future was before the clock was set
 	if l == nil {
 		l = &Login{}
 	}
-	if l.Key != "" && h.Keys[l.Key] == "" {
+	keyExpired := l.Key != "" && h.expired[l.Key] == l.Proof
+	if fresh && (keyExpired || (l.Ends != 0 && now.Unix() >= l.Ends)) {
+		return "the credential that it logged in with has expired"
+	}
+	if l.Key != "" && h.Keys[l.Key] == "" && !keyExpired {
 		return "the key that it logged in with, " + l.Key + ", is no longer authorized"
 	}
 	if fresh {
@@ -144,6 +154,9 @@ func (h *Host) unobserved(l *Login, age time.Duration) string {
 	why := h.Unobserved
 	if l.Key == "" {
 		why = cmp.Or(why, h.UnobservedProof)
+	}
+	if l.Key == "" && l.Ends == 0 && h.certificates {
+		why = cmp.Or(why, "it may have used a certificate whose end is unknown")
 	}
 	if why == "" || age <= UnobservedFor {
 		return ""

@@ -31,7 +31,9 @@ func parseKey(line string) (k keyLine, ok bool) {
 		case "cert-authority":
 			k.authority = true
 		case "expiry-time":
-			k.expires = expiry(strings.Trim(value, `"`))
+			if t := expiry(strings.Trim(value, `"`)); k.expires.IsZero() || t.Before(k.expires) {
+				k.expires = t
+			}
 		}
 	}
 	return k, true
@@ -79,8 +81,10 @@ func cutOptions(line string) (options []string, rest string) {
 // expiry reads an expiry-time. What cannot be read counts as expired, as for sshd.
 func expiry(text string) time.Time {
 	zone := time.Local
-	if rest, ok := strings.CutSuffix(text, "Z"); ok {
-		text, zone = rest, time.UTC
+	for _, suffix := range []string{"Z", "UTC"} {
+		if rest, ok := strings.CutSuffix(strings.ToUpper(text), suffix); ok {
+			text, zone = rest, time.UTC
+		}
 	}
 	for _, layout := range []string{"20060102", "200601021504", "20060102150405"} {
 		if t, err := time.ParseInLocation(layout, text, zone); err == nil && len(text) == len(layout) {

@@ -37,7 +37,7 @@ func (w *Watch) Host(now time.Time) *Host {
 
 func read(f *files, a Account, now time.Time) *Host {
 	s := readSSHD(f, a)
-	h := &Host{Keys: map[string]string{}, until: now.Truncate(24 * time.Hour).Add(24 * time.Hour)} // accounts expire by the day
+	h := &Host{Keys: map[string]string{}, expired: map[string]string{}, until: now.Truncate(24 * time.Hour).Add(24 * time.Hour)} // accounts expire by the day
 	h.readDaemon(s)
 	p := readPAM(f, cmp.Or(s.service, "sshd"))
 	if p.unreadable {
@@ -76,7 +76,7 @@ func read(f *files, a Account, now time.Time) *Host {
 	}
 
 	all := append([]string{secret}, p.failures(a.Name)...)
-	lines := map[string][]string{}
+	lines, expired := map[string][]string{}, map[string][]string{}
 	for _, file := range s.keyFiles() {
 		for p := file; ; p = filepath.Dir(p) {
 			if f.loose(p, a.UID) { // sshd ignores such a file
@@ -92,22 +92,27 @@ func read(f *files, a Account, now time.Time) *Host {
 			all = append(all, text)
 		}
 		for _, line := range significantLines(text) {
-			all = append(all, line)
 			k, ok := parseKey(line)
-			s.authority = s.authority || (ok && k.authority)
 			switch {
-			case !ok || k.authority:
+			case !ok || k.expires.IsZero():
+			case !now.Before(k.expires): // it leaves All, which ends the logins of an authority too
+				expired[k.fingerprint] = append(expired[k.fingerprint], file+"\x00"+line)
 				continue
-			case !k.expires.IsZero() && !now.Before(k.expires):
-				continue
-			case !k.expires.IsZero() && k.expires.Before(h.until):
+			case k.expires.Before(h.until):
 				h.until = k.expires
 			}
-			lines[k.fingerprint] = append(lines[k.fingerprint], file+"\x00"+line)
+			all = append(all, line)
+			s.authority = s.authority || (ok && k.authority)
+			if ok && !k.authority {
+				lines[k.fingerprint] = append(lines[k.fingerprint], file+"\x00"+line)
+			}
 		}
 	}
 	for key, of := range lines {
 		h.Keys[key] = digest(of)
+	}
+	for key, of := range expired {
+		h.expired[key] = digest(of)
 	}
 	for _, file := range append(s.expand(s.others), a.Home+"/.k5login") {
 		text, _ := f.read(file)
@@ -120,9 +125,8 @@ func read(f *files, a Account, now time.Time) *Host {
 		h.UnobservedProof = "the SSH server's configuration cannot be read"
 	case path != "":
 		h.UnobservedProof = path + " is not accessible"
-	case s.authority:
-		h.UnobservedProof = "it may have used a certificate that has expired"
 	}
+	h.certificates = s.authority
 	h.All, h.Rules, h.Hidden, h.Changed = digest(all), digest(rules), s.hidden, f.latest
 	return h
 }

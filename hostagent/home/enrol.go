@@ -30,9 +30,11 @@ type Enrolment struct {
 	// LoginKey is the fingerprint of the SSH key that the controller logged in with, as far
 	// as it knows; else empty.
 	LoginKey string
-	Local    bool // the request comes from the host itself, not over SSH
-	Passive  bool // leave an agent stopped that has a systemd unit
-	Joining  bool // the request comes from an enrollment command, which a user may run anywhere
+	// LoginEnds is when the certificates of that login end, in Unix seconds; zero if unknown.
+	LoginEnds int64
+	Local     bool // the request comes from the host itself, not over SSH
+	Passive   bool // leave an agent stopped that has a systemd unit
+	Joining   bool // the request comes from an enrollment command, which a user may run anywhere
 	// Limits are those of the agent's own work; nil keeps them.
 	Limits *limits.Limits
 }
@@ -86,7 +88,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	}
 	c := Controller{Key: e.Controller, Name: e.Name, Local: e.Local}
 	if !e.Local {
-		c.Login = h.currentAccess(e.LoginKey)
+		c.Login = h.currentAccess(e.LoginKey, e.LoginEnds)
 	}
 	if err := h.Grant(c, e.TTL); err != nil {
 		return nil, false, err

@@ -29,7 +29,7 @@ func (h Home) account() access.Account {
 
 // currentAccess records what allowed the SSH login that this process runs in. The key is
 // the one that the controller names, or that sshd names if ExposeAuthInfo is on.
-func (h Home) currentAccess(said string) *access.Login {
+func (h Home) currentAccess(said string, ends int64) *access.Login {
 	if path := os.Getenv("SSH_USER_AUTH"); path != "" {
 		if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() && st.Size() <= maxAuthInfo {
 			if b, err := os.ReadFile(path); err == nil {
@@ -37,6 +37,12 @@ func (h Home) currentAccess(said string) *access.Login {
 			}
 		}
 	}
-	l := access.NewWatch(h.account()).Host(time.Now()).Login(said)
+	now := time.Now()
+	l := access.NewWatch(h.account()).Host(now).Login(said)
+	// An earlier end would refuse the run that has just logged in, for example through a jump host
+	// whose clock is behind.
+	if ends > now.Unix() {
+		l.Ends = ends
+	}
 	return &l
 }
