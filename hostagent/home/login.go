@@ -81,11 +81,14 @@ func initEnviron() []string {
 }
 
 // detached returns the login without what must not outlast the shell that recorded it: its working
-// and temporary directories, and its secrets other than those in configured.
+// and temporary directories, its SSH connection, and its secrets other than those in configured.
+// Copies of the variables in systemEnvFiles go too, or they would outlast their removal there.
 func (l Login) detached(configured []string) Login {
-	l.Environ = without(slices.Clone(l.Environ), "TMPDIR", "TMP", "TEMPDIR", "TEMP")
+	l.Environ = without(slices.Clone(l.Environ), "TMPDIR", "TMP", "TEMPDIR", "TEMP", "SSH_CONNECTION", "SSH_CLIENT")
+	system := without(readEnvFiles(systemEnvFiles), "PATH", "HOME")
 	l.Environ = slices.DeleteFunc(l.Environ, func(variable string) bool {
-		return secretVariable.MatchString(variable) && !slices.Contains(configured, variable)
+		secret := secretVariable.MatchString(variable) && !slices.Contains(configured, variable)
+		return secret || slices.Contains(system, variable)
 	})
 	return l.inDir(WorkingDir(l.Home, "/"))
 }

@@ -17,7 +17,7 @@ import (
 func (h Home) LoginSource() func() Login {
 	var mu sync.Mutex // guards what follows
 	var record, groups fileid.ID
-	l := h.loadLogin()
+	l, system := h.loadLogin(), systemEnv{paths: systemEnvFiles}
 	return func() Login {
 		mu.Lock()
 		defer mu.Unlock()
@@ -32,7 +32,7 @@ func (h Home) LoginSource() func() Login {
 				setGroups(l.Groups)
 			}
 		}
-		return l.inDir(WorkingDir(l.Cwd, l.Home))
+		return system.apply(l, fresh).inDir(WorkingDir(l.Cwd, l.Home))
 	}
 }
 
