@@ -1,7 +1,6 @@
 package bootstrap
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,27 +17,6 @@ type Forwarder interface {
 }
 
 var _ Forwarder = (*Client)(nil)
-
-// Forwards says whether the user's ssh-agent is to be forwarded to the host, as
-// ForwardAgent or -A ask for, and there is one.
-func Forwards(o Options) bool {
-	if len(o.Command) > 0 {
-		return false
-	}
-	o.Shared = cmp.Or(o.Shared, new(Shared))
-	q, err := question(o)
-	if err != nil || !o.Shared.config.Mentions(q, "forwardagent") { // asked for every host: most need no more than this
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
-	defer cancel()
-	a, err := answer(ctx, o)
-	if err != nil {
-		return false
-	}
-	s, err := settle(o, a)
-	return err == nil && s.forward != ""
-}
 
 // socketMark begins the line that names the socket.
 const socketMark = "volant-ssh-agent "

@@ -33,7 +33,7 @@ func TestForwards(t *testing.T) {
 	} {
 		c.o.HomeDir, c.o.Getenv = home, func(name string) (string, bool) { return "/run/other", name == "OTHER_AGENT" }
 		c.o.SSHArgs = "-F " + filepath.Join(home, ".ssh", "config") // without /etc/ssh/ssh_config
-		if got := Forwards(c.o); got != (c.want != "") {
+		if got := new(Shared).Extras(t.Context(), c.o).Agent; got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 		if s, err := resolve(t, c.o); err != nil || len(c.o.Command) == 0 && s.forward != c.want {
@@ -42,10 +42,10 @@ func TestForwards(t *testing.T) {
 	}
 }
 
-func BenchmarkForwards(b *testing.B) {
+func BenchmarkExtras(b *testing.B) {
 	o := Options{Host: "h1", Port: 2222, User: "deploy", AuthSock: "/run/mine", HomeDir: b.TempDir(), CommonArgs: "-o UserKnownHostsFile=/x -o StrictHostKeyChecking=yes", Shared: new(Shared)}
 	b.ReportAllocs()
 	for b.Loop() {
-		Forwards(o)
+		o.Shared.Extras(b.Context(), o)
 	}
 }

@@ -49,7 +49,7 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 		p.env = p.secrets.environ(p.env, o.Askpass)
 	}
 	program, control, shared := o.program(), filepath.Join(p.dir, "c"), !o.Unshared && s.sharedLive()
-	if shared {
+	if shared || s.holdsPorts {
 		control = ""
 	} else {
 		p.ending = []string{program, "-F", "none", "-S", control, "-O", "exit", s.hostName}
@@ -63,17 +63,22 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 			return nil, err
 		}
 	}
-	p.args = append(append([]string{program}, options...), s.alias)
-	within := 2 * s.timeout
-	if o.Ask != nil {
-		within += askWithin
+	if s.holdsPorts { // its only command logs in
+		p.args, ready = slices.Concat([]string{program}, s.holding(options, shared), []string{s.alias}), true
+		return &Client{ssh: p, s: s, log: o.Log}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	options = append(s.withoutExtras(), options...)
+	p.args = append(append([]string{program}, options...), s.alias)
+	ctx, cancel := context.WithTimeout(ctx, r.loginWithin())
 	defer cancel()
 	began := time.Now()
 	said, err := p.login(ctx, append(append([]string{program, "-v"}, options...), s.alias, ":"))
 	if err != nil {
 		return nil, err
+	}
+	p.loginEnv = p.env
+	if _, err := os.Stat(control); err == nil || shared { // otherwise a wrapper may need the variables
+		p.env = s.withoutSent(p.env)
 	}
 	met := parseMet(said)
 	if met.address != "" {
@@ -84,6 +89,14 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 		ssh: p, s: s, log: o.Log, loginKey: usedFingerprint(said), hostKey: met.hostKey, verified: met.known || shared && s.strict != strictNo,
 		direct: met.address != "" && r.via == nil && s.proxyCommand == "", ends: r.programExpiry(ctx, said, began),
 	}, nil
+}
+
+// loginWithin bounds a login of the ssh program.
+func (r *route) loginWithin() time.Duration {
+	if r.o.Ask != nil {
+		return 2*r.s.timeout + askWithin
+	}
+	return 2 * r.s.timeout
 }
 
 // socketDir makes a directory for the sockets of one login. Their names must be

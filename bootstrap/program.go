@@ -30,6 +30,8 @@ type program struct {
 	refusal func(code int, stderr string) error
 	address string
 	paced   bool // see Options.Paced
+	// loginEnv is the environment of an ssh that makes a connection of its own.
+	loginEnv []string
 
 	mu     sync.Mutex // guards what follows
 	closed bool
@@ -51,7 +53,7 @@ func (p *program) open() (channel, error) {
 	if p.closed {
 		return nil, errors.New("the connection is closed")
 	}
-	c := &programChannel{p: p}
+	c := &programChannel{p: p, args: p.args, env: p.env}
 	if p.live == nil {
 		p.live = map[*programChannel]bool{}
 	}
@@ -98,6 +100,8 @@ func (p *program) Close() error {
 // programChannel is one command on the host: one process here.
 type programChannel struct {
 	p    *program
+	args []string   // those of p, unless they are replaced before the command starts
+	env  []string   // the same
 	mu   sync.Mutex // guards what follows
 	cmd  *exec.Cmd
 	done bool
@@ -120,12 +124,12 @@ func inSession(ctx context.Context, args []string) *exec.Cmd {
 // prepare makes the process. It is a session of its own: what it asks, it asks
 // through us, never on a terminal.
 func (c *programChannel) prepare(command string) *exec.Cmd {
-	args := c.p.args
+	args := c.args
 	if command != "" {
 		args = append(args[:len(args):len(args)], command)
 	}
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env, cmd.ExtraFiles = c.p.env, c.p.extraFiles()
+	cmd.Env, cmd.ExtraFiles = c.env, c.p.extraFiles()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.WaitDelay = lateOutput
 	return cmd

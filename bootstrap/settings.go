@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"volant/bootstrap/sshconfig"
+	"volant/wire"
 )
 
 // How a host key is checked, as StrictHostKeyChecking.
@@ -59,6 +61,12 @@ type settings struct {
 	minRSA                int    // RequiredRSASize, in bits
 	otherKey              string // a key that only the ssh program can use, "" for none
 	addKeys               string // AddKeysToAgent
+
+	env           []wire.EnvVar // see Extras
+	setsEnv       bool          // SetEnv is among them
+	forwardsPorts bool          // there are Extras.Ports
+	holdsPorts    bool          // this is the login of HoldPorts
+	keepsAlive    bool          // ServerAliveInterval
 }
 
 // identity is a private key file.
@@ -83,6 +91,8 @@ func settle(o Options, a *sshconfig.Answer) (*settings, error) {
 		trustLoopback: yes(a.First("nohostauthenticationforlocalhost")), checkIP: yes(a.First("checkhostip")), offer: o.Shared.offer(a),
 		addKeys: a.First("addkeystoagent"),
 	}
+	s.env, s.setsEnv, s.forwardsPorts = sentVariables(o, a), a.Values["setenv"] != nil, portsOf(a) != nil
+	s.keepsAlive = cmp.Or(a.First("serveraliveinterval"), "0") != "0"
 	var err error
 	if p := a.First("port"); p != "" {
 		if s.port, err = strconv.Atoi(p); err != nil || s.port < 1 || s.port > 65535 {

@@ -61,6 +61,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f.Bool(26, m.NoChange)
 	f.Bool(27, m.Profile)
 	f.Bool(28, m.Polled)
+	f.vars(29, m.Login)
 	return f.B, nil
 }
 
@@ -151,6 +152,8 @@ func (m *Task) ParseBody(b []byte) error {
 			return p.Bool(&m.Profile)
 		case 28:
 			return p.Bool(&m.Polled)
+		case 29:
+			return p.vars(&m.Login)
 		}
 		return p.Skip()
 	})

@@ -52,6 +52,9 @@ type Task struct {
 	Profile bool `cbor:"27,keyasint,omitempty"`
 	// Polled says that the run waits for the async job, which therefore counts as its task.
 	Polled bool `cbor:"28,keyasint,omitempty"`
+	// Login are the variables that an SSH session of this run adds to the recorded login, such as
+	// SSH_AUTH_SOCK. The become command gets them, and decides which of them it passes on.
+	Login []EnvVar `cbor:"29,keyasint,omitempty"`
 }
 
 // Session says whether the programs that a native module starts have the agent's terminal.

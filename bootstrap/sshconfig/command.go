@@ -16,8 +16,9 @@ var (
 	shortKeywords = map[byte]string{
 		'i': "identityfile", 'p': "port", 'l': "user", 'J': "proxyjump", 'b': "bindaddress", 'B': "bindinterface",
 		'S': "controlpath", 'c': "ciphers", 'm': "macs", 'I': "pkcs11provider", 'w': "tunneldevice", 'P': "tag",
+		'L': "localforward", 'R': "remoteforward", 'D': "dynamicforward",
 	}
-	shortValues  = "DEeLOQRW"
+	shortValues  = "EeOQW"
 	flagKeywords = map[byte][2]string{
 		'4': {"addressfamily", "inet"}, '6': {"addressfamily", "inet6"}, 'A': {"forwardagent", "yes"},
 		'a': {"forwardagent", "no"}, 'K': {"gssapiauthentication", "yes"},

@@ -55,7 +55,7 @@ func (a *Answer) Default(keyword string) bool {
 }
 
 // repeated are the keywords whose values accumulate.
-var repeated = map[string]bool{"identityfile": true, "certificatefile": true, "sendenv": true, "localforward": true, "remoteforward": true, "dynamicforward": true}
+var repeated = map[string]bool{"identityfile": true, "certificatefile": true, "localforward": true, "remoteforward": true, "dynamicforward": true}
 
 // listed are keywords that take several words for one value.
 var listed = map[string]bool{"userknownhostsfile": true, "globalknownhostsfile": true, "setenv": true, "canonicaldomains": true}
@@ -259,7 +259,12 @@ func (r *reading) set(keyword, rest string) error {
 		return errors.New("missing argument")
 	case listed[keyword] && have == nil:
 		r.a.Values[keyword] = words
+	case keyword == "sendenv":
+		r.a.Values[keyword] = withPatterns(have, words)
 	case repeated[keyword]:
+		if strings.HasSuffix(keyword, "forward") { // where it listens, and where it leads
+			words = []string{strings.Join(words, " ")}
+		}
 		if !slices.Contains(have, words[0]) {
 			r.a.Values[keyword] = append(have, words[0])
 		}
@@ -267,6 +272,19 @@ func (r *reading) set(keyword, rest string) error {
 		r.a.Values[keyword] = words[:1]
 	}
 	return nil
+}
+
+// withPatterns adds the words of a SendEnv line to patterns. A word that begins with a minus sign
+// removes the patterns that it matches.
+func withPatterns(patterns, words []string) []string {
+	for _, w := range words {
+		if removed, ok := strings.CutPrefix(w, "-"); ok {
+			patterns = slices.DeleteFunc(patterns, func(p string) bool { return Match(p, removed) })
+		} else {
+			patterns = append(patterns, w)
+		}
+	}
+	return patterns
 }
 
 // tokens returns the values of the percent tokens that are known so far.

@@ -159,9 +159,3 @@ func (a *Answer) with(own *Answer) *Answer {
 	}
 	return a
 }
-
-// Mentions reports whether anything may set a keyword for the host. It runs no program.
-func (s *Source) Mentions(q Question, keyword string) bool {
-	own, err := s.Read(q)
-	return err != nil || own.exec || own.guessed || canonical(own) || own.Values[keyword] != nil
-}

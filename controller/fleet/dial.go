@@ -52,10 +52,10 @@ type dialer struct {
 	lastMet atomic.Pointer[enrol.Met] // the agent of the last link in this run
 	asked   atomic.Bool               // whether the agent's release was looked at
 	// refused says that something just saw nothing listen at the agent's port.
-	refused   atomic.Bool
-	held      heldLogin
-	forwarder agentForwarder
-	queued    throttle.Queue
+	refused atomic.Bool
+	held    heldLogin
+	extras  extras
+	queued  throttle.Queue
 	// renew makes the next build go to SSH first.
 	renew atomic.Bool
 	// proven are the options of the last login after a reset; nil if there was none.
@@ -280,7 +280,7 @@ func (d *dialer) queue() *throttle.Queue { return &d.queued }
 // end lets go of what was kept for the run.
 func (d *dialer) end() {
 	d.held.end()
-	d.forwarder.held.end()
+	d.extras.end()
 }
 
 // storePin remembers what SSH vouched for. Only an SSH host key that verified
@@ -293,6 +293,7 @@ func (d *dialer) storePin(info bootstrap.AgentInfo) {
 	if len(info.Connection) <= maxConnection {
 		p.Connection = info.Connection
 	}
+	p.AcceptedEnv = d.acceptedNames()
 	d.noteRoute(p, info)
 	old := d.pin.Load()
 	if old != nil && old.Address == p.Address {
@@ -380,10 +381,9 @@ func (b localBuilder) build(ctx context.Context, _ int) (*conn, error) {
 func (localBuilder) redialInParallel(context.Context, func() bool) (*conn, error) {
 	return nil, errSilent
 }
-func (localBuilder) agentSocket(context.Context) string { return "" }
-func (localBuilder) end()                               {}
-func (localBuilder) markPortClosed()                    {}
-func (localBuilder) queue() *throttle.Queue             { return &neverQueued }
+func (localBuilder) end()                   {}
+func (localBuilder) markPortClosed()        {}
+func (localBuilder) queue() *throttle.Queue { return &neverQueued }
 
 // neverQueued is the queue of a link without logins.
 var neverQueued throttle.Queue

@@ -243,7 +243,7 @@ func (f *Fleet) Link(ctx context.Context, t Target) (Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l, nil
+	return d.withExtras(ctx, l, &t), nil
 }
 
 // linkTo returns the link to t, which may not be connected.

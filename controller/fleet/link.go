@@ -25,8 +25,6 @@ type builder interface {
 	markPortClosed()
 	// queue tells when an attempt waits for its turn to log in.
 	queue() *throttle.Queue
-	// agentSocket is a socket on the host behind which the user's ssh-agent is, "" for none.
-	agentSocket(ctx context.Context) string
 	// end lets go of what was kept for the run.
 	end()
 }

@@ -70,6 +70,7 @@ func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Se
 	if err = d.speaks(info); err != nil {
 		return ssh, info, err
 	}
+	d.probeEnv(ctx, ssh)
 	d.storePin(info)
 	if info.Installed && info.Trial == "" {
 		d.noteInstalled()
@@ -159,6 +160,7 @@ func (d *dialer) transient(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.probeEnv(ctx, ssh) // first, because the agent may take the only session that sshd allows
 	e := d.enrolment()
 	e.Transient = cmp.Or(d.target.Transient, enrol.TransientAbsent)
 	e.NoInstall = d.f.cfg.NoInstall

@@ -45,6 +45,8 @@ type pin struct {
 	Elsewhere bool `json:"elsewhere,omitzero"`
 	// Connection is SSH_CONNECTION of the login; empty in pins of earlier releases.
 	Connection string `json:"connection,omitempty"`
+	// AcceptedEnv has the names of SendEnv and SetEnv that were offered; see acceptedEnv.
+	AcceptedEnv map[string]bool `json:"accepted_env,omitempty"`
 	// LoginEnds is when the certificates of the login end; see enrol.Request.
 	LoginEnds int64 `json:"login_ends,omitempty"`
 }

@@ -66,11 +66,6 @@ func (l *hostLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 	}
 	x.ans.Collected = r.Before != nil
 	r.Task.Live = r.Output != nil
-	if usesAgent(&r.Task) {
-		if socket := l.build.agentSocket(ctx); socket != "" {
-			r.Task.Environment = withAgent(r.Task.Environment, socket)
-		}
-	}
 	r.Complete()
 	out, err := x.deliverInTurn(ctx, interrupt)
 	if x.got.spread != nil {

@@ -88,6 +88,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 		task.ID = m.ID
 		task.ID.N += uint32(i+1) << 8 // only to tell a worker which one to cancel
 		task.Mode, task.Ahead, task.Profile = wire.ModeRead, nil, m.Profile
+		task.Login = m.Login
 		body := l.sess.readOnly(ctx, apart, task, l.sshConnection)
 		if size += len(body); ctx.Err() != nil || size > wire.MaxAheadBytes {
 			break

@@ -50,7 +50,9 @@ type worker struct {
 	// since it has the old groups, umask, limits and environment.
 	rules   ruleStamp
 	started time.Time
-	login   home.Login // from which it was started
+	login   home.Login // from which it was started, without added
+	// added is the Task.Login with which the become command is known to create this session.
+	added []wire.EnvVar
 	// hidden says that neither the agent nor the worker sees all inputs of its session. The
 	// digest of a new worker then tells whether that session is still current.
 	hidden  bool
@@ -196,7 +198,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login h
 		made.files.Stamp() // a change that the command may have read counts even if it is reverted later
 		made.accounts.Stamp()
 	}
-	w = &worker{key: key, rules: made, login: login, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
+	w = &worker{key: key, rules: made, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
 	hello := time.AfterFunc(workerHello, func() { _ = proc.Close() })
 	m, err := w.r.Read()
 	if !hello.Stop() || err != nil {

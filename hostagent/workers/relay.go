@@ -67,14 +67,14 @@ func (r *relay) run(ctx context.Context, task *wire.Task) (out *wire.Outcome, bo
 	return out, body, true
 }
 
-// sendTask sends the sub-task to the worker, as it was received unless it has a password:
-// none goes to another user's process. The worker ignores how it was started. The caller
-// holds the worker's wmu.
+// sendTask sends the sub-task to the worker, as it was received unless it has a password or
+// variables of the login: neither goes to another user's process. The worker ignores how it was
+// started. The caller holds the worker's wmu.
 func (r *relay) sendTask(task *wire.Task) error {
 	raw := r.t.Task
-	if raw == nil || task.Become.Password != "" || len(task.Ahead) > 0 {
+	if raw == nil || task.Become.Password != "" || len(task.Ahead) > 0 || len(task.Login) > 0 {
 		plain := *task
-		plain.Become, plain.Ahead = nil, nil
+		plain.Become, plain.Ahead, plain.Login = nil, nil, nil
 		return r.w.w.Send(&plain)
 	}
 	if err := r.w.w.PutRaw(wire.KindTask, raw); err != nil {

@@ -51,18 +51,21 @@ func (p *Pool) get(ctx context.Context, o Client, task *wire.Task) (*worker, err
 	if !task.NoFastPaths {
 		warm = p.takeIdle(key, login)
 	}
-	if warm != nil && warm.rules.accounts.Stamp() == warm.rules.accountsWas && (!warm.hidden ||
+	// Only the become command knows which variables it passes on, so it is asked when they differ.
+	sameInputs := warm != nil && slices.Equal(warm.added, task.Login) && warm.rules.accounts.Stamp() == warm.rules.accountsWas
+	if sameInputs && (!warm.hidden ||
 		warm.checked.session == now.session && warm.checked.changes == now.changes && now.at.Sub(warm.checked.at) < recheckAfter) {
 		return warm, nil
 	}
+	complete := withVariables(login, task.Login)
 	stamp := ruleStamp{unknown: "fast_paths is off"}
 	if !task.NoFastPaths {
-		stamp = p.rules.stamp(becomecmd.ParamsOf(task.Become), login.Environ)
+		stamp = p.rules.stamp(becomecmd.ParamsOf(task.Become), complete.Environ)
 	}
 	if stamp.unknown != "" && task.Mode != wire.ModeRun {
 		return nil, errNotAhead
 	}
-	w, err := p.start(ctx, key, task.Become, login, stamp)
+	w, err := p.start(ctx, key, task.Become, complete, stamp)
 	if warm != nil {
 		if err == nil && stamp.unknown == "" && bytes.Equal(w.digest, warm.digest) {
 			w, warm = warm, w // the old one has a warm Python server
@@ -71,9 +74,18 @@ func (p *Pool) get(ctx context.Context, o Client, task *wire.Task) (*worker, err
 		p.drop(warm)
 	}
 	if err == nil {
-		w.checked = now
+		w.checked, w.login, w.added = now, login, task.Login
 	}
 	return w, err
+}
+
+// withVariables returns the login with the variables of Task.Login.
+func withVariables(login home.Login, added []wire.EnvVar) home.Login {
+	variables := make([]string, len(added))
+	for i, v := range added {
+		variables[i] = v.Name + "=" + v.Value
+	}
+	return login.With(variables)
 }
 
 // release ends a worker after its sub-task, or keeps it for the next.

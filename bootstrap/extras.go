@@ -1,0 +1,69 @@
+package bootstrap
+
+import (
+	"context"
+	"slices"
+
+	"volant/bootstrap/sshconfig"
+	"volant/wire"
+)
+
+// Extras are what ssh gives to each of its sessions. An agent outlives the login that started it
+// and serves many runs, so that login has none of them, and each run provides its own.
+type Extras struct {
+	// Agent is the local socket of the ssh-agent to forward; "" for none. See Forwarder.
+	Agent string
+	// Env are the variables of SendEnv and SetEnv, sorted by name. See EnvProber.
+	Env []wire.EnvVar
+	// Ports identify the port forwards and the tunnel device, sorted. See HoldPorts.
+	Ports []string
+	// PortsRequired is ExitOnForwardFailure.
+	PortsRequired bool
+}
+
+// extraKeywords are those that Extras depend on, with the exception of IdentityAgent.
+var extraKeywords = slices.Concat(portKeywords, []string{"forwardagent", "sendenv", "setenv"})
+
+// Extras returns what the options and ssh_config ask for. It has none for an invalid configuration,
+// which the login reports.
+func (s *Shared) Extras(ctx context.Context, o Options) Extras {
+	if len(o.Command) > 0 {
+		return Extras{}
+	}
+	o.Shared = s
+	q, err := question(o)
+	if err != nil {
+		return Extras{}
+	}
+
+	// Debian sets SendEnv for every host, so the files must suffice for that.
+	a, err := s.configFiles().Read(q)
+	if err == nil && a.Knows(extraKeywords) && !otherProgram(o) && !s.config.Uncached && !forwardsAnything(a) {
+		return Extras{Env: sentVariables(o, a)}
+	}
+
+	if a, err = answer(ctx, o); err != nil {
+		return Extras{}
+	}
+	resolved, err := settle(o, a)
+	if err != nil {
+		return Extras{}
+	}
+	return Extras{Agent: resolved.forward, Env: resolved.env, Ports: portsOf(a), PortsRequired: yes(a.First("exitonforwardfailure"))}
+}
+
+// forwardsAnything reports whether a keyword for forwarding ports or the ssh-agent is set.
+func forwardsAnything(a *sshconfig.Answer) bool {
+	isSet := func(keyword string) bool { return a.Values[keyword] != nil }
+	return isSet("forwardagent") || isSet("tunneldevice") || slices.ContainsFunc(portKeywords, isSet)
+}
+
+// configFiles returns ssh_config as Destination has last seen it.
+func (s *Shared) configFiles() *sshconfig.Snapshot {
+	s.destinations.mu.Lock()
+	defer s.destinations.mu.Unlock()
+	if s.destinations.files == nil {
+		return new(sshconfig.Snapshot)
+	}
+	return s.destinations.files
+}
