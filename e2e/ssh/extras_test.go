@@ -28,7 +28,7 @@ func playBy(l *harness.Lab, runner, text string, env []string, args ...string) (
 	env = slices.Concat(l.Env, env)
 	args = append([]string{"-i", l.Inventory(), l.File("site.yml", text)}, args...)
 	if runner == byAnsible {
-		return l.RunEnv(env, 3*time.Minute, filepath.Join(harness.Reference(l.T), "bin", "ansible-playbook"), args...)
+		return l.RunEnv(append(env, harness.RemoteTmp), 3*time.Minute, filepath.Join(harness.Reference(l.T), "bin", "ansible-playbook"), args...)
 	}
 	return l.RunEnv(append(env, "VOLANT_SSH="+runner), 3*time.Minute, "volant", append([]string{"playbook"}, args...)...)
 }
@@ -100,6 +100,11 @@ const forwardsPlay = `
     - when: disturb is defined
       block:
         - meta: reset_connection
+        - *remote
+        - name: End the connection that holds the forwards
+          shell: kill $(ss -Hltnp sport = 8001 | grep -om1 'pid=[0-9]*' | cut -d= -f2)
+          become: true
+        - {wait_for: {port: "{{ local }}", state: stopped}, delegate_to: localhost}
         - *remote
         - {reboot: , become: true}
         - *local
