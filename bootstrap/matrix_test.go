@@ -378,7 +378,7 @@ var situations = []situation{
 	{group: "other", name: "agent of an older release or protocol", outcome: "replaced, or else refused with the cause", elsewhere: "e2e/upgrade TestAgentsOfThePreviousRelease"},
 	{group: "other", name: "agent of a newer release", outcome: "used as is", elsewhere: "e2e/link TestAgentsThatAreNotRefused"},
 	{group: "other", name: "agent of another build that is not known to be older or newer", outcome: "used as is; `-v` reports it", elsewhere: "bootstrap TestEnsureAgentOfAnotherBuild"},
-	{group: "other", name: "`ForwardAgent`, `-A`", outcome: "tasks can use the user's ssh-agent, unless they become another user", elsewhere: "e2e/ssh TestForwardAgent"},
+	{group: "other", name: "`ForwardAgent`, `-A`", outcome: "tasks can use the user's ssh-agent, with `become` if sudo passes it on", elsewhere: "e2e/ssh TestForwardAgent"},
 	{group: "other", name: "`Defaults requiretty` in sudoers, with and without a password", outcome: "sudo gets a terminal", elsewhere: "hostagent/become TestSystemdLab"},
 	{group: "other", name: "host's disk fills up during the run", outcome: "a task that cannot be staged or journaled fails before it starts, with the reason; the agent keeps running", elsewhere: "e2e/link TestFullDisk"},
 	{group: "other", name: "controller's disk fills up during the run", outcome: "the run continues, with one warning for each thing that cannot be saved", elsewhere: "controller/cli/playbookcmd TestFullDisk"},
