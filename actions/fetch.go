@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -60,7 +59,19 @@ func fetch(ctx context.Context, r *Run) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fetchFile(ctx, r, src, target, have.checksum)
+	return fetchFile(ctx, r, src, target, have.checksum, fetchedMode(r, have.mode))
+}
+
+// defaultFetchMode is the mode, before the umask, of a file that Python creates.
+const defaultFetchMode fs.FileMode = 0o666
+
+// fetchedMode returns the mode of a new copy of a file, before the umask. sftp keeps the mode and
+// adds the owner's write bit. With become or a local connection, ansible-core does not use sftp.
+func fetchedMode(r *Run, remote fs.FileMode) fs.FileMode {
+	if r.Become || r.Local {
+		return defaultFetchMode
+	}
+	return remote.Perm() | 0o200
 }
 
 func fetchPaths(r *Run) (src, dest string, err error) {
@@ -124,18 +135,18 @@ func fetchUnread(ctx context.Context, r *Run, src, dest string, failMissing bool
 	if r.Check {
 		return wouldFetch(src, target, remote), nil
 	}
-	w, err := target.create(ctx)
+	w, err := target.create(defaultFetchMode)
 	if err != nil {
 		return nil, err
 	}
 	if _, err = w.Write(data); err != nil {
 		return nil, w.Close(err)
 	}
-	return fetched(r, src, target, w, remote)
+	return fetched(ctx, r, src, target, w, remote)
 }
 
 // fetchFile streams the file when the controller's copy differs.
-func fetchFile(ctx context.Context, r *Run, src string, target *fetchDest, remote string) (Result, error) {
+func fetchFile(ctx context.Context, r *Run, src string, target *fetchDest, remote string, mode fs.FileMode) (Result, error) {
 	local, localMD5, err := target.awaitSums(ctx)
 	if err != nil {
 		return nil, err
@@ -146,7 +157,7 @@ func fetchFile(ctx context.Context, r *Run, src string, target *fetchDest, remot
 	if r.Check {
 		return wouldFetch(src, target, remote), nil
 	}
-	w, err := target.create(ctx)
+	w, err := target.create(mode)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +165,7 @@ func fetchFile(ctx context.Context, r *Run, src string, target *fetchDest, remot
 		_ = w.discard()
 		return nil, err
 	}
-	return fetched(r, src, target, w, remote)
+	return fetched(ctx, r, src, target, w, remote)
 }
 
 func unfetched(src string, target *fetchDest, sum, md5sum string) Result {
@@ -167,14 +178,14 @@ func wouldFetch(src string, target *fetchDest, sum string) Result {
 
 // fetched checks what was written and puts it in place. A file that does not
 // match is thrown away, where ansible-core leaves it.
-func fetched(r *Run, src string, target *fetchDest, w *fetchWriter, remote string) (Result, error) {
+func fetched(ctx context.Context, r *Run, src string, target *fetchDest, w *fetchWriter, remote string) (Result, error) {
 	sum, md5sum := hex.EncodeToString(w.sha1.Sum(nil)), hex.EncodeToString(w.md5.Sum(nil))
 	if option(r.Args, "validate_checksum", true) && sum != remote {
 		_ = w.discard()
 		return value.DictOf("failed", true, "md5sum", md5sum, "msg", "checksum mismatch", "file", src, "dest", target.path,
 			"remote_md5sum", nil, "checksum", sum, "remote_checksum", remote), nil
 	}
-	if err := w.commit(); err != nil {
+	if err := w.commit(ctx); err != nil {
 		return nil, Fail("Failed to fetch the file. %v", err)
 	}
 	res := value.DictOf("changed", true, "md5sum", md5sum)
@@ -190,22 +201,42 @@ func fetched(r *Run, src string, target *fetchDest, w *fetchWriter, remote strin
 type fetchDest struct {
 	root, name string
 	path       string // root/name, as the result shows it
+	named      bool   // the playbook named the whole path, which may therefore be a link
+}
+
+// PathExpander is a Controller that has an environment.
+type PathExpander interface {
+	// ExpandPath replaces the environment variables and a leading ~ in a path of the controller.
+	ExpandPath(path string) string
+}
+
+// absoluteDest resolves dest against the playbook's directory, and expands it.
+func absoluteDest(r *Run, dest string, flat bool) string {
+	if flat && path.IsAbs(dest) { // ansible-core expands nothing then
+		return path.Clean(dest)
+	}
+	if !path.IsAbs(dest) && !strings.HasPrefix(dest, "~") {
+		dest = path.Join(r.Controller.Basedir(), dest)
+	}
+	if c, ok := r.Controller.(PathExpander); ok {
+		dest = c.ExpandPath(dest)
+	}
+	if !path.IsAbs(dest) { // ~ with a name that is no user's
+		dest = path.Join(r.Controller.Basedir(), dest)
+	}
+	return path.Clean(dest)
 }
 
 // fetchTarget builds the destination without touching the file system and
 // refuses one outside dest.
 func fetchTarget(r *Run, src, dest string) (*fetchDest, error) {
-	abs := func(p string) string {
-		if !strings.HasPrefix(p, "/") {
-			p = path.Join(r.Controller.Basedir(), p)
-		}
-		return path.Clean(p)
-	}
-	if !option(r.Args, "flat", false) {
+	flat := option(r.Args, "flat", false)
+	resolved := absoluteDest(r, dest, flat)
+	if !flat {
 		if r.HostnameMarked || r.Hostname == "" || r.Hostname == "." || r.Hostname == ".." || strings.Contains(r.Hostname, "/") {
 			return nil, Fail("the inventory_hostname '%s' is not a single path component, so fetch cannot use it as a directory name", r.Hostname)
 		}
-		root := abs(dest)
+		root := resolved
 		name := path.Join(r.Hostname, src)
 		full := path.Join(root, name)
 		// A name with .. in it must not reach what other hosts' files are kept under either.
@@ -214,7 +245,7 @@ func fetchTarget(r *Run, src, dest string) (*fetchDest, error) {
 		}
 		return &fetchDest{root: root, name: name, path: full}, nil
 	}
-	info, statErr := os.Stat(abs(dest))
+	info, statErr := os.Stat(resolved)
 	isDir := statErr == nil && info.IsDir()
 	if isDir && !strings.HasSuffix(dest, "/") {
 		return nil, Fail("dest is an existing directory, use a trailing slash if you want to fetch src into that directory")
@@ -224,159 +255,65 @@ func fetchTarget(r *Run, src, dest string) (*fetchDest, error) {
 		if base == "." || base == ".." || base == "/" {
 			return nil, Fail("the fetched path %s is outside '%s'", path.Join(dest, base), dest)
 		}
-		full := path.Join(abs(dest), base)
+		full := path.Join(resolved, base)
 		if info, err := os.Stat(full); err == nil && info.IsDir() {
 			return nil, Fail("calculated dest '%s' is an existing directory, use another path that does not point to an existing directory", dest+base)
 		}
-		return &fetchDest{root: abs(dest), name: base, path: full}, nil
+		return &fetchDest{root: resolved, name: base, path: full}, nil
 	}
-	full := abs(dest)
-	return &fetchDest{root: path.Dir(full), name: path.Base(full), path: full}, nil
+	return &fetchDest{root: path.Dir(resolved), name: path.Base(resolved), path: resolved, named: true}, nil
+}
+
+// open opens the destination as os.OpenFile does.
+func (d *fetchDest) open(flag int, perm fs.FileMode) (*os.File, error) {
+	if d.named {
+		return os.OpenFile(d.path, flag, perm)
+	}
+	root, err := d.openRoot()
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	return root.OpenFile(d.name, flag, perm)
+}
+
+// openRoot opens the directory that the playbook named. It refuses a symbolic link below it: the
+// host may have made that, for example with an archive that was unpacked there.
+func (d *fetchDest) openRoot() (*os.Root, error) {
+	root, err := os.OpenRoot(d.root)
+	if err != nil {
+		return nil, fmt.Errorf("opening dest: %w", err)
+	}
+	if d.named {
+		return root, nil
+	}
+	parts := strings.Split(d.name, "/")
+	for i := range parts {
+		p := path.Join(parts[:i+1]...)
+		if info, err := root.Lstat(p); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+			root.Close()
+			return nil, Fail("the fetched path %s goes through the symbolic link %s", d.path, filepath.Join(d.root, p))
+		}
+	}
+	return root, nil
 }
 
 // sums returns the SHA-1 and MD5 of the file there now, empty when there is none.
 func (d *fetchDest) sums() (sum, md5sum string, err error) {
-	root, err := os.OpenRoot(d.root)
-	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return "", "", nil
-		}
-		return "", "", fmt.Errorf("opening dest: %w", err)
+	if info, err := os.Stat(d.path); err != nil || !info.Mode().IsRegular() {
+		return "", "", nil //nolint:nilerr // a missing file or a pipe has nothing to compare with
 	}
-	defer root.Close()
-	if err := d.noLinks(root); err != nil {
+	f, err := d.open(os.O_RDONLY, 0)
+	if _, refused := errors.AsType[*Failure](err); refused {
 		return "", "", err
 	}
-	if info, err := root.Stat(d.name); err == nil && !info.Mode().IsRegular() {
-		return "", "", nil // a pipe has nothing to compare with
-	}
-	f, err := root.Open(d.name)
 	if err != nil {
 		return "", "", nil //nolint:nilerr // not readable counts as different
 	}
 	defer f.Close()
 	h, m := sha1.New(), md5.New() //nolint:gosec // see import
 	if _, err := io.Copy(io.MultiWriter(h, m), f); err != nil {
-		return "", "", nil //nolint:nilerr // a directory, say: creating will say so
+		return "", "", nil //nolint:nilerr // not readable counts as different
 	}
 	return hex.EncodeToString(h.Sum(nil)), hex.EncodeToString(m.Sum(nil)), nil
-}
-
-// noLinks refuses a symbolic link at any component below the root.
-func (d *fetchDest) noLinks(root *os.Root) error {
-	parts := strings.Split(d.name, "/")
-	for i := range parts {
-		p := path.Join(parts[:i+1]...)
-		if info, err := root.Lstat(p); err == nil && info.Mode()&fs.ModeSymlink != 0 {
-			return Fail("the fetched path %s goes through the symbolic link %s", d.path, filepath.Join(d.root, p))
-		}
-	}
-	return nil
-}
-
-// fetchWriter writes beside the destination and renames when complete. A device
-// or a pipe is written to; tmp is empty then.
-type fetchWriter struct {
-	dest *fetchDest
-	root *os.Root
-	file *os.File
-	tmp  string
-	sha1 hash.Hash
-	md5  hash.Hash
-}
-
-func (d *fetchDest) create(ctx context.Context) (*fetchWriter, error) {
-	if err := os.MkdirAll(d.root, 0o755); err != nil {
-		return nil, Fail("making %s: %v", d.root, err)
-	}
-	root, err := os.OpenRoot(d.root)
-	if err != nil {
-		return nil, Fail("opening %s: %v", d.root, err)
-	}
-	w := &fetchWriter{dest: d, root: root, sha1: sha1.New(), md5: md5.New()} //nolint:gosec // see import
-	if err := d.noLinks(root); err != nil {
-		root.Close()
-		return nil, err
-	}
-	if dir := path.Dir(d.name); dir != "." {
-		if err := root.MkdirAll(dir, 0o755); err != nil {
-			root.Close()
-			return nil, Fail("making %s: %v", path.Join(d.root, dir), err)
-		}
-	}
-	mode := fs.FileMode(0o666)
-	exclusive := os.O_CREATE | os.O_EXCL | os.O_WRONLY
-	old, statErr := root.Stat(d.name)
-	if statErr == nil && !old.Mode().IsRegular() && !old.IsDir() {
-		if w.file, err = d.openSpecial(ctx, root, old.Mode()&fs.ModeNamedPipe != 0); err != nil {
-			return nil, errors.Join(Fail("Failed to fetch the file. %v", err), root.Close())
-		}
-		return w, nil
-	}
-	if statErr == nil {
-		mode = 0o600
-	}
-	for i := range 100 {
-		w.tmp = fmt.Sprintf("%s.volant-%d-%d", d.name, os.Getpid(), i)
-		if w.file, err = root.OpenFile(w.tmp, exclusive, mode); err == nil || !errors.Is(err, fs.ErrExist) {
-			break
-		}
-	}
-	if err != nil {
-		root.Close()
-		return nil, Fail("Failed to fetch the file. %v", err)
-	}
-	if statErr == nil { // a replaced file keeps its mode
-		if err := w.file.Chmod(old.Mode().Perm()); err != nil {
-			return nil, errors.Join(Fail("preserving the mode of %s: %v", d.path, err), w.discard())
-		}
-	}
-	return w, nil
-}
-
-// Write takes the next piece of the file.
-func (w *fetchWriter) Write(p []byte) (int, error) {
-	n, err := w.file.Write(p)
-	w.sha1.Write(p[:n])
-	w.md5.Write(p[:n])
-	return n, err
-}
-
-// Close ends the stream: with an error the file is thrown away. A complete one
-// is put in place by commit, after its checksum was compared.
-func (w *fetchWriter) Close(err error) error {
-	if err != nil {
-		return errors.Join(err, w.discard())
-	}
-	return nil
-}
-
-func (w *fetchWriter) commit() error {
-	defer w.root.Close()
-	if w.tmp == "" {
-		return w.file.Close()
-	}
-	if err := w.file.Close(); err != nil {
-		_ = w.root.Remove(w.tmp)
-		return err
-	}
-	if err := w.root.Rename(w.tmp, w.dest.name); err != nil {
-		_ = w.root.Remove(w.tmp)
-		return err
-	}
-	return nil
-}
-
-// discard removes what was written; a second call does nothing.
-func (w *fetchWriter) discard() error {
-	if w.root == nil {
-		return nil
-	}
-	err := w.file.Close()
-	if w.tmp != "" {
-		err = errors.Join(err, w.root.Remove(w.tmp))
-	}
-	err = errors.Join(err, w.root.Close())
-	w.root = nil
-	return err
 }

@@ -24,14 +24,14 @@ func TestFetchKeepsPipe(t *testing.T) {
 		b, _ := os.ReadFile(path)
 		got <- string(b)
 	}()
-	w, err := d.create(t.Context())
+	w, err := d.create(0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := w.Write([]byte("text")); err != nil {
 		t.Error(err)
 	}
-	if err := w.commit(); err != nil {
+	if err := w.commit(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if text := <-got; text != "text" {

@@ -3,7 +3,9 @@ package actions
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -30,14 +32,15 @@ func (d *fetchDest) awaitSums(ctx context.Context) (string, string, error) {
 	return sum, md5sum, err
 }
 
-// openSpecial opens a device or a pipe for writing. The wait for a reader, and for one that stops
-// reading, ends with ctx.
-func (d *fetchDest) openSpecial(ctx context.Context, root *os.Root, pipe bool) (*os.File, error) {
-	if !pipe {
-		return root.OpenFile(d.name, os.O_WRONLY, 0)
+// openForWriting opens the destination as sftp does. If it is a pipe, the wait for a reader, and
+// for one that stops reading, ends with ctx.
+func (d *fetchDest) openForWriting(ctx context.Context, mode fs.FileMode) (*os.File, error) {
+	const flag = os.O_WRONLY | os.O_CREATE | os.O_TRUNC
+	if info, err := os.Stat(d.path); err != nil || info.Mode()&fs.ModeNamedPipe == 0 {
+		return d.open(flag, mode)
 	}
 	for {
-		f, err := root.OpenFile(d.name, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		f, err := d.open(os.O_WRONLY|syscall.O_NONBLOCK, 0)
 		if err == nil {
 			context.AfterFunc(ctx, func() { _ = f.SetWriteDeadline(time.Now()) })
 		}
@@ -46,6 +49,30 @@ func (d *fetchDest) openSpecial(ctx context.Context, root *os.Root, pipe bool) (
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// overwriting maps each destination that is being overwritten to a channel that is closed afterward.
+var overwriting sync.Map
+
+// claimDestination waits until no other task overwrites the path. Hosts that share a flat dest
+// would otherwise leave a mixture of their files.
+func claimDestination(ctx context.Context, path string) (release func(), err error) {
+	done := make(chan struct{})
+	for {
+		other, busy := overwriting.LoadOrStore(path, done)
+		if !busy {
+			return func() {
+				overwriting.Delete(path)
+				close(done)
+			}, nil
+		}
+		otherDone, _ := other.(chan struct{})
+		select {
+		case <-otherDone:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

@@ -3,6 +3,8 @@ package actions
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"strconv"
 	"strings"
 
 	"volant/internal/py"
@@ -15,6 +17,7 @@ type fileInfo struct {
 	isFIFO                bool
 	checksum              string // "1" when the file is missing, "" for a directory
 	linkSource            string
+	mode                  fs.FileMode // permission bits; private if the host gave none
 }
 
 // remoteStat asks the host about path, with its SHA-1 when sum is set.
@@ -41,6 +44,12 @@ func readStat(path string, res Result) (fileInfo, error) {
 	stat, _ := res.Lookup("stat").(*value.Dict)
 	info := fileInfo{exists: stat.Bool("exists"), isDir: stat.Bool("isdir"), isLink: stat.Bool("islnk"), isFIFO: stat.Bool("isfifo")}
 	info.linkSource, _ = stat.Str("lnk_source")
+	info.mode = 0o600
+	if text, ok := stat.Str("mode"); ok {
+		if mode, err := strconv.ParseUint(text, 8, 12); err == nil {
+			info.mode = fs.FileMode(mode).Perm()
+		}
+	}
 	switch c, has := stat.Get("checksum"); {
 	case !info.exists:
 		info.checksum = "1"
