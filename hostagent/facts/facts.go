@@ -367,6 +367,11 @@ func (r *run) tool(name string) string {
 
 // command runs a program in ansible-core's locale; ok is false when it failed.
 func (r *run) command(path string, args ...string) (out string, ok bool) {
+	return r.commandWith([]string{"LANG=" + r.locale, "LC_ALL=" + r.locale, "LC_NUMERIC=" + r.locale, "LC_MESSAGES=" + r.locale}, path, args...)
+}
+
+// commandWith runs a program with variables in addition to those of the sub-task.
+func (r *run) commandWith(variables []string, path string, args ...string) (out string, ok bool) {
 	ctx, cancel := context.WithTimeout(r.ctx, 30*time.Second)
 	defer cancel()
 	kind := stopwatch.Program
@@ -375,7 +380,7 @@ func (r *run) command(path string, args ...string) (out string, ok bool) {
 	}
 	defer stopwatch.Begin(ctx, kind, filepath.Base(path)).End()
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env = append(append([]string(nil), r.host.Environ...), "LANG="+r.locale, "LC_ALL="+r.locale, "LC_NUMERIC="+r.locale, "LC_MESSAGES="+r.locale)
+	cmd.Env = append(append([]string{}, r.host.Environ...), variables...)
 	cmd.WaitDelay = time.Second
 	stdout := &capped.Head{Max: maxFile}
 	cmd.Stdout = stdout

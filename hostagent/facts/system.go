@@ -160,10 +160,17 @@ func dateTime(r *run) (*value.Dict, error) {
 	epoch := strconv.FormatInt(now.Unix(), 10)
 	name, _ := t.Zone()
 	_, summer := hostenv.ZoneNames(t)
+	day, err := r.weekday(t.Weekday())
+	if err != nil {
+		if err := r.incomplete("date_time", err); err != nil {
+			return nil, err
+		}
+		day = t.Weekday().String()
+	}
 	// %W: weeks that begin on Monday.
 	week := (t.YearDay() + 6 - (int(t.Weekday())+6)%7) / 7
 	return value.DictOf("date_time", value.DictOf(
-		"year", t.Format("2006"), "month", t.Format("01"), "weekday", t.Format("Monday"),
+		"year", t.Format("2006"), "month", t.Format("01"), "weekday", day,
 		"weekday_number", strconv.Itoa(int(t.Weekday())), "weeknumber", fmt.Sprintf("%02d", week),
 		"day", t.Format("02"), "hour", t.Format("15"), "minute", t.Format("04"), "second", t.Format("05"),
 		"epoch", epoch, "epoch_int", epoch, "date", t.Format("2006-01-02"), "time", t.Format("15:04:05"),
