@@ -55,7 +55,7 @@ func (d *fetchDest) openForWriting(ctx context.Context, mode fs.FileMode) (*os.F
 	}
 }
 
-// overwriting maps each destination that is being overwritten to a channel that is closed afterward.
+// overwriting maps each destination that is being written to a channel that is closed afterward.
 var overwriting sync.Map
 
 // claimDestination waits until no other task overwrites the path. Hosts that share a flat dest

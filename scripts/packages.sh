@@ -5,8 +5,8 @@ set -euo pipefail
 declare -A sets=(
   [python]="python3 python3-venv"
   [lint]="git shellcheck"
-  [test]="acl bzip2 cron curl debconf dpkg-dev e2fsprogs git git-lfs gnupg iproute2 jq libcap2-bin libnss-systemd nftables openssh-client openssl
-    postgresql procps python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
+  [test]="acl bzip2 cron curl debconf dpkg-dev e2fsprogs git git-lfs gnupg iproute2 jq libcap2-bin libnss-systemd locales nftables openssh-client
+    openssl postgresql procps python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
   [browser]="chromium-headless-shell fonts-dejavu-core"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev mmdebstrap prometheus prometheus-alertmanager prometheus-node-exporter
     python3-dnf rpm strace systemd-container tinyproxy-bin"
