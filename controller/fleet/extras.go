@@ -87,6 +87,7 @@ func (l *extrasLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 	if err := l.forwardPorts(ctx); err != nil && r.Task.UndoRequest == nil {
 		return nil, err
 	}
+	defer func() { r.Task.Login = nil }() // a request that is made again may be stored for reading ahead
 	r.Task.Login = l.acceptedVariables(ctx)
 	if socket := l.agentSocket(ctx, usesAgent(&r.Task)); socket != "" {
 		r.Task.Login = append(slices.Clip(r.Task.Login), wire.EnvVar{Name: "SSH_AUTH_SOCK", Value: socket})

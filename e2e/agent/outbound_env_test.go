@@ -10,7 +10,9 @@ import (
 
 // An outbound agent's tasks see /etc/environment as a login over SSH does, also after a change.
 func TestOutboundAgentEnvironment(t *testing.T) {
-	l := harness.ParallelHost(t)
+	harness.SystemTier(t)
+	t.Parallel()
+	l := harness.ProfileLab(t, "ubuntu", 1) // it has curl
 	data, command := startRelay(l)
 	l.MustExec("h1", "echo T_GONE=1 > /etc/environment; export T_GONE=1; "+command)
 	show := []string{"-m", "shell", "-a", `echo "[$T_GONE|$T_A|$T_B|$T_C|$T_D]"`, "all"}

@@ -194,6 +194,10 @@ echo 'Defaults env_keep += APP_KEPT' > /etc/sudoers.d/keep; `+restartSSHD)
     - {shell: "{{ show }}", become: true, register: root}
     - {shell: "{{ show }}", become: false, register: own, environment: {APP_KEPT: own}}
     - debug: {msg: "{{ login.stdout }} {{ root.stdout }} {{ own.stdout }}"}
+    - {raw: "{{ show }}", become: false, register: r, failed_when: login.stdout not in r.stdout}
+    - {command: "true", become: false, notify: kept for undo}
+  handlers:
+    - {name: kept for undo, command: "true", become: false}
 `
 	options := "-F " + l.File("config", "SendEnv OTHER APP_*\nSetEnv APP_SET=set\n")
 	check := func(runner, options, value, want string) {
@@ -212,6 +216,9 @@ echo 'Defaults env_keep += APP_KEPT' > /etc/sudoers.d/keep; `+restartSSHD)
 			t.Errorf("%s: later runs logged in: the count went from %s to %s", runner, before, after)
 		}
 	}
+
+	check(byNative, options, "s3cret", "[s3cret,set,one,]")
+	l.Within("h1", "grep -rlsa s3cret /home/deploy /var/lib/volant* --exclude-dir=bin", "", 0)
 
 	l.MustExec("h1", "echo 'AcceptEnv OTHER' > /etc/ssh/sshd_config.d/env.conf; "+restartSSHD)
 	for _, runner := range []string{byAnsible, byOpenSSH} {

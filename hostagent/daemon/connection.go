@@ -2,25 +2,11 @@ package daemon
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 
 	"volant/hostagent/proc"
 	"volant/wire"
 )
-
-// withLogin returns a task's environment with the variables of Task.Login. The task's own values win.
-func withLogin(env, login []wire.EnvVar) []wire.EnvVar {
-	if len(env) == 0 {
-		return slices.Clip(login)
-	}
-	for _, v := range login {
-		if !slices.ContainsFunc(env, func(own wire.EnvVar) bool { return own.Name == v.Name }) {
-			env = append(env, v)
-		}
-	}
-	return env
-}
 
 // withConnection returns a task's environment with the SSH_CONNECTION of its link, if the
 // recorded login came to another address or port of the host. The task's own value wins.

@@ -299,7 +299,7 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 	if task.Become != nil {
 		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}
-	task.Environment = withConnection(withLogin(task.Environment, task.Login), s.agent.shell.Login().Environ, sshConnection)
+	task.Environment = withConnection(task.Environment, s.agent.shell.Login().Environ, sshConnection)
 	out = s.exec.Execute(ctx, t, task, h)
 	s.agent.workers.Ran(out)
 	return out, nil

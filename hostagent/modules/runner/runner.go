@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -179,6 +180,11 @@ func fault(code wire.FaultCode, text string) *wire.Outcome {
 func launchOf(login []string, t *wire.Task) proc.Launch {
 	l := proc.Launch{Login: login}
 	l.Shell, _ = value.Text(taskOption(t, "shell_executable"))
+	for _, v := range t.Login { // in l.Login, each new ssh-agent would start another Python server
+		if !slices.ContainsFunc(t.Environment, func(own wire.EnvVar) bool { return own.Name == v.Name }) {
+			l.Vars = append(l.Vars, v.Name+"="+v.Value)
+		}
+	}
 	for _, v := range t.Environment {
 		l.Vars = append(l.Vars, v.Name+"="+v.Value)
 	}
@@ -222,6 +228,11 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.
 
 func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, launch proc.Launch) (*wire.Outcome, error) {
 	launch.Shell = ""
+	// The task's variables apply only to the line's first command, and those of Task.Login to all.
+	launch.Vars = launch.Vars[len(launch.Vars)-len(t.Environment):]
+	for _, v := range t.Login {
+		launch.Login = (&proc.Launch{Login: launch.Login, Vars: []string{v.Name + "=" + v.Value}}).Environ()
+	}
 	if taskOption(t, "login_shell") == true {
 		launch.Shell, _ = proc.Getenv(launch.Login, "SHELL")
 	}
