@@ -135,6 +135,7 @@ func (c *serveCmd) serve(ctx context.Context, say func(string)) error {
 // succeed starts the program that is installed now within our unit. It becomes
 // the unit's main process when it says that it is ready; we may run on.
 func succeed(h home.Home, unit string) error {
+	h.AdoptLoginLimits()
 	cmd := exec.Command(filepath.Join(string(h), "bin", "volant-agent"), "serve", "--home", string(h), "--unit", unit)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

@@ -113,7 +113,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, err
 	}
 	u := h.unit(e.NoUnit)
-	if u != nil && (u.outdated(login) || u.cannotLinger(ctx)) {
+	if u != nil && (u.outdated(login) || u.cannotLinger(ctx) || s.cannotRaiseLimits(before, login)) {
 		if _, err := os.Stat(u.file); err == nil {
 			if err := u.remove(ctx); err != nil {
 				return nil, false, err
@@ -125,10 +125,10 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if !e.Passive && s.canMoveTo(u) && upgrade.Trial(s) == "" {
 		e.Restart = true
 	}
+	if s != nil && u != nil && !e.Local && !e.Passive {
+		_ = u.updateLimits(ctx, login) // they matter only after a boot
+	}
 	if s != nil && !mustReplace(s, exe, version, key.Public().(ed25519.PublicKey), e, listen) {
-		if u != nil && !e.Local && !e.Passive {
-			_ = u.updateLimits(ctx, login) // the agent works with the old ones
-		}
 		if candidate && s.Exe == exe && upgrade.Trial(s) == "" {
 			return s, false, upgrade.startRevertTimer(s)
 		}
@@ -181,13 +181,9 @@ func mustReplace(s *Serving, exe, version string, key ed25519.PublicKey, e Enrol
 }
 
 // hasOldLimits reports whether the agent has groups or limits that a login no longer has.
-// It cannot change its own. An agent in a unit has the unit's limits, and an agent of root
-// sets its groups itself.
+// Its successor gets the new ones. An agent of root sets its groups itself.
 func (s *Serving) hasOldLimits(before, now Login) bool {
-	if os.Getuid() == 0 {
-		return false
-	}
-	return !hasGroups(s.PID, now.Groups) || s.Unit == "" && !slices.Equal(before.Limits, now.Limits)
+	return limitsChanged(before.Limits, now.Limits) || (os.Getuid() != 0 && !hasGroups(s.PID, now.Groups))
 }
 
 // hasGroups reports whether a process has these supplementary groups, or this cannot be

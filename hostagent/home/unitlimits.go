@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // inheritedLimits returns the limits that a child of this process gets, or nil if they are unknown.
@@ -47,6 +48,52 @@ func withLimits(text string, limits []Limit) string {
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// limitsChanged reports whether a login has other limits than the one before it.
+func limitsChanged(before, now []Limit) bool {
+	return !slices.EqualFunc(before, now, func(a, b Limit) bool {
+		return a.Name == b.Name && nearlyEqual(a.Soft, b.Soft) && nearlyEqual(a.Hard, b.Hard)
+	})
+}
+
+// cannotRaiseLimits reports whether a login has gained a hard limit above that of an agent in a
+// user's unit. Only an agent that the login itself starts can have it. s may be nil.
+func (s *Serving) cannotRaiseLimits(before, now Login) bool {
+	if s == nil || s.Unit != unitUser {
+		return false
+	}
+	return slices.ContainsFunc(now.Limits, func(l Limit) bool {
+		exceeded := func(old Limit) bool {
+			return old.Name == l.Name && limitValue(l.Hard) > limitValue(old.Hard) && !nearlyEqual(l.Hard, old.Hard)
+		}
+		return slices.ContainsFunc(before.Limits, exceeded) && slices.ContainsFunc(s.TaskLimits, exceeded)
+	})
+}
+
+// limitValue parses the soft or hard value of a Limit.
+func limitValue(text string) uint64 {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return math.MaxUint64
+	}
+	return n
+}
+
+// AdoptLoginLimits gives this process the limits of the recorded login, as far as it may raise
+// them. An agent in a unit calls it before it starts its successor, which inherits them.
+func (h Home) AdoptLoginLimits() {
+	for _, l := range h.loadLogin().Limits {
+		resource, known := resources[l.Name]
+		var own syscall.Rlimit
+		if !known || syscall.Getrlimit(resource, &own) != nil {
+			continue
+		}
+		soft, hard := limitValue(l.Soft), limitValue(l.Hard)
+		if syscall.Setrlimit(resource, &syscall.Rlimit{Cur: soft, Max: hard}) != nil {
+			_ = syscall.Setrlimit(resource, &syscall.Rlimit{Cur: min(soft, own.Max), Max: own.Max}) // doctor reports a difference
+		}
+	}
 }
 
 // updateLimits saves the limits of a login for the next boot. It does not reload systemd, which
