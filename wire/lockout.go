@@ -35,6 +35,7 @@ const (
 	LockoutCollect LockoutOp = "collect" // returns and removes the verdicts of runs other than Run
 	LockoutKeep    LockoutOp = "keep"    // disarms the guards of Run, whose controller has died
 	LockoutSplit   LockoutOp = "split"   // tells Guard that other hosts keep the run
+	LockoutRedial  LockoutOp = "redial"  // only opens the new connection to the server; needs no guard
 )
 
 // LockoutRequest is sent to the login user, who becomes root anew to serve it.

@@ -2,11 +2,14 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"volant/bootstrap"
+	"volant/bootstrap/enrol"
+	"volant/wire"
 	"volant/wire/session"
 )
 
@@ -28,8 +31,8 @@ func (r *resets) of(host string) uint64 {
 }
 
 // Reset makes Link fail for t until a new login has succeeded, which also renews the groups, limits
-// and environment of tasks. A host that is not reached by SSH makes a new connection of its own
-// kind instead. Reset does not connect, and sub-tasks that are under way continue.
+// and environment of tasks. An agent that is only reached through the relay opens a new connection
+// to its server instead. Reset does not connect, and sub-tasks that are under way continue.
 func (f *Fleet) Reset(ctx context.Context, t Target) {
 	l := f.linkTo(ctx, &t)
 	n, wasDue := l.requireLogin()
@@ -55,6 +58,10 @@ func (l *hostLink) connect(ctx context.Context, t *Target) (*conn, error) {
 	due := l.f.resets.of(t.Name)
 	l.mu.Lock()
 	due = max(due, l.resetAt)
+	if l.loggedInAt < due && t.onlyRelayed() {
+		l.mu.Unlock()
+		return l.redial(ctx, due)
+	}
 	for excused := 0; l.loggedInAt < due; l.mu.Lock() {
 		if l.attempt == nil && !l.startLogin(t.SSH) {
 			l.mu.Unlock()
@@ -74,6 +81,47 @@ func (l *hostLink) connect(ctx context.Context, t *Target) (*conn, error) {
 	}
 	l.mu.Unlock()
 	return l.get(ctx, time.Now())
+}
+
+// onlyRelayed reports whether the agent's connection to its server takes the place of SSH.
+func (t *Target) onlyRelayed() bool {
+	return t.Relay != nil || (t.Way == WayRelay && t.Transient != enrol.TransientAlways)
+}
+
+// redialTimeout bounds the test of an outbound agent, which may try several servers.
+const redialTimeout = time.Minute
+
+// redial satisfies the resets up to due for an outbound agent. A new link would prove nothing: it
+// uses the agent's open connection to the server, which outlives a broken firewall or resolver.
+func (l *hostLink) redial(ctx context.Context, due uint64) (*conn, error) {
+	c, err := l.get(ctx, time.Time{})
+	if err != nil || c.hello.Transient { // a check run has started it over SSH, and it has no server
+		return c, err
+	}
+	release, err := waitInLine(ctx, l.f.ssh, l.build.queue())
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
+	asking, cancel := context.WithTimeout(ctx, redialTimeout)
+	defer cancel()
+	reply, err := AskLockout(asking, l.Run, &wire.LockoutRequest{Op: wire.LockoutRedial})
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case errors.As(err, new(*Unreachable)):
+		return nil, err
+	case err != nil:
+		return nil, &Unreachable{Host: l.name, Err: &relayError{err: err}}
+	case reply.Error != "":
+		return nil, &Unreachable{Host: l.name, Err: &relayError{err: errors.New(printable(reply.Error))}}
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.loggedInAt = max(l.loggedInAt, due)
+	return c, nil
 }
 
 // startLogin begins an attempt that must log in with o. The present connection stays up until that
@@ -128,12 +176,9 @@ func (d *dialer) loginOptions(ctx context.Context) bootstrap.Options {
 func (d *dialer) logInAgain(ctx context.Context, o bootstrap.Options) (c *conn, err error) {
 	d.load()
 	d.refused.Store(false)
-	switch {
-	case d.target.Relay != nil || (d.target.Way == WayRelay && d.pin.Load() != nil):
-		c, err = d.reach(ctx, 0)
-	case d.target.Transient != "" || d.demoted.Load():
+	if d.target.Transient != "" || d.demoted.Load() {
 		c, err = d.transient(ctx)
-	default:
+	} else {
 		d.renew.Store(false)
 		ssh, info, loginErr := d.bootstrap(ctx, nil)
 		if loginErr != nil {

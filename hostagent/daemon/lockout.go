@@ -55,7 +55,7 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 		reply = lockout.NoteSplit(r.Guard)
 	} else if err := a.redial(ctx); err != nil { // the open connection outlives a broken firewall or resolver
 		reply.Error = fmt.Sprintf("opening a new connection to the server: %v", err)
-	} else {
+	} else if r.Op != wire.LockoutRedial {
 		cfg := a.cfg.Become
 		cfg.Env = a.shell.Login().Environ
 		reply = lockout.Call(ctx, cfg, r)
