@@ -97,7 +97,7 @@ func agentLine(onUsable, onBlocked string, args []string) string {
 
 // enrolInstalled is EnsureAgent with the program that is installed; ErrNoAgent when there is none.
 func (c *Client) enrolInstalled(ctx context.Context, e Enrolment) (AgentInfo, error) {
-	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route, LoginEnds: int64(c.ends)}
+	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.to.Route, LoginEnds: int64(c.ends)}
 	e.LoginKey, e.LoginEnds = c.loginKey, int64(c.ends)
 	request, err := json.Marshal(e)
 	if err != nil {

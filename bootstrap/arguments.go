@@ -22,8 +22,12 @@ func arguments(o Options) ([]string, error) {
 	add := func(k, v string) { args = append(args, "-o", k+"="+v) }
 	words := func(variable, text string) error {
 		w, err := shlex.Split(text)
+		var c sshconfig.Command
 		if err == nil {
-			err = new(sshconfig.Command).Parse(w)
+			err = c.Parse(w)
+		}
+		if c.Refused != "" && !o.jump && !otherProgram(o) {
+			err = fmt.Errorf("no task can run with the ssh option %s", c.Refused)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", variable, err)

@@ -1,6 +1,8 @@
 package bootstrap
 
 import (
+	"cmp"
+	"fmt"
 	"net"
 	"os/exec"
 	"path/filepath"
@@ -24,22 +26,25 @@ func KnownSSH(s string) bool {
 	return s == "" || s == SSHAuto || s == SSHNative || s == SSHOpen
 }
 
-// onlyOpen are keywords that our own client does not follow, with the values by
-// which they ask for nothing. What is not here it follows, or it makes no
-// difference to a login that runs commands.
-var onlyOpen = []struct {
-	keyword, name string
-	nothing       []string
-}{
-	{"hostbasedauthentication", "HostbasedAuthentication", []string{"no", "false"}},
-	{"pkcs11provider", "PKCS11Provider", []string{"none"}},
-	{"knownhostscommand", "KnownHostsCommand", []string{"none"}},
-	{"revokedhostkeys", "RevokedHostKeys", []string{"none"}},
-	{"verifyhostkeydns", "VerifyHostKeyDNS", []string{"no", "false"}},
-	{"remotecommand", "RemoteCommand", []string{"none"}},
-	{"proxyusefdpass", "ProxyUseFdpass", []string{"no", "false"}},
-	{"bindinterface", "BindInterface", []string{"none"}},
-	{"tunnel", "Tunnel", []string{"no", "false"}},
+// lacking names what of the answer the built-in client must not go without; "" for nothing.
+func lacking(a *sshconfig.Answer, s *settings) string {
+	if name, optional := a.Selecting(); !optional {
+		return name
+	}
+	if a.On("bindaddress") && net.ParseIP(s.bind) == nil {
+		return "a host name in BindAddress"
+	}
+	return ""
+}
+
+// refusedKeyword returns the error for a keyword with which no task could run, or nil. Another
+// program than ssh may give the options another meaning.
+func refusedKeyword(o Options, a *sshconfig.Answer) error {
+	name := a.Refused(o.jump)
+	if name == "" || otherProgram(o) {
+		return nil
+	}
+	return fmt.Errorf("no task can run on %s with the ssh option %s", o.Host, name)
 }
 
 // beyond names what of the answer only the ssh program does; "" for nothing.
@@ -47,21 +52,15 @@ func beyond(o Options, a *sshconfig.Answer, s *settings) string {
 	if otherProgram(o) {
 		return "ansible_ssh_executable"
 	}
-	for _, k := range onlyOpen {
-		v := strings.ToLower(a.First(k.keyword))
-		nothing := v == ""
-		for _, n := range k.nothing {
-			nothing = nothing || v == n
-		}
-		if !nothing {
-			return k.name
-		}
+	selecting, _ := a.Selecting()
+	if name := cmp.Or(lacking(a, s), selecting); name != "" {
+		return name
 	}
-	if s.bind != "" && net.ParseIP(s.bind) == nil {
-		return "a host name in BindAddress"
+	if a.On("gssapikeyexchange") && o.Kerberos {
+		return "GSSAPIKeyExchange"
 	}
 	// Distributions turn it on for everybody: it counts for those who have a ticket.
-	if yes(a.First("gssapiauthentication")) && (o.Kerberos || gssapiArgument(o)) {
+	if a.On("gssapiauthentication") && (o.Kerberos || gssapiArgument(o)) {
 		return "GSSAPIAuthentication"
 	}
 	if k := s.offer.missing(); k != "" {

@@ -22,11 +22,11 @@ type Client struct {
 	log         *slog.Logger
 	hostKey     []byte
 	verified    bool
-	loginKey    string            // fingerprint of the key that logged in; "" where it is not known, or was none
-	ends        expiry            // of the login, including those to jump hosts
-	direct      bool              // the host's address is reachable from here as it was named
-	host        string            // as it was named
-	route       string            // see Destination
+	loginKey    string // fingerprint of the key that logged in; "" where it is not known, or was none
+	ends        expiry // of the login, including those to jump hosts
+	direct      bool   // the host's address is reachable from here as it was named
+	host        string // as it was named
+	to          Destination
 	pipe        string            // the program of Options.Command; "" for SSH
 	showVerbose func(text string) // see Options; may be nil
 }

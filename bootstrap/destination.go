@@ -25,6 +25,8 @@ type Destination struct {
 	// Opaque is set if a user's program chooses the machine, or if the configuration is invalid.
 	// The destination is then known only after a login.
 	Opaque bool
+	// ConfinedBy names a keyword that a link over UDP would bypass, such as ProxyJump; "" for none.
+	ConfinedBy string
 }
 
 const (
@@ -152,6 +154,9 @@ func followRoute(o Options, depth int, ask func(Options) (*sshconfig.Answer, err
 	if err != nil {
 		return Destination{}, err
 	}
+	if err := refusedKeyword(o, a); err != nil {
+		return Destination{}, err
+	}
 	var via *Destination
 	if jumps := a.First("proxyjump"); jumps != "" && jumps != "none" {
 		if depth >= maxJumps {
@@ -176,9 +181,9 @@ func followRoute(o Options, depth int, ask func(Options) (*sshconfig.Answer, err
 
 // destinationOf is the destination of one login. via is that of its jump host, nil for none.
 func destinationOf(o Options, a *sshconfig.Answer, via *Destination) Destination {
-	d := Destination{HostName: a.First("hostname")}
+	d := Destination{HostName: a.First("hostname"), ConfinedBy: a.Confining()}
 	var differs []string
-	for _, keyword := range sshconfig.Routing {
+	for _, keyword := range sshconfig.Routing() {
 		v, usual := a.First(keyword), "none"
 		switch keyword {
 		case "hostname":
@@ -188,7 +193,9 @@ func destinationOf(o Options, a *sshconfig.Answer, via *Destination) Destination
 		case "user":
 			usual = cmp.Or(o.User, o.LocalUser, v)
 		case "addressfamily":
-			usual = "any"
+			if v == "any" { // ssh prints this default and the built-in parser does not
+				v = ""
+			}
 		case "proxyjump":
 			v = ""
 			if via != nil {
@@ -201,7 +208,12 @@ func destinationOf(o Options, a *sshconfig.Answer, via *Destination) Destination
 			differs = append(differs, keyword, v)
 		}
 	}
+	// A host with a LocalCommand must not share the link of an alias that has none.
+	if k := sshconfig.Lookup(d.ConfinedBy); d.ConfinedBy != "" && (k == nil || !k.Routes) {
+		differs = append(differs, d.ConfinedBy)
+	}
 	if otherProgram(o) {
+		d.ConfinedBy = "ansible_ssh_executable"
 		d.Opaque, differs = true, append(differs, o.Executable, o.SSHArgs, o.CommonArgs, o.ExtraArgs)
 	}
 	if differs != nil {

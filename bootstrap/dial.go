@@ -63,7 +63,7 @@ func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 	}
 	defer func() {
 		if c != nil {
-			c.route = r.to.Route
+			c.to = r.to
 		}
 	}()
 	told := func(why string) {
@@ -75,6 +75,10 @@ func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 	switch {
 	case o.SSH == SSHOpen:
 		return dialOpen(ctx, r)
+	case r.lacking != "" && o.SSH == SSHNative:
+		return nil, viaSSH(KindConfig, nil, "The built-in client does not support %s; set ssh = auto", r.lacking)
+	case r.lacking != "" && !there:
+		return nil, viaSSH(KindConfig, nil, "The built-in client does not support %s, and the ssh program was not found", r.lacking)
 	case o.SSH == SSHNative:
 		return dialNative(ctx, r)
 	case r.beyond != "" && there:

@@ -55,7 +55,7 @@ func (s *Shared) Extras(ctx context.Context, o Options) Extras {
 // forwardsAnything reports whether a keyword for forwarding ports or the ssh-agent is set.
 func forwardsAnything(a *sshconfig.Answer) bool {
 	isSet := func(keyword string) bool { return a.Values[keyword] != nil }
-	return isSet("forwardagent") || isSet("tunneldevice") || slices.ContainsFunc(portKeywords, isSet)
+	return isSet("forwardagent") || slices.ContainsFunc(portKeywords, isSet)
 }
 
 // configFiles returns ssh_config as Destination has last seen it.

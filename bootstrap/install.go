@@ -38,6 +38,8 @@ const (
 // upload and enrol. Where another agent makes way it takes two: probe, and then upload and
 // enrol.
 func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (info AgentInfo, err error) {
+	c.confine(&e)
+	defer c.hidePort(&e, &info)
 	if e.Passive {
 		return c.enrolInstalled(ctx, e)
 	}
@@ -73,7 +75,7 @@ func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, sk
 	if err != nil {
 		return AgentInfo{}, err
 	}
-	info := AgentInfo{Python: p.python, HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route, LoginEnds: int64(c.ends)}
+	info := AgentInfo{Python: p.python, HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.to.Route, LoginEnds: int64(c.ends)}
 	damaged := func() bool {
 		_, err := enrol.ParseReply(string(out.Stdout))
 		return errors.Is(err, enrol.ErrNoReply)

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"volant/bootstrap/sshconfig"
 	"volant/internal/capped"
 	"volant/internal/lazyregexp"
 )
@@ -57,6 +58,9 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 	options, err := openArgs(o, control)
 	if err != nil {
 		return nil, viaSSH(KindConfig, err, "%v", err)
+	}
+	if r.nullInput { // the agent is sent through standard input
+		options = append([]string{"-o", "StdinNull=no"}, sshconfig.WithoutFlag(options, 'n')...)
 	}
 	if o.PrivateKey != "" {
 		if options, err = p.addKeyToAgent(o, options); err != nil {

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,11 @@ type route struct {
 	// beyond names the part of the route that only the ssh program supports, or is "" if the
 	// built-in client supports all of it.
 	beyond string
-	to     Destination
+	// lacking is like beyond, but names only what the built-in client must not go without.
+	lacking string
+	// nullInput is set if StdinNull would make the ssh program drop the input of commands.
+	nullInput bool
+	to        Destination
 }
 
 // findRoute asks ssh_config how to reach the host.
@@ -39,10 +44,10 @@ func findRoute(ctx context.Context, o Options, depth int) (*route, error) {
 		return nil, err
 	}
 	s, err := settle(o, a)
-	if err != nil {
+	if err = cmp.Or(err, refusedKeyword(o, a)); err != nil {
 		return nil, viaSSH(KindConfig, err, "%v", err)
 	}
-	r := &route{o: o, s: s, beyond: beyond(o, a, s)}
+	r := &route{o: o, s: s, beyond: beyond(o, a, s), lacking: lacking(a, s), nullInput: a.On("stdinnull")}
 	if s.proxyJump == "" {
 		r.to = destinationOf(o, a, nil)
 		return r, nil
@@ -60,6 +65,9 @@ func findRoute(ctx context.Context, o Options, depth int) (*route, error) {
 	r.to = destinationOf(o, a, &r.via.to)
 	if r.beyond == "" && r.via.beyond != "" {
 		r.beyond = r.via.beyond + " of the jump host " + hop.Host
+	}
+	if r.lacking == "" && r.via.lacking != "" {
+		r.lacking = r.via.lacking + " of the jump host " + hop.Host
 	}
 	return r, nil
 }
@@ -121,7 +129,7 @@ func question(o Options) (sshconfig.Question, error) {
 	if err == nil && (o.Host == "" || o.Host[0] == '-') { // it would be an option
 		err = fmt.Errorf("hostname %q contains invalid characters", o.Host)
 	}
-	return sshconfig.Question{Machine: o.machine(), Host: o.Host, Args: args}, err
+	return sshconfig.Question{Machine: o.machine(), Host: o.Host, Args: args, Jump: o.jump}, err
 }
 
 // answer returns the ssh_config settings of the host: from the ssh program if there is one, and
@@ -161,7 +169,13 @@ func answer(ctx context.Context, o Options) (*sshconfig.Answer, error) {
 		}
 		return read(o, q)
 	}
-	return nil, sshRefusal(255, refusal.Stderr)
+	said := refusal.Stderr
+	if own, err := o.Shared.config.Read(q); err == nil {
+		if err := refusedKeyword(o, own); err != nil { // ssh does not name RemoteCommand
+			return nil, viaSSH(KindConfig, err, "%s\r\n%v", withoutDebug(said, "ssh exited with status 255"), err)
+		}
+	}
+	return nil, sshRefusal(255, said)
 }
 
 // read uses the built-in parser. It runs the commands of a Match exec itself.

@@ -102,6 +102,9 @@ func settle(o Options, a *sshconfig.Answer) (*settings, error) {
 	if s.batch { // as ssh: nobody is asked, so no password is given either
 		s.ask, s.passwords, s.interactive = nil, false, false
 	}
+	if a.First("numberofpasswordprompts") == "0" {
+		s.passwords, s.interactive = false, false
+	}
 	if o.PKCS11Provider != "" { // the password is a PIN
 		s.password, s.passwords, s.interactive = "", false, false
 	}

@@ -39,6 +39,8 @@ func (c *Client) Bridge(ctx context.Context, home string) (io.ReadWriteCloser, e
 //	the agent's program is there, or none is   two channels: probe and upload, then the agent
 //	another one is                             three: probe, upload, the agent
 func (c *Client) Transient(ctx context.Context, bins Binaries, e Enrolment) (info AgentInfo, rw io.ReadWriteCloser, err error) {
+	c.confine(&e)
+	defer c.hidePort(&e, &info)
 	e.RootCopyOnly = e.RootCopyOnly || e.NoInstall
 	err = c.place(ctx, bins, e, func(skip []string) (err error) {
 		info, rw, err = c.transient(ctx, bins, e, skip)
@@ -59,7 +61,7 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 	if e.Transient == "" {
 		e.Transient = enrol.TransientAlways
 	}
-	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route, LoginEnds: int64(c.ends)}
+	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.to.Route, LoginEnds: int64(c.ends)}
 	e.LoginKey, e.LoginEnds = c.loginKey, int64(c.ends)
 	request, err := json.Marshal(e)
 	if err != nil {

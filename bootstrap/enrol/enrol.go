@@ -57,6 +57,11 @@ type Request struct {
 	// LoginEnds is when the first certificate of this SSH session ends, including those for jump
 	// hosts, in Unix seconds. It is zero if none is known, and in the past if the end is unknown.
 	LoginEnds int64 `json:"login_ends,omitempty"`
+	// Confined says that this controller stays inside SSH, as behind a proxy. The agent then has
+	// a port only while another controller may use it.
+	Confined bool `json:"confined,omitempty"`
+	// KeepPort says that a confined controller leaves the port of a running agent open.
+	KeepPort bool `json:"keep_port,omitempty"`
 	// Call is a server that the agent is to call from now on, as hostagent/home.Call has it.
 	Call json.RawMessage `json:"call,omitempty"`
 	// Passive is for a controller that only listens. It installs and upgrades nothing, and

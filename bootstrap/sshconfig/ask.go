@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -26,9 +27,13 @@ func (e *Refusal) Error() string { return strings.TrimSpace(e.Stderr) }
 func (e *Refusal) Unwrap() error { return e.Err }
 
 // ask runs "ssh -G". The command ":" makes it a session that runs a command, as
-// ours are.
+// ours are. A jump host only passes a connection on.
 func ask(ctx context.Context, program string, q Question) (*Answer, error) {
-	args := append(append([]string(nil), q.Args...), "-v", "-G", q.Host, ":")
+	session := []string{q.Host, ":"}
+	if q.Jump {
+		session = []string{"-W", "host:22", q.Host}
+	}
+	args := slices.Concat(q.Args, []string{"-v", "-G"}, session)
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // what a Match exec starts ends with it
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }

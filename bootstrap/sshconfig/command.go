@@ -1,6 +1,7 @@
 package sshconfig
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -9,21 +10,9 @@ import (
 type Command struct {
 	Options [][2]string // keyword in lower case, value; of most keywords the first counts
 	File    string      // -F; "none" for no file at all
+	Refused string      // an option with which no task could run, such as "-W"
+	Unknown []string    // the options that Options lacks
 }
-
-// Short options of ssh that stand for a keyword, and other short options that take a value.
-var (
-	shortKeywords = map[byte]string{
-		'i': "identityfile", 'p': "port", 'l': "user", 'J': "proxyjump", 'b': "bindaddress", 'B': "bindinterface",
-		'S': "controlpath", 'c': "ciphers", 'm': "macs", 'I': "pkcs11provider", 'w': "tunneldevice", 'P': "tag",
-		'L': "localforward", 'R': "remoteforward", 'D': "dynamicforward",
-	}
-	shortValues  = "EeOQW"
-	flagKeywords = map[byte][2]string{
-		'4': {"addressfamily", "inet"}, '6': {"addressfamily", "inet6"}, 'A': {"forwardagent", "yes"},
-		'a': {"forwardagent", "no"}, 'K': {"gssapiauthentication", "yes"},
-	}
-)
 
 // Parse reads the words of an ssh command line before the host.
 func (c *Command) Parse(words []string) error {
@@ -33,45 +22,66 @@ func (c *Command) Parse(words []string) error {
 			return fmt.Errorf("unexpected argument %q", w)
 		}
 		for j := 1; j < len(w); j++ { // short options may be joined: -Cq
-			o := w[j]
-			if kv, ok := flagKeywords[o]; ok {
-				c.Options = append(c.Options, kv)
+			o, argument := LookupOption(w[j]), ""
+			if o == nil {
+				c.Unknown = append(c.Unknown, "-"+w[j:j+1])
 				continue
 			}
-			keyword := shortKeywords[o]
-			if keyword == "" && o != 'o' && o != 'F' && strings.IndexByte(shortValues, o) < 0 {
-				continue // a flag such as -C or -q
-			}
-			value := w[j+1:]
-			if value == "" {
-				if i++; i == len(words) {
-					return fmt.Errorf("option -%c requires an argument", o)
+			if o.Argument {
+				if argument, j = w[j+1:], len(w); argument == "" {
+					if i++; i == len(words) {
+						return fmt.Errorf("option -%c requires an argument", o.Letter)
+					}
+					argument = words[i]
 				}
-				value = words[i]
 			}
-			if err := c.option(o, keyword, value); err != nil {
+			if err := c.option(o, argument); err != nil {
 				return err
 			}
-			break
 		}
 	}
 	return nil
 }
 
-func (c *Command) option(o byte, keyword, value string) error {
+func (c *Command) option(o *Option, argument string) error {
 	switch {
-	case o == 'F':
-		c.File = value
-	case o == 'o':
-		k, v := splitKeyword(value)
+	case o.Letter == 'F':
+		c.File = argument
+	case o.Letter == 'o':
+		k, v := splitKeyword(argument)
 		if k == "" || v == "" {
-			return fmt.Errorf("option %q has no value", value)
+			return fmt.Errorf("option %q has no value", argument)
 		}
 		c.Options = append(c.Options, [2]string{k, v})
-	case keyword != "":
-		c.Options = append(c.Options, [2]string{keyword, quote(value)})
+	case o.Support == Refused:
+		c.Refused = "-" + string(o.Letter)
+	case o.Keyword != "" && Lookup(o.Keyword).Support != NoEffect:
+		c.Options = append(c.Options, [2]string{o.Keyword, cmp.Or(o.Value, quote(argument))})
 	}
 	return nil
+}
+
+// WithoutFlag returns the words of a valid command line without an option that takes no argument.
+func WithoutFlag(words []string, letter byte) []string {
+	var kept []string
+	isArgument := false
+	for _, w := range words {
+		if isArgument {
+			kept, isArgument = append(kept, w), false
+			continue
+		}
+		end := 1 // of the options without an argument
+		for ; end < len(w); end++ {
+			if o := LookupOption(w[end]); o != nil && o.Argument {
+				break
+			}
+		}
+		isArgument = end == len(w)-1
+		if w = strings.ReplaceAll(w[:end], string(letter), "") + w[end:]; w != "-" {
+			kept = append(kept, w)
+		}
+	}
+	return kept
 }
 
 // quote quotes a value as one word of ssh_config.

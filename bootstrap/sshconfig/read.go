@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ type Question struct {
 	Machine
 	Host string
 	Args []string // options of ssh, a word each
+	Jump bool     // the host is a jump host, and runs no command
 	// Exec runs the command of a Match exec. If it is nil, the condition is false.
 	Exec func(command string) bool
 }
@@ -33,9 +35,12 @@ type Answer struct {
 	skipped map[string]bool
 	// guessed says that only ssh can tell whether a Match applied.
 	guessed bool
-	// routeGuessed says that a keyword of Routing may depend on such a Match, or on a file that only ssh finds.
+	// routeGuessed says that a keyword that decides the route may depend on such a Match, or on a
+	// file that only ssh finds.
 	routeGuessed bool
-	routeSet     bool // an argument or a block that applied sets a keyword of Routing
+	routeSet     bool // an argument or a block that applied sets such a keyword
+	// unknown holds the keywords and options in effect that Keywords and Options lack.
+	unknown []string
 	// exec is set if the answer depends on a command, and may therefore change at any time.
 	exec bool
 }
@@ -97,6 +102,7 @@ func readFrom(f fileSource, q Question) (*Answer, error) {
 	if err := c.Parse(q.Args); err != nil {
 		return nil, err
 	}
+	r.a.unknown = c.Unknown
 	for _, kv := range c.Options {
 		if err := r.set(kv[0], kv[1]); err != nil {
 			return nil, fmt.Errorf("command-line: %w", err)
@@ -111,7 +117,7 @@ func readFrom(f fileSource, q Question) (*Answer, error) {
 		}
 	}
 	r.a.blocks = r.blocks.String()
-	r.a.routeSet = slices.ContainsFunc(Routing, func(k string) bool { return r.a.Values[k] != nil })
+	r.a.routeSet = anyDecides(r.a.Values)
 	return r.a, r.finish()
 }
 
@@ -173,7 +179,7 @@ func (r *reading) file(path string, depth int, system bool) error {
 		case "include":
 			err = r.include(s.rest, depth, system)
 		default:
-			r.a.routeGuessed = r.a.routeGuessed || r.a.guessed && slices.Contains(Routing, s.keyword)
+			r.a.routeGuessed = r.a.routeGuessed || (r.a.guessed && decides(s.keyword))
 			if r.active {
 				err = r.set(s.keyword, s.rest)
 			} else {
@@ -240,6 +246,15 @@ func (r *reading) set(keyword, rest string) error {
 		keyword = k
 	}
 	have := r.a.Values[keyword]
+	if keyword == "usekeychain" && runtime.GOOS != "darwin" {
+		return nil
+	}
+	if Lookup(keyword) == nil {
+		r.a.routeGuessed = true // a newer ssh may know it, also despite IgnoreUnknown
+		if !MatchList(keyword, strings.Split(strings.ToLower(r.a.First("ignoreunknown")), ",")) {
+			r.a.unknown = append(r.a.unknown, keyword)
+		}
+	}
 	if whole[keyword] {
 		// The first of ProxyJump and ProxyCommand wins, but "ProxyJump none" still allows a command.
 		jump := r.a.First("proxyjump")

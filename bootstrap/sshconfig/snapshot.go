@@ -1,9 +1,6 @@
 package sshconfig
 
-import (
-	"slices"
-	"sync"
-)
+import "sync"
 
 // fileSource provides the files for a reading.
 type fileSource interface {
@@ -71,15 +68,13 @@ func (s *Snapshot) included(pattern string, _ seen) []string {
 	return found
 }
 
-// Routing are the keywords that decide which machine and account a login reaches.
-var Routing = []string{"hostname", "port", "user", "proxyjump", "proxycommand", "addressfamily", "bindaddress", "bindinterface"}
-
-// RouteKnown reports whether the files alone decide the keywords of Routing. Otherwise they
-// depend on a command, the network or the name service, and only ssh can tell.
-func (a *Answer) RouteKnown() bool { return !a.routeGuessed && !canonical(a) }
+// RouteKnown reports whether the files alone decide the route, and whether traffic has to stay on
+// it. Otherwise that depends on a command, the network, the name service or the defaults of a
+// newer ssh, and only ssh can tell.
+func (a *Answer) RouteKnown() bool { return !a.routeGuessed && !canonical(a) && a.unknown == nil }
 
 // Unrouted reports whether nothing in the arguments or the files changes the route of any host.
 func (a *Answer) Unrouted() bool {
 	return a.RouteKnown() && !a.routeSet && !a.skipped["canonicalizehostname"] && a.Values["canonicalizehostname"] == nil &&
-		!slices.ContainsFunc(Routing, func(k string) bool { return a.skipped[k] })
+		!anyDecides(a.skipped)
 }

@@ -40,6 +40,14 @@ func (k *cachedAnswer) valid() bool {
 // Answer asks the program, "ssh" or a compatible one. The answer is cached until one of its
 // files changes. An answer that depends on a command is not cached.
 func (s *Source) Answer(ctx context.Context, program string, q Question) (*Answer, error) {
+	a, err := s.answer(ctx, program, q)
+	if err != nil {
+		return nil, err
+	}
+	return s.withUnknown(ctx, program, a), nil
+}
+
+func (s *Source) answer(ctx context.Context, program string, q Question) (*Answer, error) {
 	own, err := s.Read(q)
 	if err != nil { // ssh may see it in another way
 		return ask(ctx, program, q)
@@ -148,6 +156,10 @@ var fileLists = []string{"userknownhostsfile", "globalknownhostsfile"}
 func (a *Answer) with(own *Answer) *Answer {
 	if complete(own, a) {
 		a.set = own.Values
+	}
+	a.unknown = own.unknown
+	if v := own.Values["usekeychain"]; v != nil { // ssh need not print what Apple has added
+		a.Values["usekeychain"] = v
 	}
 	if own.guessed || canonical(own) {
 		a.skipped = own.skipped

@@ -158,6 +158,8 @@ func (d diagnosis) udp() Finding {
 	switch {
 	case d.Settings.NoUDP:
 		return verdict(Slow, "Runs connect through SSH, because agent_listen is none.")
+	case d.Settings.ConfinedBy != "":
+		return verdict(Works, "Traffic stays inside SSH, because of "+d.Settings.ConfinedBy+".")
 	case d.UDP:
 		return verdict(Works, "A QUIC handshake succeeded.")
 	case d.UDPError == "":

@@ -70,6 +70,8 @@ type Settings struct {
 	BecomeMethod string `json:"become_method,omitempty"`
 	Password     bool   `json:"has_become_password"`
 	Core         string `json:"ansible_core,omitempty"`
+	// ConfinedBy names the option of ssh that keeps traffic inside SSH.
+	ConfinedBy string `json:"confined_by,omitempty"`
 	// Remembered is the cause of a fallback that runs still use.
 	Remembered string `json:"remembered_fallback,omitempty"`
 }
@@ -111,6 +113,9 @@ func (e *Examiner) Examine(ctx context.Context, h Host) (*Observations, error) {
 	defer c.Close() //nolint:errcheck // the observations are complete
 
 	o := &Observations{Settings: e.settings(ctx, h)}
+	if h.Target.Enrol.Listen == "" {
+		o.Settings.ConfinedBy = c.Destination().ConfinedBy
+	}
 	if o.Survey, err = c.Survey(ctx, h.Pythons); err != nil {
 		return nil, err
 	}
@@ -168,7 +173,7 @@ func (e *Examiner) settings(ctx context.Context, h Host) Settings {
 // tryProgram runs the agent's program on the host, and meanwhile tries to reach it over UDP.
 func (e *Examiner) tryProgram(ctx context.Context, c *bootstrap.Client, agent enrol.Request, become *wire.Become, o *Observations) {
 	request := hosttrial.Request{Port: agent.Port, Listen: agent.Listen, Become: become}
-	if o.Settings.Agent == transient {
+	if o.Settings.Agent == transient || o.Settings.ConfinedBy != "" {
 		request.Listen = "none"
 	}
 	var err error

@@ -174,6 +174,9 @@ func (d *dialer) callBusy(ctx context.Context, loginErr error) (*conn, error) {
 func (d *dialer) load() {
 	d.once.Do(func() {
 		p, err := d.f.pins.load(d.key)
+		if p != nil && d.to.Confined(d.target.Enrol.Listen) {
+			p.Address = "" // an earlier run may have used UDP
+		}
 		if d.pin.Store(p); err != nil {
 			d.f.log.Warn("Cannot use the pinned key", "host", d.target.Name, "err", err)
 		}
