@@ -66,6 +66,7 @@ func (c *enrolCmd) enrol(ctx context.Context, req enrol.Request) (enrol.Reply, e
 	s, started, err := h.Enrol(ctx, exe, wire.Release(), home.Enrolment{
 		Controller: req.Controller, Name: req.Name, TTL: time.Duration(req.TTLSeconds) * time.Second,
 		Port: req.Port, Listen: req.Listen, Restart: req.Restart || calls, NoUnit: req.NoUnit, LoginKey: req.LoginKey, Passive: req.Passive,
+		Confined: req.Confined, KeepPort: req.KeepPort,
 		Limits: new(limits.Limits(req.Limits)), LoginEnds: req.LoginEnds,
 	})
 	if err != nil {

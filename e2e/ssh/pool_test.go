@@ -60,8 +60,14 @@ func TestKeptConnections(t *testing.T) {
 // runPooled pings the hosts, and reports whether the run had its only connection from the pool.
 func runPooled(l *harness.Lab, wantCode int, env ...string) bool {
 	l.T.Helper()
+	return ranPooled(l, l.Inventory(), wantCode, env...)
+}
+
+// ranPooled is runPooled for any inventory.
+func ranPooled(l *harness.Lab, inventory string, wantCode int, env ...string) bool {
+	l.T.Helper()
 	file := filepath.Join(l.Home, "run.prom")
-	out, code := l.RunEnv(append(append(l.Env, env...), "VOLANT_METRICS_FILE="+file), time.Minute, "volant", "adhoc", "-i", l.Inventory(), "-m", "ping", "all")
+	out, code := l.RunEnv(append(append(l.Env, env...), "VOLANT_METRICS_FILE="+file), time.Minute, "volant", "adhoc", "-i", inventory, "-m", "ping", "all")
 	l.Want(out, code, wantCode)
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -35,6 +35,8 @@ type Enrolment struct {
 	Local     bool // the request comes from the host itself, not over SSH
 	Passive   bool // leave an agent stopped that has a systemd unit
 	Joining   bool // the request comes from an enrollment command, which a user may run anywhere
+	// Confined and KeepPort are those of enrol.Request.
+	Confined, KeepPort bool
 	// Limits are those of the agent's own work; nil keeps them.
 	Limits *limits.Limits
 }
@@ -86,7 +88,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if err := h.saveLogin(login); err != nil {
 		return nil, false, err
 	}
-	c := Controller{Key: e.Controller, Name: e.Name, Local: e.Local}
+	c := Controller{Key: e.Controller, Name: e.Name, Local: e.Local, Confined: e.Confined}
 	if !e.Local {
 		c.Login = h.currentAccess(e.LoginKey, e.LoginEnds)
 	}
@@ -104,13 +106,19 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if e.Limits != nil && !e.Passive && *e.Limits != settings.Limits {
 		settings.Limits, e.Restart = *e.Limits, true
 	}
-	listen := listenOn(e.Listen, arrivedAt(os.Getenv("SSH_CONNECTION")), s)
+	listen, unneeded := h.chooseListen(e, s, settings)
 	candidate := upgrade.isCandidate(exe)
 	if err := checkListen(listen, e.Port, s); err != nil {
 		if serves := s != nil && s.Exe == exe; candidate && !serves {
 			_ = os.Remove(upgrade.candidatePath(exe)) // the next upgrade replaces it otherwise
 		}
 		return nil, false, err
+	}
+	if settings.Unneeded && e.Listen == "none" { // it is configured now, which needs no restart
+		settings.Unneeded = false
+		if err := h.saveListenSettings(settings); err != nil {
+			return nil, false, err
+		}
 	}
 	u := h.unit(e.NoUnit)
 	if u != nil && (u.outdated(login) || u.cannotLinger(ctx) || s.cannotRaiseLimits(before, login)) {
@@ -139,7 +147,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, errors.New("replacing the old agent now would kill a task of another run (KillUserProcesses); wait until that run has ended")
 	}
 
-	settings.Port, settings.Listen = e.Port, listen
+	settings.Port, settings.Listen, settings.Unneeded = e.Port, listen, unneeded
 	if err := h.saveListenSettings(settings); err != nil {
 		return nil, false, err
 	}

@@ -29,6 +29,8 @@ type Controller struct {
 	// Local is set for a controller that was enrolled on the host itself, by volant-agent
 	// install. It needs no SSH access.
 	Local bool `json:"local,omitempty"`
+	// Confined is set if the controller stayed inside SSH at its last login, and needs no port.
+	Confined bool `json:"confined,omitempty"`
 	// Added is the time of the first login. If it is zero, Renewed takes its place.
 	Added time.Time `json:"added,omitzero"`
 	// Lasting is set once the key has been used lastingAfter or more after its first login.

@@ -18,6 +18,8 @@ import (
 type ListenSettings struct {
 	Port   int    `json:"port,omitempty"`
 	Listen string `json:"listen,omitempty"`
+	// Unneeded is set if Listen is "none" only because every controller stays inside SSH.
+	Unneeded bool `json:"unneeded,omitempty"`
 
 	Limits limits.Limits `json:"limits,omitzero"`
 }
