@@ -38,7 +38,7 @@ func TestOneTimeKeysEvictOnlyEachOther(t *testing.T) {
 	}
 	logIn := func(n int) {
 		t.Helper()
-		if err := h.Grant(Controller{Key: numberedPublic(n), Login: h.currentAccess("")}, 0); err != nil {
+		if err := h.Grant(Controller{Key: numberedPublic(n), Login: h.currentAccess("", 0)}, 0); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -57,7 +57,7 @@ func TestKeysOfFormat1LastADay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.Grant(Controller{Key: other, Login: h.currentAccess("")}, 0); err != nil {
+	if err := h.Grant(Controller{Key: other, Login: h.currentAccess("", 0)}, 0); err != nil {
 		t.Fatal(err)
 	}
 	if list, err = h.Controllers(); err != nil || len(list) != 2 || !list[0].Key.Equal(key) || list[0].Login != nil || list[1].Login == nil {
@@ -97,7 +97,7 @@ func TestOpenLinkSurvivesHomeRemoval(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.Grant(Controller{Key: key, Login: h.currentAccess("")}, 0); err != nil {
+	if err := h.Grant(Controller{Key: key, Login: h.currentAccess("", 0)}, 0); err != nil {
 		t.Fatal(err)
 	}
 	up := time.Now()

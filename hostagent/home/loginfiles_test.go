@@ -24,7 +24,7 @@ func TestLoginEnvironmentChanges(t *testing.T) {
 		if err := h.saveLogin(Login{Home: home}); err != nil {
 			t.Fatal(err)
 		}
-		if err := h.Grant(Controller{Key: key, Login: h.currentAccess("")}, 0); err != nil {
+		if err := h.Grant(Controller{Key: key, Login: h.currentAccess("", 0)}, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
