@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 )
 
@@ -25,7 +26,7 @@ func (m *meter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// meteredRelay passes connections on to address. It returns its port, and the bytes sent to address.
+// meteredRelay passes connections on to address. It returns its port, and counts what is sent.
 func meteredRelay(t *testing.T, address string) (port int, sent *meter) {
 	t.Helper()
 	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -62,6 +63,9 @@ func TestTrafficStaysBehindProxy(t *testing.T) {
 	const size = 300_000
 	for name, proxy := range map[string]string{"ProxyJump": "jump", "ProxyCommand": "ssh -F CONFIG -W %h:%p jump"} {
 		t.Run(name, func(t *testing.T) {
+			if name == "ProxyJump" { // this case also runs ansible-core
+				testneed.SystemTier(t)
+			}
 			t.Parallel()
 			l := harness.NewLab(t, "process", "1")
 			text, err := os.ReadFile(filepath.Join(l.Dir, "ssh_config"))
