@@ -21,14 +21,27 @@ type Extras struct {
 	PortsRequired bool
 }
 
-// extraKeywords are those that Extras depend on, with the exception of IdentityAgent.
-var extraKeywords = slices.Concat(portKeywords, []string{"forwardagent", "sendenv", "setenv"})
+// uniformKey names the hosts that share their Extras, if ssh_config treats all hosts alike.
+type uniformKey struct {
+	files                           *sshconfig.Snapshot
+	args, common, extra, executable string
+}
+
+// uniformExtras spares a large fleet one reading of ssh_config per host.
+type uniformExtras struct {
+	key uniformKey
+	env []wire.EnvVar
+}
 
 // Extras returns what the options and ssh_config ask for. It has none for an invalid configuration,
 // which the login reports.
 func (s *Shared) Extras(ctx context.Context, o Options) Extras {
 	if len(o.Command) > 0 {
 		return Extras{}
+	}
+	key := uniformKey{s.configFiles(), o.SSHArgs, o.CommonArgs, o.ExtraArgs, o.Executable}
+	if u := s.uniform.Load(); u != nil && u.key == key {
+		return Extras{Env: u.env}
 	}
 	o.Shared = s
 	q, err := question(o)
@@ -37,9 +50,13 @@ func (s *Shared) Extras(ctx context.Context, o Options) Extras {
 	}
 
 	// Debian sets SendEnv for every host, so the files must suffice for that.
-	a, err := s.configFiles().Read(q)
-	if err == nil && a.Knows(extraKeywords) && !otherProgram(o) && !s.config.Uncached && !forwardsAnything(a) {
-		return Extras{Env: sentVariables(o, a)}
+	a, err := key.files.Read(q)
+	if err == nil && a.ExtrasKnown() && !otherProgram(o) && !s.config.Uncached && !forwardsAnything(a) {
+		env := sentVariables(o, a)
+		if a.ExtrasUniform() {
+			s.uniform.Store(&uniformExtras{key, env})
+		}
+		return Extras{Env: env}
 	}
 
 	if a, err = answer(ctx, o); err != nil {

@@ -49,3 +49,22 @@ func TestExtras(t *testing.T) {
 		}
 	}
 }
+
+func TestExtrasDifferByHost(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config")
+	for _, block := range []string{"Host b", "Host * !a", "Match host b"} {
+		if err := os.WriteFile(file, []byte(block+"\nSetEnv A=1\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s := new(Shared)
+		for _, host := range []string{"a", "b", "a"} {
+			o := Options{Host: host, SSHArgs: "-F " + file}
+			if host == "a" {
+				s.Destination(t.Context(), o) // it reads the files that the hosts share
+			}
+			if got := s.Extras(t.Context(), o).Env; (len(got) == 1) != (host == "b") {
+				t.Errorf("%s: %s got %v", block, host, got)
+			}
+		}
+	}
+}

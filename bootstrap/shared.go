@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"volant/bootstrap/knownhosts"
 	"volant/bootstrap/sshconfig"
@@ -16,6 +17,7 @@ type Shared struct {
 	offers sync.Map // offerKey: offer
 
 	destinations destinations
+	uniform      atomic.Pointer[uniformExtras] // the last that were found
 
 	keyMu sync.Mutex // guards keys; locked while the user is asked, so that he is asked once
 	keys  map[string]*unlocked

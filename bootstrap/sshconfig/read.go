@@ -41,6 +41,8 @@ type Answer struct {
 	routeSet     bool // an argument or a block that applied sets such a keyword
 	// unknown holds the keywords and options in effect that Keywords and Options lack.
 	unknown []string
+	// extrasVary says that a keyword of Extras is in a block that does not apply to every host.
+	extrasVary bool
 	// exec is set if the answer depends on a command, and may therefore change at any time.
 	exec bool
 }
@@ -87,6 +89,8 @@ type reading struct {
 	read   int
 	active bool // the current block applies
 	blocks strings.Builder
+	// selective says that the current block does not apply to every host.
+	selective bool
 }
 
 // Read answers from the files themselves, for machines without an ssh program.
@@ -169,17 +173,20 @@ func (r *reading) file(path string, depth int, system bool) error {
 		return err
 	}
 	r.a.read[path] = true
-	outer := r.active
+	outer, outerSelective := r.active, r.selective
 	for _, s := range statements {
 		switch s.keyword {
 		case "host":
 			err = r.hostBlock(path, s, outer)
+			r.selective = outerSelective || len(s.hosts) != 1 || s.hosts[0] != "*"
 		case "match":
 			err = r.matchBlock(path, s, outer)
+			r.selective = true
 		case "include":
 			err = r.include(s.rest, depth, system)
 		default:
 			r.a.routeGuessed = r.a.routeGuessed || (r.a.guessed && decides(s.keyword))
+			r.a.extrasVary = r.a.extrasVary || (r.selective && slices.Contains(Extras, s.keyword))
 			if r.active {
 				err = r.set(s.keyword, s.rest)
 			} else {
@@ -192,7 +199,7 @@ func (r *reading) file(path string, depth int, system bool) error {
 			return &syntaxError{path, s.number, err}
 		}
 	}
-	r.active = outer
+	r.active, r.selective = outer, outerSelective
 	return nil
 }
 
