@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -207,7 +206,7 @@ func (p *Session) passwordFile(ctx context.Context, path string) (string, error)
 			return "", fmt.Errorf("reading the password: %w", err)
 		}
 	} else {
-		path = p.unfrack(path)
+		path = p.RealPath(path)
 		st, err := os.Stat(path)
 		switch {
 		case err != nil:
@@ -228,7 +227,7 @@ func (p *Session) passwordFile(ctx context.Context, path string) (string, error)
 			if warning := source.PasswordWarning(path, secret); warning != "" {
 				usererr.Warn(p.Display, "%s", warning)
 			}
-			secret = bytes.TrimSpace(secret)
+			secret = bytes.Trim(secret, vault.PasswordPadding)
 		}
 	}
 	secret = bytes.Trim(secret, "\r\n")
@@ -254,15 +253,6 @@ func (p *Session) passwordScript(ctx context.Context, path string) ([]byte, erro
 			path, strings.Replace(value.OSError(err, path), ": '", ": b'", 1))
 	}
 	return out.Bytes(), nil
-}
-
-// unfrack returns an absolute path with symbolic links resolved, for options that name files.
-func (p *Session) unfrack(path string) string {
-	path = p.Absolute(path)
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
-	}
-	return path
 }
 
 // VaultWanted returns the sources of a command's vault secrets.

@@ -106,7 +106,7 @@ func (h *Host) become(ctx context.Context, login string, within time.Duration) (
 	if h.alreadyUser(b.User, login) {
 		return nil, o.err
 	}
-	b.Password = o.text("become_pass", given(h.set.Login.BecomePassword))
+	b.Password = firstLine(o.text("become_pass", given(h.set.Login.BecomePassword)))
 	h.secret(b.Password)
 	b.Exe = o.text("become_exe", orNothing(h.keywords.BecomeExe))
 	flags := o.text("become_flags", orNothing(h.keywords.BecomeFlags))

@@ -47,6 +47,7 @@ func (h *Host) pluginBecome(ctx context.Context, method string) (*wire.Become, e
 	}
 	b, err := h.set.BecomePlugins.Become(ctx, method, variables, h.becomeKeywords(), h.untrusted || h.keywords.BecomeChosen)
 	if b != nil {
+		b.Password = firstLine(b.Password)
 		h.secret(b.Password)
 	}
 	return b, err

@@ -48,6 +48,7 @@ func (h *Host) sshOptions(ctx context.Context, plugin string, o *bootstrap.Optio
 	if login.PrivateKeyText != "" && o.PrivateKeyFile == login.PrivateKey && o.PrivateKey == "" {
 		o.PrivateKey, o.PrivateKeyFile = login.PrivateKeyText, ""
 	}
+	o.Password = firstLine(o.Password)
 	h.secret(o.Password, o.Passphrase, o.PrivateKey)
 	var err error
 	if own == "ssh" {

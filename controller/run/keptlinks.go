@@ -55,6 +55,7 @@ func (p *Project) acquireLinks(dir string, j *Journal) (*links, error) {
 	if p.kept != nil {
 		if t := p.kept.take(); t != nil {
 			t.reused++
+			t.fleet.ResetExpired()
 			return t, nil
 		}
 	}

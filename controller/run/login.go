@@ -9,14 +9,28 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/reach"
+	"volant/internal/py"
 )
 
 // Login completes the login options of the command line from the configuration and the defaults of
 // this machine.
 func (p *Project) Login(l reach.Login) *reach.Login {
+	if l.PrivateKey != "" && l.PrivateKeyText == "" {
+		l.PrivateKey = p.RealPath(l.PrivateKey) // ssh looks for the certificate beside the result
+	}
 	l.Configure(p.Config)
 	l.Host, l.LocalUser = p.sshDefaults(), UserName()
 	return &l
+}
+
+// RealPath returns the file that an option names: an absolute path with environment variables and
+// symbolic links resolved.
+func (s Surroundings) RealPath(path string) string {
+	path = s.Absolute(py.ExpandVars(path, s.Getenv))
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return path
 }
 
 // sshDefaults returns a function that fills in the local defaults for bootstrap. That is called for

@@ -15,6 +15,7 @@ import (
 
 	"volant/controller/usererr"
 	"volant/internal/capped"
+	"volant/internal/py"
 	"volant/internal/py/value"
 	"volant/internal/source"
 )
@@ -109,6 +110,10 @@ func (v *Vault) Load(ctx context.Context, w Wanted, term Terminal, sink usererr.
 	return out, nil
 }
 
+// PasswordPadding has the bytes that are removed from both ends of a password file. Other white
+// space, such as a no-break space, is part of the password.
+const PasswordPadding = " \t\n\r\v\f"
+
 func ask(term Terminal, id, source string, fresh bool) ([]byte, error) {
 	var prompts []string
 	switch {
@@ -133,7 +138,7 @@ func ask(term Terminal, id, source string, fresh bool) ([]byte, error) {
 		if text == "" {
 			return nil, &usererr.Error{Msg: "Invalid vault password was provided"}
 		}
-		key := bytes.TrimSpace([]byte(text))
+		key := bytes.Trim([]byte(text), PasswordPadding)
 		if i == 0 {
 			first = key
 		} else if !bytes.Equal(first, key) {
@@ -168,7 +173,7 @@ func (v *Vault) fromFile(ctx context.Context, w *Wanted, from, id string, sink u
 	if warning := source.PasswordWarning(path, data); warning != "" {
 		usererr.Warn(sink, "%s", warning)
 	}
-	data = bytes.TrimSpace(data)
+	data = bytes.Trim(data, PasswordPadding)
 	if IsEncrypted(data) {
 		if data, _, err = v.Open(data, value.Pos{}); err != nil {
 			return nil, loading, err
@@ -185,13 +190,9 @@ func (w *Wanted) absolute(path string) string {
 	if rest, ok := strings.CutPrefix(path, "~/"); ok && w.Home != "" {
 		path = filepath.Join(w.Home, rest)
 	}
-	path = os.Expand(path, func(name string) string {
-		if w.Getenv == nil {
-			return ""
-		}
-		v, _ := w.Getenv(name)
-		return v
-	})
+	if w.Getenv != nil {
+		path = py.ExpandVars(path, w.Getenv)
+	}
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(w.Dir, path)
 	}
