@@ -37,7 +37,7 @@ func (d diagnosis) agent() (method, Finding) {
 			fix("As root, kill the process that `volant agent status` names. The next run starts a new one.")
 	case d.Hung:
 		return methodUnreachable, verdict(Unavailable, "The agent is running, but does not respond.").
-			fix("Check the host's load, or kill the process that `volant agent status` names. The next run starts a new one.")
+			fix("Check the host's load. The next run replaces the agent, unless it is only slow.")
 	case t.StartError != "" && (!s.Fallback || s.Port != 0 || s.FixedAddress):
 		return methodUnreachable, verdict(Unavailable, "The agent cannot start, so runs fail.").because(t.StartError).
 			fix("Correct the error, or set `volant_agent: transient`.")

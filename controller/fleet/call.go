@@ -47,15 +47,33 @@ func (d *dialer) callStarted(ctx context.Context, began func()) (*conn, error) {
 			return nil, &callError{err}
 		}
 	}
-	return nil, &callError{fmt.Errorf("the agent is running but does not respond on UDP %s (check the firewall): %w", d.pin.Load().Address, err)}
+	return nil, &callError{fmt.Errorf("it is running but does not respond at %s (check the firewall): %w", d.pin.Load().Address, err)}
 }
 
-// callError says that an agent did not answer, as ansible-core speaks of a
-// host that cannot be reached.
+// callError says that an agent could not be reached over UDP.
 type callError struct{ err error }
 
-func (e *callError) Error() string { return bootstrap.ViaSSH + e.err.Error() }
+func (e *callError) Error() string { return "Failed to connect to the agent via UDP: " + e.err.Error() }
 func (e *callError) Unwrap() error { return e.err }
+
+// agentError says that the way to an agent works, but the agent does not.
+type agentError struct{ err error }
+
+func (e *agentError) Error() string {
+	return "The host was reached, but its agent failed: " + e.err.Error()
+}
+func (e *agentError) Unwrap() error { return e.err }
+
+// blameAgent completes the error of a handshake through a login that has succeeded. err may be nil.
+func blameAgent(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil || errors.Is(err, session.ErrNotServed) || errors.Is(err, errOver) {
+		return err
+	}
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+		err = fmt.Errorf("it does not respond: %w", err)
+	}
+	return &agentError{err}
+}
 
 // sameAddress tells whether the host's name still stands for the address the
 // agent was met at. While the name service fails, it is taken as it is.

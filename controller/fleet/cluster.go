@@ -45,7 +45,7 @@ func SharedPin(text []byte) (shared []byte, enrolled time.Time, err error) {
 	if err := json.Unmarshal(text, &p); err != nil {
 		return nil, enrolled, err
 	}
-	p.Build, p.Way, p.Called, p.Warned = otherBuild, "", time.Time{}, false
+	p.Build, p.Way, p.Called = otherBuild, "", time.Time{}
 	shared, err = json.Marshal(p)
 	return shared, p.Enrolled, err
 }

@@ -49,10 +49,14 @@ type conn struct {
 	heldBack atomic.Int32
 	// suspected: a check whether the agent is still alive is in progress.
 	suspected atomic.Bool
+	// loginFailed: such a check could not get through SSH. Hosts may ban clients that fail often.
+	loginFailed atomic.Bool
+	pongs       atomic.Uint64 // received so far
 	// draining: the agent is about to exit, so no new sub-task may start here.
 	draining atomic.Bool
 
 	watch watch // over what is sent and not answered
+	quiet quiet
 
 	mu       sync.Mutex // guards what follows
 	idle     []*slot
@@ -107,7 +111,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection 
 		return nil, &versionError{agent: h}
 	}
 	if suspected != nil && !suspected() {
-		return nil, errors.New("the agent responded again")
+		return nil, errAnswered
 	}
 	w := &wire.Welcome{
 		Version: min(h.Version, wire.Version), Controller: f.cfg.Name, Run: f.run, SessionKey: f.key[:],
@@ -227,6 +231,9 @@ func (c *conn) put(s *slot) {
 	c.idle = append(c.idle, s)
 }
 
+// errAnswered ends the attempt to replace a connection that turned out to work.
+var errAnswered = errors.New("the agent responded again")
+
 // errLink means that the connection was lost, so the state of the sub-task must be queried.
 var errLink = errors.New("connection lost")
 
@@ -317,6 +324,7 @@ func (c *conn) control(r *frame.Reader) {
 		}
 		switch m := m.(type) {
 		case *wire.Pong:
+			c.pongs.Add(1)
 			c.f.cfg.Metrics.RoundTrip(c.quic.RTT())
 			c.mu.Lock()
 			if m.N == 0 && c.wasReset != nil {

@@ -192,7 +192,7 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 	}
 	mayAsk := attempt%sshEvery != 1 && d.target.Transient == ""
 	if p := d.pin.Load(); p.Way == waySSH && mayAsk && time.Since(p.Called) < retryDirectAfter {
-		d.warnSlowPath() // known to be the only way: not tried every time
+		d.noteSlowPath() // known to be the only way: not tried every time
 		return nil, &callFailed{errors.New("it did not respond earlier")}
 	}
 	if !mayAsk {
@@ -202,14 +202,7 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 		}
 		return c, nil
 	}
-	return d.race(ctx, func(ctx context.Context, began func()) (*conn, error) {
-		c, err := d.callNow(ctx, dialTimeout, nil, began)
-		if err != nil {
-			d.mayBeBusy.Store(!agentRefused(err))
-			return nil, &callFailed{err}
-		}
-		return c, nil
-	}, func(ctx context.Context) (*conn, error) {
+	return d.callOrLogIn(ctx, nil, func(ctx context.Context) (*conn, error) {
 		ssh, info, err := d.bootstrap(ctx, errSilent)
 		if err != nil {
 			return nil, err
@@ -242,7 +235,7 @@ func (d *dialer) callOrBridge(ctx context.Context, ssh bootstrap.Session, info b
 			break
 		}
 		d.remember(waySSH)
-		d.warnSlowPath()
+		d.noteSlowPath()
 	}
 	switch {
 	case err == nil && c.udp == nil: // it lives as long as the link
@@ -253,26 +246,9 @@ func (d *dialer) callOrBridge(ctx context.Context, ssh bootstrap.Session, info b
 		_ = ssh.Close()
 	}
 	if errors.Is(err, session.ErrNotServed) {
-		err = &callError{fmt.Errorf("%w: %w", errLoginOutdated, err)}
+		err = &agentError{fmt.Errorf("%w: %w", errLoginOutdated, err)}
 	}
 	return c, err
-}
-
-// redialInParallel dials the agent while its connection is suspected to be dead;
-// suspected tells whether it still is.
-func (d *dialer) redialInParallel(ctx context.Context, suspected func() bool) (*conn, error) {
-	d.load()
-	if p := d.pin.Load(); p == nil || p.Address == "" || d.target.Transient == enrol.TransientAlways {
-		return nil, errSilent
-	}
-	c, err := d.call(ctx, callTimeout, suspected)
-	if err != nil {
-		return nil, err
-	}
-	if err := d.refuseOlder(c); err != nil {
-		return nil, err
-	}
-	return c, nil
 }
 
 // markPortClosed says that nothing listens at the agent's port any more.
@@ -300,7 +276,7 @@ func (d *dialer) storePin(info bootstrap.AgentInfo) {
 	d.noteRoute(p, info)
 	old := d.pin.Load()
 	if old != nil && old.Address == p.Address {
-		p.Way, p.Called, p.Warned = old.Way, old.Called, old.Warned
+		p.Way, p.Called = old.Way, old.Called
 	}
 	if old != nil && old.Agent.Equal(p.Agent) {
 		p.WarnedOfFIPS = old.WarnedOfFIPS
@@ -321,19 +297,6 @@ func (d *dialer) remember(way string) {
 		return
 	}
 	p.Way, p.Called = way, time.Now().UTC().Truncate(time.Second)
-	p.Warned = p.Warned && way == waySSH
-	d.keepPin(&p)
-}
-
-// warnSlowPath warns of a host that UDP does not reach, unless the user was told in an
-// earlier run. One warning stands for all hosts of a run.
-func (d *dialer) warnSlowPath() {
-	p := *d.pin.Load()
-	if p.Warned {
-		return
-	}
-	d.f.warnSlowPath(d.target.Name, p.Address)
-	p.Warned = true
 	d.keepPin(&p)
 }
 
@@ -381,7 +344,7 @@ func (b localBuilder) build(ctx context.Context, _ int) (*conn, error) {
 	return c, nil
 }
 
-func (localBuilder) redialInParallel(context.Context, func() bool) (*conn, error) {
+func (localBuilder) redialInParallel(context.Context, *conn, func() bool) (*conn, error) {
 	return nil, errSilent
 }
 func (localBuilder) end()                   {}

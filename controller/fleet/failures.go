@@ -20,11 +20,15 @@ type failures struct {
 	agentGone bool      // the agent's port was closed
 	sshClosed bool      // the last login was refused
 	hostDown  bool      // a login got no answer: the host may be rebooting
+	other     error     // of the last attempt that did more than call the agent
 }
 
 func (f *failures) add(err error) {
 	if f.first.IsZero() {
 		f.first = time.Now()
+	}
+	if _, onlyCalled := errors.AsType[*callError](err); !onlyCalled {
+		f.other = err
 	}
 	f.agentGone = f.agentGone || errors.Is(err, errRefused)
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok {
@@ -32,6 +36,17 @@ func (f *failures) add(err error) {
 		f.sshClosed = sshRefused(err)
 		f.hostDown = f.hostDown || e.Kind == bootstrap.KindTimeout || strings.Contains(text, "no route to host") || strings.Contains(text, "unreachable")
 	}
+}
+
+// cause returns the error to report after a last attempt that failed with err. Not every attempt
+// uses SSH, and UDP must not get the blame for a host that is down.
+func (l *hostLink) cause(err error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, onlyCalled := errors.AsType[*callError](err); onlyCalled && l.failures.other != nil {
+		return l.failures.other
+	}
+	return err
 }
 
 // sshRefused reports whether a login failed because the host refused the connection.

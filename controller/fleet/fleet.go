@@ -131,7 +131,6 @@ type Fleet struct {
 	endpoints map[string]*session.Endpoint // by network, udp4 and udp6
 	sockets   map[string]*outbound.Client  // by path
 	closed    bool
-	slow      bool      // the warning about SSH was given
 	fips      sync.Once // gives the warning about FIPS mode
 	small     bool      // the warning about socket buffers was given
 }
@@ -141,17 +140,6 @@ type Fleet struct {
 const largeFleet = 100
 
 func (f *Fleet) large() bool { return f.hosts.Load() >= largeFleet }
-
-// warnSlowPath warns, once, of a host that UDP does not reach.
-func (f *Fleet) warnSlowPath(host, address string) {
-	f.mu.Lock()
-	said := f.slow
-	f.slow = true
-	f.mu.Unlock()
-	if !said {
-		f.warn(fmt.Sprintf("The agent on %s does not respond on UDP %s; it is reached through SSH, which is slower. Other hosts in this run may also be affected.", host, address))
-	}
-}
 
 func (f *Fleet) warn(text string) {
 	if f.cfg.Warn != nil {
@@ -380,30 +368,6 @@ func (f *Fleet) endpoint(ip net.IP) (*session.Endpoint, error) {
 		f.small = true
 	}
 	return e, nil
-}
-
-// watch probes links that have sub-tasks under way and drops the silent ones.
-func (f *Fleet) watch() {
-	tick := time.NewTicker(f.cfg.Silence / 5)
-	defer tick.Stop()
-	for {
-		select {
-		case <-f.ctx.Done():
-			return
-		case now := <-tick.C:
-			f.mu.Lock()
-			links := make([]*hostLink, 0, len(f.links))
-			for _, l := range f.links {
-				links = append(links, l)
-			}
-			f.mu.Unlock()
-			for _, l := range links {
-				if c := l.current(); c != nil {
-					c.probe(now)
-				}
-			}
-		}
-	}
 }
 
 // countConnect counts an attempt to connect in the metrics. It is made for defer.

@@ -20,7 +20,7 @@ type builder interface {
 	build(ctx context.Context, attempt int) (*conn, error)
 	// redialInParallel dials again while the connection that is up may be dead, for as
 	// long as suspected says so.
-	redialInParallel(ctx context.Context, still func() bool) (*conn, error)
+	redialInParallel(ctx context.Context, old *conn, still func() bool) (*conn, error)
 	// markPortClosed says that nothing listens where the agent was.
 	markPortClosed()
 	// queue tells when an attempt waits for its turn to log in.
@@ -155,7 +155,7 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 		}
 		over, longestPause := l.expired(a.err, since, sent)
 		if !again && !serverRestarts(a.err, since) || final(a.err) || over || l.f.ctx.Err() != nil {
-			return nil, &Unreachable{Host: l.name, Err: a.err}
+			return nil, &Unreachable{Host: l.name, Err: l.cause(a.err)}
 		}
 		pause := min(100*time.Millisecond<<min(n, 6), longestPause)
 		select { // full jitter

@@ -183,7 +183,7 @@ func (d *dialer) transient(ctx context.Context) (*conn, error) {
 	if err != nil {
 		_ = ssh.Close()
 	}
-	return c, err
+	return c, blameAgent(ctx, err)
 }
 
 // bridge reaches the agent of a home through SSH. The connection ends with it.
@@ -193,7 +193,8 @@ func (d *dialer) bridge(ctx context.Context, ssh bootstrap.Session, home string)
 		return nil, err
 	}
 	p := d.pin.Load()
-	return d.f.tunnel(ctx, rw, p.Agent, p.Connection)
+	c, err := d.f.tunnel(ctx, rw, p.Agent, p.Connection)
+	return c, blameAgent(ctx, err)
 }
 
 // tunnel makes a link over a stream, which ends with it.

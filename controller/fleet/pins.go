@@ -36,7 +36,6 @@ type pin struct {
 	Enrolled  time.Time         `json:"enrolled"`
 	Way       string            `json:"way,omitempty"`   // "ssh": calls were not answered
 	Called    time.Time         `json:"called,omitzero"` // when that was
-	Warned    bool              `json:"warned,omitzero"` // the user was told of it
 	// WarnedOfFIPS says that the user was told that the host is in FIPS mode.
 	WarnedOfFIPS bool `json:"warned_of_fips,omitzero"`
 	// Resolved is false in pins of earlier releases, whose key has no route.

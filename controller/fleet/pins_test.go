@@ -5,53 +5,6 @@ import (
 	"testing"
 )
 
-// TestSlowWayIsToldOnce: the warning that UDP does not reach a host is shown in one run, and again
-// only after UDP has worked.
-func TestSlowWayIsToldOnce(t *testing.T) {
-	state := t.TempDir()
-	public, key, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, host := range []string{"a", "b", "c"} {
-		if err := SavePin(state, host, 22, "u", public, "127.0.0.1:1"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	// run is a run on the hosts, and how many warnings it gave.
-	run := func(way string, hosts ...string) (warnings int) {
-		f, err := New(Config{Key: key, StateDir: state, Warn: func(string) { warnings++ }})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer f.Close() //nolint:errcheck // it was only read
-		for _, host := range hosts {
-			d := &dialer{f: f, key: linkKey{host, 22, "u", ""}}
-			d.load()
-			d.remember(way)
-			if way == waySSH {
-				d.warnSlowPath()
-			}
-		}
-		return warnings
-	}
-	for i, c := range []struct {
-		way   string
-		hosts []string
-		want  int
-	}{
-		{waySSH, []string{"a", "b"}, 1},
-		{waySSH, []string{"a", "b"}, 0},
-		{waySSH, []string{"a", "c"}, 1},
-		{"", []string{"a"}, 0},
-		{waySSH, []string{"a", "b", "c"}, 1},
-	} {
-		if got := run(c.way, c.hosts...); got != c.want {
-			t.Errorf("run %d: %d warnings, not %d", i, got, c.want)
-		}
-	}
-}
-
 // TestFIPSModeIsToldOnce expects one warning in a run that has hosts of which none was given yet.
 func TestFIPSModeIsToldOnce(t *testing.T) {
 	state := t.TempDir()

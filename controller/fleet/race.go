@@ -8,6 +8,11 @@ import (
 	"volant/wire/session"
 )
 
+// headStart is how long one way may go without an answer before the next is tried in parallel.
+func (f *Fleet) headStart() time.Duration {
+	return parallelAfter + time.Duration(len(f.dials))*extraPerHandshake
+}
+
 // race runs first, and in parallel second once first has gone without an answer
 // for parallelAfter since it began. The first that succeeds wins and the other is
 // ended. When first fails before second began, its error is returned; else
@@ -31,7 +36,7 @@ func (d *dialer) race(ctx context.Context, first func(ctx context.Context, began
 		if timer != nil {
 			return
 		}
-		timer = time.AfterFunc(parallelAfter+time.Duration(len(d.f.dials))*extraPerHandshake, func() {
+		timer = time.AfterFunc(d.f.headStart(), func() {
 			if !d.f.spawn(runSecond) {
 				ended <- end{nil, errOver}
 			}

@@ -186,7 +186,7 @@ func (x *exchange) deliver(ctx context.Context) (*wire.Outcome, error) {
 		lost = time.Now()
 		x.ans.Reconnects++
 		if flaps.lost(up, lost, x.messages != heard, x.l.window) {
-			return nil, &Unreachable{Host: x.l.name, Err: &callError{c.lost()}}
+			return nil, &Unreachable{Host: x.l.name, Err: &agentError{c.lost()}}
 		}
 		if err := flaps.pause(ctx); err != nil {
 			return nil, err

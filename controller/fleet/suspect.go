@@ -15,15 +15,16 @@ import (
 // agent is busy with. When nothing at all comes back the agent is probed:
 //
 //	sent --250 ms or 10 RTT--> Ping, and ask whether anything listens there
-//	     --1.5 s-----------> dial a second connection; the first that is up is used
+//	     --500 ms more-----> dial a second connection; the first that is up is used
+//	     --500 ms more-----> also through SSH
 //	     --Silence---------> given up
 //
-// Any packet may be the acknowledgement: then the agent is alive and probing stops.
-// It may also have been sent before. Then QUIC goes on sending, and the agent is
-// probed again after twice the time.
+// Any packet may be the acknowledgement, so the probe does not begin after one. It may also have
+// been sent before. Then QUIC goes on sending, and the wait begins again with twice the time.
+// A probe that has begun ends only when the connection works in both directions.
 const (
 	pingAfter  = 250 * time.Millisecond
-	dialAfter  = time.Second
+	dialAfter  = 500 * time.Millisecond
 	listenStep = 20 * time.Millisecond
 	maxProbes  = 4 // of one wait: from then on Silence decides
 	// maxSuspects is how many agents are probed at a time. When thousands are silent, the cause
@@ -130,7 +131,7 @@ func (c *conn) checkWait(w *wait) {
 		return
 	}
 	if received == w.received {
-		c.suspect(received)
+		c.suspect(c.progress())
 		received, sent = c.quic.Packets()
 	}
 
@@ -141,47 +142,61 @@ func (c *conn) checkWait(w *wait) {
 	}
 }
 
-// suspect probes an agent from which nothing has come since n packets.
-func (c *conn) suspect(n uint64) {
+// suspect probes an agent whose connection has not been seen to work since it was at p.
+func (c *conn) suspect(p progress) {
 	if !c.alive() || !c.suspected.CompareAndSwap(false, true) {
 		return
 	}
 	defer c.suspected.Store(false)
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
 	ctx, cancel := context.WithCancel(c.f.ctx)
 	defer cancel()
 	defer context.AfterFunc(c.quic.Context(), cancel)()
 	suspected := func() bool {
-		received, _ := c.quic.Packets()
-		return c.alive() && received == n
+		if c.worksSince(p) {
+			cancel()
+		}
+		return ctx.Err() == nil && c.alive()
 	}
 	release, err := acquire(ctx, c.f.probes)
 	if err != nil {
 		return
 	}
+	release = sync.OnceFunc(release)
 	defer release()
 	if !suspected() {
 		return
 	}
+
 	c.f.log.Debug("Agent does not respond", "remote", c.quic.RemoteAddr())
-	go c.send(&wire.Ping{N: uint64(time.Now().UnixNano())}) // ends when written, or with the connection
-	begin := time.Now()
-	if c.udp != nil && portClosed(ctx, c.udp) && suspected() {
-		c.f.log.Info("Agent has stopped, reconnecting", "remote", c.quic.RemoteAddr())
-		c.owner.build.markPortClosed()
-		_ = c.quic.Close(session.CodeSilent, "nothing is listening on the port anymore")
-		return
-	}
-	for ; time.Since(begin) < dialAfter-pingAfter; time.Sleep(listenStep) {
-		if !suspected() || ctx.Err() != nil {
+	go c.ping()         // ends when written, or with the connection
+	helpers.Go(func() { // ends with ctx
+		if c.udp != nil && portClosed(ctx, c.udp) && suspected() {
+			c.f.log.Info("Agent has stopped, reconnecting", "remote", c.quic.RemoteAddr())
+			c.owner.build.markPortClosed()
+			_ = c.quic.Close(session.CodeSilent, "nothing is listening on the port anymore")
+		}
+	})
+	// Steps are counted, so that a time in which this process is stopped counts as one.
+	for range max(dialAfter, c.patience()) / listenStep {
+		if time.Sleep(listenStep); !suspected() {
 			return
 		}
 	}
-	c.owner.redialInParallel(c, suspected)
+
+	release()           // dials and logins have their own queues, and hosts that are down must not fill this one
+	helpers.Go(func() { // ends with ctx
+		for suspected() {
+			time.Sleep(listenStep)
+		}
+	})
+	c.owner.redialInParallel(ctx, c, suspected)
 }
 
 // redialInParallel dials the agent while its silent connection stays open. The new
 // connection replaces it if that still says nothing by then.
-func (l *hostLink) redialInParallel(old *conn, suspected func() bool) {
+func (l *hostLink) redialInParallel(ctx context.Context, old *conn, suspected func() bool) {
 	l.mu.Lock()
 	if l.attempt != nil || l.conn != old || l.f.ctx.Err() != nil {
 		l.mu.Unlock()
@@ -190,7 +205,7 @@ func (l *hostLink) redialInParallel(old *conn, suspected func() bool) {
 	a := &attempt{done: make(chan struct{}), parallel: true}
 	l.attempt = a
 	l.mu.Unlock()
-	a.conn, a.err = l.build.redialInParallel(l.f.ctx, suspected)
+	a.conn, a.err = l.build.redialInParallel(ctx, old, suspected)
 	l.finish(a)
 	if a.err == nil {
 		l.f.log.Info("Connection is unresponsive and was replaced", "remote", old.quic.RemoteAddr())

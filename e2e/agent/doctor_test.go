@@ -105,7 +105,7 @@ func checkFeatures(t *testing.T, l *harness.Lab, said map[string]doctor.Status, 
 		}
 	}
 
-	out, code := adhoc(l, "--become", "-m", "copy", "-a", "dest=/etc/doctor content=new")
+	out, code := adhoc(l, "-v", "--become", "-m", "copy", "-a", "dest=/etc/doctor content=new")
 	expect("become", code == 0 && hostOutput(t, l, "stat -c %u /etc/doctor") == "0", out)
 	if said["udp"] != doctor.Works { // a busy machine may also make SSH the faster way
 		l.Want(out, code, 0, "does not respond on UDP")

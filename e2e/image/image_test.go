@@ -174,8 +174,10 @@ func checkServer(p *podman) {
 		return log
 	}
 	first := launch("first")
-	if log := expectOutcome(first, "changed"); strings.Contains(log, "does not respond on UDP") {
-		t.Errorf("expected a connection over QUIC, got\n%s", log)
+	expectOutcome(first, "changed")
+	pins := p.must("exec", "old", "find", "server", "-path", "*/pins/*.json", "-exec", "cat", "{}", "+")
+	if !strings.Contains(pins, `"address"`) || strings.Contains(pins, `"way"`) {
+		t.Errorf("expected a connection over QUIC, got the pins\n%s", pins)
 	}
 	out, code := l.Exec("h1", "cat ~/greeting")
 	l.Want(out, code, 0, "first from 10001")

@@ -153,7 +153,7 @@ func linkOf(t *testing.T, f *fleet.Fleet, tg fleet.Target) fleet.Link {
 }
 
 // TestWays: an agent that UDP does not reach is met through SSH, whatever
-// direction is blocked; that is said once and remembered.
+// direction is blocked; that is remembered, and causes no warning.
 func TestWays(t *testing.T) {
 	p := startProcess(t)
 	s := &sshProcess{p: p}
@@ -167,22 +167,15 @@ func TestWays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var warnings atomic.Int32
 	same := func(c *fleet.Config) {
 		c.StateDir, c.Key = state, key
-		c.Warn = func(text string) {
-			if !strings.Contains(text, "through SSH") {
-				t.Errorf("warned of %q", text)
-			}
-			warnings.Add(1)
-		}
+		c.Warn = func(text string) { t.Errorf("warned of %q", text) }
 	}
 	for name, block := range map[string]*atomic.Bool{"to the agent": &rel.cut, "from the agent": &rel.mute} {
 		t.Run(name, func(t *testing.T) {
 			defer os.RemoveAll(filepath.Join(state, "pins"))
 			block.Store(true)
 			defer block.Store(false)
-			warnings.Store(0)
 			for _, remembered := range []bool{false, true} {
 				f := s.fleet(t, same)
 				dials := rel.dials.Load()
@@ -197,14 +190,10 @@ func TestWays(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if n := warnings.Load(); n != 1 { // in the first
-				t.Errorf("warned %d times in two runs", n)
-			}
 		})
 	}
-	t.Run("none", func(t *testing.T) { // no port at all, and no warning: it is as wanted
+	t.Run("none", func(t *testing.T) { // no port at all
 		defer os.RemoveAll(filepath.Join(state, "pins"))
-		warnings.Store(0)
 		tg := target("h")
 		tg.Enrol.Listen = "none"
 		l := linkOf(t, s.fleet(t, same), tg)
@@ -213,8 +202,8 @@ func TestWays(t *testing.T) {
 		if a := run(t, l, q); a.Result.Lookup("size") != int64(1<<20) {
 			t.Errorf("got %v", a.Result.Dict)
 		}
-		if p.last().Port != 0 || warnings.Load() != 0 {
-			t.Errorf("port %d, %d warnings", p.last().Port, warnings.Load())
+		if p.last().Port != 0 {
+			t.Errorf("port %d", p.last().Port)
 		}
 		t.Run("agent killed", func(t *testing.T) {
 			kill(t, p.last().PID)

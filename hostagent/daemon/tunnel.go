@@ -15,22 +15,20 @@ import (
 	"volant/wire/session"
 )
 
-// socketName is the agent's local socket in its home. Through it `volant-agent bridge`
-// passes the datagrams of a controller that comes through SSH.
-const socketName = "link"
-
 const (
 	tunnelIdle = time.Minute // a tunnel without a link is closed
 	maxTunnels = 256         // at once
 )
 
 // listenLocal binds the local socket, reachable for this user alone.
-func listenLocal(h home.Home) (*net.UnixListener, error) { return unixsock.Listen(h.Path(socketName)) }
+func listenLocal(h home.Home) (*net.UnixListener, error) {
+	return unixsock.Listen(h.Path(home.SocketName))
+}
 
 // Bridge connects standard input and output of `volant-agent bridge` with the
 // agent that serves the home, until either ends.
 func Bridge(h home.Home, in io.Reader, out io.Writer, ready func() error) error {
-	c, err := unixsock.Dial(context.Background(), h.Path(socketName))
+	c, err := unixsock.Dial(context.Background(), h.Path(home.SocketName))
 	if err != nil {
 		return fmt.Errorf("connecting to the agent: %w", err)
 	}

@@ -42,9 +42,9 @@ type Enrolment struct {
 }
 
 // Enrol makes sure that an agent serves the home and the controller. It starts one from
-// this executable when there is none or an older one. It runs within the SSH session and
-// records the environment of that login. If another program is installed, this one is on trial
-// afterward; see Upgrade.Trial.
+// this executable when there is none, an older one or one that hangs. It runs within the SSH
+// session and records the environment of that login. If another program is installed, this one is
+// on trial afterward; see Upgrade.Trial.
 func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *Serving, started bool, err error) {
 	if _, err := os.Stat(exe); err != nil { // before the home is created again
 		return nil, false, fmt.Errorf("the agent has been uninstalled: %w", err)
@@ -68,6 +68,13 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	}
 	if err := h.claim(); err != nil {
 		return nil, false, err
+	}
+	if !e.Passive { // first, as an agent that hangs may hold the lock of the keys
+		restart, err := h.recoverAgent(ctx)
+		if err != nil {
+			return nil, false, err
+		}
+		e.Restart = e.Restart || restart
 	}
 	upgrade := h.Upgrade()
 	upgrade.restorePrevious()            // left by an upgrade that was interrupted

@@ -33,18 +33,29 @@ func shellFiles(home string) []string {
 	return files
 }
 
-// loginWatch tells whether a login would have another environment than the recorded one.
+// loginWatch tells whether a login would have another environment than the recorded one, or
+// would install the agent's program again.
 // One goroutine at a time may use it.
 type loginWatch struct {
 	login fileid.ID // of login.json
 	files *hostenv.Files
 	stamp uint64 // of the files when login.json was read
+	// programLost is the ID of login.json when the program was found damaged; zero while it is intact.
+	programLost fileid.ID
 }
 
 func (w *loginWatch) changed(h Home) bool {
 	record := fileid.Stat(h.Path("login.json")) // replaced by each login, never written in place
 	if record == (fileid.ID{}) {
 		return false // nobody logged in
+	}
+	if programIntact() {
+		w.programLost = fileid.ID{}
+	} else if w.programLost == (fileid.ID{}) {
+		w.programLost = record
+	}
+	if w.programLost == record { // only once: a login that did not restore the program must not be refused
+		return true
 	}
 	if w.files == nil || record != w.login {
 		w.login, w.files = record, hostenv.NewContents(loginFiles(h.loadLogin().Home)...)

@@ -148,6 +148,7 @@ func (h Home) Stop(ctx context.Context, s *Serving) error {
 	if err := unix.Kill(s.PID, signal); err != nil && !errors.Is(err, unix.ESRCH) {
 		return fmt.Errorf("stopping the agent: %w", err)
 	}
+	_ = unix.Kill(s.PID, unix.SIGCONT) // a stopped process handles no signal
 	if s.Unit != "" {
 		return h.waitForSuccessor(ctx, s)
 	}

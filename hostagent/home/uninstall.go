@@ -185,17 +185,19 @@ func (h Home) hasProgram(path string) bool {
 	return err == nil && filepath.Dir(target) == filepath.Dir(path)
 }
 
-// endOrphans ends agents whose home was removed by something other than an uninstall. An agent that serves,
-// or is about to, holds the home's lock.
+// endOrphans ends agents whose home was removed by something other than an uninstall, or whose
+// record is damaged. An agent that serves, or is about to, holds the home's lock.
 func (h Home) endOrphans(ctx context.Context) {
 	lock, err := h.lock(ctx, "lock", 0)
-	if err != nil {
+	if err == nil {
+		defer lock.Close() //nolint:errcheck // nothing was written
+	} else if h.lastServing() != nil { // the holder is starting
 		return
 	}
-	defer lock.Close() //nolint:errcheck // nothing was written
 	for _, p := range h.processes() {
 		if p.serves() {
 			_ = syscall.Kill(p.pid, syscall.SIGTERM) // an agent that is finishing its sub-tasks is not affected
+			_ = syscall.Kill(p.pid, syscall.SIGCONT)
 		}
 	}
 }

@@ -69,11 +69,20 @@ renamed() {
   [ "$home_print" = "$host_print" ] && ! in_use "$1"
 }
 
+# names_owner HOME sets home_owner to the ID in the file "host". It fails if that is missing or
+# damaged, which must not make the host leave its undo data behind for a new home.
+names_owner() {
+  home_owner=
+  [ ! -r "$1/host" ] || read -r home_owner < "$1/host"
+  case $home_owner in
+    *[!A-Za-z0-9.-]* | "") return 1;;
+  esac
+}
+
 # owns HOME tells whether an existing home belongs to the host that identify described. Earlier
 # releases wrote no file "host", but their key file has a hash of the machine ID.
 owns() {
-  if [ -r "$1/host" ]; then
-    read -r home_owner < "$1/host"
+  if names_owner "$1"; then
     [ "$home_owner" = "$host_id" ] || runs_here "$1" || renamed "$1"
     return
   fi
