@@ -61,7 +61,8 @@ func TestEveryKeywordIsTested(t *testing.T) {
 	}
 	counts := map[string]int{}
 	for _, row := range rows {
-		if counts[kinds[row]]++; kinds[row] == "" {
+		counts[kinds[row]]++
+		if kinds[row] == "" {
 			t.Errorf("%s has an effect, but no test", row)
 		}
 	}
@@ -140,7 +141,8 @@ UpdateHostKeys no`
 func (b *keywordBench) noteLogin(m ssh.ConnMetadata, method string, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if source, _, _ := net.SplitHostPort(m.RemoteAddr().String()); err == nil {
+	source, _, _ := net.SplitHostPort(m.RemoteAddr().String())
+	if err == nil {
 		b.logins = append(b.logins, m.User()+" from "+source+" by "+method)
 	}
 }

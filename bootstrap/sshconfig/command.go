@@ -28,7 +28,8 @@ func (c *Command) Parse(words []string) error {
 				continue
 			}
 			if o.Argument {
-				if argument, j = w[j+1:], len(w); argument == "" {
+				argument, j = w[j+1:], len(w)
+				if argument == "" {
 					if i++; i == len(words) {
 						return fmt.Errorf("option -%c requires an argument", o.Letter)
 					}
