@@ -90,7 +90,8 @@ func HoldPorts(ctx context.Context, o Options) (*Ports, error) {
 	return nil, err
 }
 
-// whenPrinted returns a function for the pieces of an output that closes found once they contain mark.
+// whenPrinted returns a function for the pieces of an output that closes found once they
+// contain mark.
 func whenPrinted(mark string, found chan<- struct{}) func([]byte) {
 	var tail []byte
 	signal := sync.OnceFunc(func() { close(found) })

@@ -48,7 +48,8 @@ func unquote(value string) string {
 	return value
 }
 
-// With returns the login with further variables, given as NAME=VALUE. The last value of a name wins.
+// With returns the login with further variables, given as NAME=VALUE. The last value of a
+// name wins.
 func (l Login) With(variables []string) Login {
 	l.Environ = slices.Clone(l.Environ)
 	for _, kv := range variables {

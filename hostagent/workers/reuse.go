@@ -54,7 +54,7 @@ func (p *Pool) get(ctx context.Context, o Client, task *wire.Task) (*worker, err
 	// Only the become command knows which variables it passes on, so it is asked when they differ.
 	sameInputs := warm != nil && slices.Equal(warm.added, task.Login) && warm.rules.accounts.Stamp() == warm.rules.accountsWas
 	if sameInputs && (!warm.hidden ||
-		warm.checked.session == now.session && warm.checked.changes == now.changes && now.at.Sub(warm.checked.at) < recheckAfter) {
+		(warm.checked.session == now.session && warm.checked.changes == now.changes && now.at.Sub(warm.checked.at) < recheckAfter)) {
 		return warm, nil
 	}
 	complete := withVariables(login, task.Login)
