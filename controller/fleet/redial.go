@@ -57,9 +57,9 @@ func (d *dialer) bridgeAgain(ctx context.Context, suspected func() bool) (*conn,
 	return c, nil
 }
 
-// callOrLogIn calls the pinned agent, and runs logIn in parallel if that gets no answer for a while.
-// A call that fails is a *callFailed. A stall of this process counts against neither: every host
-// that was being called would get a login.
+// callOrLogIn calls the pinned agent, and runs logIn in parallel if that gets no answer for a
+// while. A call that fails is a *callFailed. A stall of this process is not held against the agent:
+// every host that was being called would get a login.
 func (d *dialer) callOrLogIn(ctx context.Context, suspected func() bool, logIn func(context.Context) (*conn, error)) (*conn, error) {
 	stalls := d.f.overload.stalls.Load()
 	return d.race(ctx, func(ctx context.Context, began func()) (*conn, error) {

@@ -40,7 +40,7 @@ type loginWatch struct {
 	login fileid.ID // of login.json
 	files *hostenv.Files
 	stamp uint64 // of the files when login.json was read
-	// programLost is the ID of login.json when the program was found damaged; zero while it is intact.
+	// programLost is the ID of login.json when the program was found damaged, or zero.
 	programLost fileid.ID
 }
 
