@@ -173,7 +173,8 @@ func TestPasswordFiles(t *testing.T) {
 		{"#!/bin/sh\necho 'secret '\n", false},
 	} {
 		name := fmt.Sprint("password", i)
-		if h.File(name, c.text); strings.HasPrefix(c.text, "#!") {
+		h.File(name, c.text)
+		if strings.HasPrefix(c.text, "#!") {
 			h.shell("chmod +x " + name)
 		}
 		for _, options := range [][]string{
