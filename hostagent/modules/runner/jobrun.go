@@ -177,7 +177,7 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, lo
 		out *wire.Outcome
 		err error
 	}
-	late := time.Now().Add(time.Duration(s.Seconds) * time.Second)
+	late := time.Now().Add(jobLimit(s.Seconds, t.Polled))
 	limit, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	changesPackages := func() bool { return !t.Check && group.Load() != 0 && proc.ChangesPackages(t.Module, int(group.Load())) }
@@ -236,6 +236,17 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, lo
 		pid = int64(os.Getpid())
 	}
 	return writeStatus(s.Status, value.DictOf("msg", "Timeout exceeded", "failed", true, "child_pid", pid))
+}
+
+// jobLimit returns when a job is killed. ansible-core looks at a job of over five seconds only
+// every five seconds, and iptables_state rolls back in that margin. The controller gives up a
+// polled job at its limit.
+func jobLimit(seconds int64, polled bool) time.Duration {
+	const step = 5
+	if over := seconds % step; !polled && seconds > step && over != 0 {
+		seconds += step - over
+	}
+	return time.Duration(seconds) * time.Second
 }
 
 // jobResult is what a finished job's status file holds.
