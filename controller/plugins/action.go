@@ -127,6 +127,9 @@ func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.
 	if b.fatal != nil {
 		return nil, b.fatal
 	}
+	if err != nil && b.gone != nil {
+		return nil, b.gone
+	}
 	if err != nil {
 		return nil, explainTask(err, r, value.Repr(name)+" action")
 	}
@@ -230,7 +233,10 @@ type bridge struct {
 
 	running running
 
-	fatal error // the host could not be reached or the sub-task is lost
+	fatal error // a sub-task is lost
+	// gone is the error of the last request if it did not reach the host. A plugin may catch that and
+	// try again, as iptables_state does until the host has rolled back.
+	gone error
 	// exceptions are those of modules' results, by the text that stands for
 	// them while the plugin has them.
 	exceptions map[string]any
@@ -271,9 +277,13 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	if err == nil {
 		v, err = encode(v, 0)
 	}
+	if errors.As(err, new(*actions.Unreachable)) {
+		b.gone = err
+		return value.DictOf("error", err.Error(), "unreachable", true)
+	}
+	b.gone = nil
 	if err != nil {
-		var gone *actions.Unreachable
-		if errors.As(err, &gone) || errors.Is(err, actions.ErrLost) {
+		if errors.Is(err, actions.ErrLost) {
 			b.fatal = err
 		}
 		return refusal(err.Error())

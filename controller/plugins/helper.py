@@ -107,6 +107,9 @@ class Channel:
         lock = self.turn().take()
         try:
             answer = self.exchange(dict(more, ask=what))
+            if answer.get('unreachable'):
+                from ansible.errors import AnsibleConnectionFailure
+                raise AnsibleConnectionFailure(answer['error'])
             if 'error' in answer:
                 raise AnsibleError(answer['error'])
             if 'missing' in answer:
