@@ -48,4 +48,17 @@ func TestLockoutOfOutboundAgent(t *testing.T) {
 	g.wantOutput("nft list ruleset | grep -c drop; true", "0")
 	g.lockOut("- lineinfile: {path: /etc/hosts, regexp: controller, line: 127.0.0.1 controller}\n")
 	g.wantOutput("getent hosts controller | cut -d ' ' -f 1", address)
+
+	// Without a guard, too, a task that tests the login has the agent connect again.
+	out, code = g.Run(time.Minute, "volant", "playbook", "-i", g.inventory, g.File("reset.yml", `
+- hosts: all
+  gather_facts: false
+  tasks:
+  - wait_for_connection: {timeout: 60}
+  - {command: nft add rule inet t out ct state new reject, become: true}
+  - ping:
+  - meta: reset_connection
+  - ping:
+`))
+	g.Want(out, code, 4, "ok=3", "unreachable=1", "opening a new connection to the server")
 }
