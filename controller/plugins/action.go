@@ -234,8 +234,8 @@ type bridge struct {
 	running running
 
 	fatal error // a sub-task is lost
-	// gone is the error of the last request if it did not reach the host. A plugin may catch that and
-	// try again, as iptables_state does until the host has rolled back.
+	// gone is the error of the last request if it did not reach the host. A plugin may catch
+	// that and try again, as iptables_state does until the host has rolled back.
 	gone error
 	// exceptions are those of modules' results, by the text that stands for
 	// them while the plugin has them.

@@ -39,7 +39,8 @@ var loginTests = []loginTest{
 
 const resetPlay = "- hosts: all\n  gather_facts: false\n  ignore_unreachable: true\n  tasks:\n"
 
-// reportTask is a task that prints the outcome of the registered task, and whether its message has reason.
+// reportTask is a task that prints the outcome of the registered task, and whether its message
+// has reason.
 func reportTask(name, reason string) string {
 	const outcome = `{{ 'unreachable' if r is unreachable else 'failed' if r is failed else 'ok' }}`
 	return fmt.Sprintf("  - debug: {msg: \"<%s: %s {{ '%s' in r.msg | default('') }}>\"}\n", name, outcome, reason)
@@ -64,7 +65,8 @@ func localTask(command string) string {
 	return "  - {raw: " + harness.Quoted(command) + ", delegate_to: localhost}\n"
 }
 
-// TestResetNeedsALogin stops sshd while the agent answers. The second run has answers to read ahead.
+// TestResetNeedsALogin stops sshd while the agent answers. The second run has answers to read
+// ahead.
 func TestResetNeedsALogin(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	l.File("action_plugins/reset_and_run.py", resetPlugin)
@@ -85,7 +87,8 @@ func TestResetNeedsALogin(t *testing.T) {
 	l.Want(out, code, 0)
 }
 
-// underBoth runs a playbook with ansible-core and with Volant, and passes the output of each to check.
+// underBoth runs a playbook with ansible-core and with Volant, and passes the output of each to
+// check.
 func underBoth(l *harness.Lab, book string, check func(t *testing.T, out string)) {
 	t := l.T
 	controls, err := os.MkdirTemp("/tmp", "cp") //nolint:usetesting // the path of a socket must be short
@@ -200,8 +203,9 @@ func TestResetRenewsTheLogin(t *testing.T) {
 		book += "- hosts: all\n  gather_facts: false\n  vars: {ansible_user: " + user + "}\n  tasks:\n" +
 			outsideSSH(l, "rm -f /tmp/go /etc/security/limits.d/test.conf; usermod -G users "+user) + "  - meta: reset_connection\n" +
 			"  - {shell: 'until [ -e /tmp/go ]; do sleep 0.1; done', async: 600, poll: 0, register: job}\n"
-		// The limit falls, and then rises above the hard limit of the agent. The groups change last.
-		// Root changes only its soft limit, because it may lack CAP_SYS_RESOURCE in a container.
+		// The limit falls, and then rises above the hard limit of the agent. The groups change
+		// last. Root changes only its soft limit, because it may lack CAP_SYS_RESOURCE in a
+		// container.
 		kind := map[string]string{"root": "soft", "deploy": "-"}[user]
 		for i, c := range []struct{ files, groups string }{{"3000", "users"}, {"5000", "users"}, {"5000", "games"}} {
 			change := fmt.Sprintf("echo %[1]s %[5]s nofile %[2]s >/etc/security/limits.d/test.conf; echo ROUND=%[3]d >/etc/environment; usermod -G %[4]s %[1]s", user, c.files, i, c.groups, kind)
