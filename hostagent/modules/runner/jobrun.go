@@ -243,7 +243,8 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, lo
 // polled job at its limit.
 func jobLimit(seconds int64, polled bool) time.Duration {
 	const step = 5
-	if over := seconds % step; !polled && seconds > step && over != 0 {
+	over := seconds % step
+	if !polled && seconds > step && over != 0 {
 		seconds += step - over
 	}
 	return time.Duration(seconds) * time.Second
