@@ -65,7 +65,8 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 		defer observe.New(observe.Options{Private: filepath.Dir(s.Cache)}).Announce(trackedBy(t))()
 	}
 	_, err = out.Write([]byte("."))
-	if cerr := out.Close(); err == nil {
+	cerr := out.Close()
+	if err == nil {
 		err = cerr
 	}
 	if err != nil {
