@@ -48,7 +48,8 @@ func TestFirewallCutsUDP(t *testing.T) {
 	t.Run("denies by default", func(t *testing.T) {
 		for range 2 {
 			out, code := adhoc(l, "--become", "-m", "ping")
-			if l.Want(out, code, 0, "pong"); strings.Contains(out, "UDP") {
+			l.Want(out, code, 0, "pong")
+			if strings.Contains(out, "UDP") {
 				t.Errorf("expected no warning:\n%s", out)
 			}
 		}
