@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"hash/maphash"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,7 +98,7 @@ func (r *Run) fill(last *contents) {
 			q.base = requests[k.Base-1]
 		}
 		requests[i] = q
-		r.add(q, maphash.Bytes(r.seed, q.body()))
+		r.add(q, q.sum(r.seed))
 	}
 	r.lastHosts = len(last.Hosts)
 	for _, k := range last.Hosts {

@@ -39,6 +39,17 @@ func (q *request) body() []byte {
 	return bytes.Join([][]byte{prefix, own, suffix}, nil)
 }
 
+// sum returns the hash of the body, without building it.
+func (q *request) sum(seed maphash.Seed) uint64 {
+	var h maphash.Hash
+	h.SetSeed(seed)
+	prefix, own, suffix := q.parts()
+	for _, part := range [][]byte{prefix, own, suffix} {
+		_, _ = h.Write(part) // never fails
+	}
+	return h.Sum64()
+}
+
 func (q *request) is(body []byte) bool {
 	prefix, own, suffix := q.parts()
 	return len(body) == len(prefix)+len(own)+len(suffix) && bytes.HasPrefix(body, prefix) && bytes.HasPrefix(body[len(prefix):], own) && bytes.HasSuffix(body, suffix)

@@ -203,6 +203,10 @@ func (w *Writer) PutThen(r Record, then func()) {
 		w.fail(err)
 	}
 	if w.err == nil && !w.closed {
+		if len(w.buf) > keptBuffer/16 && cap(w.buf) < keptBuffer/2 {
+			// In a large run, append would copy the buffer many times on its way to this size.
+			w.buf = slices.Grow(w.buf, keptBuffer*3/4-len(w.buf))
+		}
 		w.buf = binary.AppendUvarint(append(w.buf, byte(r.kind())), uint64(len(body)))
 		w.buf = append(w.buf, body...)
 		w.put++
