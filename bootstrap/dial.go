@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"volant/internal/throttle"
+	"volant/internal/wait"
 )
 
 const (
@@ -44,10 +47,11 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 			return nil, err
 		}
 		pause := min(time.Duration(1<<min(attempt, 5)-1)*time.Second, 30*time.Second)
-		select {
-		case <-ctx.Done():
+		back := throttle.StepAside(ctx)
+		slept := wait.Sleep(ctx, pause)
+		back()
+		if !slept {
 			return nil, err
-		case <-time.After(pause):
 		}
 	}
 }
@@ -225,6 +229,7 @@ func connect(ctx context.Context, o Options, s *settings, via *Client) (net.Conn
 	if s.proxyCommand != "" {
 		return dialCommand(o.shell(), s.proxyCommand)
 	}
+	defer throttle.StepAside(ctx)() // a host that is down must not hold up the logins of others
 	tctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if via != nil {

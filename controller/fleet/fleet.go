@@ -96,13 +96,13 @@ type Fleet struct {
 	many     atomic.Bool // see manyHosts
 	shapes   wire.Shapes
 	resets   resets
-	ssh      chan struct{} // a token per SSH session
-	reserved chan struct{} // see reservedLogins
-	dials    chan struct{} // a token per QUIC handshake
-	probes   chan struct{} // a token per silent link that is probed
-	opens    chan struct{} // a token per link that is opened through the pool
-	fetches  chan struct{} // a token per file that is fetched within Config.Limit
-	pool     *pool.Client  // nil without Config.Pooling
+	ssh      *throttle.Places // of SSH logins
+	reserved *throttle.Places // see reservedLogins
+	dials    chan struct{}    // a token per QUIC handshake
+	probes   chan struct{}    // a token per silent link that is probed
+	opens    chan struct{}    // a token per link that is opened through the pool
+	fetches  chan struct{}    // a token per file that is fetched within Config.Limit
+	pool     *pool.Client     // nil without Config.Pooling
 	blobs    *blobCache
 	guesses  atomic.Pointer[guesses]
 	// unanswered has a token per request that waits for its first answer; see pace.
@@ -186,12 +186,12 @@ func New(cfg Config) (*Fleet, error) {
 	}
 	f := &Fleet{
 		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir}, refusedFor: refusedFor,
-		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials), fetches: make(chan struct{}, maxFetches),
+		ssh: throttle.NewPlaces(cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials), fetches: make(chan struct{}, maxFetches),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
 		sockets: map[string]*outbound.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
 	}
 	f.unanswered, f.probes = make(chan struct{}, pacedPerProcessor*runtime.NumCPU()), make(chan struct{}, maxSuspects)
-	f.reserved = make(chan struct{}, reservedLogins)
+	f.reserved = throttle.NewPlaces(reservedLogins)
 	f.upgrades.StateDir, f.upgrades.Release, f.upgrades.Warn = cfg.StateDir, cfg.Version, f.warn
 	f.choices.exist.Store(f.pins.hasChoices())
 	if cfg.Pooling != nil {

@@ -39,7 +39,7 @@ func (f *Fleet) Lockout(ctx context.Context, t Target, home, program string, r *
 		}
 		return AskLockout(ctx, l.Run, r)
 	}
-	release, err := acquire(ctx, f.reserved)
+	ctx, release, err := f.reserved.Take(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Se
 	if d.noLogin {
 		return nil, info, errNoLogin
 	}
-	release, err := d.acquireLogin(ctx)
+	ctx, release, err := d.takePlace(ctx)
 	if err != nil {
 		return nil, info, err
 	}
@@ -151,7 +151,7 @@ func (d *dialer) upgrade(ctx context.Context, c *conn) (*conn, error) {
 // transient starts an agent for this run over SSH, or, when that is wanted only
 // where none serves, meets the one that does.
 func (d *dialer) transient(ctx context.Context) (*conn, error) {
-	release, err := d.acquireLogin(ctx)
+	ctx, release, err := d.takePlace(ctx)
 	if err != nil {
 		return nil, err
 	}

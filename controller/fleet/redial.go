@@ -36,7 +36,7 @@ func (d *dialer) redialInParallel(ctx context.Context, old *conn, suspected func
 // bridgeAgain reaches the pinned agent through a new login. It does not enroll, which could replace
 // an agent that is running the sub-task.
 func (d *dialer) bridgeAgain(ctx context.Context, suspected func() bool) (*conn, error) {
-	release, err := d.acquireLogin(ctx)
+	ctx, release, err := d.takePlace(ctx)
 	if err != nil {
 		return nil, err
 	}

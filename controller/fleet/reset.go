@@ -98,7 +98,7 @@ func (l *hostLink) redial(ctx context.Context, due uint64) (*conn, error) {
 	if err != nil || c.hello.Transient { // a check run has started it over SSH, and it has no server
 		return c, err
 	}
-	release, err := waitInLine(ctx, l.f.ssh, l.build.queue())
+	_, release, err := waitInLine(ctx, l.f.ssh, l.build.queue())
 	if err != nil {
 		return nil, err
 	}

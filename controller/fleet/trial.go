@@ -112,7 +112,7 @@ func (d *dialer) revert(ctx context.Context, l *hostLink, t *trial) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	release, err := d.acquireLogin(ctx)
+	ctx, release, err := d.takePlace(ctx)
 	if err != nil {
 		return err
 	}
