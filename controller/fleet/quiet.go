@@ -70,19 +70,22 @@ func (f *Fleet) watch() {
 		quietFor := max(quietAfter, time.Duration(active)*quietPerLink)
 		active = 0
 		for _, l := range links {
-			c := l.current()
-			if c == nil {
-				continue
-			}
-			if stalled > overloadTick {
-				c.excuse(stalled, now)
-			}
-			if c.checkQuiet(now, quietFor) {
+			if c := l.current(); c != nil && c.check(now, stalled, quietFor) {
 				active++
 			}
-			c.probe(now)
 		}
 	}
+}
+
+// check is one turn of the watch, which has woken up late by stalled. It returns the result of
+// checkQuiet.
+func (c *conn) check(now time.Time, stalled, quietFor time.Duration) bool {
+	if stalled > overloadTick {
+		c.excuse(stalled, now)
+	}
+	watched := c.checkQuiet(now, quietFor)
+	c.probe(now)
+	return watched
 }
 
 // excuse keeps a time in which this process did not run from counting as silence of the agent.

@@ -1,9 +1,13 @@
 package fleet
 
 import (
+	"context"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"volant/wire/session"
 )
 
 // retransmitter is a connection that keeps sending packets.
@@ -53,4 +57,57 @@ func TestLoginWaitsOnlyAfterAStall(t *testing.T) {
 			o.stalls.Add(1)
 		}
 	})
+}
+
+// closable is a connection that receives nothing, and notes that it was closed.
+type closable struct {
+	packetCounter
+	closed bool
+}
+
+func (*closable) Context() context.Context { return context.Background() }
+func (*closable) RemoteAddr() string       { return "" }
+
+func (c *closable) Close(session.Code, string) error {
+	c.closed = true
+	return nil
+}
+
+// TestStalledWatchKeepsTheLink: after a stall, the watch may run before the socket is read.
+func TestStalledWatchKeepsTheLink(t *testing.T) {
+	f, now := fleetWith(t, Config{}), time.Now()
+	for stalled, wantClosed := range map[time.Duration]bool{0: true, time.Minute: false} {
+		link := &closable{}
+		c := &conn{f: f, quic: link, heard: now.Add(-time.Minute), answered: now.Add(-time.Minute)}
+		c.active.Store(1)
+		if c.check(now, stalled, quietAfter); link.closed != wantClosed {
+			t.Errorf("after a silent minute with a stall of %v: closed is %v", stalled, link.closed)
+		}
+	}
+}
+
+// TestStallDuringACallDelaysTheLogin expects the call to get its head start again.
+func TestStallDuringACallDelaysTheLogin(t *testing.T) {
+	agent, err := net.ListenPacket("udp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = agent.Close() })
+	d := &dialer{f: fleetWith(t, Config{})}
+	d.pin.Store(&pin{Address: agent.LocalAddr().String(), Agent: d.f.id.Public()})
+	begin := time.Now()
+	d.f.overload.tick.Store(new(begin.Add(-time.Minute))) // the stall
+	time.AfterFunc(2*parallelAfter, func() { d.f.overload.tick.Store(nil) })
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var waited time.Duration
+	_, _ = d.callOrLogIn(ctx, nil, func(context.Context) (*conn, error) {
+		waited = time.Since(begin)
+		cancel()
+		return nil, errSilent
+	})
+	if waited < 2*parallelAfter {
+		t.Errorf("the login began after %v", waited)
+	}
 }
