@@ -133,6 +133,9 @@ type Reply struct {
 	Started  bool              `json:"started"`           // this call started it
 	// Connection is SSH_CONNECTION of this login; empty from earlier releases.
 	Connection string `json:"connection,omitempty"`
+	// LoginLeft is the time until the key or certificate of this login ends by the host's clock. It
+	// is zero if no end is known.
+	LoginLeft time.Duration `json:"login_left,omitempty"`
 	// Trial is the path of the serving agent's program while its upgrade awaits confirmation.
 	// Without `Trial confirm-upgrade`, the host returns to the previous program after a minute.
 	Trial string `json:"trial,omitempty"`

@@ -73,6 +73,7 @@ func (c *enrolCmd) enrol(ctx context.Context, req enrol.Request) (enrol.Reply, e
 		return enrol.Reply{}, err
 	}
 	rep := replyOf(h, s, started)
+	rep.LoginLeft = home.LoginLeft(req.LoginKey, req.LoginEnds)
 	if s.Exe == exe {
 		rep.Trial = h.Upgrade().Trial(s)
 	}
@@ -113,6 +114,7 @@ func (c *enrolCmd) transient(h home.Home, req enrol.Request) error {
 	}, req.Controller, channel{in, out}, func(s home.Serving) error {
 		answered = true
 		rep := replyOf(h, &s, true)
+		rep.LoginLeft = home.LoginLeft(req.LoginKey, req.LoginEnds)
 		rep.Transient = true
 		return enrol.WriteReply(out, rep)
 	})

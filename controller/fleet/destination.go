@@ -37,7 +37,8 @@ func (d *dialer) needsLogin() bool {
 
 // noteRoute completes a new pin with what its login showed of the route.
 func (d *dialer) noteRoute(p *pin, info bootstrap.AgentInfo) {
-	p.LoginEnds = info.LoginEnds
+	p.LoginEnds = loginEnds(info)
+	d.loginEnds.Store(p.LoginEnds)
 	p.Resolved, p.Elsewhere = true, !d.to.Opaque && info.Route != d.key.route
 	if old := d.pin.Load(); p.Elsewhere && d.lastMet.Load() != nil && old != nil && !old.Elsewhere {
 		d.strayed.Store(true)

@@ -60,6 +60,8 @@ type dialer struct {
 	renew atomic.Bool
 	// proven are the options of the last login after a reset; nil if there was none.
 	proven atomic.Pointer[bootstrap.Options]
+	// loginEnds is pin.LoginEnds of the last login, also if that started a transient agent.
+	loginEnds atomic.Int64
 	// strayed says that a repeated login led to another destination than that of key.
 	strayed atomic.Bool
 	// demoted says that no resident agent can be started, so one is started for the run.
@@ -176,6 +178,9 @@ func (d *dialer) load() {
 		p, err := d.f.pins.load(d.key)
 		if p != nil && d.to.Confined(d.target.Enrol.Listen) {
 			p.Address = "" // an earlier run may have used UDP
+		}
+		if p != nil {
+			d.loginEnds.Store(p.LoginEnds)
 		}
 		if d.pin.Store(p); err != nil {
 			d.f.log.Warn("Cannot use the pinned key", "host", d.target.Name, "err", err)

@@ -1,20 +1,38 @@
 package fleet
 
-import "time"
+import (
+	"cmp"
+	"time"
 
-// ResetExpired makes the links log in again whose certificate has ended since their login. It is
-// for a caller that starts another run on the same links.
+	"volant/bootstrap"
+)
+
+// loginEnds returns when the credentials of a login end by this controller's clock, in Unix
+// seconds, or zero if they do not. Only the host knows the expiry-time of a key.
+func loginEnds(info bootstrap.AgentInfo) int64 {
+	if info.LoginLeft <= 0 {
+		return info.LoginEnds
+	}
+	onHost := cmp.Or(info.Answered, time.Now()).Add(info.LoginLeft).Unix()
+	return min(onHost, cmp.Or(info.LoginEnds, onHost))
+}
+
+// ResetExpired makes the links log in again whose credential has ended. It is for a caller that
+// starts another run on the same links. As in any run, a ControlMaster may stand in for the login.
 func (f *Fleet) ResetExpired() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now := time.Now().Unix()
 	for _, l := range f.links {
-		d, remote := l.build.(*dialer)
-		if !remote {
-			continue
-		}
-		if p := d.pin.Load(); p != nil && p.Enrolled.Unix() < p.LoginEnds && p.LoginEnds <= now {
-			l.requireLogin()
+		if d, remote := l.build.(*dialer); remote && d.expired() {
+			l.mu.Lock()
+			l.resetAt = f.resets.last.Add(1)
+			l.mu.Unlock()
 		}
 	}
+}
+
+// expired reports whether the credential of the last login has ended.
+func (d *dialer) expired() bool {
+	ends := d.loginEnds.Load()
+	return ends != 0 && time.Now().Unix() >= ends
 }

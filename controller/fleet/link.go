@@ -49,6 +49,8 @@ type hostLink struct {
 
 	// A login is due while resetAt is greater; see resets.
 	resetAt, loggedInAt uint64
+	// unsharedAt is the last of these resets that no ControlMaster may satisfy.
+	unsharedAt uint64
 }
 
 // attempt is one try to connect that any number of callers wait for.

@@ -179,6 +179,7 @@ func (d *dialer) transient(ctx context.Context) (*conn, error) {
 		d.storePin(info)
 		return d.callOrBridge(ctx, ssh, info)
 	}
+	d.loginEnds.Store(loginEnds(info))
 	c, err := d.f.tunnel(ctx, rw, info.Agent, "")
 	if err != nil {
 		_ = ssh.Close()

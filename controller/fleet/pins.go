@@ -46,7 +46,7 @@ type pin struct {
 	Connection string `json:"connection,omitempty"`
 	// AcceptedEnv has the names of SendEnv and SetEnv that were offered; see acceptedEnv.
 	AcceptedEnv map[string]bool `json:"accepted_env,omitempty"`
-	// LoginEnds is when the certificates of the login end; see enrol.Request.
+	// LoginEnds is when the credentials of the login end; see loginEnds.
 	LoginEnds int64 `json:"login_ends,omitempty"`
 }
 

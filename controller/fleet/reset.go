@@ -49,21 +49,24 @@ func (l *hostLink) requireLogin() (n uint64, wasDue bool) {
 	defer l.mu.Unlock()
 	wasDue = l.resetAt > l.loggedInAt
 	l.resetAt = l.f.resets.last.Add(1)
+	l.unsharedAt = l.resetAt
 	return l.resetAt, wasDue
 }
 
 // connect returns the connection for a task on t. After a reset, it makes one attempt to log in and
 // fails with it, as ssh does, although the agent may still answer.
 func (l *hostLink) connect(ctx context.Context, t *Target) (*conn, error) {
-	due := l.f.resets.of(t.Name)
+	ofHost := l.f.resets.of(t.Name)
 	l.mu.Lock()
-	due = max(due, l.resetAt)
+	due := max(ofHost, l.resetAt)
 	if l.loggedInAt < due && t.onlyRelayed() {
 		l.mu.Unlock()
 		return l.redial(ctx, due)
 	}
 	for excused := 0; l.loggedInAt < due; l.mu.Lock() {
-		if l.attempt == nil && !l.startLogin(t.SSH) {
+		o := t.SSH
+		o.Unshared = l.loggedInAt < max(ofHost, l.unsharedAt)
+		if l.attempt == nil && !l.startLogin(o) {
 			l.mu.Unlock()
 			return nil, &Unreachable{Host: l.name, Err: errOver}
 		}
@@ -145,7 +148,7 @@ type newLoginKey struct{}
 
 // withNewLogin returns the context of an attempt for which only a login with o counts.
 func withNewLogin(ctx context.Context, o bootstrap.Options) context.Context {
-	return context.WithValue(ctx, newLoginKey{}, new(unshared(o)))
+	return context.WithValue(ctx, newLoginKey{}, &o)
 }
 
 // newLogin returns the options of withNewLogin, or nil for other attempts.

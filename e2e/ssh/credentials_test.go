@@ -28,8 +28,8 @@ func newCredentialHost(t *testing.T) credentialHost {
 	}
 	_, address, _ := strings.Cut(string(inventory), "ansible_host=")
 	l.File("hosts", "h1 ansible_python_interpreter=/usr/bin/python3\n")
-	l.File("ssh_config", fmt.Sprintf("HostName %s\nUserKnownHostsFile %s\nIdentityFile none\nHost jump\nUser ops\nIdentityFile %s\n",
-		strings.Fields(address)[0], filepath.Join(l.Dir, "keys", "known_hosts"), filepath.Join(l.Home, "id")))
+	l.File("ssh_config", fmt.Sprintf("HostName %s\nUserKnownHostsFile %s\nIdentityFile none\nHost jump\nUser ops\nIdentityFile %s\nHost lasting\nUser ops\nIdentityFile %s\n",
+		strings.Fields(address)[0], filepath.Join(l.Dir, "keys", "known_hosts"), filepath.Join(l.Home, "id"), filepath.Join(l.Dir, "keys", "id")))
 	l.Env = append(l.Env, "ANSIBLE_INVENTORY=hosts", "ANSIBLE_SSH_COMMON_ARGS=-F "+filepath.Join(l.Home, "ssh_config"))
 	return credentialHost{l, filepath.Join(l.Dir, "keys", "id")}
 }
@@ -97,6 +97,8 @@ func TestAccessEndsWithCertificate(t *testing.T) {
 		{"openssh-jump", []string{key, "ANSIBLE_SSH_EXTRA_ARGS=-J jump", "VOLANT_SSH=openssh"}, ""},
 		{"proxy", []string{key, `ANSIBLE_SSH_EXTRA_ARGS=-o ProxyCommand="ssh -F ssh_config -q -W %h:%p jump"`}, ""},
 		{"expiry-time", nil, "dated"},
+		{"expiry-time-pool", []string{"VOLANT_KEEP_CONNECTIONS=2m"}, "dated"},
+		{"expiry-time-pool-ssh", []string{"VOLANT_KEEP_CONNECTIONS=2m", "ANSIBLE_SSH_EXTRA_ARGS=-J lasting"}, "dated"},
 	}
 	ping := func(key string) []string {
 		if key == "" {
@@ -117,10 +119,14 @@ func TestAccessEndsWithCertificate(t *testing.T) {
 	volant := filepath.Join(h.Bin, "volant")
 	h.shell(fmt.Sprintf(`VOLANT_STATE_DIR=$PWD/state-beside %[1]s playbook long.yml -u deploy --private-key id & first=$!
 		VOLANT_STATE_DIR=$PWD/state-expiry-time %[1]s playbook long.yml -u deploy --private-key dated & second=$!
-		sh console.sh | VOLANT_STATE_DIR=$PWD/state-console %[1]s console -u deploy --private-key id > console.out 2>&1 || true
-		wait $first; wait $second`, volant))
-	if out := readFile(t, h.Home, "console.out"); strings.Count(out, "SUCCESS") != 1 || !strings.Contains(out, "Permission denied") {
-		t.Errorf("expected the console to run only the task before the end: %s", out)
+		for key in id dated; do for agent in resident transient; do
+			sh console.sh | VOLANT_STATE_DIR=$PWD/state-$key-$agent %[1]s console -u deploy --private-key $key -e volant_agent=$agent > $key-$agent.out 2>&1 &
+		done; done
+		wait $first; wait $second; wait`, volant))
+	for _, console := range []string{"id-resident", "id-transient", "dated-resident", "dated-transient"} {
+		if out := readFile(t, h.Home, console+".out"); strings.Count(out, "SUCCESS") != 1 || !strings.Contains(out, "Permission denied") {
+			t.Errorf("%s: expected the console to run only the task before the end: %s", console, out)
+		}
 	}
 
 	for _, c := range cases {

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,6 +28,9 @@ func TestLoginsEndWithTheirCredential(t *testing.T) {
 			w, at, before := NewWatch(r.account), end.Add(-10*time.Minute), end.Add(-time.Second)
 			login := w.Host(at).Login(c.key)
 			login.Ends = c.ends
+			if got := KeyEnd(r.account, c.key, at); got.Equal(end) != strings.Contains(c.line, "expiry-time") {
+				t.Errorf("got %v as the end of the key", got)
+			}
 			if why := w.Host(before).Ended(&login, at, time.Time{}, before); why != "" {
 				t.Errorf("expected a new link before the end, got %q", why)
 			}
@@ -37,5 +41,15 @@ func TestLoginsEndWithTheirCredential(t *testing.T) {
 				t.Errorf("expected the open link to continue, got %q", why)
 			}
 		})
+	}
+}
+
+func TestKeyEndIgnoresOtherKeysAndPastTimes(t *testing.T) {
+	mine, key := newKey(t)
+	other, _ := newKey(t)
+	r := newTree(t, mine)
+	r.edit(keysFile, mine, `expiry-time="20200101" `+mine+"\n"+mine+"\n"+`expiry-time="20400101" `+other)
+	if got := KeyEnd(r.account, key, time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)); !got.IsZero() {
+		t.Errorf("expected no end, got %v", got)
 	}
 }
