@@ -18,8 +18,8 @@ import (
 const reservedLogins = 256
 
 // takePlace waits for a place in the run's queue of logins. The wait counts neither toward the
-// timeouts of ctx nor toward those of the tasks that wait for the link. The login runs under the returned
-// context.
+// timeouts of ctx nor toward those of the tasks that wait for the link. The login runs under the
+// returned context.
 func (d *dialer) takePlace(ctx context.Context) (_ context.Context, release func(), err error) {
 	if d.trial.Load() != nil {
 		return waitInLine(ctx, d.f.reserved, &d.queued)

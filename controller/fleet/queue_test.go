@@ -72,7 +72,7 @@ func TestLoginsShareOneQueue(t *testing.T) {
 	})
 }
 
-// TestDeadHostsDoNotHoldUpLogins has a thousand hosts try for a minute, as wait_for_connection does.
+// TestDeadHostsDoNotHoldUpLogins has a thousand hosts try again as wait_for_connection does.
 func TestDeadHostsDoNotHoldUpLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout, connectTimeout, delay = time.Minute, 10 * time.Second, 4 * time.Second
