@@ -11,13 +11,13 @@ import (
 )
 
 // localeSite gathers facts in the host's locale and in those of tasks. It leaves out the facts that
-// change by themselves, and writes the others to the file `report`.
+// change by themselves or have the random order of a set, and writes the others to `report`.
 const localeSite = `
 - hosts: h1
   gather_facts: false
   vars:
     ansible_python_interpreter: /usr/bin/python3
-    changing: date_time|env|interfaces|loadavg|mem|memory_mb|mounts|processor|swap|uptime_seconds
+    changing: date_time|env|interfaces|loadavg|mem|memory_mb|mounts|processor|swap|uptime_seconds|virtualization_tech
   tasks:
     # With the subset hardware, the locale of ansible-core's fact scripts varies from run to run.
     - setup: {fact_path: /nonexistent}
