@@ -79,7 +79,7 @@ func TestDeadHostsDoNotHoldUpLogins(t *testing.T) {
 		f := fleetWith(t, Config{Dial: func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error) {
 			if o.Host != "live.invalid" {
 				defer throttle.StepAside(ctx)()
-				time.Sleep(connectTimeout)
+				time.Sleep(connectTimeout) // the host does not answer
 			}
 			return nil, &bootstrap.Error{Kind: bootstrap.KindTimeout}
 		}})
@@ -101,10 +101,12 @@ func TestDeadHostsDoNotHoldUpLogins(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		if logIn(t.Context(), "live"); time.Since(begin) > delay {
+		logIn(t.Context(), "live")
+		if time.Since(begin) > delay {
 			t.Errorf("the live host waited for %v", time.Since(begin))
 		}
-		if tasks.Wait(); time.Since(begin) > timeout+delay {
+		tasks.Wait()
+		if time.Since(begin) > timeout+delay {
 			t.Errorf("a timeout of %v took %v", timeout, time.Since(begin))
 		}
 	})

@@ -80,7 +80,8 @@ func TestStalledWatchKeepsTheLink(t *testing.T) {
 		link := &closable{}
 		c := &conn{f: f, quic: link, heard: now.Add(-time.Minute), answered: now.Add(-time.Minute)}
 		c.active.Store(1)
-		if c.check(now, stalled, quietAfter); link.closed != wantClosed {
+		c.check(now, stalled, quietAfter)
+		if link.closed != wantClosed {
 			t.Errorf("after a silent minute with a stall of %v: closed is %v", stalled, link.closed)
 		}
 	}

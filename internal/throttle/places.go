@@ -84,7 +84,8 @@ func StepAside(ctx context.Context) (back func()) {
 		timer.Stop()
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if over = true; !left {
+		over = true
+		if !left {
 			return
 		}
 		p.aside--
