@@ -293,6 +293,9 @@ func (d *dialer) storePin(info bootstrap.AgentInfo) {
 		d.f.log.Warn("Agent's key changed and the SSH host key was not checked", "host", d.target.Name)
 	}
 	d.keepPin(p)
+	if err := d.f.pins.forgetOtherPorts(d.key, p); err != nil {
+		d.f.log.Warn("Cannot forget the agent's other ports", "host", d.target.Name, "err", err)
+	}
 }
 
 // remember notes which way the agent was met.

@@ -89,6 +89,9 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 		return nil
 	}
 	c.released = released
+	if p.Way == waySSH && p.throughSSH() {
+		d.noteSlowPath()
+	}
 	f.cfg.Metrics.Connected("pool", "ok", time.Since(begin))
 	return c
 }
