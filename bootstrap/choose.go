@@ -63,6 +63,9 @@ func beyond(o Options, a *sshconfig.Answer, s *settings) string {
 	if a.On("gssapiauthentication") && (o.Kerberos || gssapiArgument(o)) {
 		return "GSSAPIAuthentication"
 	}
+	if a.Asked("updatehostkeys") {
+		return "UpdateHostKeys"
+	}
 	if k := s.offer.missing(); k != "" {
 		return k
 	}

@@ -29,6 +29,7 @@ type Client struct {
 	to          Destination
 	pipe        string            // the program of Options.Command; "" for SSH
 	showVerbose func(text string) // see Options; may be nil
+	alive       sync.Once         // see keepAlive
 }
 
 // Close ends the connection and those to jump hosts.
@@ -49,6 +50,7 @@ func (c *Client) Run(ctx context.Context, command string, stdin io.Reader) (Outp
 // run is Run with a limit on each stream of output. It also calls seen, which may be nil,
 // with the pieces of standard output as they come.
 func (c *Client) run(ctx context.Context, command string, stdin io.Reader, limit int, seen func([]byte)) (Output, error) {
+	c.keepAlive()
 	var sess channel
 	full := make(chan struct{})
 	over := sync.OnceFunc(func() { close(full) })

@@ -17,8 +17,10 @@ type Extras struct {
 	Env []wire.EnvVar
 	// Ports identify the port forwards and the tunnel device, sorted. See HoldPorts.
 	Ports []string
-	// PortsRequired is ExitOnForwardFailure.
+	// PortsRequired is ExitOnForwardFailure, which does not apply to X11.
 	PortsRequired bool
+	// X11 is set if ssh would forward the user's display. See Ports.Display.
+	X11 bool
 }
 
 // uniformKey names the hosts that share their Extras, if ssh_config treats all hosts alike.
@@ -51,7 +53,7 @@ func (s *Shared) Extras(ctx context.Context, o Options) Extras {
 
 	// Debian sets SendEnv for every host, so the files must suffice for that.
 	a, err := key.files.Read(q)
-	if err == nil && a.ExtrasKnown() && !otherProgram(o) && !s.config.Uncached && !forwardsAnything(a) {
+	if err == nil && a.ExtrasKnown() && !otherProgram(o) && !s.config.Uncached && !forwardsAnything(a) && !forwardsX11(o, a) {
 		env := sentVariables(o, a)
 		if a.ExtrasUniform() {
 			s.uniform.Store(&uniformExtras{key, env})
@@ -66,13 +68,26 @@ func (s *Shared) Extras(ctx context.Context, o Options) Extras {
 	if err != nil {
 		return Extras{}
 	}
-	return Extras{Agent: resolved.forward, Env: resolved.env, Ports: portsOf(a), PortsRequired: yes(a.First("exitonforwardfailure"))}
+	return Extras{
+		Agent: resolved.forward, Env: resolved.env, X11: resolved.forwardsX11,
+		Ports: portsOf(a), PortsRequired: yes(a.First("exitonforwardfailure")),
+	}
 }
 
 // forwardsAnything reports whether a keyword for forwarding ports or the ssh-agent is set.
 func forwardsAnything(a *sshconfig.Answer) bool {
 	isSet := func(keyword string) bool { return a.Values[keyword] != nil }
 	return isSet("forwardagent") || slices.ContainsFunc(portKeywords, isSet)
+}
+
+// forwardsX11 returns Extras.X11. Many configurations have ForwardX11 for all hosts, which must not
+// cost a login where there is no display.
+func forwardsX11(o Options, a *sshconfig.Answer) bool {
+	if o.Getenv == nil || !a.On("forwardx11") {
+		return false
+	}
+	display, _ := o.Getenv("DISPLAY")
+	return display != ""
 }
 
 // configFiles returns ssh_config as Destination has last seen it.

@@ -50,6 +50,19 @@ func TestExtras(t *testing.T) {
 	}
 }
 
+func TestX11NeedsADisplay(t *testing.T) {
+	for _, c := range []struct {
+		args, display string
+		want          bool
+	}{{"-X", ":1", true}, {"-x -X", ":1", true}, {"-Y", "", false}, {"-Y -x", ":1", false}, {"", ":1", false}} {
+		t.Setenv("DISPLAY", c.display)
+		o := Options{Host: "h", HomeDir: t.TempDir(), Getenv: os.LookupEnv, SSHArgs: "-F none " + c.args}
+		if got := new(Shared).Extras(t.Context(), o).X11; got != c.want {
+			t.Errorf("%q with the display %q: expected %t, got %t", c.args, c.display, c.want, got)
+		}
+	}
+}
+
 func TestExtrasDifferByHost(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config")
 	for _, block := range []string{"Host b", "Host * !a", "Match host b"} {

@@ -89,30 +89,11 @@ var keywordCases = []keywordCase{
 	{set: "-Z"},
 }
 
-// passedOn are settings whose effect needs a Kerberos realm, a name server, a token, or the like.
-// They are compared only as far as the configuration that ssh ends up with.
+// passedOn are settings whose effect needs a FIDO device or macOS. They are compared only as far as
+// the configuration that ssh ends up with.
 var passedOn = []string{
-	"CanonicalDomains example.invalid",
-	"CanonicalizePermittedCNAMEs *.a.invalid:*.b.invalid",
-	"ConnectionAttempts 3",
-	"EnableSSHKeysign yes",
-	"GSSAPIAuthentication yes",
-	"GSSAPIClientIdentity me",
-	"GSSAPIDelegateCredentials yes",
-	"GSSAPIKexAlgorithms gss-group14-sha256-",
-	"GSSAPIKeyExchange yes",
-	"GSSAPIRenewalForcesRekey yes",
-	"GSSAPIServerIdentity host",
-	"GSSAPITrustDns yes",
-	"HostbasedAcceptedAlgorithms ssh-ed25519",
-	"HostbasedAuthentication yes",
-	"KbdInteractiveDevices pam",
-	"PKCS11Provider /nonexistent.so",
 	"SecurityKeyProvider /nonexistent.so",
-	"Tunnel ethernet",
-	"TunnelDevice 1:2\nTunnel yes",
 	"UseKeychain yes",
-	"VerifyHostKeyDNS yes",
 }
 
 // testedElsewhere names the package and the test for each of the other rows.
@@ -127,16 +108,21 @@ var testedElsewhere = map[string]string{
 	"ExitOnForwardFailure":    "e2e/ssh TestPortForwards",
 	"ForkAfterAuthentication": "bootstrap TestRefusedByName",
 	"ForwardAgent":            "e2e/ssh TestForwardAgentWithBecome",
+	"ForwardX11":              "e2e/ssh TestForwardX11",
+	"ForwardX11Timeout":       "e2e/ssh TestForwardX11",
+	"ForwardX11Trusted":       "e2e/ssh TestForwardX11",
 	"GatewayPorts":            "e2e/ssh TestOptionsOfForwards",
 	"LocalForward":            "e2e/ssh TestPortForwards",
 	"PermitRemoteOpen":        "e2e/ssh TestOptionsOfForwards",
 	"ProxyJump":               "e2e/ssh TestTrafficStaysBehindProxy",
 	"RemoteForward":           "e2e/ssh TestPortForwards",
 	"SendEnv":                 "e2e/ssh TestSendEnv",
+	"ServerAliveInterval":     "bootstrap TestServerAliveInterval",
 	"SessionType":             "bootstrap TestRefusedByName",
 	"SetEnv":                  "e2e/ssh TestSendEnv",
 	"StreamLocalBindMask":     "e2e/ssh TestOptionsOfForwards",
 	"StreamLocalBindUnlink":   "e2e/ssh TestOptionsOfForwards",
+	"XAuthLocation":           "e2e/ssh TestForwardX11",
 }
 
 func onlyInteractive(c *ssh.ServerConfig) {

@@ -39,6 +39,9 @@ func TestEveryKeywordIsTested(t *testing.T) {
 	for _, c := range keywordCases {
 		kinds[rowOf(c.set)] = "login"
 	}
+	for _, c := range realmCases {
+		kinds[rowOf(c.set)] = "login on a host"
+	}
 	for _, set := range passedOn {
 		kinds[rowOf(set)] = "configuration"
 	}
@@ -273,15 +276,36 @@ func TestKeywordsArePassedOn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if o.Shared.Extras(t.Context(), o).Ports != nil {
-			args = r.s.holding(args, false)
-		} else {
-			args = append(r.s.withoutExtras(), args...)
-		}
 		if got, err := line(args); err != nil || got != want {
 			t.Errorf("%s: expected %q, got %q, %v", set, want, got, err)
 		}
 	}
+}
+
+// TestServerAliveInterval expects requests on a connection that is otherwise idle.
+func TestServerAliveInterval(t *testing.T) {
+	testneed.Programs(t, "ssh")
+	t.Parallel()
+	c := keywordCase{set: "ServerAliveInterval 1"}
+	bySSH, byDial := newKeywordBench(t, c), newKeywordBench(t, c)
+	bySSH.write("known", "NAME HOSTKEY")
+	byDial.write("known", "NAME HOSTKEY")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cmd := inSession(ctx, slices.Concat([]string{"ssh", "-N"}, strings.Fields(bySSH.options(c).SSHArgs), []string{"web"}))
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { cancel(); _ = cmd.Wait() }()
+	client := dial(t, byDial.options(c))
+	if _, builtIn := client.ssh.(native); !builtIn {
+		t.Error("expected the built-in client")
+	}
+	if _, err := client.Run(ctx, ":", nil); err != nil {
+		t.Fatal(err)
+	}
+	testwait.Until(t, "a request from ssh", bySSH.server.keptAlive.Load)
+	testwait.Until(t, "a request from the built-in client", byDial.server.keptAlive.Load)
 }
 
 // TestRefusedByName expects an error that names the keyword, before any login.

@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +34,8 @@ import (
 type loginServer struct {
 	port int
 	keys map[string]ssh.Signer // host keys by type
+
+	keptAlive atomic.Bool // a request of ServerAliveInterval has come
 
 	mu        sync.Mutex // guards what follows
 	passwords []string
@@ -127,7 +130,14 @@ func (s *loginServer) serve(c net.Conn, config *ssh.ServerConfig) {
 		return
 	}
 	defer func() { _ = conn.Close() }()
-	go ssh.DiscardRequests(requests) // ends with the connection
+	go func() { // ends with the connection
+		for r := range requests {
+			if r.Type == "keepalive@openssh.com" {
+				s.keptAlive.Store(true)
+			}
+			_ = r.Reply(false, nil)
+		}
+	}()
 	for ch := range channels {
 		channel, requests, err := ch.Accept()
 		if err != nil {

@@ -62,6 +62,11 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 	if r.nullInput { // the agent is sent through standard input
 		options = append([]string{"-o", "StdinNull=no"}, sshconfig.WithoutFlag(options, 'n')...)
 	}
+	// The agent would keep the DISPLAY of its login. Nor may ssh forward the display :0 that
+	// askpass makes up. Of -X and -x, the last wins.
+	if s.asksX11 && (!s.holdsPorts || !s.forwardsX11) {
+		options = append(options, "-x")
+	}
 	if o.PrivateKey != "" {
 		if options, err = p.addKeyToAgent(o, options); err != nil {
 			return nil, err

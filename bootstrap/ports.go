@@ -31,19 +31,26 @@ func portsOf(a *sshconfig.Answer) (ports []string) {
 }
 
 // portsMark is printed by the session that holds the forwards. ssh starts it after it has set
-// them up.
+// them up. The session's DISPLAY follows on the same line.
 const portsMark = "VOLANT-PORTS"
 
-// Ports is an ssh process that holds port forwards.
+// maxDisplay bounds the length of a DISPLAY.
+const maxDisplay = 300
+
+// Ports is an ssh process that holds port forwards and the X11 forward.
 type Ports struct {
+	// Display is the value of DISPLAY on the host, or "" if the host has set none.
+	Display string
+
 	client *Client
 	input  io.Closer
 	gone   chan struct{}
 }
 
 // HoldPorts logs in with the ssh program, whatever Options.SSH says, and keeps the forwards of
-// Extras.Ports until Close. They also end with this process, which is the session's input. If the
-// user shares a connection to the host, ssh adds them to that. Errors are *Error.
+// Extras.Ports and Extras.X11 until Close. They also end with this process, which is the session's
+// input. If the user shares a connection to the host, ssh adds them to that.
+// Errors are *Error.
 func HoldPorts(ctx context.Context, o Options) (*Ports, error) {
 	if o.Executable == "" && !sshInstalled() {
 		o.Executable = "ssh" // for the same error as with that name
@@ -66,18 +73,21 @@ func HoldPorts(ctx context.Context, o Options) (*Ports, error) {
 
 	stdin, input := io.Pipe()
 	p := &Ports{client: c, input: input, gone: make(chan struct{})}
-	ready := make(chan struct{})
+	ready, command := make(chan string, 1), "echo "+portsMark+"; exec cat"
+	if r.s.forwardsX11 { // csh fails on a variable that is not set
+		command = "sh -c 'echo " + portsMark + `"$DISPLAY"'; exec cat`
+	}
 	var out Output
 	var ended error
 	go func() { // ends with the ssh process
 		defer close(p.gone)
-		out, ended = c.run(context.WithoutCancel(ctx), "echo "+portsMark+"; exec cat", stdin, maxOutput, whenPrinted(portsMark, ready))
+		out, ended = c.run(context.WithoutCancel(ctx), command, stdin, maxOutput, whenPrinted(portsMark, ready))
 	}()
 
 	ctx, cancel := context.WithTimeout(ctx, r.loginWithin()+bridgeWithin)
 	defer cancel()
 	select {
-	case <-ready:
+	case p.Display = <-ready:
 		return p, nil
 	case <-p.gone:
 		if err = ended; err == nil {
@@ -90,16 +100,18 @@ func HoldPorts(ctx context.Context, o Options) (*Ports, error) {
 	return nil, err
 }
 
-// whenPrinted returns a function for the pieces of an output that closes found once they
-// contain mark.
-func whenPrinted(mark string, found chan<- struct{}) func([]byte) {
+// whenPrinted returns a function for the pieces of an output. Once they contain mark, it sends the
+// rest of that line to found, which must have room for it.
+func whenPrinted(mark string, found chan<- string) func([]byte) {
 	var tail []byte
-	signal := sync.OnceFunc(func() { close(found) })
+	var once sync.Once
 	return func(piece []byte) {
-		if tail = append(tail, piece...); bytes.Contains(tail, []byte(mark)) {
-			signal()
+		tail = append(tail, piece...)
+		_, rest, _ := bytes.Cut(tail, []byte(mark))
+		if line, _, complete := bytes.Cut(rest, []byte("\n")); complete && len(line) <= maxDisplay {
+			once.Do(func() { found <- string(bytes.TrimSpace(line)) })
 		}
-		tail = tail[max(0, len(tail)-len(mark)):]
+		tail = tail[max(0, len(tail)-len(mark)-maxDisplay):]
 	}
 }
 
@@ -119,8 +131,11 @@ func (s *settings) holding(options []string, shared bool) []string {
 	if !shared { // a master in the background would keep listening after this process was killed
 		options = append(options, "-S", "none")
 	}
-	if !s.keepsAlive { // an idle connection is dropped by NAT, and a dead one is not noticed
+	if s.aliveEvery == 0 { // an idle connection is dropped by NAT, and a dead one is not noticed
 		options = append(options, "-o", "ServerAliveInterval=15")
+	}
+	if s.closesIdle { // the session prints nothing, and its end would be that of the forwards
+		options = append([]string{"-o", "ChannelTimeout=none"}, options...)
 	}
 	return options
 }

@@ -66,7 +66,10 @@ type settings struct {
 	setsEnv       bool          // SetEnv is among them
 	forwardsPorts bool          // there are Extras.Ports
 	holdsPorts    bool          // this is the login of HoldPorts
-	keepsAlive    bool          // ServerAliveInterval
+	asksX11       bool          // ForwardX11
+	forwardsX11   bool          // see Extras.X11
+	aliveEvery    time.Duration // ServerAliveInterval; 0 for never
+	closesIdle    bool          // ChannelTimeout
 }
 
 // identity is a private key file.
@@ -92,7 +95,8 @@ func settle(o Options, a *sshconfig.Answer) (*settings, error) {
 		addKeys: a.First("addkeystoagent"),
 	}
 	s.env, s.setsEnv, s.forwardsPorts = sentVariables(o, a), a.Values["setenv"] != nil, portsOf(a) != nil
-	s.keepsAlive = cmp.Or(a.First("serveraliveinterval"), "0") != "0"
+	s.asksX11, s.forwardsX11, s.aliveEvery = a.On("forwardx11"), forwardsX11(o, a), aliveInterval(a)
+	s.closesIdle = cmp.Or(a.First("channeltimeout"), "none") != "none"
 	var err error
 	if p := a.First("port"); p != "" {
 		if s.port, err = strconv.Atoi(p); err != nil || s.port < 1 || s.port > 65535 {

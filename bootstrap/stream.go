@@ -138,6 +138,7 @@ func (c *Client) stream(ctx context.Context, script string, input []byte) (*stre
 
 // streamOn is stream on a channel that is made ready first.
 func (c *Client) streamOn(ctx context.Context, ready func(channel) error, script string, input []byte) (*stream, error) {
+	c.keepAlive()
 	if strings.ContainsAny(script, "\n\x00") {
 		return nil, hostError(KindConfig, nil, "A directory on this host has a newline in its name")
 	}

@@ -9,7 +9,7 @@ declare -A sets=(
     openssl postgresql procps python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
   [browser]="chromium-headless-shell fonts-dejavu-core"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev mmdebstrap prometheus prometheus-alertmanager prometheus-node-exporter
-    python3-dnf rpm strace systemd-container tinyproxy-bin"
+    python3-dnf rpm strace systemd-container tinyproxy-bin xauth"
   [services]="bindfs samba-ad-dc samba-ad-provision victoria-metrics"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"

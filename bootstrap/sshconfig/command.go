@@ -3,6 +3,7 @@ package sshconfig
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -56,7 +57,10 @@ func (c *Command) option(o *Option, argument string) error {
 		c.Options = append(c.Options, [2]string{k, v})
 	case o.Support == Refused:
 		c.Refused = "-" + string(o.Letter)
-	case o.Keyword != "" && Lookup(o.Keyword).Support != NoEffect:
+	case o.Keyword == "" || Lookup(o.Keyword).Support == NoEffect:
+	case !o.Argument: // it overrides what came before, so "-x -X" forwards the display
+		c.Options = slices.Insert(c.Options, 0, [2]string{o.Keyword, o.Value})
+	default:
 		c.Options = append(c.Options, [2]string{o.Keyword, cmp.Or(o.Value, quote(argument))})
 	}
 	return nil

@@ -17,6 +17,12 @@ func (a *Answer) On(keyword string) bool {
 	return !slices.Contains(k.Off, strings.ToLower(value)) && (k.Needs == "" || a.On(strings.ToLower(k.Needs)))
 }
 
+// Asked is On for a keyword that is on by default. It holds only if a file or an argument may have
+// set the keyword.
+func (a *Answer) Asked(keyword string) bool {
+	return a.On(keyword) && (a.set[keyword] != nil || a.skipped[keyword])
+}
+
 // Routing returns the keywords that decide which machine and account a login reaches.
 func Routing() []string { return index().routing }
 

@@ -3,7 +3,7 @@ package sshconfig
 import "slices"
 
 // Extras are the keywords that add a forward or a variable to each session.
-var Extras = []string{"localforward", "remoteforward", "dynamicforward", "tunnel", "forwardagent", "sendenv", "setenv"}
+var Extras = []string{"localforward", "remoteforward", "dynamicforward", "tunnel", "forwardagent", "forwardx11", "sendenv", "setenv"}
 
 // ExtrasKnown reports whether the files alone decide the keywords of Extras. Otherwise one of them
 // is set in a block of which only ssh can tell whether it applies.

@@ -64,7 +64,7 @@ func (d *dialer) withExtras(ctx context.Context, l *hostLink, t *Target) Link {
 	}
 
 	var link Link = l
-	if wants := d.f.shared.Extras(ctx, *o); wants.Agent != "" || len(wants.Env) > 0 || len(wants.Ports) > 0 {
+	if wants := d.f.shared.Extras(ctx, *o); wants.Agent != "" || wants.X11 || len(wants.Env) > 0 || len(wants.Ports) > 0 {
 		link = &extrasLink{hostLink: l, d: d, ssh: *o, wants: wants}
 	}
 	if ctx.Err() == nil { // otherwise ssh may not have answered
@@ -84,13 +84,17 @@ type extrasLink struct {
 // Run implements Link.
 func (l *extrasLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 	// Undo may be what repairs sshd.
-	if err := l.forwardPorts(ctx); err != nil && r.Task.UndoRequest == nil {
+	display, err := l.forwardPorts(ctx, usesAgent(&r.Task))
+	if err != nil && r.Task.UndoRequest == nil {
 		return nil, err
 	}
 	defer func() { r.Task.Login = nil }() // a request that is made again may be stored for reading ahead
 	r.Task.Login = l.acceptedVariables(ctx)
 	if socket := l.agentSocket(ctx, usesAgent(&r.Task)); socket != "" {
 		r.Task.Login = append(slices.Clip(r.Task.Login), wire.EnvVar{Name: "SSH_AUTH_SOCK", Value: socket})
+	}
+	if display != "" && l.wants.X11 {
+		r.Task.Login = append(slices.Clip(r.Task.Login), wire.EnvVar{Name: "DISPLAY", Value: display})
 	}
 	return l.hostLink.Run(ctx, r)
 }
