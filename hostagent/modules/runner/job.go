@@ -190,6 +190,10 @@ func (s *jobSpec) scope() []string {
 // jobBegins is how long a job's process may take until it has read what to do.
 const jobBegins = 15 * time.Second
 
+// jobPythonStarts bounds the wait for the Python of a job. The action of iptables_state assumes
+// that its job is running a second later, and would otherwise confirm rules that it has not tested.
+const jobPythonStarts = 10 * time.Second
+
 // launch starts the job's process and waits until it has read all it needs:
 // then it depends on nobody. The spec, which may hold secrets, is in memory only.
 // started gets the ID of the process, and may be nil.
@@ -229,6 +233,9 @@ func (s *jobSpec) launch(started func(pid int), spec []byte, argv []string) erro
 	}
 	if started != nil {
 		started(cmd.Process.Pid)
+	}
+	if ours.SetReadDeadline(time.Now().Add(jobPythonStarts)) == nil {
+		_, _ = io.Copy(io.Discard, ours) // the job runs, however this ends
 	}
 	return nil
 }

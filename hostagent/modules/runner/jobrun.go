@@ -18,6 +18,7 @@ import (
 
 	"volant/hostagent/home"
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/modules"
 	"volant/hostagent/proc"
 	"volant/hostagent/subtask"
 	"volant/hostagent/undo/observe"
@@ -34,6 +35,7 @@ const jobLock = ".lock"
 
 // RunJob is a background job: it reads what to do from in, says on out that it
 // has, runs it for at most its time and leaves the result in its status file.
+// It closes out once the module is running.
 // Both binaries have it as their command `job`.
 func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Logger) error {
 	b, err := io.ReadAll(io.LimitReader(in, maxSpec))
@@ -64,18 +66,18 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	if mayChange(t) { // before the sub-task that starts the job ends
 		defer observe.New(observe.Options{Private: filepath.Dir(s.Cache)}).Announce(trackedBy(t))()
 	}
-	_, err = out.Write([]byte("."))
-	cerr := out.Close()
-	if err == nil {
-		err = cerr
-	}
-	if err != nil {
+	running := sync.OnceFunc(func() { _ = out.Close() }) // the reader waits for a limited time
+	defer running()
+	if _, err := out.Write([]byte(".")); err != nil {
 		return fmt.Errorf("reporting the start of the job: %w", err)
+	}
+	if _, inGo := modules.Table[builtin(t.Module)]; inGo && t.Native {
+		running()
 	}
 	var group atomic.Int64
 	admitted, leave, err := gate.Enter(ctx, t, "", &group)
 	if err == nil {
-		err = s.run(admitted, t, &group, log)
+		err = s.run(admitted, t, &group, running, log)
 		leave()
 	}
 	if errors.Is(context.Cause(ctx), home.ErrUninstalled) { // nobody will ask what became of it
@@ -157,8 +159,8 @@ const jobGrace = 5 * time.Second
 // module and writing, and a poll at the limit must not depend on who is first.
 const jobOver = time.Second
 
-// run is the job itself. It stores its latest process group in group.
-func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, log *slog.Logger) error {
+// run is the job itself. It stores its latest process group in group, and then calls running.
+func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, running func(), log *slog.Logger) error {
 	r := New(Options{Log: log, Memory: s.Memory, OneTask: true, KeepStderr: true})
 	defer r.Close()
 	henv := &subtask.Env{
@@ -169,7 +171,10 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, lo
 			}
 			return "", fmt.Errorf("manifest %s is not staged for this job", wire.Hash(m))
 		},
-		Forked: func(g int) { group.Store(int64(g)) },
+		Forked: func(g int) {
+			group.Store(int64(g))
+			running()
+		},
 		Send: func(context.Context, string) (int64, error) {
 			return 0, errors.New("a background job cannot send files")
 		},
