@@ -2,7 +2,10 @@ package bootstrap
 
 import (
 	"context"
+	"errors"
+	"net"
 	"slices"
+	"syscall"
 
 	"volant/bootstrap/sshconfig"
 	"volant/wire"
@@ -69,9 +72,25 @@ func (s *Shared) Extras(ctx context.Context, o Options) Extras {
 		return Extras{}
 	}
 	return Extras{
-		Agent: resolved.forward, Env: resolved.env, X11: resolved.forwardsX11,
+		Agent: liveAgent(ctx, resolved.forward), Env: resolved.env, X11: resolved.forwardsX11,
 		Ports: portsOf(a), PortsRequired: yes(a.First("exitonforwardfailure")),
 	}
+}
+
+// liveAgent returns the socket of an ssh-agent, or "" if nothing listens there. ssh then forwards
+// none without a word, as after the desktop session of an old shell has ended.
+func liveAgent(ctx context.Context, socket string) string {
+	if socket == "" {
+		return ""
+	}
+	c, err := new(net.Dialer).DialContext(ctx, "unix", socket)
+	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ECONNREFUSED) {
+		return ""
+	}
+	if err == nil {
+		_ = c.Close()
+	}
+	return socket
 }
 
 // forwardsAnything reports whether a keyword for forwarding ports or the ssh-agent is set.

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -79,5 +80,24 @@ func TestExtrasDifferByHost(t *testing.T) {
 				t.Errorf("%s: %s got %v", block, host, got)
 			}
 		}
+	}
+}
+
+func TestOnlyALiveAgentIsForwarded(t *testing.T) {
+	testneed.Programs(t, "ssh")
+	socket := filepath.Join(t.TempDir(), "s")
+	o := Options{Host: "h", HomeDir: t.TempDir(), AuthSock: socket, SSHArgs: "-F none -A"}
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := new(Shared).Extras(t.Context(), o).Agent; got != socket {
+		t.Errorf("expected the agent %s, got %q", socket, got)
+	}
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if got := new(Shared).Extras(t.Context(), o).Agent; got != "" {
+		t.Errorf("expected no agent after its end, got %q", got)
 	}
 }
