@@ -53,3 +53,16 @@ func TestKeyEndIgnoresOtherKeysAndPastTimes(t *testing.T) {
 		t.Errorf("expected no end, got %v", got)
 	}
 }
+
+func TestLoginEndsWhenTheSocketUnitChanges(t *testing.T) {
+	for _, file := range []string{"ssh.socket.d/listen.conf", "sshd.socket"} {
+		mine, key := newKey(t)
+		r := newTree(t, mine)
+		w, now := NewWatch(r.account), time.Now()
+		login := w.Host(now).Login(key)
+		r.write("/etc/systemd/system/"+file, "[Socket]\nListenStream=\nListenStream=2222\n")
+		if w.Host(now).Ended(&login, now, time.Time{}, now) == "" {
+			t.Errorf("%s: expected a new login after the port has moved", file)
+		}
+	}
+}

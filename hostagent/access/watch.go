@@ -14,6 +14,10 @@ import (
 // ruleFiles decide about logins, together with sshd's settings and PAM's rules.
 var ruleFiles = []string{"/etc/security/access.conf", "/etc/hosts.allow", "/etc/hosts.deny"}
 
+// socketUnits decide where sshd listens if systemd starts it. After a move of the port there, a
+// play that probes the old port must not get an answer from the agent.
+var socketUnits = []string{"/etc/systemd/system/ssh.socket", "/etc/systemd/system/sshd.socket"}
+
 // Watch keeps what the files of the host say about logins to an account. One goroutine at a
 // time may call its methods.
 type Watch struct {
@@ -47,6 +51,10 @@ func read(f *files, a Account, now time.Time) *Host {
 	for _, file := range slices.Concat(ruleFiles, s.expand(s.revoked)) {
 		text, _ := f.read(file)
 		rules = append(append(rules, file), significantLines(text)...)
+	}
+	for _, unit := range socketUnits {
+		text, _ := f.read(unit)
+		rules = slices.Concat(rules, significantLines(text), f.lines(unit+".d/*.conf"))
 	}
 	if a.UID != 0 { // root may log in all the same
 		noLogin := f.look("/etc/nologin").err == 0 || f.look("/run/nologin").err == 0
