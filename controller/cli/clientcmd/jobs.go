@@ -18,6 +18,7 @@ import (
 type job struct {
 	Project, Name, Description, Limit string
 	Playbooks, Inventories, Rights    []string
+	Verify, Drain, Undrain            string
 
 	Rules struct {
 		Approve string
@@ -199,6 +200,9 @@ func (r *remote) showJob(j job) error {
 	d.add("Job", j.Project+"/"+j.Name)
 	d.add("Description", j.Description)
 	d.add("Playbooks", j.Playbooks...)
+	d.add("Drains hosts with", j.Drain)
+	d.add("Verifies hosts with", j.Verify)
+	d.add("Undrains hosts with", j.Undrain)
 	d.add("Inventories", j.Inventories...)
 	d.add("Job limit", j.Limit)
 	for _, p := range j.Prompts {

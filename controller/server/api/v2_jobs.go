@@ -56,6 +56,8 @@ type Job struct {
 	Check        bool                    `json:"pipeline_check,omitempty" doc:"That pipeline is in check mode"`
 	Failures     List[model.Failure]     `json:"failures" doc:"Current failures of the job and its project"`
 
+	model.HealthPlaybooks
+
 	job *jobs.Job
 }
 
@@ -207,6 +209,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(), Updates: j.CollectsUpdates(),
 		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
 	}
+	out.HealthPlaybooks = j.Health()
 	out.setTriggers(j)
 	if j.Adhoc != nil {
 		out.AdhocModules = slices.Concat(j.Adhoc.Modules, jobs.OnHosts())

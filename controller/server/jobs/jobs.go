@@ -82,6 +82,10 @@ type Job struct {
 	OnFailure yamlfile.At[string] `yaml:"on_failure" doc:"The job that runs after a step has failed"`
 	Slices    int                 `yaml:"slices" doc:"Split the hosts into this many runs, which servers execute side by side"`
 
+	Verify  yamlfile.At[string] `yaml:"verify" doc:"A playbook that checks the hosts after each change"`
+	Drain   yamlfile.At[string] `yaml:"drain" doc:"A playbook that takes a host out of service before it changes"`
+	Undrain yamlfile.At[string] `yaml:"undrain" doc:"A playbook that returns a drained host to service once it has passed"`
+
 	PlanPrivateDiffs bool `yaml:"plan_private_diffs" doc:"Show the diffs of private files in a plan to those who may approve it, with secrets masked"`
 
 	Watch     Watch                 `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
@@ -212,6 +216,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 		wrong("has no playbook.")
 	}
 	j.checkPipeline(f, n)
+	j.checkHealth(f, dir, n)
 	for kind, list := range map[string][]yamlfile.At[string]{"playbook": j.Playbook, "inventory": slices.Concat(j.Inventory, j.Launch.Inventories)} {
 		for _, p := range list {
 			if kind == "inventory" && (strings.Contains(p.Value, ",") || p.Value == Enrolled) { // a list of hosts

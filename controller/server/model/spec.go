@@ -70,6 +70,8 @@ type Definition struct {
 
 	Updates bool `json:"updates,omitempty" doc:"The run asks its hosts about their updates after its last task"`
 
+	HealthPlaybooks // they do not apply in check mode
+
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
 	ExtraVars map[string]any `json:"-"`

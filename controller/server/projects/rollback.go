@@ -148,6 +148,7 @@ func (m *Manager) pairOf(current *Project, earlier, later, job string) (pair com
 func (pair commitPair) job() *jobs.Job {
 	was, j := pair.earlierJob, *pair.laterJob
 	j.Playbook = was.Playbook
+	j.Verify, j.Drain, j.Undrain = was.Verify, was.Drain, was.Undrain
 	j.Tags = was.Tags
 	j.SkipTags = slices.Concat(was.SkipTags, j.Converge.SkipTags)
 	j.Vars = was.Vars

@@ -87,6 +87,8 @@ func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unkno
 			if overtakes(q, n.Request) {
 				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID), nil
 			}
+		case n.FullName() == q.FullName() && q.Drains() && n.Drains():
+			return "Another run of this job is in progress, and only one may drain hosts at a time.", nil
 		case q.Options.Parent != nil && n.Options.Parent != nil && q.Options.Parent.Pipeline == n.Options.Parent.Pipeline: // slices
 		case n.FullName() == q.FullName() && separateBatches(q, n.Request):
 			joins = true

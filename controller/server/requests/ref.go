@@ -22,7 +22,7 @@ func (rs *Service) pinRef(ctx context.Context, q *model.Request) error {
 		return err
 	}
 	d := runspec.Launched(q.RunSpec)
-	p, err := rs.Projects.ResolveRef(ctx, base, q.Options.Ref, slices.Concat(d.Playbooks, d.Inventories))
+	p, err := rs.Projects.ResolveRef(ctx, base, q.Options.Ref, slices.Concat(d.Playbooks, d.HealthPaths(), d.Inventories))
 	if err != nil {
 		return err
 	}

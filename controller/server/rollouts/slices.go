@@ -30,7 +30,8 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 	}
 
 	count := q.Definition.Slices
-	if listed.Serial && !q.Options.Check { // with serial: 1, four slices would take four hosts down at once
+	// With serial: 1 or drain, four slices would take four hosts down at once.
+	if (listed.Serial && !q.Options.Check) || q.Drains() {
 		count = 1
 	}
 	prepared.Stages = sliceStages(model.Without(hosts, held), count)

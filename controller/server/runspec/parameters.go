@@ -94,6 +94,11 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 		return rows
 	}
 	add("Playbooks", d.Playbooks...)
+	if !o.Check {
+		add("Drains hosts with", d.Drain)
+		add("Verifies hosts with", d.Verify)
+		add("Undrains hosts with", d.Undrain)
+	}
 	addPipelineRows(d, add)
 	if s.Options.Ref == "" || s.Content.Lock == "" { // otherwise the lock of that ref selects it
 		add("Behaves like ansible-core", d.CoreBehavior)

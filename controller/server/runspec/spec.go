@@ -41,7 +41,7 @@ func DefinitionOf(j *jobs.Job) (d *model.Definition, err error) {
 		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j), RevertOnLockout: time.Duration(j.RevertOnLockout),
 		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
 		Plan: j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(),
-		PlanPrivateDiffs: j.PlanPrivateDiffs, Converge: j.Converge.Model(), Updates: j.CollectsUpdates(),
+		PlanPrivateDiffs: j.PlanPrivateDiffs, Converge: j.Converge.Model(), Updates: j.CollectsUpdates(), HealthPlaybooks: j.Health(),
 	}
 	for _, step := range j.Steps {
 		d.Steps = append(d.Steps, model.Step(step.Value))
