@@ -74,6 +74,7 @@ nav:
           - reference/plans.md
           - reference/undo.md
           - reference/lockout.md
+          - reference/health.md
           - reference/ask.md
           - reference/doctor.md
           - reference/check.md

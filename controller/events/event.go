@@ -196,6 +196,7 @@ type Play struct {
 	Check    bool
 	Hosts    []string // in batch order
 	Total    int      // the hosts of all batches, if serial makes several
+	Step     string   // the record.HealthStep that the play is a part of, or ""
 	Source   any      // the *playbook.Play; nil in events that are made of a record
 }
 

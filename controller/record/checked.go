@@ -147,6 +147,8 @@ func plausible(l Line) error {
 		hosts = []string{l.Host}
 	case *Changes:
 		hosts = []string{l.Host}
+	case *Health:
+		hosts = []string{l.Host}
 	case *Logins:
 		hosts = l.Hosts
 	case *Updates:

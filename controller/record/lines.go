@@ -89,6 +89,10 @@ type (
 		PlanDigest string `json:"plan_digest,omitempty"`
 		// Offline are the hosts that an apply has left out, because its check did not reach them.
 		Offline []string `json:"offline,omitempty"`
+		// Verify, Drain and Undrain are the playbooks of those options.
+		Verify  string `json:"verify,omitempty"`
+		Drain   string `json:"drain,omitempty"`
+		Undrain string `json:"undrain,omitempty"`
 		// Shown is how the terminal showed the run.
 		Shown Shown `json:"shown"`
 		// Variables is a digest of those given by -e, made with a key of this controller.
@@ -142,7 +146,9 @@ type (
 		Check    bool     `json:"check,omitempty"`
 		Hosts    []string `json:"hosts"`
 		Total    int      `json:"total,omitempty"` // the hosts of all batches, if serial makes several
-		At       int64    `json:"at"`
+		// Step is set if the play is a part of a step around a batch.
+		Step HealthStep `json:"step,omitempty"`
+		At   int64      `json:"at"`
 	}
 	// NoHosts says that a play's pattern matched no host, or that none is left.
 	NoHosts struct {
@@ -459,6 +465,8 @@ func newLine(kind string) Line {
 		return new(Due)
 	case typePackages:
 		return new(Packages)
+	case typeHealth:
+		return new(Health)
 	case typeUpdates:
 		return new(Updates)
 	case typeEnd:

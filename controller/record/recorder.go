@@ -140,7 +140,7 @@ func (r *Recorder) Line(l Line) {
 	case r.w != nil:
 		r.w.put(line)
 		switch l := l.(type) {
-		case *Hosts, *Progress, *Stopping, *Stopped, *Due: // others see at once what runs where
+		case *Hosts, *Progress, *Stopping, *Stopped, *Due, *Health: // others see at once what runs where
 			r.w.soon()
 		case *Task: // a run that is killed in a task has the earlier changes, and names a program that was running
 			if r.changed || !l.Check && Opaque(l.Action) {
@@ -185,7 +185,7 @@ func (r *Recorder) Event(e events.Event) {
 		r.play, r.index, r.known = e.Play, nil, map[uint64]bool{}
 		strategy := e.Play.Strategy[strings.LastIndexByte(e.Play.Strategy, '.')+1:]
 		r.turns = strategy == "free" || strategy == "host_pinned"
-		r.Line(&Play{Name: r.Secrets.name(e.Play.Name), Pattern: r.Secrets.Hide(e.Play.Pattern), Strategy: e.Play.Strategy, Check: e.Play.Check, Total: e.Play.Total, Hosts: e.Play.Hosts, At: r.at()})
+		r.Line(&Play{Name: r.Secrets.name(e.Play.Name), Pattern: r.Secrets.Hide(e.Play.Pattern), Strategy: e.Play.Strategy, Check: e.Play.Check, Total: e.Play.Total, Hosts: e.Play.Hosts, Step: HealthStep(e.Play.Step), At: r.at()})
 	case events.NoHostsMatched:
 		r.endStep()
 		r.Line(&NoHosts{})

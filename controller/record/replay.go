@@ -67,7 +67,7 @@ func (p *Replay) Line(l Line) {
 		p.outcomes(l)
 		return
 	case *Facts, *Source, *Files, *Reads, *Hosts, *Progress, *Stopping, *Stopped, *Logins, *Changes, *Undone, *Lockout, *Plan,
-		*Due, *Packages, *Updates, *End: // may come at any time, and show nothing
+		*Due, *Packages, *Updates, *Health, *End: // may come at any time, and show nothing
 		return
 	}
 	p.Flush()
@@ -82,7 +82,7 @@ func (p *Replay) Line(l Line) {
 	case *Play:
 		p.at(l.At)
 		p.hosts, p.tasks, p.told = l.Hosts, map[uint64]*events.Task{}, map[string][]any{}
-		p.Bus.Event(events.PlayStart{Play: &events.Play{Name: l.Name, Pattern: l.Pattern, Strategy: l.Strategy, Check: l.Check, Hosts: l.Hosts, Total: l.Total}})
+		p.Bus.Event(events.PlayStart{Play: &events.Play{Name: l.Name, Pattern: l.Pattern, Strategy: l.Strategy, Check: l.Check, Hosts: l.Hosts, Total: l.Total, Step: string(l.Step)}})
 	case *NoHosts:
 		if l.Left {
 			p.Bus.Event(events.NoHostsRemaining{})

@@ -22,6 +22,7 @@ type Report struct {
 	Tasks          []*TaskReport // in order
 	Spent          Spent
 	Facts          []*Facts
+	Health         []Health // in order
 	// Files and Inputs are those of the Files line.
 	Files, Inputs map[string]string
 	Reads         *Reads // nil unless a server has started the run
@@ -259,6 +260,10 @@ func (b *Builder) Line(l Line) {
 		b.packageChanges(l)
 	case *Updates:
 		b.updates(l)
+	case *Health:
+		b.out.Health = append(b.out.Health, *l)
+		b.weigh(200, l.Host, l.Message, l.Baseline)
+		b.weigh(16*len(l.Stopped), l.Stopped...)
 	case *Message:
 		b.warning(l)
 	case *Undone, *Lockout:

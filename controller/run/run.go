@@ -11,6 +11,7 @@ import (
 	"volant/controller/change"
 	"volant/controller/change/plan"
 	"volant/controller/events"
+	"volant/controller/health"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
@@ -71,6 +72,11 @@ type Request struct {
 	// RevertOnLockout is how long a changed host waits for a new login before it undoes the run; 0: it does not.
 	RevertOnLockout time.Duration
 
+	// Health are the playbooks around each batch of a play. A Task has none; see PrepareHealth.
+	Health health.Playbooks
+	// Drained are the hosts that earlier runs have left drained.
+	Drained []string
+
 	// Stdout and Stderr are those that callbacks in Python will get; nil if the command has no callbacks.
 	Stdout, Stderr io.Writer
 }
@@ -98,7 +104,8 @@ type Prepared struct {
 	store   *vars.Store
 	journal *Journal
 	end     func()
-	task    *taskPlay // of Request.Task
+	task    *taskPlay        // of Request.Task
+	health  *strategy.Health // nil without those steps, and before Check
 
 	prefetch sync.WaitGroup
 
@@ -197,7 +204,10 @@ func (r *Prepared) Close() {
 // jobenv.VisibleHosts, which depends on the hosts of the plays.
 func (r *Prepared) Check(ctx context.Context) error {
 	defer stopwatch.Begin(ctx, stopwatch.Load, "preflight").End()
-	return r.preflight(ctx)
+	if err := r.preflight(ctx); err != nil {
+		return err
+	}
+	return r.LoadHealth(ctx)
 }
 
 // Run loads and runs the playbooks. It calls listen once, after the first playbook was
@@ -214,7 +224,7 @@ func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Su
 	bus, end := r.project.newBus()
 	defer end()
 	heard := false
-	return r.drive(ctx, bus, filepath.Dir(r.project.Absolute(playbooks[0])), func(i int) (*playbook.Playbook, error) {
+	load := func(i int) (*playbook.Playbook, error) {
 		defer stopwatch.Begin(ctx, stopwatch.Load, "playbooks").End()
 		book, err := r.Loader.Load(playbooks[i])
 		if err != nil || heard {
@@ -224,12 +234,14 @@ func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Su
 		err = listen(bus)
 		bus.Add(r.journal)
 		return book, err
-	}, len(playbooks))
+	}
+	return r.drive(ctx, bus, filepath.Dir(r.project.Absolute(playbooks[0])), func(ctx context.Context, runner *strategy.Runner) (int, error) {
+		return runner.Run(ctx, load, len(playbooks))
+	})
 }
 
-// drive connects the packages that a run needs, and runs n playbooks. load returns the
-// playbook i.
-func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load func(i int) (*playbook.Playbook, error), n int) (*Summary, error) {
+// drive connects the packages that a run needs, and calls do with its runner.
+func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, do func(context.Context, *strategy.Runner) (code int, err error)) (*Summary, error) {
 	p, q, j := r.project, &r.request, r.journal
 	bus.Watch = stopwatch.From(ctx)
 	defer stopwatch.Begin(ctx, stopwatch.Schedule, "").End()
@@ -282,8 +294,11 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	register := r.watch(&opt)
 	endPackages := r.beginPackages(ctx, tr)
 	opt.Updates = r.Updates
+	if !q.Check {
+		opt.Health = r.health
+	}
 	runner := strategy.New(opt)
-	code, err := runner.Run(ctx, load, n)
+	code, err := do(ctx, runner)
 	defer stopwatch.Begin(ctx, stopwatch.Finish, "").End()
 	register(ctx, runner, err)
 	endPackages(code == 0 && err == nil)

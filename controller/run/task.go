@@ -12,6 +12,7 @@ import (
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/trust"
 	"volant/controller/lang/vars"
+	"volant/controller/strategy"
 	"volant/controller/union"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -93,7 +94,9 @@ func (r *Prepared) RunTask(ctx context.Context, listen func(*events.Bus) error) 
 		return nil, err
 	}
 	book := &playbook.Playbook{Path: "__adhoc_playbook__", Dir: r.task.dir, Plays: []*playbook.Play{r.task.play}}
-	return r.drive(ctx, bus, r.task.dir, func(int) (*playbook.Playbook, error) { return book, nil }, 1)
+	return r.drive(ctx, bus, r.task.dir, func(ctx context.Context, runner *strategy.Runner) (int, error) {
+		return runner.Run(ctx, func(int) (*playbook.Playbook, error) { return book, nil }, 1)
+	})
 }
 
 // taskPlay makes the play of the one task.

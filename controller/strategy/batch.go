@@ -214,11 +214,16 @@ func (b *batch) publishPlayHosts() {
 	}
 	for _, h := range b.hosts {
 		v.Hosts = append(v.Hosts, h.name)
-		if b.runner.failed[h.name] {
-			v.Failed = append(v.Failed, h.name)
+	}
+	if d := b.runner.division; d != nil { // a task for ansible_play_batch[0] must not run in each turn
+		v.Hosts = d.hosts
+	}
+	for _, name := range v.Hosts {
+		if b.runner.failed[name] {
+			v.Failed = append(v.Failed, name)
 		}
-		if b.runner.failed[h.name] || b.runner.unreachable[h.name] {
-			v.Lost[h.name] = true
+		if b.runner.failed[name] || b.runner.unreachable[name] {
+			v.Lost[name] = true
 		}
 	}
 	b.vars.SetBatch(v)
@@ -278,6 +283,8 @@ func (b *batch) passesBy(h *host, s *compile.Step) bool {
 	switch {
 	case h.ending && !inFlush(s):
 		return true
+	case b.runner.division.leavesOut(s == b.plan.Setup):
+		return true
 	case s == b.plan.Setup:
 		return !b.gathers(h)
 	case s.Splice != nil && s.Splice.Flush:
@@ -310,13 +317,18 @@ func (b *batch) gathers(h *host) bool {
 	if known, next := b.runner.resume.Knows(h.name, b.plan.Setup); known {
 		return next
 	}
-	want := b.values.GatherFacts
+	return b.runner.wantsFacts(b.values, h.name)
+}
+
+// wantsFacts reports whether a play and the setting gathering ask for the facts of a host.
+func (r *Runner) wantsFacts(v *playbook.Values, host string) bool {
+	want := v.GatherFacts
 	implied := want == nil || *want
-	switch b.runner.opt.Config.String("DEFAULT_GATHERING") {
+	switch r.opt.Config.String("DEFAULT_GATHERING") {
 	case "explicit":
 		return want != nil && *want
 	case "smart":
-		return implied && !b.runner.opt.Store.Gathered(h.name)
+		return implied && !r.opt.Store.Gathered(host)
 	}
 	return implied
 }

@@ -284,16 +284,22 @@ func (b *batch) applyResult(j *running, o *task.Outcome) error {
 			return err
 		}
 		changed = changed || task.IsChanged(it.Value) // only b.inventory knows whether add_host and group_by changed something
-		if facts, ok := it.Value.Lookup("ansible_facts").(*value.Dict); ok && actions.Short(it.Shown.Action) != "debug" &&
-			it.HostVariables(actions.CacheableFactLayer) == nil {
-			b.facts(j, it, facts)
-		}
-		b.hostVariables(j, it)
+		b.storeVariables(j, it)
+		b.noteStopped(j, it)
 		if st, ok := it.Value.Lookup("ansible_stats").(*value.Dict); ok {
 			b.customStats(j, it, st)
 		}
 	}
 	return nil
+}
+
+// storeVariables stores the facts and variables of a result or of one item.
+func (b *batch) storeVariables(j *running, it *task.Outcome) {
+	if facts, ok := it.Value.Lookup("ansible_facts").(*value.Dict); ok && actions.Short(it.Shown.Action) != "debug" &&
+		it.HostVariables(actions.CacheableFactLayer) == nil {
+		b.facts(j, it, facts)
+	}
+	b.hostVariables(j, it)
 }
 
 // notify notes that handlers are to run on h. noLog is that of the task that notifies them.

@@ -102,7 +102,11 @@ func (b *batch) exceedsMaxFail(left []*host, done []finished) bool {
 	if limit == nil || len(done) == 0 || len(b.members) == 0 {
 		return false
 	}
-	if float64(len(b.runner.failed))/float64(len(b.members)) <= *limit/100 {
+	size := len(b.members)
+	if d := b.runner.division; d != nil {
+		size = len(d.hosts)
+	}
+	if float64(len(b.runner.failed))/float64(size) <= *limit/100 {
 		return false
 	}
 	failed := map[*host]bool{}
@@ -153,6 +157,10 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	once = once && !x.Rescue // at apply, any of the hosts may be the first that fails
 	if once {
 		b.forgetNotified(step.Task)
+		if earlier := b.runner.division.outcomeOf(step); earlier != nil {
+			b.adoptOnce(&running{h: group[0], step: step}, earlier)
+			return nil, false, nil
+		}
 		group = withStandbys(b, x, group)
 	}
 	for _, h := range group {
@@ -176,6 +184,7 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	done, err = l.run(ctx, group)
 	if once {
 		b.shareReads(group[0])
+		b.runner.division.keep(step, done)
 	}
 	if err == nil {
 		b.runner.opt.Bus.Event(events.StepDone{Task: ev, Hosts: len(group), Wall: time.Since(begin)})

@@ -35,6 +35,9 @@ type Options struct {
 	// repeat. It is nil in other runs.
 	Ledger *plan.Ledger
 
+	// Health, unless nil, puts its steps around each batch.
+	Health *Health
+
 	// FewHosts is called before a play works on few hosts, which one processor does
 	// best, and what it returns afterward. May be nil.
 	FewHosts func() (over func())

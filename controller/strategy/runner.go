@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/controller/events"
+	"volant/controller/health"
 	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -52,6 +53,9 @@ type Runner struct {
 	playNames   map[string]int // see beginPlay
 	playKey     string
 	selection   selection
+	care        *care           // nil without Options.Health
+	division    *division       // nil unless the current play runs in turns
+	only        map[string]bool // unless nil, plays have no other hosts
 
 	// These are for spansRuns.
 	tasksChangedInventory atomic.Bool
@@ -67,11 +71,15 @@ type selection struct {
 
 // New returns a Runner.
 func New(opt Options) *Runner {
-	return &Runner{
+	r := &Runner{
 		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, aborted: map[string]bool{}, named: taskNames{},
 		playNames: map[string]int{}, offline: map[string]bool{}, completion: completion{},
 		checkMode: task.CheckModeOf(opt.Shared), tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
 	}
+	if opt.Health != nil {
+		r.care = newCare(r)
+	}
+	return r
 }
 
 // Stats are the numbers so far.
@@ -85,6 +93,7 @@ func (r *Runner) Completed(host string) bool {
 // Run runs playbooks one after the other, and stops after one that fails. code is the
 // exit code of the command, unless err is set.
 func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, error), n int) (code int, err error) {
+	defer r.care.reportDrained()
 	defer r.resume.Start()()
 	defer r.countUnfinished()
 	defer func() { code, _ = r.confirmLogins(ctx, code) }() // after an error or an interruption
@@ -138,6 +147,11 @@ func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook, last boo
 		}
 	}
 	code, _ = r.confirmLogins(ctx, code)
+	if r.care != nil && (last || code != CodeOK) {
+		if code, err = r.care.verifyRest(ctx, code); err != nil {
+			return code, err
+		}
+	}
 	code = r.settleLedger(code, last)
 	r.resume.PlaybookEnded()
 	r.retryFile(book)
@@ -193,6 +207,10 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if r.opt.Batches != nil {
 		batches = r.opt.Batches
 	}
+	runBatch := r.batch
+	if r.care != nil && p.Keywords.Value(playbook.CheckMode) != true {
+		runBatch, batches = r.care.batch, health.DrainedFirst(batches, r.care.already)
+	}
 	if len(batches) == 0 {
 		code = last
 		r.opt.Bus.Event(events.PlayStart{Play: &events.Play{Name: v.Name, Pattern: strings.Join(v.Hosts, ","), Strategy: r.strategy(v), Check: r.playCheck(p), Source: p}})
@@ -206,9 +224,13 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	for i := 0; i < len(batches); i++ {
 		var ended bool
 		hosts := batches[i]
-		code, ended, err = r.batch(ctx, p, v, hosts, total)
+		code, ended, err = runBatch(ctx, p, v, hosts, total)
 		if err != nil {
 			return true, code, err
+		}
+		if r.care != nil && r.care.halted {
+			r.stats.Aborted = r.stats.Aborted || i < len(batches)-1
+			return true, r.codeAfter(CodeFailed), nil
 		}
 		if len(v.Serial) > 0 || (r.opt.Batches != nil && r.opt.Lockout.On()) {
 			confirmed, lockedOut := r.confirmLogins(ctx, code)
@@ -273,7 +295,9 @@ func (r *Runner) patternHosts(v *playbook.Values) (out []string, err error) {
 		var found []*inventory.Host
 		found, err = inv.SelectForPlay(v.Hosts...)
 		for _, h := range found {
-			out = append(out, h.Name)
+			if r.only == nil || r.only[h.Name] {
+				out = append(out, h.Name)
+			}
 		}
 	})
 	if err == nil {

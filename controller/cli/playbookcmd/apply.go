@@ -55,6 +55,7 @@ type applyOptions struct {
 	cli.BecomeOptions  `group:"Privilege escalation options"`
 	outputOptions      `group:"Volant-specific options"`
 	ownOptions         `group:"Volant-specific options"`
+	healthOptions      `group:"Volant-specific options"`
 	File               string `arg:"" help:"The file of the plan."`
 }
 
@@ -104,7 +105,7 @@ func (a *applyOptions) with(p *plan.Plan) *playbookOptions {
 	o := &playbookOptions{
 		VerbosityOptions: a.VerbosityOptions, VaultOptions: a.VaultOptions, ConnectOptions: a.ConnectOptions, BecomeOptions: a.BecomeOptions, ownOptions: a.ownOptions,
 		Playbook: saved.Playbooks, Tags: saved.Tags, SkipTags: saved.SkipTags, StartAtTask: saved.StartAt, ForceHandlers: saved.ForceHandlers,
-		outputOptions: a.outputOptions,
+		outputOptions: a.outputOptions, healthOptions: a.healthOptions,
 	}
 	o.RunOptions = cli.RunOptions{ExtraVars: slices.Concat(saved.ExtraVars, a.ExtraVars), Diff: a.Diff, Forks: a.Forks, ModulePath: saved.ModulePath}
 	o.Unsupported, o.User, o.Connection = cmp.Or(a.Unsupported, saved.Unsupported), cmp.Or(a.User, saved.User), cmp.Or(a.Connection, saved.Connection)

@@ -47,13 +47,6 @@ func (p *runner) earlierApplies(r *run.Request, digest string) (map[string]*reco
 	if path, ok := p.Getenv(record.DueVariable); ok {
 		return readDue(path)
 	}
-	inventory := r.Inventory
-	if len(inventory) == 0 {
-		inventory = p.Config.Strings("DEFAULT_HOST_LIST")
-	}
-	same := func(a, b []string) bool {
-		return slices.EqualFunc(a, b, func(a, b string) bool { return filepath.Clean(p.Absolute(a)) == filepath.Clean(p.Absolute(b)) })
-	}
 	dir := record.Dir(filepath.Join(p.StateDir(), "records"))
 	ids, _ := dir.IDs() // without records, the plan says what may be due
 	return record.LatestDue(func(yield func(*record.Summary) bool) {
@@ -65,10 +58,23 @@ func (p *runner) earlierApplies(r *run.Request, digest string) (map[string]*reco
 			if time.Since(s.Begun) > record.DueWithin {
 				return
 			}
-			related := digest != "" || s.PlanDigest == "" || s.Dir == p.Project.Dir && same(s.Playbooks, r.Playbooks) && same(s.Inventory, inventory)
+			related := digest != "" || s.PlanDigest == "" || (p.sameInventory(s, r) && p.samePaths(s.Playbooks, r.Playbooks))
 			if related && !yield(s) {
 				return
 			}
 		}
 	}, digest), nil
+}
+
+// sameInventory reports whether a recorded run had the directory and the inventory of a request.
+func (p *runner) sameInventory(s *record.Summary, r *run.Request) bool {
+	inventory := r.Inventory
+	if len(inventory) == 0 {
+		inventory = p.Config.Strings("DEFAULT_HOST_LIST")
+	}
+	return s.Dir == p.Project.Dir && p.samePaths(s.Inventory, inventory)
+}
+
+func (p *runner) samePaths(a, b []string) bool {
+	return slices.EqualFunc(a, b, func(a, b string) bool { return p.Absolute(a) == p.Absolute(b) })
 }

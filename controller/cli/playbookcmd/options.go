@@ -60,6 +60,12 @@ type (
 	outputOptions struct {
 		Grouped bool `help:"Print equal results once, with host ranges."`
 	}
+	// healthOptions are those of playbook and apply. They convert to health.Playbooks.
+	healthOptions struct {
+		Verify  string `placeholder:"FILE" help:"Run this playbook on the hosts of each batch after their changes, and stop if it fails."`
+		Drain   string `placeholder:"FILE" help:"Drain a host with this playbook before it changes, one host at a time unless serial allows more. Requires --undrain."`
+		Undrain string `placeholder:"FILE" help:"Return a drained host to service with this playbook, once it has passed the baseline and --verify."`
+	}
 	// ownOptions are Volant's own.
 	ownOptions struct {
 		MetricsFile string      `help:"Write the run's metrics to this file in Prometheus text format."`

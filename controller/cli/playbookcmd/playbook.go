@@ -17,6 +17,7 @@ import (
 	"volant/controller/cli/setupcmd"
 	"volant/controller/events"
 	"volant/controller/grouped"
+	"volant/controller/health"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/record"
@@ -39,6 +40,7 @@ type playbookOptions struct {
 	cli.BecomeOptions  `group:"Privilege escalation options"`
 	outputOptions      `group:"Volant-specific options"`
 	ownOptions         `group:"Volant-specific options"`
+	healthOptions      `group:"Volant-specific options"`
 	onOptions          `group:"Volant-specific options"`
 
 	Tags          []string `short:"t" sep:"none" help:"Only run plays and tasks with these tags."`
@@ -143,6 +145,7 @@ func (o *playbookOptions) request() run.Request {
 	r := run.Request{
 		Playbooks: o.Playbook, Tags: o.Tags, SkipTags: o.SkipTags, ForceHandlers: o.ForceHandlers, StartAt: o.StartAtTask, Step: o.Step,
 		Unsupported: o.Unsupported, Login: cli.Login(o.ConnectOptions, o.BecomeOptions), RevertOnLockout: time.Duration(o.RevertOnLockout),
+		Health: health.Playbooks(o.healthOptions),
 	}
 	o.InventoryOptions.Into(&r)
 	o.RunOptions.Into(&r)
@@ -210,6 +213,7 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	ctx = p.startProfile(ctx, opt.Profile)
 	r := opt.request()
 	r.Stdout, r.Stderr = p.Direct(), p.DirectError()
+	r.Drained = p.leftDrained(&r)
 	if err := p.trackDue(&r); err != nil {
 		return err
 	}
@@ -222,6 +226,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	case opt.ListHosts && !opt.SyntaxCheck:
 		return p.listPlayHosts(ctx, prepared, opt)
 	case opt.SyntaxCheck:
+		if err := prepared.LoadHealth(ctx); err != nil {
+			return err
+		}
 		return p.syntax(prepared.Loader, opt)
 	case opt.listing():
 		return p.list(prepared, opt)

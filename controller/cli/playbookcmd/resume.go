@@ -54,6 +54,9 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 	if len(given.Playbook) > 0 {
 		return &usererr.Error{Kind: usererr.Options, Msg: "--resume uses the playbooks of the original run; do not specify a playbook."}
 	}
+	if given.healthOptions != (healthOptions{}) {
+		return &usererr.Error{Kind: usererr.Options, Msg: "--resume uses --verify, --drain and --undrain of the original run; do not specify them."}
+	}
 	j, err := cli.Configure(p, 0)
 	if err != nil {
 		return err

@@ -16,6 +16,9 @@ func Compile(l *playbook.Loader, play *playbook.Play, opt Options) (*Plan, error
 	if opt.OnlyScript != "" {
 		return p, p.onlyScript(&at)
 	}
+	if opt.OnlyTask != nil {
+		return p, p.onlyTask(&at)
+	}
 	if opt.OnlyPing {
 		t := p.gatherTask()
 		t.Action, t.Resolved, t.Args = "ping", "ansible.builtin.ping", value.NewDict(0)

@@ -38,6 +38,7 @@ type Options struct {
 	ForceHandlers  bool     // --force-handlers or the setting
 	OnlyPing       bool     // a play has a ping in place of its tasks
 	OnlyScript     string   // a play has this template of a shell script in place of its tasks
+	OnlyTask       *OwnTask // unless nil, a play has this in place of its tasks
 
 	// Included is called for each inclusion that was loaded. It may be nil.
 	Included func(Inclusion)

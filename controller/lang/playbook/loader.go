@@ -111,6 +111,9 @@ type Loader struct {
 // NewID returns an identity for a task that is made rather than loaded.
 func (l *Loader) NewID() uint64 { return l.id() }
 
+// StartIDsAfter keeps the identities of a new loader apart from those of another in the same run.
+func (l *Loader) StartIDsAfter(id uint64) { l.nextID = id }
+
 // Quiet returns a loader that shows no warnings, to look ahead with.
 func (l *Loader) Quiet() *Loader {
 	c := *l

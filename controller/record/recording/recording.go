@@ -259,6 +259,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	} else if len(r.Playbooks) > 0 {
 		l.PlaybookDir = filepath.Dir(j.Absolute(r.Playbooks[0]))
 	}
+	l.Verify, l.Drain, l.Undrain = r.Health.Verify, r.Health.Drain, r.Health.Undrain
 	l.Config, l.Plan, l.PlanDigest, l.Offline = j.Config.File, c.plan, c.planDigest, c.offline
 	c.r.KeepAll = l.Shown.Verbosity > 0 || j.Config.String("VOLANT_RECORD_RESULTS") == "all" ||
 		l.Shown.Callback != "default" && l.Shown.Callback != "yaml" && l.Shown.Callback != "debug"

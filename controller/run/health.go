@@ -1,0 +1,158 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/controller/events"
+	"volant/controller/health"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
+	"volant/controller/record"
+	"volant/controller/strategy"
+	"volant/controller/union"
+	"volant/controller/usererr"
+	"volant/internal/jobenv"
+)
+
+// healthIDs keeps the tasks of Request.Health apart from those of the run's playbooks.
+const healthIDs = 1 << 30
+
+// LoadHealth loads the playbooks of Request.Health, and refuses those that could not run. Check
+// calls it.
+func (r *Prepared) LoadHealth(ctx context.Context) error {
+	if _, baseline := r.project.Getenv(jobenv.Baseline); !baseline && !r.request.Health.Any() {
+		return nil
+	}
+	return r.loadHealth(ctx, filepath.Dir(r.project.Absolute(r.request.Playbooks[0])))
+}
+
+func (r *Prepared) loadHealth(ctx context.Context, dir string) error {
+	p, q := r.project, &r.request
+	if err := q.Health.Check(); err != nil {
+		return err
+	}
+	// In the run's variables, a registered result could change what a plan allows.
+	options := p.StoreOptions(ctx, dir, p.RunVars(q))
+	options.CacheOnlyGathered = true
+	h := &strategy.Health{Books: map[record.HealthStep]*playbook.Playbook{}, Store: vars.New(options), Drained: q.Drained, Record: func(*record.Health) {}}
+	h.Loader = p.Loader(ctx, h.Store, r.Names)
+	h.Loader.StartIDsAfter(healthIDs)
+	if q.Changes != nil {
+		h.Record = q.Changes.Recorder().Health
+	}
+
+	for _, step := range health.Steps {
+		path := q.Health.Path(step)
+		if path == "" {
+			continue
+		}
+		book, err := r.loadStep(ctx, h, path)
+		if err != nil {
+			return &usererr.Error{Kind: usererr.KindOf(err), Msg: fmt.Sprintf("Nothing was changed, because the %s playbook cannot run.", step), Cause: err}
+		}
+		h.Books[step] = book
+	}
+	r.health = h
+	return checkUndrain(h)
+}
+
+// loadStep loads one playbook, and finds the errors that would otherwise show after a change.
+func (r *Prepared) loadStep(ctx context.Context, h *strategy.Health, path string) (*playbook.Playbook, error) {
+	p := r.project
+	book, err := h.Loader.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, play := range book.Plays {
+		if _, err := h.Loader.Finish(play); err != nil {
+			return nil, err
+		}
+		if _, err := compile.Compile(h.Loader, play, compile.Options{}); err != nil {
+			return nil, err
+		}
+	}
+
+	support := p.RequiredPlugins(ctx, r.Names, p.Inventory, h.Store.WithoutPlugins(), r.login)
+	support.Dirs = []string{book.Dir}
+	hasHosts := func(play *playbook.Play) bool { return len(p.Inventory.Peek(play.Values.Hosts...)) > 0 }
+	warn := cmp.Or(r.request.Unsupported, p.Config.String("VOLANT_UNSUPPORTED")) == "warn"
+	return book, compile.Report(compile.Check(h.Loader, book.Plays, compile.Options{}, support, hasHosts), warn, p.tell())
+}
+
+// checkUndrain refuses playbooks that would drain a host for good.
+func checkUndrain(h *strategy.Health) error {
+	drained, err := h.Selected(record.StepDrain)
+	if err != nil {
+		return err
+	}
+	undrained, err := h.Selected(record.StepUndrain)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(drained, func(host string, _ bool) bool { return undrained[host] })
+	if len(drained) == 0 {
+		return nil
+	}
+	names := strings.Join(slices.Sorted(maps.Keys(drained)), ", ")
+	return &usererr.Error{Msg: "Nothing was changed, because the drain playbook selects hosts that the undrain playbook does not: " + names + "."}
+}
+
+// Health runs the playbooks of Request.Health by themselves, for a command without plays.
+type Health struct {
+	prepared *Prepared
+	dir      string
+}
+
+// PrepareHealth loads and checks r.Health, once the inventory is read. u finds modules, and is nil
+// without ansible-core. The caller closes the result.
+func (p *Project) PrepareHealth(ctx context.Context, u *union.Union, r Request) (*Health, error) {
+	r.Task, r.Changes, r.RevertOnLockout = &Task{}, nil, 0
+	dir := filepath.Dir(p.Absolute(cmp.Or(r.Health.Verify, r.Health.Drain, "playbook")))
+	out := &Prepared{project: p, request: r, login: p.Login(r.Login), modules: u, journal: &Journal{}, task: &taskPlay{}}
+	if err := out.openSSHAgent(ctx); err != nil {
+		return nil, err
+	}
+	out.Names, out.end = p.Names(u, dir)
+	if err := out.loadHealth(ctx, dir); err != nil {
+		out.Close()
+		return nil, err
+	}
+	out.store, out.Loader = out.health.Store, out.health.Loader
+	return &Health{out, dir}, nil
+}
+
+// Close ends what PrepareHealth started.
+func (h *Health) Close() { h.prepared.Close() }
+
+// Selected returns those of the hosts that the playbook of a step selects.
+func (h *Health) Selected(step record.HealthStep, hosts []string) ([]string, error) {
+	selected, err := h.prepared.health.Selected(step)
+	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !selected[host] }), err
+}
+
+// Run runs the playbook of a step on those of the hosts that it selects, and returns their
+// verdicts, also with an error. It does not record them, and does nothing in check mode. listen
+// adds the callbacks, and may be nil. No other run of the project may be in progress.
+func (h *Health) Run(ctx context.Context, step record.HealthStep, hosts []string, listen func(*events.Bus)) (verdicts []record.Health, err error) {
+	r := h.prepared
+	if r.request.Check || r.health.Books[step] == nil || len(hosts) == 0 {
+		return nil, nil
+	}
+	bus, end := r.project.newBus()
+	defer end()
+	if listen != nil {
+		listen(bus)
+	}
+	_, err = r.drive(ctx, bus, h.dir, func(ctx context.Context, runner *strategy.Runner) (_ int, err error) {
+		verdicts, err = runner.RunStep(ctx, step, hosts)
+		return 0, err
+	})
+	return verdicts, err
+}
