@@ -15,6 +15,7 @@ import (
 var readOnly = map[string]bool{
 	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true,
 	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, "wait_for_connection": true, wire.GetModule: true,
+	wire.BaselineModule: true,
 }
 
 // answerFromJournal answers a sub-task from the journal, or prepares req to ask the agent

@@ -29,6 +29,7 @@ type itemChanges struct {
 var inspecting = map[string]bool{
 	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true, "fetch": true, "async_status": true,
 	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, "wait_for_connection": true, wire.GetModule: true,
+	wire.BaselineModule: true,
 }
 
 // alwaysChanged are the modules whose result says "changed" whatever they did.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -38,9 +38,9 @@ func jobFinished(ctx context.Context, unit string) bool {
 	ctx, cancel := context.WithTimeout(ctx, commandWithin)
 	defer cancel()
 
-	stops := health.Stops{Touched: func(string) bool { return false }, Read: health.Read, LastJob: system.LastJob}
+	stops := baseline.Stops{Touched: func(string) bool { return false }, Read: baseline.Read, LastJob: system.LastJob}
 	name, isService := strings.CutSuffix(unit, ".service")
-	return isService && stops.Finished(ctx, &health.Expected{ServiceStatus: system.ServiceStatus{Name: name}})
+	return isService && stops.Finished(ctx, &baseline.Expected{ServiceStatus: system.ServiceStatus{Name: name}})
 }
 
 func openPorts() []system.Port { return system.ReadRunning().Ports }
@@ -56,7 +56,7 @@ func (g *guard) checkServices(ctx context.Context, o *outcome) {
 			return
 		}
 
-		lostPort := health.LostPort(&system.Running{Ports: g.Ports}, &system.Running{Ports: g.ports()})
+		lostPort := baseline.LostPort(&system.Running{Ports: g.Ports}, &system.Running{Ports: g.ports()})
 		o.down = slices.DeleteFunc(slices.Clone(g.Services), func(name string) bool {
 			return slices.Contains(running, name) || (!lostPort && g.finished(ctx, name))
 		})

@@ -70,6 +70,7 @@ var Coverage = map[string]struct{ Native, Back string }{
 	"ansible.posix.mount":          {"lines of fstab; mounts already in the requested state; check mode; with ansible.posix 1.6.2 to 2.1 and ansible-core 2.19 or newer", "mounting, unmounting, remounting, ephemeral; opts_no_log; comments within lines of fstab; noauto with boot"},
 	"ansible.posix.sysctl":         {"all but the fallback cases, with ansible.posix 1.6.2 to 2.2", "names and values that need quoting; files that are not plain text"},
 	"volant.fleet.ask":             {"packages, facts, the kernel, units, files and updates, for `volant ask`; ansible-core has no such module", ""},
+	"volant.fleet.baseline":        {"whether the units, ports and web sites that worked before a change still do; ansible-core has no such module", ""},
 	"volant.fleet.packages":        {"removes the packages that an apply has downloaded; ansible-core has no such module", ""},
 	"volant.fleet.who":             {"who changed a file, a unit or a package, for check runs that a server started; ansible-core has no such module", ""},
 	"async_status":                 {"reading and removing a job's status", "a status that is not a JSON object"},

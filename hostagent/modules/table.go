@@ -24,8 +24,9 @@ var Table = map[string]native.Module{
 	"ansible.posix.mount":          native.Define(posixMount, mountRules),
 	"ansible.posix.sysctl":         native.Define(posixSysctl, sysctlRules),
 
-	"volant.fleet.ask": native.Define(fleetquery.Ask),
-	"volant.fleet.who": native.Define(fleetquery.Who),
+	"volant.fleet.ask":      native.Define(fleetquery.Ask),
+	"volant.fleet.baseline": native.Define(fleetBaseline),
+	"volant.fleet.who":      native.Define(fleetquery.Who),
 
 	transaction.Module: native.Define(versions.Stores),
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/wire"
@@ -89,7 +89,7 @@ func (t *transaction) act(ctx context.Context, a serviceAction) (err error) {
 
 func (t *transaction) reportAction(a serviceAction, err error) {
 	// This supersedes the report that the run's own restart was left out.
-	service := health.Find(t.services.list, a.Name)
+	service := baseline.Find(t.services.list, a.Name)
 	t.items = slices.DeleteFunc(t.items, func(it wire.UndoItem) bool {
 		return it.Status == wire.UndoUnchanged && ofService(it.Change.Kind) && service.Is(it.Change.Name)
 	})

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 )
 
@@ -157,7 +157,7 @@ func (s portSurvey) userOf(ctx context.Context, v *system.ServiceStatus, a *adde
 	moved := lostAddress(v.Ports, a.before, now)
 	actions, _ := s.actions(ctx)
 	for _, c := range system.ReadConnections(a.has) {
-		client := health.Find(s.list, c.Unit)
+		client := baseline.Find(s.list, c.Unit)
 		switch {
 		case !c.Local && c.Client.Addr().IsPrivate() && !moved: // a stranger must not keep it open
 			return c.Client.Addr().String() + " is connected there"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/inputs"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 )
@@ -15,7 +15,7 @@ func servicesOf(before *system.Running) *services {
 	p := &plan{sim: &undoer{h: &history{steps: []*step{{time: time.Now().UnixNano()}}}}}
 	p.services = func() []*usage.Service { return nil }
 	p.surroundings = func() *surroundings { return &surroundings{} }
-	return &services{plan: p, beforeRun: before, inputs: map[string]*health.Inputs{}, later: func() map[subject]laterChange { return nil }}
+	return &services{plan: p, beforeRun: before, inputs: map[string]*inputs.Files{}, later: func() map[subject]laterChange { return nil }}
 }
 
 func serving(name string, ports ...uint16) system.ServiceStatus {

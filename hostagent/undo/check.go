@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
-// lockoutPatience replaces health.Patience while a controller waits for the verdict of a guard.
+// lockoutPatience replaces baseline.Patience while a controller waits for the verdict of a guard.
 const lockoutPatience = 15 * time.Second
 
 // checks reports whether the undo checks its result.
@@ -29,26 +29,26 @@ func (t *transaction) check(ctx context.Context) {
 	}
 
 	reversible := !t.req.Lockout && !t.Committed
-	if !reversible || !health.Broken(t.Failures) {
+	if !reversible || !baseline.Broken(t.Failures) {
 		t.Failures = t.watch(ctx, t.remaining(), t.h.beforeRun())
 	}
-	if t.enforcesSites() && !health.Broken(t.Failures) {
+	if t.enforcesSites() && !baseline.Broken(t.Failures) {
 		t.Failures = append(t.Failures, t.brokenSites(ctx)...)
 	}
-	t.reply.Broken = reversible && (health.Broken(t.Failures) || t.lostBothServices())
+	t.reply.Broken = reversible && (baseline.Broken(t.Failures) || t.lostBothServices())
 }
 
 // expected returns the services that work now, and those of down, which ran before the run.
-func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus) (list []health.Expected) {
+func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus) (list []baseline.Expected) {
 	if len(t.services.list) == 0 && !t.req.Handlers {
 		return nil
 	}
 
-	working := health.Working(ctx, t.services.list)
+	working := baseline.Working(ctx, t.services.list)
 	add := func(s system.ServiceStatus, worked bool) {
 		started := t.does(s.Name, verbStart, verbRestart)
 		affected := started || t.does(s.Name, verbReload) || len(t.services.restoredInputs(&s)) > 0
-		list = append(list, health.Expected{ServiceStatus: s, Worked: worked, Affected: affected, Started: started})
+		list = append(list, baseline.Expected{ServiceStatus: s, Worked: worked, Affected: affected, Started: started})
 	}
 
 	for _, s := range working {
@@ -67,7 +67,7 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 	for _, s := range t.services.list {
 		ranBefore := t.services.ranBefore(&s) && t.does(s.Name, verbStart, verbRestart) && !s.Temporary
 		listed := slices.ContainsFunc(down, func(d system.ServiceStatus) bool { return d.Name == s.Name })
-		if (ranBefore || listed) && !health.Find(working, s.Name).Up() {
+		if (ranBefore || listed) && !baseline.Find(working, s.Name).Up() {
 			add(s, false)
 		}
 	}
@@ -93,23 +93,23 @@ func (t *transaction) concernsDaemon(s *system.ServiceStatus) bool {
 func (t *transaction) foresee(down []system.ServiceStatus) {
 	for _, s := range down {
 		if !t.does(s.Name, verbStart, verbRestart) {
-			t.Failures = append(t.Failures, health.Failure{Name: s.Name, Reason: health.NotRunning})
+			t.Failures = append(t.Failures, baseline.Failure{Name: s.Name, Reason: baseline.NotRunning})
 		}
 	}
 }
 
 // remaining returns the expected services that the undo does not mean to stop.
-func (t *transaction) remaining() []health.Expected {
-	return slices.DeleteFunc(slices.Clone(t.Expected), func(s health.Expected) bool {
+func (t *transaction) remaining() []baseline.Expected {
+	return slices.DeleteFunc(slices.Clone(t.Expected), func(s baseline.Expected) bool {
 		return t.does(s.Name, verbStop, verbRemove)
 	})
 }
 
 // watch returns the expected services that do not work.
-func (t *transaction) watch(ctx context.Context, expected []health.Expected, beforeRun *system.Running) []health.Failure {
-	c := health.Check{Expected: expected, BeforeRun: beforeRun, Settle: t.store.settle, Patience: health.Patience, Read: health.Reader(expected)}
-	c.EndedUnrelated = func(s *health.Expected) bool { return t.endedUnrelated(ctx, s) }
-	affected := slices.ContainsFunc(expected, func(s health.Expected) bool { return s.Affected })
+func (t *transaction) watch(ctx context.Context, expected []baseline.Expected, beforeRun *system.Running) []baseline.Failure {
+	c := baseline.Check{Expected: expected, BeforeRun: beforeRun, Settle: t.store.settle, Patience: baseline.Patience, Read: baseline.Reader(expected)}
+	c.EndedUnrelated = func(s *baseline.Expected) bool { return t.endedUnrelated(ctx, s) }
+	affected := slices.ContainsFunc(expected, func(s baseline.Expected) bool { return s.Affected })
 	if !affected && len(t.Actions) == 0 && !t.req.Handlers && !t.Committed {
 		c.Settle /= 3
 	}
@@ -121,15 +121,15 @@ func (t *transaction) watch(ctx context.Context, expected []health.Expected, bef
 
 // endedUnrelated reports whether a service that worked and that the undo leaves alone has finished,
 // or was stopped by somebody else. Handlers and the scripts of packages may stop any service.
-func (t *transaction) endedUnrelated(ctx context.Context, s *health.Expected) bool {
+func (t *transaction) endedUnrelated(ctx context.Context, s *baseline.Expected) bool {
 	if !s.Worked || s.Affected || s.Unmanaged || t.req.Handlers || len(t.h.steps) == 0 {
 		return false
 	}
 
-	stops := health.Stops{
+	stops := baseline.Stops{
 		Since:   time.Unix(0, t.h.steps[len(t.h.steps)-1].time),
 		Touched: func(name string) bool { return t.does(name, verbStart, verbRestart, verbStop, verbRemove) },
-		Read:    health.Read,
+		Read:    baseline.Read,
 		LastJob: system.LastJob,
 	}
 	return stops.Finished(ctx, s) || (!t.Committed && stops.ByUser(ctx, s.Name))
@@ -149,17 +149,17 @@ func (t *transaction) checkFinished(ctx context.Context) {
 		if !candidate || failureOf(t.Failures, v.Name) != nil || t.does(v.Name, verbStart, verbRestart, verbStop, verbRemove) {
 			continue
 		}
-		if verb, _ := system.LastJob(ctx, v.Name); verb != verbStop && health.LostPort(s.beforeRun, system.ReadRunning()) {
-			t.Failures = append(t.Failures, health.Failure{Name: v.Name, Reason: health.NotRunning})
+		if verb, _ := system.LastJob(ctx, v.Name); verb != verbStop && baseline.LostPort(s.beforeRun, system.ReadRunning()) {
+			t.Failures = append(t.Failures, baseline.Failure{Name: v.Name, Reason: baseline.NotRunning})
 		}
 	}
 }
 
 // failuresOf runs a check. One that cannot be completed is a failure too.
-func failuresOf(ctx context.Context, c *health.Check) []health.Failure {
+func failuresOf(ctx context.Context, c *baseline.Check) []baseline.Failure {
 	failures, err := c.Run(ctx)
 	if err != nil {
-		return []health.Failure{{Name: "systemd", Reason: "it did not report its services (" + err.Error() + ")", Worked: true}}
+		return []baseline.Failure{{Name: "systemd", Reason: "it did not report its services (" + err.Error() + ")", Worked: true}}
 	}
 	return failures
 }
@@ -170,7 +170,7 @@ func (t *transaction) noteFailedRestarts() bool {
 	for _, s := range t.remaining() {
 		i := slices.IndexFunc(t.items, func(it wire.UndoItem) bool { return failedOn(&it, &s.ServiceStatus) })
 		if i >= 0 && s.Worked && t.checks() {
-			t.Failures = append(t.Failures, health.Failure{Name: s.Name, Reason: "it failed (" + t.items[i].Reason + ")", Worked: true})
+			t.Failures = append(t.Failures, baseline.Failure{Name: s.Name, Reason: "it failed (" + t.items[i].Reason + ")", Worked: true})
 		}
 	}
 	return len(t.Failures) > 0
@@ -192,8 +192,8 @@ func (t *transaction) checkAfterRemoval(ctx context.Context) {
 
 	regrouped := removalsOf(t.plan).regroupedUsers()
 	for _, a := range t.Actions {
-		s := health.Find(t.services.list, a.Name)
-		down := slices.ContainsFunc(t.Failures, func(f health.Failure) bool { return f.Name == a.Name })
+		s := baseline.Find(t.services.list, a.Name)
+		down := slices.ContainsFunc(t.Failures, func(f baseline.Failure) bool { return f.Name == a.Name })
 		hasOldGroups := slices.Contains(regrouped, s.Unit.User) || hasProcessOf(t.plan, a.Name, regrouped)
 		outdated := hasOldGroups || slices.ContainsFunc(changed, t.services.inputsOf(s).Has)
 		if !a.loads() || (!down && !outdated) {

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/sites"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 )

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/internal/lazyregexp"
 	"volant/wire"
@@ -32,7 +32,7 @@ func keepFirewalls(ctx context.Context, s *services) {
 
 	reason := "the host may be left unfiltered without the new firewall, because the rules of " + earlier + " are not loaded again"
 	for _, name := range added {
-		keepService(p, health.Find(s.list, name), reason)
+		keepService(p, baseline.Find(s.list, name), reason)
 		// The port of sshd stays with a firewall.
 		if i, ok := p.index[subject{wire.ChangeUnit, name}]; ok {
 			p.host.Items[i].Firewall = name
@@ -71,7 +71,7 @@ func addedFirewalls(ctx context.Context, s *services) (names []string) {
 func earlierFirewall(s *services, added []string) string {
 	lost := lostServices(s)
 	for _, f := range system.Firewalls {
-		active := health.Find(s.list, f.Name).Up()
+		active := baseline.Find(s.list, f.Name).Up()
 		if f.Name == system.UFWName {
 			active = active && system.UFWEnabled(readStart(system.UFWConfig))
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/google/go-cmp/cmp"
 
+	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/hostagent/undo/sites"
 	"volant/wire"
 )
 

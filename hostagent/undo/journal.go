@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -24,7 +24,7 @@ const (
 // It is one frame, sealed with a key of the undone run.
 type journal struct {
 	// Expected are the services that have to work, as the first attempt found them.
-	Expected []health.Expected `cbor:"1,keyasint,omitempty"`
+	Expected []baseline.Expected `cbor:"1,keyasint,omitempty"`
 	// Actions are what the attempts do to services, in order.
 	Actions  []serviceAction `cbor:"2,keyasint,omitempty"`
 	Deferred []named         `cbor:"3,keyasint,omitempty"` // see removals.deferred
@@ -32,13 +32,13 @@ type journal struct {
 	Logs []string `cbor:"4,keyasint,omitempty"`
 	Keys [][]byte `cbor:"5,keyasint,omitempty"`
 	// Failures are those of the present attempt.
-	Failures []health.Failure `cbor:"6,keyasint,omitempty"`
+	Failures []baseline.Failure `cbor:"6,keyasint,omitempty"`
 	// Committed says that packages may have been removed, so the run's state cannot come back.
 	Committed bool `cbor:"7,keyasint,omitempty"`
 	// Adopted are the resources that interrupted attempts have restored. See transaction.adopt.
 	Adopted []named `cbor:"8,keyasint,omitempty"`
 	// Reloaded are the services whose addresses have to be those from before the run.
-	Reloaded []health.Reloaded `cbor:"9,keyasint,omitempty"`
+	Reloaded []baseline.Reloaded `cbor:"9,keyasint,omitempty"`
 	// Unresolved outlasts the undo. Ended says that the journal is kept only for that.
 	Unresolved unresolved `cbor:"10,keyasint,omitempty"`
 	Ended      bool       `cbor:"11,keyasint,omitempty"`

@@ -11,7 +11,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/google/go-cmp/cmp"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/require"
 	"volant/hostagent/undo/system"
 	"volant/wire"
@@ -60,9 +60,9 @@ func TestInterruptedUndoOfFirstFormatOpens(t *testing.T) {
 
 func TestEndedJournalOfFirstFormatOpens(t *testing.T) {
 	want := journal{Ended: true, Unresolved: unresolved{
-		Down:      []health.Expected{{ServiceStatus: system.ServiceStatus{Name: "db"}, Worked: true}},
+		Down:      []baseline.Expected{{ServiceStatus: system.ServiceStatus{Name: "db"}, Worked: true}},
 		Actions:   []serviceAction{{Name: "proxy", Verb: verbStop, Added: true}},
-		Differing: []health.Reloaded{{Name: "nginx", Ports: []uint16{80}}},
+		Differing: []baseline.Reloaded{{Name: "nginx", Ports: []uint16{80}}},
 		Time:      1,
 	}}
 	wantFixture(t, "ended-1.cbor", want)

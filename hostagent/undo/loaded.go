@@ -9,7 +9,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
-	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/inputs"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
@@ -22,9 +22,9 @@ const stillRuns = "it still runs with the run's files: "
 // disruptive are the services whose restart ends sessions or other services.
 var disruptive = []string{"dbus", "systemd-logind", "display-manager", "docker", "containerd"}
 
-func (s *services) inputsOf(v *system.ServiceStatus) *health.Inputs {
+func (s *services) inputsOf(v *system.ServiceStatus) *inputs.Files {
 	if s.inputs[v.Name] == nil {
-		s.inputs[v.Name] = health.InputsOf(v, func(program string) []byte {
+		s.inputs[v.Name] = inputs.Of(v, func(program string) []byte {
 			resolved, _ := filepath.EvalSymlinks(program) // then there is no content
 			return readStart(resolved)
 		})

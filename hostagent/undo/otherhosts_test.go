@@ -3,7 +3,7 @@ package undo
 import (
 	"testing"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/inputs"
 	"volant/hostagent/undo/system"
 )
 
@@ -38,7 +38,7 @@ func TestRevertKeepsConnectionsToOtherHosts(t *testing.T) {
 			added = []system.Listener{{Address: c.listener, Port: port}}
 		}
 
-		s := &services{plan: planOf(h, req), inputs: map[string]*health.Inputs{}}
+		s := &services{plan: planOf(h, req), inputs: map[string]*inputs.Files{}}
 		splitSurvey{s, apps, []system.ServiceStatus{server}}.keepConnected(t.Context(), added)
 		if got := keptBy(h, s.plan); got != c.want {
 			t.Errorf("%s: expected %q to stay, got %q", name, c.want, got)

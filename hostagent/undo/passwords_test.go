@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/sites"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
@@ -59,7 +59,7 @@ func (s *services) keepForPendingEdits(ctx context.Context) {
 		if a.Verb != verbRestart {
 			continue
 		}
-		v := health.Find(s.list, a.Name)
+		v := baseline.Find(s.list, a.Name)
 		file := s.editLoadedByRestart(ctx, v)
 		mayCauseLockout := file != "" && s.plan.host.Lockout && !s.servers()[v.Name]
 		if file == "" || mayCauseLockout {
@@ -84,7 +84,7 @@ func (s *services) keepForLoadedEdits(ctx context.Context, actions []serviceActi
 
 	servers := s.servers()
 	for _, a := range actions {
-		v := health.Find(s.list, a.Name)
+		v := baseline.Find(s.list, a.Name)
 		if !a.loads() || !servers[v.Name] || isAccessService(v.Name) {
 			continue
 		}
@@ -228,7 +228,7 @@ func (t *transaction) sideEffects(ctx context.Context) (list []*entry) {
 			continue
 		}
 
-		v := health.Find(t.services.list, a.Name)
+		v := baseline.Find(t.services.list, a.Name)
 		add := func(name, note string) {
 			private := t.serviceEntry(a.kind(), a.Name).Private
 			if private {

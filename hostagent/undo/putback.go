@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/wire"
@@ -119,13 +119,13 @@ func (t *transaction) abort(ctx context.Context) {
 	defer cancel()
 
 	t.puttingBack = true
-	worked := slices.DeleteFunc(slices.Clone(t.Expected), func(s health.Expected) bool {
+	worked := slices.DeleteFunc(slices.Clone(t.Expected), func(s baseline.Expected) bool {
 		return !s.Worked || (isAccessService(s.Name) && t.does(s.Name, verbStop))
 	})
 	down := t.restartAsBefore(ctx, worked)
 	retried := map[string]bool{}
 	for {
-		worked = slices.DeleteFunc(worked, func(s health.Expected) bool { return failureOf(down, s.Name) != nil })
+		worked = slices.DeleteFunc(worked, func(s baseline.Expected) bool { return failureOf(down, s.Name) != nil })
 		more := t.watch(ctx, worked, nil) // it returns at the first failure
 		if len(more) == 0 || failureOf(down, more[0].Name) != nil {
 			break
@@ -166,15 +166,15 @@ func (t *transaction) abort(ctx context.Context) {
 
 	// The services of an earlier undo have not been examined.
 	for _, s := range t.Unresolved.Down {
-		down = append(down, health.Failure{Name: s.Name})
+		down = append(down, baseline.Failure{Name: s.Name})
 	}
 	t.noteDown(down)
 	t.reply.Aborted = true
 	t.close()
 }
 
-func failureOf(failures []health.Failure, name string) *health.Failure {
-	if i := slices.IndexFunc(failures, func(f health.Failure) bool { return f.Name == name }); i >= 0 {
+func failureOf(failures []baseline.Failure, name string) *baseline.Failure {
+	if i := slices.IndexFunc(failures, func(f baseline.Failure) bool { return f.Name == name }); i >= 0 {
 		return &failures[i]
 	}
 	return nil
@@ -182,14 +182,14 @@ func failureOf(failures []health.Failure, name string) *health.Failure {
 
 // restartAsBefore starts the services that worked, and has them load the run's files again. It
 // returns those for which that failed.
-func (t *transaction) restartAsBefore(ctx context.Context, worked []health.Expected) (failures []health.Failure) {
+func (t *transaction) restartAsBefore(ctx context.Context, worked []baseline.Expected) (failures []baseline.Failure) {
 	system.ReloadManagers(ctx)
 
 	// What the undo stopped comes first, since the others may need it.
 	var stopped, loaded, others []serviceAction
 	for _, a := range t.Actions {
 		switch {
-		case !slices.ContainsFunc(worked, func(s health.Expected) bool { return s.Name == a.Name }):
+		case !slices.ContainsFunc(worked, func(s baseline.Expected) bool { return s.Name == a.Name }):
 		case a.loads():
 			loaded = append(loaded, a)
 		default:
@@ -197,9 +197,9 @@ func (t *transaction) restartAsBefore(ctx context.Context, worked []health.Expec
 		}
 	}
 
-	now, _, _ := health.Reader(worked)(ctx) // then all are started
+	now, _, _ := baseline.Reader(worked)(ctx) // then all are started
 	for _, s := range worked {
-		condition := health.Find(now, s.Name).Condition
+		condition := baseline.Find(now, s.Name).Condition
 		ended := condition == system.ServiceStopped || condition == system.ServiceAbsent
 		idle := (s.OnDemand && condition == system.ServiceStopped) || (s.MayEnd() && ended)
 		switch {
@@ -224,14 +224,14 @@ func (t *transaction) restartAsBefore(ctx context.Context, worked []health.Expec
 	failed := slices.DeleteFunc(slices.Concat(stopped, loaded, others), func(a serviceAction) bool { return fails(a) == nil })
 	for _, a := range failed {
 		if err := fails(a); err != nil && failureOf(failures, a.Name) == nil {
-			failures = append(failures, health.Failure{Name: a.Name, Reason: "it failed (" + err.Error() + ")", Worked: true})
+			failures = append(failures, baseline.Failure{Name: a.Name, Reason: "it failed (" + err.Error() + ")", Worked: true})
 		}
 	}
 	return append(failures, t.repeatHandlers(ctx)...)
 }
 
 // repeatHandlers runs the command handlers again, if the undo did.
-func (t *transaction) repeatHandlers(ctx context.Context) (failures []health.Failure) {
+func (t *transaction) repeatHandlers(ctx context.Context) (failures []baseline.Failure) {
 	done := map[string]bool{}
 	for _, s := range t.h.steps {
 		for _, e := range s.entries {
@@ -242,7 +242,7 @@ func (t *transaction) repeatHandlers(ctx context.Context) (failures []health.Fai
 			done[string(e.Command)] = true
 			t.recorded(ctx, e.Private, func() {
 				if err := t.runHandler(ctx, e); err != nil {
-					failures = append(failures, health.Failure{Name: e.Name, Reason: err.Error()})
+					failures = append(failures, baseline.Failure{Name: e.Name, Reason: err.Error()})
 				}
 			})
 		}

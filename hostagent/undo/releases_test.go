@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/inputs"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -64,7 +64,7 @@ func TestReleaseStaysUntilItsServiceHasLeftIt(t *testing.T) {
 	expect := func(name string, started time.Time, mayRestart bool, kept string, left ...string) {
 		app := system.ServiceStatus{Name: "volant-test-app", Condition: system.ServiceUp}
 		app.Unit = system.Unit{Resident: true, Started: started, Settings: h.path("current/app.py")}
-		s := &services{plan: planOf(h, req), list: []system.ServiceStatus{app}, inputs: map[string]*health.Inputs{}}
+		s := &services{plan: planOf(h, req), list: []system.ServiceStatus{app}, inputs: map[string]*inputs.Files{}}
 		s.keepRunningReleases(t.Context(), func(string) bool { return mayRestart })
 		if got := keptBy(h, s.plan); got != kept {
 			t.Errorf("%s: expected %q to stay, got %q", name, kept, got)
@@ -103,7 +103,7 @@ func TestReloadedServiceHasEnteredTheRelease(t *testing.T) {
 		{"v1/app.py", time.Hour, false},
 	} {
 		app := &system.ServiceStatus{Name: "volant-test-app", Unit: system.Unit{Settings: h.path(c.program)}}
-		s := &services{plan: p, inputs: map[string]*health.Inputs{}}
+		s := &services{plan: p, inputs: map[string]*inputs.Files{}}
 		lastReload := func(context.Context, string) time.Time { return time.Now().Add(c.reload) }
 		if got := s.enteredRelease(t.Context(), app, link, lastReload); got != c.want {
 			t.Errorf("%+v: got %t", c, got)

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
@@ -23,7 +23,7 @@ const rejectedReload = "it has not accepted the reload, and still runs with the 
 
 // reloaded returns the services that the undo only reloads, if ports or workers show the effect.
 // It has to precede the restoration, since it reads the run's content.
-func (t *transaction) reloaded() (list []health.Reloaded) {
+func (t *transaction) reloaded() (list []baseline.Reloaded) {
 	s := t.services
 	comparesPorts := !t.req.Lockout && s.beforeRun != nil && len(s.beforeRun.Listeners) > 0
 	for i := range s.list {
@@ -33,7 +33,7 @@ func (t *transaction) reloaded() (list []health.Reloaded) {
 			continue
 		}
 
-		r := health.Reloaded{Name: v.Name}
+		r := baseline.Reloaded{Name: v.Name}
 		if comparesPorts && s.ranBefore(v) {
 			r = s.namedPorts(v)
 		}
@@ -57,8 +57,8 @@ func nginxWorkers(processes []usage.Process, service string) (workers []int) {
 }
 
 // namedPorts finds the ports, of those that are or were open, in the restored files of a service.
-func (s *services) namedPorts(v *system.ServiceStatus) health.Reloaded {
-	r := health.Reloaded{Name: v.Name}
+func (s *services) namedPorts(v *system.ServiceStatus) baseline.Reloaded {
+	r := baseline.Reloaded{Name: v.Name}
 	listeners, _ := system.ReadListeners()
 	listeners = append(listeners, s.beforeRun.Listeners...)
 	budget := maxMentionBytes
@@ -110,21 +110,21 @@ func namesPort(sortedWords []string, port system.Port) bool {
 }
 
 // differences returns how a service listens differently than before the run, for no known reason.
-func (s *services) differences(r *health.Reloaded) []health.Difference {
+func (s *services) differences(r *baseline.Reloaded) []baseline.Difference {
 	now, known := system.ReadListeners()
 	if !known || s.beforeRun == nil {
 		return nil
 	}
 
 	listening, _ := system.AddPorts([]system.ServiceStatus{{Name: r.Name}})
-	daemon := health.Find(listening, filepath.Base(r.Name)+system.ProcessSuffix) // without systemd
+	daemon := baseline.Find(listening, filepath.Base(r.Name)+system.ProcessSuffix) // without systemd
 	list := r.Differences(s.beforeRun.Listeners, now, slices.Concat(listening[0].Ports, daemon.Ports))
 	if len(list) == 0 {
 		return nil
 	}
 
-	newer := s.newerWords(health.Find(s.list, r.Name))
-	return slices.DeleteFunc(list, func(d health.Difference) bool { return !d.Missing && namesPort(newer, d.Port) })
+	newer := s.newerWords(baseline.Find(s.list, r.Name))
+	return slices.DeleteFunc(list, func(d baseline.Difference) bool { return !d.Missing && namesPort(newer, d.Port) })
 }
 
 // newerWords returns the sorted words of a service's configuration that is newer than the run's
@@ -147,7 +147,7 @@ func (s *services) newerWords(v *system.ServiceStatus) (words []string) {
 }
 
 // lastingDifference gives a service time to follow its files. It returns what then still differs.
-func (t *transaction) lastingDifference(ctx context.Context, r *health.Reloaded) string {
+func (t *transaction) lastingDifference(ctx context.Context, r *baseline.Reloaded) string {
 	startsOther := slices.ContainsFunc(t.Actions, func(a serviceAction) bool { return a.starts() && a.Name != r.Name })
 	began := time.Now()
 	for {
@@ -163,9 +163,9 @@ func (t *transaction) lastingDifference(ctx context.Context, r *health.Reloaded)
 		}
 
 		limit := t.store.settle
-		allClosed := len(list) > 0 && !slices.ContainsFunc(list, func(d health.Difference) bool { return !d.Closed })
+		allClosed := len(list) > 0 && !slices.ContainsFunc(list, func(d baseline.Difference) bool { return !d.Closed })
 		if allClosed && startsOther && !t.does(r.Name, verbRestart) { // the other one may be slow to open them
-			limit = health.Patience
+			limit = baseline.Patience
 		}
 		if time.Since(began) >= limit || !pause(ctx, compareEvery) {
 			return difference
@@ -186,7 +186,7 @@ func (t *transaction) restartAfterReloads(ctx context.Context) error {
 			continue
 		}
 		leftOut := func(it wire.UndoItem) bool {
-			return it.Action == wire.UndoNotReloaded && health.Find(t.services.list, r.Name).Is(it.Change.Name)
+			return it.Action == wire.UndoNotReloaded && baseline.Find(t.services.list, r.Name).Is(it.Change.Name)
 		}
 		if slices.ContainsFunc(t.items, leftOut) {
 			r.Workers = nil
@@ -205,7 +205,7 @@ func (t *transaction) restartAfterReloads(ctx context.Context) error {
 
 // riskOfRestart returns why the undo does not restart a service in place of a reload, or "".
 func (s *services) riskOfRestart(ctx context.Context, name string) string {
-	v := health.Find(s.list, name)
+	v := baseline.Find(s.list, name)
 	upgraded := s.upgradedFiles(ctx)
 	if slices.ContainsFunc(s.inputsOf(v).Programs, func(program string) bool { return s.replaced(v, program, upgraded) }) {
 		return "a restart would start a program that is new or has been replaced"
@@ -220,12 +220,12 @@ func (s *services) riskOfRestart(ctx context.Context, name string) string {
 }
 
 // compared returns the services whose addresses this undo or an earlier one should bring back.
-func (t *transaction) compared() (list []health.Reloaded) {
+func (t *transaction) compared() (list []baseline.Reloaded) {
 	if !t.opt.Check {
 		list = slices.Clone(t.Reloaded)
 	}
 	for _, r := range t.Unresolved.Differing {
-		listed := slices.ContainsFunc(list, func(other health.Reloaded) bool { return other.Name == r.Name })
+		listed := slices.ContainsFunc(list, func(other baseline.Reloaded) bool { return other.Name == r.Name })
 		if !listed && !t.settles(r.Name) {
 			list = append(list, r)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
@@ -69,7 +69,7 @@ func TestReloadOfNginxNeedsANewWorker(t *testing.T) {
 		return usage.Process{PID: pid, Unit: unit, Args: []string{"nginx: worker process"}}
 	}
 	old := worker(10, "nginx.service")
-	r := health.Reloaded{Workers: []int{9, 10}}
+	r := baseline.Reloaded{Workers: []int{9, 10}}
 	for name, c := range map[string]struct {
 		now      []usage.Process
 		rejected bool

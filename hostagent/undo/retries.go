@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -15,13 +15,13 @@ import (
 func (t *transaction) startDependents(ctx context.Context) error {
 	stopped := func(name string) bool { return t.does(name, verbStop, verbRemove) }
 	for _, s := range t.remaining() {
-		needed := health.Find(t.services.list, s.Name).Unit.Needs
+		needed := baseline.Find(t.services.list, s.Name).Unit.Needs
 		if t.opt.Check || !s.Worked || !mayControl(s.Name) || !slices.ContainsFunc(needed, stopped) {
 			continue
 		}
 
-		list, _ := health.Read(ctx, []string{s.Name}) // the check reports the error
-		now := health.Find(list, s.Name)
+		list, _ := baseline.Read(ctx, []string{s.Name}) // the check reports the error
+		now := baseline.Find(list, s.Name)
 		if now.Condition != system.ServiceStopped || slices.ContainsFunc(now.Unit.Needs, stopped) {
 			continue
 		}
@@ -50,7 +50,7 @@ func (t *transaction) addRestart(ctx context.Context, name, reason string) error
 func (t *transaction) retryStarts(ctx context.Context) {
 	loaded := func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored && ofService(it.Change.Kind) }
 	for _, a := range t.Actions {
-		s := health.Find(t.services.list, a.Name)
+		s := baseline.Find(t.services.list, a.Name)
 		failed := func(it wire.UndoItem) bool { return failedOn(&it, s) }
 		at := slices.IndexFunc(t.items, failed)
 		if t.opt.Check || t.req.Lockout || !a.starts() || at < 0 || !slices.ContainsFunc(t.items[at:], loaded) {

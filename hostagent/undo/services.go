@@ -8,8 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/inputs"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -22,13 +23,13 @@ type services struct {
 	beforeRun    *system.Running
 	began, ended time.Time // the run's first and last change
 	later        func() map[subject]laterChange
-	inputs       map[string]*health.Inputs
+	inputs       map[string]*inputs.Files
 	added        []serviceAction // see withholdRestart and reloadOrKeep
 }
 
 // readServices reads the services that this store checks. The result is usable after an error.
 func (t *transaction) readServices(ctx context.Context) (*services, error) {
-	s := &services{plan: t.plan, beforeRun: t.h.beforeRun(), inputs: map[string]*health.Inputs{}}
+	s := &services{plan: t.plan, beforeRun: t.h.beforeRun(), inputs: map[string]*inputs.Files{}}
 	if t.key == nil {
 		return s, nil
 	}
@@ -76,7 +77,7 @@ func (t *transaction) readServices(ctx context.Context) (*services, error) {
 // add includes an init script, or a unit that systemd has unloaded.
 func (s *services) add(ctx context.Context, name string) {
 	if !slices.ContainsFunc(s.list, func(v system.ServiceStatus) bool { return v.Is(name) }) {
-		found, _ := health.Read(ctx, []string{name}) // then it counts as absent
+		found, _ := baseline.Read(ctx, []string{name}) // then it counts as absent
 		s.list = append(s.list, found...)
 	}
 }
@@ -141,7 +142,7 @@ func revival(name string) serviceAction {
 // withDependents also starts the services that went down with one that the undo brings back.
 func (s *services) withDependents(list []serviceAction, down []system.ServiceStatus) []serviceAction {
 	comesBack := func(name string) bool {
-		return hasAction(list, name, verbStart, verbRestart) && !health.Find(s.list, name).Up()
+		return hasAction(list, name, verbStart, verbRestart) && !baseline.Find(s.list, name).Up()
 	}
 	follows := func(v system.ServiceStatus) bool {
 		return mayControl(v.Name) && !hasAction(list, v.Name, verbStart) && slices.ContainsFunc(v.Unit.Needs, comesBack)
@@ -159,7 +160,7 @@ func mayControl(name string) bool { return os.Geteuid() == 0 || system.OfUser(na
 func (s *services) planned() (list []serviceAction) {
 	p := s.plan
 	add := func(name, verb string) {
-		list = append(list, serviceAction{Name: health.Find(s.list, name).Name, Verb: verb})
+		list = append(list, serviceAction{Name: baseline.Find(s.list, name).Name, Verb: verb})
 	}
 
 	for i, it := range p.host.Items {
@@ -249,8 +250,8 @@ func (s *services) stoppedByUser(ctx context.Context, v *system.ServiceStatus) b
 		return false
 	}
 
-	changedByRun := func(name string) bool { return s.firstEntry(health.Find(s.list, name)) != nil }
-	stops := health.Stops{Since: s.ended, Touched: changedByRun, Read: health.Read, LastJob: system.LastJob}
+	changedByRun := func(name string) bool { return s.firstEntry(baseline.Find(s.list, name)) != nil }
+	stops := baseline.Stops{Since: s.ended, Touched: changedByRun, Read: baseline.Read, LastJob: system.LastJob}
 	return stops.ByUser(ctx, v.Name)
 }
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
@@ -51,7 +51,7 @@ func (c *redisSettings) unsavedKeys(reply string) string {
 func (s *services) keepUnsavedKeys(ctx context.Context) {
 	actions, _ := s.actions(ctx)
 	for _, a := range actions {
-		v := health.Find(s.list, a.Name)
+		v := baseline.Find(s.list, a.Name)
 		if a.Verb != verbRestart || (s.plan.host.Lockout && isAccessService(v.Name)) {
 			continue
 		}

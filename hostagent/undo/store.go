@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
+	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/observe"
-	"volant/hostagent/undo/sites"
 	"volant/hostagent/undo/space"
 )
 
@@ -32,7 +32,7 @@ type Store struct {
 	login    string // see SetLogin
 	observer *observe.Observer
 	space    space.Watcher
-	settle   time.Duration  // see health.Settle
+	settle   time.Duration  // see baseline.Settle
 	searched map[string]int // see searchedDirs
 	required pendingRequirements
 
@@ -50,7 +50,7 @@ type Store struct {
 // Until Close, it removes runs as they expire.
 // Changes in the other directories, which are the agent's own, are not observed. The first is observe.Options.Private.
 func Open(dir string, own ...string) *Store {
-	s := &Store{path: dir, uid: os.Geteuid(), settle: health.Settle, searched: searchedDirs, logs: map[string]*runLog{}}
+	s := &Store{path: dir, uid: os.Geteuid(), settle: baseline.Settle, searched: searchedDirs, logs: map[string]*runLog{}}
 	s.findSites = sites.Find
 	s.required.runs = map[string]*requirements{}
 	opt := observe.Options{Exclude: append([]string{dir}, own...)}

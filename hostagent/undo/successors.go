@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
@@ -130,10 +130,10 @@ func leaveStopped(p *plan, lost []string) {
 // lostBothServices reports whether a service that the run stopped has failed to start, while the
 // undo has stopped a new one that worked in its place.
 func (j *journal) lostBothServices() bool {
-	failedToReturn := func(f health.Failure) bool {
+	failedToReturn := func(f baseline.Failure) bool {
 		return !isAccessService(f.Name) && slices.Contains(j.Actions, serviceAction{Name: f.Name, Verb: verbStart})
 	}
-	stoppedByUndo := func(s health.Expected) bool {
+	stoppedByUndo := func(s baseline.Expected) bool {
 		mayReplace := s.Worked && !isAccessService(s.Name) && serves(&s.ServiceStatus)
 		return mayReplace && hasAction(j.Actions, s.Name, verbStop, verbRemove)
 	}

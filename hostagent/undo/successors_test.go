@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/internal/py/value"
@@ -96,8 +96,8 @@ func TestRunIsPutBackIfNeitherTheOldNorTheNewServiceRuns(t *testing.T) {
 	} {
 		j := journal{
 			Actions:  []serviceAction{{Name: "oldd", Verb: verbStart}, {Name: c.added, Verb: verbRemove}},
-			Expected: []health.Expected{{ServiceStatus: serving(c.added), Worked: true}},
-			Failures: []health.Failure{{Name: c.failed}},
+			Expected: []baseline.Expected{{ServiceStatus: serving(c.added), Worked: true}},
+			Failures: []baseline.Failure{{Name: c.failed}},
 		}
 		if got := j.lostBothServices(); got != c.want {
 			t.Errorf("%s: expected a put-back = %t", name, c.want)

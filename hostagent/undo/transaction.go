@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"volant/hostagent/undo/health"
+	"volant/hostagent/baseline"
 	"volant/wire"
 )
 
@@ -276,17 +276,17 @@ func (t *transaction) commit(ctx context.Context) error {
 	return nil
 }
 
-func (t *transaction) describeFailure(f health.Failure) string {
+func (t *transaction) describeFailure(f baseline.Failure) string {
 	if f.Worked {
 		return f.Reason + " after the undo"
 	}
-	if t.services.repaired(health.Find(t.services.list, f.Name)) {
+	if t.services.repaired(baseline.Find(t.services.list, f.Name)) {
 		return "it is down again, as it was before the undo that this one reverses"
 	}
 	if t.leftDown(f.Name) {
 		return "it has not worked since an earlier undo of this run: " + f.Reason
 	}
-	if f.Reason == health.NotRunning {
+	if f.Reason == baseline.NotRunning {
 		return "it ran before the run and is still down"
 	}
 	return "it ran before the run and is still down: " + f.Reason

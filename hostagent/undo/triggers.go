@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -127,8 +127,8 @@ func stopUnlessGone(ctx context.Context, name string) error {
 		return nil
 	}
 
-	now, err := health.Read(ctx, []string{name})
-	if err == nil && health.Find(now, name).Condition == system.ServiceAbsent {
+	now, err := baseline.Read(ctx, []string{name})
+	if err == nil && baseline.Find(now, name).Condition == system.ServiceAbsent {
 		return nil
 	}
 	return stopErr

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"volant/hostagent/undo/health"
-	"volant/hostagent/undo/sites"
+	"volant/hostagent/baseline"
+	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/system"
 )
 
@@ -15,11 +15,11 @@ import (
 // Each repetition examines these services anew.
 type unresolved struct {
 	// Down are the services that did not pass the check.
-	Down []health.Expected `cbor:"1,keyasint,omitempty"`
+	Down []baseline.Expected `cbor:"1,keyasint,omitempty"`
 	// Actions are those that were left out or failed, of services that kept running.
 	Actions []serviceAction `cbor:"2,keyasint,omitempty"`
 	// Differing are the services that listened on other addresses than before the run.
-	Differing []health.Reloaded `cbor:"3,keyasint,omitempty"`
+	Differing []baseline.Reloaded `cbor:"3,keyasint,omitempty"`
 	// Time is when the Actions were last found to be outstanding, in Unix nanoseconds.
 	Time int64 `cbor:"4,keyasint,omitempty"`
 	// Sites are those that answered with a server error, or not at all.
@@ -34,7 +34,7 @@ func (u *unresolved) empty() bool {
 // planned actions takes care of that.
 func (u *unresolved) outstanding(services []system.ServiceStatus, planned []serviceAction) []serviceAction {
 	return slices.DeleteFunc(slices.Clone(u.Actions), func(a serviceAction) bool {
-		v := health.Find(services, a.Name)
+		v := baseline.Find(services, a.Name)
 		sameProcess := hasProcess(v) && !v.Unit.Started.After(time.Unix(0, u.Time))
 		installedAgain := a.Verb == verbStop && v.Unit.File != "" && !missing(v.Unit.File)
 		return !sameProcess || installedAgain || hasAction(planned, a.Name, a.Verb, verbStart, verbRestart, verbStop, verbRemove)
@@ -54,14 +54,14 @@ func (t *transaction) settles(name string) bool {
 // checkUnresolved adds the failures of the services that an earlier undo left down and that still
 // do not work. A preview does so too.
 func (t *transaction) checkUnresolved(ctx context.Context) {
-	var expected []health.Expected
+	var expected []baseline.Expected
 	for _, s := range t.Unresolved.Down {
 		if failureOf(t.Failures, s.Name) != nil || t.settles(s.Name) {
 			continue
 		}
 		if !s.Unmanaged {
 			t.services.add(ctx, s.Name)
-			if v := health.Find(t.services.list, s.Name); v.Condition == system.ServiceAbsent || t.services.retired(v) {
+			if v := baseline.Find(t.services.list, s.Name); v.Condition == system.ServiceAbsent || t.services.retired(v) {
 				continue
 			}
 		}
@@ -72,17 +72,17 @@ func (t *transaction) checkUnresolved(ctx context.Context) {
 	}
 
 	// They have had time to start.
-	c := health.Check{Expected: expected, BeforeRun: t.h.beforeRun(), Settle: t.store.settle, Patience: t.store.settle, Read: health.Reader(expected)}
+	c := baseline.Check{Expected: expected, BeforeRun: t.h.beforeRun(), Settle: t.store.settle, Patience: t.store.settle, Read: baseline.Reader(expected)}
 	t.Failures = append(t.Failures, failuresOf(ctx, &c)...)
 }
 
 // leftDown reports whether an earlier undo ended with a service that did not work.
 func (t *transaction) leftDown(name string) bool {
-	return slices.ContainsFunc(t.Unresolved.Down, func(s health.Expected) bool { return s.Name == name })
+	return slices.ContainsFunc(t.Unresolved.Down, func(s baseline.Expected) bool { return s.Name == name })
 }
 
 // noteDown makes the services that have a failure the unresolved ones that are down.
-func (t *transaction) noteDown(failures []health.Failure) {
+func (t *transaction) noteDown(failures []baseline.Failure) {
 	known := slices.Concat(t.Unresolved.Down, t.Expected) // the first have the ports that were lost
 	t.Unresolved.Down = nil
 	for _, s := range known {
@@ -102,7 +102,7 @@ func (t *transaction) noteOutstanding(ctx context.Context) {
 		if t.opt.Check || !a.Added || succeeded {
 			continue
 		}
-		if now, err := health.Read(ctx, []string{a.Name}); err != nil || hasProcess(health.Find(now, a.Name)) {
+		if now, err := baseline.Read(ctx, []string{a.Name}); err != nil || hasProcess(baseline.Find(now, a.Name)) {
 			t.Unresolved.Actions = append(t.Unresolved.Actions, a)
 		}
 	}

@@ -7,14 +7,14 @@ import (
 	"path/filepath"
 	"slices"
 
+	"volant/hostagent/baseline"
+	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/health"
-	"volant/hostagent/undo/sites"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
-// The graces of sites.Check before a put-back, in multiples of health.Settle.
+// The graces of sites.Check before a put-back, in multiples of baseline.Settle.
 const (
 	siteGrace    = 4
 	gatewayGrace = 15
@@ -87,11 +87,11 @@ func (t *transaction) failingSites(ctx context.Context, list []sites.Site, c sit
 
 // brokenSites returns the failures of the sites that worked. They are named by their URLs, so that
 // a put-back does not restart the web server for them.
-func (t *transaction) brokenSites(ctx context.Context) (failures []health.Failure) {
+func (t *transaction) brokenSites(ctx context.Context) (failures []baseline.Failure) {
 	c := sites.Check{Grace: siteGrace * t.store.settle, GatewayGrace: gatewayGrace * t.store.settle}
 	c.BackendStopped = t.Sites.Stops && !t.puttingBack
 	for _, a := range t.failingSites(ctx, t.Sites.Working, c) {
-		failures = append(failures, health.Failure{Name: t.siteName(a.Site), Reason: describeAnswer(a), Worked: true})
+		failures = append(failures, baseline.Failure{Name: t.siteName(a.Site), Reason: a.Reason(), Worked: true})
 	}
 	return failures
 }
@@ -107,7 +107,7 @@ func (t *transaction) reportSites(ctx context.Context) {
 
 	t.Unresolved.Sites = nil
 	for _, a := range failing {
-		reason := describeAnswer(a) + " after the undo"
+		reason := a.Reason() + " after the undo"
 		if t.req.OthersPending {
 			reason += "; it may depend on other hosts, so undo again to check it when those are undone"
 		}
@@ -142,7 +142,7 @@ func (t *transaction) surveySites(ctx context.Context) {
 		c.GatewayGrace = gatewayGrace * t.store.settle
 	}
 	for _, a := range c.Failing(ctx, worked) {
-		reason := describeAnswer(a) + " after the last batch, and worked before the first"
+		reason := a.Reason() + " after the last batch, and worked before the first"
 		t.report(t.serviceEntry(wire.ChangeUnit, t.siteName(a.Site)), outcome{err: notReversed(reason)})
 	}
 }
@@ -150,13 +150,6 @@ func (t *transaction) surveySites(ctx context.Context) {
 // siteChange identifies a site between requests by a digest, since its name may be private.
 func siteChange(s sites.Site) wire.Change {
 	return wire.Change{Kind: wire.ChangeUnit, Name: fmt.Sprintf("%x", sha256.Sum256([]byte(s.URL()))), Reversal: wire.ReversalNone}
-}
-
-func describeAnswer(a sites.Answer) string {
-	if a.Status == 0 {
-		return "it gave no answer"
-	}
-	return fmt.Sprint("it answered HTTP ", a.Status)
 }
 
 // siteName returns the URL of a site, without a name from a file whose content must not be shown.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/hostagent/undo/sites"
+	"volant/hostagent/baseline/sites"
 	"volant/wire"
 	"volant/wire/multistore"
 )

@@ -7,6 +7,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/lang/playbook"
+	"volant/wire"
 )
 
 // readers are the built-in modules that only read from a host.
@@ -20,6 +21,9 @@ var readers = map[string]bool{
 // only read. A project's own module is never trusted, even if it has the name of a built-in one.
 func ReadOnly(t *playbook.Task) (readOnly, certain bool) {
 	if t.Include != playbook.NotInclude || t.Meta() != "" {
+		return true, true
+	}
+	if t.Resolved == wire.BaselineModule {
 		return true, true
 	}
 	name := strings.TrimPrefix(t.Resolved, "ansible.builtin.")

@@ -22,7 +22,7 @@ var boundedModules = []string{
 
 // Writes reports whether stores make room for a sub-task. An undo needs their data.
 func Writes(t *wire.Task) bool {
-	return t.Mode == wire.ModeRun && !t.Check && t.Module != wire.UndoModule && t.Module != wire.GetModule
+	return t.Mode == wire.ModeRun && !t.Check && t.Module != wire.UndoModule && t.Module != wire.GetModule && t.Module != wire.BaselineModule
 }
 
 // DemandOf estimates what a sub-task writes. A file counts twice: it is staged, and then copied.

@@ -72,6 +72,21 @@ type Unit struct {
 	// Finished says that its program has exited with 0, and that its unit is not that of a daemon:
 	// it does not fork, announce that it is ready, or reload.
 	Finished bool
+
+	Changed time.Time // when its state last changed, as it also does in a reload
+	Queued  bool      // systemd has a job for it, such as its start during a boot
+	Clean   bool      // its last start has not ended with an error
+	Oneshot bool      // it runs a command once
+	// Emptied says that it forks and counts as active, but has no process left.
+	Emptied bool
+	// Wanted says that another unit starts it, as a target does once it is enabled.
+	Wanted bool
+	// Generated says that a generator wrote its file, as one does for each init script.
+	Generated bool
+	// Background says that it only runs when the host is idle, as jobs do.
+	Background bool
+	// Permanent says that it is enabled, and on demand only because it has a name on D-Bus.
+	Permanent bool
 }
 
 // StopsWith returns the units whose stop or restart systemd passes on to this one.
@@ -111,7 +126,11 @@ var settingProperties = []string{"ExecStart", "ExecStartPre", "Environment", "En
 
 const statusProperties = "Id,Names,LoadState,ActiveState,SubState,Type,RemainAfterExit,Transient,TriggeredBy,BusName,StopWhenUnneeded," +
 	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User," +
-	"Conflicts,ConflictedBy,Restart,ExecMainCode,Listen"
+	"Conflicts,ConflictedBy,Restart,ExecMainCode,Listen,StateChangeTimestampMonotonic,Job,Result," +
+	"WantedBy,RequiredBy,BoundBy,UpheldBy,IOSchedulingClass"
+
+// idleClass is IOPRIO_CLASS_IDLE, as a value of IOSchedulingClass.
+const idleClass = "3"
 
 // killedBySignal is CLD_KILLED, as a value of ExecMainCode.
 const killedBySignal = "2"
@@ -220,6 +239,15 @@ func statusOf(p map[string]string, scope string) ServiceStatus {
 	s.Unit.Supervised = p["Transient"] == "yes" && restarts && !job && !session && trigger == ""
 	daemon := s.Unit.CanReload || !slices.Contains([]string{"simple", "exec", "idle", "oneshot"}, p["Type"])
 	s.Unit.Finished = s.Condition == ServiceStopped && !daemon && p["ExecMainCode"] != killedBySignal
+	s.Unit.Changed = wallTime(p["StateChangeTimestampMonotonic"])
+	s.Unit.Queued = p["Job"] != "" && p["Job"] != "0"
+	s.Unit.Clean = p["Result"] == "success"
+	s.Unit.Oneshot = p["Type"] == "oneshot"
+	s.Unit.Emptied = p["Type"] == "forking" && p["SubState"] == "exited"
+	s.Unit.Wanted = p["WantedBy"]+p["RequiredBy"]+p["BoundBy"]+p["UpheldBy"] != ""
+	s.Unit.Generated = p["UnitFileState"] == "generated"
+	s.Unit.Background = p["Type"] == "idle" || p["IOSchedulingClass"] == idleClass
+	s.Unit.Permanent = p["UnitFileState"] == "enabled" && trigger == "" && p["StopWhenUnneeded"] != "yes"
 	s.Unit.Listen = p["Listen"]
 	s.Unit.Conflicts = names(p["Conflicts"] + " " + p["ConflictedBy"])
 	s.Unit.Restarts, _ = strconv.Atoi(p["NRestarts"]) // older versions do not count
@@ -247,12 +275,32 @@ func conditionOf(p map[string]string) Condition {
 
 // wallTime converts microseconds of the monotonic clock. It returns the zero time for 0.
 func wallTime(monotonic string) time.Time {
-	var now unix.Timespec
 	micros, _ := strconv.ParseInt(monotonic, 10, 64)
-	if micros == 0 || unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) != nil {
+	if micros == 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(now.Nano()))
+	return time.Now().Add(time.Duration(micros)*time.Microsecond - Monotonic())
+}
+
+// Monotonic returns the clock of systemd's timestamps. Setting the time does not change it.
+func Monotonic() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // every kernel has this clock
+	return time.Duration(now.Nano())
+}
+
+// FailedUnits returns the system's failed units of all types, with their suffixes.
+func FailedUnits(ctx context.Context) (names []string, err error) {
+	if !systemdRuns() {
+		return nil, nil
+	}
+	out, err := query(ctx, "systemctl", "list-units", "--plain", "--no-legend", "--no-pager", "--full", "--state=failed")
+	for _, line := range lines(out) {
+		if columns := strings.Fields(line); len(columns) > 0 {
+			names = append(names, columns[0])
+		}
+	}
+	return names, err
 }
 
 // ReadScript returns the status of a service for which IsScript is true.
@@ -265,12 +313,8 @@ func ReadScript(ctx context.Context, name string) ServiceStatus {
 // LastJob returns the last thing that systemd was asked to do with a service, such as "stop", and
 // when. It tells a service that was stopped from one that exited. verb is empty if it is unknown.
 func LastJob(ctx context.Context, name string) (verb string, at time.Time) {
-	match := []string{"_PID=1", "UNIT=" + UnitFileName(name)}
-	if OfUser(name) {
-		match = []string{fmt.Sprint("_UID=", os.Geteuid()), "USER_UNIT=" + UnitFileName(name)}
-	}
 	argv := []string{"journalctl", "--quiet", "--boot", "--lines=1", "--output=json", "JOB_TYPE=start", "JOB_TYPE=stop"}
-	out, err := query(ctx, append(argv, match...)...)
+	out, err := query(ctx, append(argv, managerMessages(name)...)...)
 
 	var last struct {
 		Verb   string `json:"JOB_TYPE"`

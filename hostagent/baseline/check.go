@@ -1,5 +1,9 @@
-// Package health checks that services work after an undo: that they run, keep running and listen.
-package health
+// Package baseline answers whether what worked on a host before a change still works: whether its
+// services run, keep running and listen, and whether its web sites answer.
+//
+// A Check watches services. An undo tells it what to expect. The lockout guard uses it through
+// Down, and rollouts and patching through a Snapshot, which the controller keeps for them.
+package baseline
 
 import (
 	"context"
@@ -22,12 +26,12 @@ const (
 
 // Expected is a service that has to work.
 type Expected struct {
-	system.ServiceStatus // before the undo
-	// Worked says that it worked before the undo. Otherwise it only ran before the run.
+	system.ServiceStatus // before the change
+	// Worked says that it worked before the change. In an undo, the others only ran before the run.
 	Worked bool
-	// Affected says that the undo restarts it or changes its files.
+	// Affected says that the change restarts it or edits its files.
 	Affected bool
-	// Started says that the undo starts or restarts it.
+	// Started says that the change starts or restarts it.
 	Started bool
 }
 
@@ -49,15 +53,21 @@ type Failure struct {
 // Check describes one examination of a host.
 type Check struct {
 	Expected []Expected
-	// BeforeRun tells which ports the undo rightly closes. It is nil if it is unknown.
+	// BeforeRun tells which ports an undo rightly closes. It is nil if it is unknown.
 	BeforeRun *system.Running
 	// Settle is how long the services are watched at least, and Patience how long at most.
 	Settle, Patience time.Duration
+	// Grace is how long a service may take to recover from any problem.
+	Grace time.Duration
+	// Stable is how long an affected service has to be up since its last start.
+	Stable time.Duration
 	// Read returns the present status of the expected services, and all ports of the host.
 	Read func(context.Context) ([]system.ServiceStatus, []system.Port, error)
-	// EndedUnrelated reports whether a service has ended for another reason than the undo, and so
-	// does not count. It may be nil.
+	// EndedUnrelated reports whether a service has ended on purpose, or for another reason than the
+	// change, and so does not count. It may be nil.
 	EndedUnrelated func(*Expected) bool
+	// Fault returns what was wrong with a service before the last Read, or "". It may be nil.
+	Fault func(*Expected) string
 }
 
 // progress is what a check has seen of one service so far.
@@ -95,7 +105,7 @@ func (c *Check) Run(ctx context.Context) ([]Failure, error) {
 	return nil, nil
 }
 
-// Broken reports whether one of the failures is of a service that worked before the undo.
+// Broken reports whether one of the failures is of a service that worked before the change.
 func Broken(failures []Failure) bool {
 	return slices.ContainsFunc(failures, func(f Failure) bool { return f.Worked })
 }
@@ -116,7 +126,7 @@ func (c *Check) examine(services []system.ServiceStatus, ports []system.Port, se
 		reason, grace := c.problem(want, Find(services, want.Name), ports, &seen[i])
 		switch {
 		case reason == "", seen[i].dismissed:
-		case elapsed < min(grace, c.Patience):
+		case elapsed < min(max(grace, c.Grace), c.Patience):
 			waiting = true
 		case c.EndedUnrelated != nil && c.EndedUnrelated(want):
 			seen[i].dismissed = true
@@ -146,10 +156,14 @@ func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []syste
 		return "", 0
 	case ended:
 		return NotRunning, 0
+	case c.Fault != nil && c.Fault(want) != "":
+		return c.Fault(want), 0
 	case time.Since(seen.crashed) < Settle:
 		return "it kept crashing", crashesFor
 	case !now.Up():
 		return "it did not finish starting", c.Patience
+	case want.Affected && time.Since(now.Unit.Started) < c.Stable:
+		return "it did not stay up", c.Patience
 	}
 	return c.closedPort(want, now, ports), c.Patience
 }

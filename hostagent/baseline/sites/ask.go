@@ -3,6 +3,7 @@ package sites
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
 	"slices"
@@ -25,6 +26,14 @@ const (
 type Answer struct {
 	Site
 	Status int
+}
+
+// Reason describes the answer of a site that fails.
+func (a Answer) Reason() string {
+	if a.Status == 0 {
+		return "it gave no answer"
+	}
+	return fmt.Sprint("it answered HTTP ", a.Status)
 }
 
 // ask sends one request. A bare transport follows no redirect and uses no proxy.

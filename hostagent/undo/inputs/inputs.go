@@ -1,4 +1,5 @@
-package health
+// Package inputs finds the files that a service is likely to read when it starts.
+package inputs
 
 import (
 	"os"
@@ -26,8 +27,8 @@ var sharedDirs = map[string]bool{
 	"/var/lib": false, "/var/run": false, "/var/tmp": false, "/var/www": false,
 }
 
-// Inputs are the files that a service is likely to read when it starts.
-type Inputs struct {
+// Files are the inputs of one service.
+type Files struct {
 	// Programs are the executable files among them, and those that its command lines name.
 	Programs []string
 
@@ -35,10 +36,10 @@ type Inputs struct {
 	paths []string // files and trees
 }
 
-// InputsOf finds the inputs of a service by its names, its settings, and the scripts that those
+// Of finds the inputs of a service by its names, its settings, and the scripts that those
 // name. read returns the beginning of a file.
-func InputsOf(s *system.ServiceStatus, read func(string) []byte) *Inputs {
-	in := &Inputs{}
+func Of(s *system.ServiceStatus, read func(string) []byte) *Files {
+	in := &Files{}
 	for _, name := range append([]string{s.Name}, s.Aliases...) {
 		name, _, _ = strings.Cut(path.Base(name), "@")
 		in.names = append(in.names, name)
@@ -56,7 +57,7 @@ func InputsOf(s *system.ServiceStatus, read func(string) []byte) *Inputs {
 
 var scriptSuffixes = []string{".jar", ".js", ".php", ".pl", ".py", ".rb", ".sh"}
 
-func (in *Inputs) addPaths(text []byte) {
+func (in *Files) addPaths(text []byte) {
 	for _, word := range decide.Words(text) {
 		word = path.Clean(word)
 		if !path.IsAbs(word) || isShared(word) || len(in.paths) >= maxInputs {
@@ -87,7 +88,7 @@ func isShared(dir string) bool {
 }
 
 // Has reports whether a file is one of the inputs, or a link on the way to one.
-func (in *Inputs) Has(file string) bool {
+func (in *Files) Has(file string) bool {
 	for _, p := range in.paths {
 		if p == file || strings.HasPrefix(file, p+"/") || strings.HasPrefix(p, file+"/") {
 			return true
@@ -102,7 +103,7 @@ func (in *Inputs) Has(file string) bool {
 	return false
 }
 
-func (in *Inputs) namedFor(entry string) bool {
+func (in *Files) namedFor(entry string) bool {
 	stem, suffix, _ := strings.Cut(entry, ".")
 	if stem == "cron" && suffix != "" { // cron reads its jobs again by itself
 		return false
