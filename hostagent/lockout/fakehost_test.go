@@ -59,7 +59,9 @@ func newFakeHost(t *testing.T) *fakeHost {
 	f := &fakeHost{t: t, rules: goodRule, addresses: address, config: "good", serving: "good", sleeping: func() {}}
 	f.host = &host{root: t.TempDir(), runner: f.runProgram, clock: f, disk: f}
 	f.running = func(context.Context) ([]string, error) { return f.services, nil }
-	f.finished = func(context.Context, string) bool { return false }
+	f.down = func(_ context.Context, units []string, _ []system.Port) ([]string, error) {
+		return slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return slices.Contains(f.services, unit) }), nil
+	}
 	f.ports = func() []system.Port { return []system.Port{{Number: 22}, {Number: 80}} }
 	for _, dir := range []string{"/run/systemd/system", "/var/lib", "/etc/ssh", unitfile.Dir, programDir} {
 		f.must(os.MkdirAll(f.path(dir), 0o755))

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/baseline"
 	"volant/hostagent/lockout/gate"
 	"volant/hostagent/undo/system"
 	"volant/internal/atomicfile"
@@ -37,14 +38,15 @@ type host struct {
 	runner func(context.Context, command) ([]byte, error)
 	clock  clock
 	disk   disk
-	// running is runningServices, finished is jobFinished, and ports is openPorts.
-	running  func(context.Context) ([]string, error)
-	finished func(ctx context.Context, unit string) bool
-	ports    func() []system.Port
+	// running is baseline.Lasting, and down is baseline.Down.
+	running func(context.Context) ([]string, error)
+	down    func(ctx context.Context, units []string, ports []system.Port) ([]string, error)
+	ports   func() []system.Port
 }
 
 func thisHost() *host {
-	return &host{root: "/", runner: runCommand, clock: systemClock{}, disk: systemDisk{}, running: runningServices, finished: jobFinished, ports: openPorts}
+	ports := func() []system.Port { return system.ReadRunning().Ports }
+	return &host{root: "/", runner: runCommand, clock: systemClock{}, disk: systemDisk{}, running: baseline.Lasting, down: baseline.Down, ports: ports}
 }
 
 func (h *host) path(names ...string) string { return filepath.Join(h.root, filepath.Join(names...)) }

@@ -76,8 +76,28 @@ func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
 	done := &outcome{items: slices.Concat(items, undone, g.irreversibleTasks(), reloaded, settings), saved: g.saved(ctx)}
 	done.rules = found.rulesNotIn(&live{Tables: g.readFirewall(ctx)})
 	done.rules = slices.Concat(done.rules, resets, g.resetFailedLogins(ctx, g.restored(ctx, undone)))
-	g.checkServices(ctx, done)
+	g.reportDown(ctx, done)
 	return done
+}
+
+// reportDown adds the services that ran before the run and are down, whether the run or the revert
+// has stopped them. They count as remaining items.
+func (g *guard) reportDown(ctx context.Context, o *outcome) {
+	var err error
+	if o.down, err = g.down(ctx, g.Services, g.Ports); err != nil {
+		o.items = append(o.items, result(wire.ChangeExternal, "check of the services", err))
+	}
+
+	for _, name := range o.down {
+		reported := slices.ContainsFunc(o.items, func(it wire.UndoItem) bool {
+			return it.Action == wire.UndoChecked && it.Change.Name == strings.TrimSuffix(name, ".service")
+		})
+		if !reported {
+			it := result(wire.ChangeUnit, name, errors.New("it ran before the run, and is down"))
+			it.Action = wire.UndoChecked
+			o.items = append(o.items, it)
+		}
+	}
 }
 
 // withoutRepaired removes the failures of the undo to start, restart or reload a unit that the
