@@ -159,7 +159,7 @@ func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []syste
 	case c.Fault != nil && c.Fault(want) != "":
 		return c.Fault(want), 0
 	case time.Since(seen.crashed) < Settle:
-		return "it kept crashing", crashesFor
+		return "it kept crashing", max(crashesFor, c.Stable+Settle)
 	case !now.Up():
 		return "it did not finish starting", c.Patience
 	case want.Affected && time.Since(now.Unit.Started) < c.Stable:

@@ -36,8 +36,8 @@ func until(end int, first, then status) timeline {
 	}
 }
 
-// crashing is a service that systemd restarts so fast that it always seems to be up.
-func crashing(times int) timeline {
+// crashes is a service that systemd restarts so fast that it always seems to be up.
+func crashes(times int) timeline {
 	return func(second int) status {
 		s := listening()
 		s.Unit.Restarts = min(second/3, times)
@@ -65,8 +65,8 @@ func TestCheck(t *testing.T) {
 	}{
 		"fails late":                {restarted(), nil, until(5, listening(), in(system.ServiceFailed)), "it failed"},
 		"exits with 0":              {restarted(), nil, until(2, listening(), in(system.ServiceStopped)), "it was not running"},
-		"crashes in a loop":         {restarted(), nil, crashing(1000), "it kept crashing"},
-		"crashes once":              {restarted(), nil, crashing(1), ""},
+		"crashes in a loop":         {restarted(), nil, crashes(1000), "it kept crashing"},
+		"crashes once":              {restarted(), nil, crashes(1), ""},
 		"starts slowly":             {restarted(), nil, until(60, in(system.ServiceChanging), listening()), ""},
 		"never starts":              {restarted(), nil, always(in(system.ServiceChanging)), "it did not finish starting"},
 		"listens late":              {restarted(80), ran(80), until(60, listening(), listening(80)), ""},

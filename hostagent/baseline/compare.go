@@ -217,7 +217,7 @@ func (c *comparison) reading() func(context.Context) ([]system.ServiceStatus, []
 			u := &c.current[i]
 			before := c.before.find(u)
 			switch {
-			case u.Condition == system.ServiceStopped && u.Unit.Queued:
+			case u.Condition == system.ServiceStopped && (u.Unit.Queued || c.awaitsSuccessor(u, before)):
 				u.Condition = system.ServiceChanging
 			case u.Unit.Emptied && before != nil && before.State == running: // as an init script does
 				u.Condition = system.ServiceStopped

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/hostagent/undo/system"
 )
@@ -53,7 +54,7 @@ func (c *comparison) mayBeDown(ctx context.Context, e *Expected) bool {
 		return c.booted || !u.Unit.Wanted || verb != "start"
 	}
 	if c.booted && !u.Unit.Started.After(c.since) { // programs start static units when they need them
-		return before.State == done || (u.Unit.Static && !u.Unit.Wanted)
+		return before.State == done || u.Unit.Static
 	}
 	return before.State == done || (!u.Unit.Wanted && c.finished(ctx, e))
 }
@@ -92,6 +93,13 @@ func (c *comparison) replaced(ports []system.Port) bool {
 			return slices.Contains(ports, p) && !slices.Contains(had, p)
 		})
 	})
+}
+
+// awaitsSuccessor reports whether a service that has just started may still take over the ports of
+// one that is stopped.
+func (c *comparison) awaitsSuccessor(u *system.ServiceStatus, before *service) bool {
+	listened := before != nil && len(before.ports()) > 0
+	return listened && c.opt.Watch && !u.Unit.Started.After(c.since) && time.Since(c.lastStart) < Stable
 }
 
 // lacksBackend reports whether a service that ran is down on purpose or ignored, so that a site
