@@ -11,7 +11,7 @@ import (
 	"volant/e2e/harness"
 )
 
-// baselineTools are shell functions for the cases. Each daemon runs a script, which "does" replaces.
+// baselineTools are shell functions. Each daemon runs a script, which "does" replaces.
 const baselineTools = `set -e
 cd /etc/systemd/system
 unit() {

@@ -17,7 +17,7 @@ const (
 	bootPatience = 5 * time.Minute
 )
 
-// Options are those of a comparison. Units are names or shell patterns, and may lack ".service".
+// Options are those of a comparison. Units are names or shell patterns.
 type Options struct {
 	// Stopped are the units that tasks have stopped, and Ignored those that may fail.
 	Stopped, Ignored []string

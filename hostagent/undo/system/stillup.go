@@ -25,16 +25,18 @@ func StillUp(ctx context.Context, earlier []ServiceStatus) (up []ServiceStatus) 
 }
 
 func stillUp(earlier []ServiceStatus, unitList, links string) (up []ServiceStatus) {
-	active := map[string]bool{}
+	active, exited := map[string]bool{}, map[string]bool{}
 	for _, line := range lines(unitList) {
-		if columns := strings.Fields(line); len(columns) > 2 {
+		if columns := strings.Fields(line); len(columns) > 3 {
 			active[columns[0]] = columns[2] == "active"
+			exited[columns[0]] = columns[3] == "exited"
 		}
 	}
 
 	for _, s := range earlier {
 		unit := UnitFileName(s.Name)
-		if !s.Up() || OfUser(s.Name) || !active[unit] {
+		lostProcess := s.Unit.Resident && exited[unit] // the unit of an init script stays active
+		if !s.Up() || OfUser(s.Name) || !active[unit] || lostProcess {
 			continue
 		}
 		invocation, err := os.Readlink(links + unit)
