@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/server/model"
 )
@@ -99,12 +100,17 @@ func (e Evaluated) apply(m *machine) bool {
 		s.Gates = earlier
 	}
 
+	waiting := lastWaiting(e.Results)
+	m.Message = ""
 	switch {
 	case failure >= 0:
 		s.State = model.StageFailed
 		m.fail(describe(failure, "failed"))
 	case !slices.ContainsFunc(s.Gates, isFailure) && m.haltForReturn():
 	case m.haltForDepartures():
+	case waiting >= 0: // Skip after a pause for another gate would also skip this one
+		s.BakeUntil = m.now.Add(max(e.Results[waiting].Until.Sub(m.now), time.Second))
+		m.Message = describe(waiting, "is waiting")
 	case inconclusive >= 0:
 		m.State, m.Message = model.PipelinePaused, describe(inconclusive, "is inconclusive")
 	default:
@@ -112,6 +118,17 @@ func (e Evaluated) apply(m *machine) bool {
 		m.passWave(i)
 	}
 	return true
+}
+
+// lastWaiting returns the position of the gate that waits longest, or -1 if none waits.
+func lastWaiting(results []model.GateResult) int {
+	last := -1
+	for i, r := range results {
+		if r.Verdict == model.GateWaiting && (last < 0 || r.Until.After(results[last].Until)) {
+			last = i
+		}
+	}
+	return last
 }
 
 // passWave ends a wave. If none of its hosts stayed, or the change has yet to succeed on a host,

@@ -85,6 +85,7 @@ var stageLabels = map[model.StageState]statusLabel{
 
 var verdictLabels = map[model.Verdict]statusLabel{
 	model.GatePassed: {"ok", "Passed"}, model.GateFailed: {"failed", "Failed"}, model.GateInconclusive: {"lost", "Inconclusive"},
+	model.GateWaiting: {"waits", "Waiting"},
 }
 
 var updateLabels = map[updates.Status]statusLabel{

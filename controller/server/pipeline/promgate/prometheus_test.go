@@ -105,6 +105,14 @@ var verdicts = []verdict{
 	{"host:unlisted and on (instance) (time() - timestamp(errors) < 100)", "pushing", "passed"},
 }
 
+// judgeNow is Evaluate without the wait for the range of the query.
+func judgeNow(t *testing.T, config Config, g model.Gate, hosts string, finished time.Time) model.GateResult {
+	t.Helper()
+	return withEvaluation(t.Context(), config, "infra", g, strings.Fields(hosts), func(e *evaluation) model.GateResult {
+		return e.judge(t.Context(), strings.Fields(hosts), finished.Add(-time.Minute), finished)
+	})
+}
+
 // sampleLines returns the samples in text format, with timestamps in a unit.
 func sampleLines(t *testing.T, now time.Time, unit time.Duration) string {
 	t.Helper()
@@ -138,7 +146,7 @@ func securePrometheus(t *testing.T, now time.Time) *promtest.Server {
 	s.Write("cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
 	s.Write("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
 	s.Write("password", password+"\r\n")
-	s.Write("rules.yml", "groups: [{name: a, interval: 1000d, rules: [{record: 'host:errors', expr: errors}, {record: 'host:chained', expr: 'host:errors'}]}]")
+	s.Write("rules.yml", "groups: [{name: a, interval: 1000d, rules: [{record: 'host:errors', expr: errors}, {record: 'host:chained', expr: 'host:errors'}, {record: 'host:rate', expr: 'rate(errors[5m])'}]}]")
 	s.Write("wrong", "another password")
 	s.Import(sampleLines(t, now, time.Second))
 	s.Start()
@@ -153,7 +161,7 @@ func TestWithPrometheus(t *testing.T) {
 	evaluate := func(keys string, g model.Gate, hosts string, ago time.Duration) model.GateResult {
 		t.Helper()
 		config := configure(t, s.Dir, "url: 'https://"+s.Address+"'"+keys)
-		r := Evaluate(t.Context(), config, "infra", g, strings.Fields(hosts), now.Add(-ago-time.Minute), now.Add(-ago))
+		r := judgeNow(t, config, g, hosts, now.Add(-ago))
 		if _, err := json.Marshal(r); err != nil {
 			t.Errorf("expected a result that JSON can encode: %v", err)
 		}
@@ -178,6 +186,20 @@ func TestWithPrometheus(t *testing.T) {
 	}
 	if n := len(r.Chart); n < 10 || n > maxPoints || *r.Chart[n-1].Wave != 0.5 || *r.Chart[n-1].Others != 0 || !r.Chart[0].Time.Before(now.Add(-ago-time.Minute)) {
 		t.Errorf("expected a chart from before the wave that ends with 0.5 and 0, got %v", r.Chart)
+	}
+
+	config := configure(t, s.Dir, "url: 'https://"+s.Address+"'"+tls+login)
+	for _, c := range []verdict{
+		{"rate(errors[5m])", "slow", "waiting: The query reads back 5m, so"},
+		{"max_over_time(errors[5m])", "web10", "waiting"},
+		{"host:rate", "slow", "waiting: The query reads back 7m30s with the recording rule host:rate, so"},
+		{"max_over_time(errors[1m])", "web1", "passed"},
+		{"max_over_time(errors[1m])", "web10", "failed"},
+		{"host:unlisted and on (instance) (time() - timestamp(errors) < 100)", "pushing", "does not list the recording rule host:unlisted"},
+		{"errors @ 1700000000", "web1", "inconclusive: The gate cannot wait"},
+		{"rate(errors[5m]", "web1", "parse error"},
+	} {
+		expect(t, c.query, Evaluate(t.Context(), config, "infra", gate(c.query), []string{c.hosts}, now.Add(-2*ago), now.Add(-ago)), c.want)
 	}
 
 	for keys, want := range map[string]string{

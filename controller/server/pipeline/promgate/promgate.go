@@ -46,17 +46,28 @@ type evaluation struct {
 	gate    model.Gate
 	label   prom.LabelName
 	matcher matcher
+	rules   ruleSet
+	// unlistedRule is a recording rule of the query whose expression is unknown, or "".
+	unlistedRule string
 }
 
-// Evaluate evaluates a gate of a project for the hosts of a wave. Any problem is an inconclusive verdict.
+// Evaluate evaluates a gate of a project for the hosts of a wave. Any problem is an inconclusive
+// verdict. While the query's range includes the wave, it returns model.GateWaiting at once.
 // It blocks while it retries, and until 75 seconds after the wave if only older samples exist.
 // An infinite value is stored as ±math.MaxFloat64.
 func Evaluate(ctx context.Context, config Config, project string, g model.Gate, hosts []string, waveStarted, waveFinished time.Time) model.GateResult {
-	inconclusive := func(format string, args ...any) model.GateResult {
-		return model.GateResult{Gate: g, Time: time.Now(), Verdict: model.GateInconclusive, Message: fmt.Sprintf(format, args...)}
-	}
-	if len(hosts) == 0 || g.Min == nil && g.Max == nil {
-		return inconclusive("The gate has no hosts or no bounds.")
+	return withEvaluation(ctx, config, project, g, hosts, func(e *evaluation) model.GateResult {
+		if r := e.awaitRange(ctx, waveFinished); r != nil {
+			return *r
+		}
+		return e.judge(ctx, hosts, waveStarted, waveFinished)
+	})
+}
+
+// withEvaluation returns the result of use, unless the gate cannot be evaluated.
+func withEvaluation(ctx context.Context, config Config, project string, g model.Gate, hosts []string, use func(*evaluation) model.GateResult) model.GateResult {
+	if len(hosts) == 0 || (g.Min == nil && g.Max == nil) {
+		return inconclusive(g, "The gate has no hosts or no bounds.")
 	}
 	e := &evaluation{gate: g, label: prom.LabelName(cmp.Or(g.HostLabel, prom.InstanceLabel)), matcher: newMatcher(hosts, config.Addresses)}
 	p, err := config.Settings.Current().PrometheusFor(project, g.Prometheus)
@@ -64,13 +75,24 @@ func Evaluate(ctx context.Context, config Config, project string, g model.Gate, 
 		e.client, err = newClient(ctx, p, config.Secret)
 	}
 	if err != nil {
-		return inconclusive("Prometheus is not configured correctly: %s.", err)
+		return inconclusive(g, "Prometheus is not configured correctly: %s.", err)
 	}
 	defer e.transport.CloseIdleConnections()
+
+	// A mistake in the query must not show only after the wait for its range.
+	if _, err := e.instant(ctx, g.Query); err != nil {
+		return queryFailed(g, err)
+	}
+	e.rules = e.recordingRules(ctx)
+	return use(e)
+}
+
+// judge returns the verdict on the present values of the query.
+func (e *evaluation) judge(ctx context.Context, hosts []string, waveStarted, waveFinished time.Time) model.GateResult {
 	for {
 		found, total, err := e.observe(ctx, waveFinished)
 		if err != nil {
-			return inconclusive("Querying Prometheus failed: %s.", strings.TrimSuffix(err.Error(), "."))
+			return queryFailed(e.gate, err)
 		}
 		r, since := e.decide(hosts, found, total), time.Since(waveFinished)
 		early := r.Verdict == model.GateInconclusive && since.Abs() < firstScrape && slices.ContainsFunc(found, func(s series) bool { return s.old })
@@ -79,6 +101,14 @@ func Evaluate(ctx context.Context, config Config, project string, g model.Gate, 
 			return r
 		}
 	}
+}
+
+func inconclusive(g model.Gate, format string, args ...any) model.GateResult {
+	return model.GateResult{Gate: g, Time: time.Now(), Verdict: model.GateInconclusive, Message: fmt.Sprintf(format, args...)}
+}
+
+func queryFailed(g model.Gate, err error) model.GateResult {
+	return inconclusive(g, "Querying Prometheus failed: %s.", strings.TrimSuffix(err.Error(), "."))
 }
 
 func (e *evaluation) hostOf(m prom.Metric) string { return e.matcher.host(string(m[e.label])) }
@@ -130,6 +160,9 @@ func (e *evaluation) decide(hosts []string, found []series, total int) model.Gat
 		r.Message = fmt.Sprintf("%s %s.%s", missing[0], problems[missing[0]], inAll(len(missing), "have no usable value"))
 	default:
 		r.Verdict, r.Message = model.GatePassed, "Every host is within bounds."
+		if e.unlistedRule != "" {
+			r.Message += " Prometheus does not list the recording rule " + e.unlistedRule + ", so the gate has not waited for its range."
+		}
 	}
 	return r
 }

@@ -74,8 +74,14 @@ func (e *evaluation) omitted(ctx context.Context) (prom.Vector, error) {
 	if text := notOperands.ReplaceAllString(e.gate.Query, " "); !divides.MatchString(text) || filters.MatchString(text) {
 		return nil, nil
 	}
-	if _, err := e.instant(ctx, "vector(1) default 1"); err != nil {
-		return nil, nil //nolint:nilerr // other servers lack this operator, and return NaN themselves
+	if !e.isVictoriaMetrics(ctx) { // other servers return NaN themselves
+		return nil, nil
 	}
 	return e.instant(ctx, fmt.Sprintf("((%s\n) default 1) unless (%[1]s\n)", e.gate.Query))
+}
+
+// isVictoriaMetrics tries an operator that other servers lack.
+func (c *client) isVictoriaMetrics(ctx context.Context) bool {
+	_, err := c.instant(ctx, "vector(1) default 1")
+	return err == nil
 }

@@ -10,6 +10,7 @@ import (
 	prom "github.com/prometheus/common/model"
 
 	"volant/internal/lazyregexp"
+	"volant/internal/wait"
 )
 
 // The samples of a recording rule have the time of its evaluation, not that of its inputs. And a
@@ -24,20 +25,33 @@ var (
 // maxRuleDepth bounds a chain of recording rules that read each other.
 const maxRuleDepth = 5
 
-// ruleSet has the expressions of recording rules, by the name that they record.
-type ruleSet map[string][]string
+// ruleSet has the recording rules, by the name that they record.
+type ruleSet map[string][]recordingRule
 
-// recordingRules returns no rules if the server does not list them.
+type recordingRule struct {
+	query    string
+	interval time.Duration // between its evaluations
+}
+
+// recordingRules returns no rules if the server does not list them. Their inputs and ranges are
+// then unknown.
 func (c *client) recordingRules(ctx context.Context) ruleSet {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	listed, _ := c.api.Rules(ctx, nil) // the inputs of its rules are then unknown
+	var listed v1.RulesResult
+	for attempt := 1; ; attempt++ {
+		var err error
+		limited, cancel := context.WithTimeout(ctx, c.timeout)
+		listed, err = c.api.Rules(limited, nil)
+		cancel()
+		if err == nil || attempt == attempts || !transient(err) || !wait.Sleep(ctx, time.Duration(attempt)*retryDelay) {
+			break
+		}
+	}
 
 	rules := ruleSet{}
 	for _, group := range listed.Groups {
 		for _, rule := range group.Rules {
 			if r, ok := rule.(v1.RecordingRule); ok {
-				rules[r.Name] = append(rules[r.Name], r.Query)
+				rules[r.Name] = append(rules[r.Name], recordingRule{r.Query, time.Duration(group.Interval * float64(time.Second))})
 			}
 		}
 	}
@@ -58,8 +72,8 @@ func (rules ruleSet) inputs(name string, depth int) (inputs []string) {
 		return nil
 	}
 
-	for _, expression := range rules[name] {
-		names, _ := operands(expression)
+	for _, rule := range rules[name] {
+		names, _ := operands(rule.query)
 		for _, operand := range names {
 			if len(inputs) < maxNames {
 				inputs = append(inputs, rules.inputs(operand, depth+1)...)
@@ -81,7 +95,6 @@ type staleRules struct {
 func (e *evaluation) staleRules(ctx context.Context, label, matcher string, finished time.Time) (staleRules, error) {
 	stale := staleRules{stopped: map[prom.LabelValue]string{}, unverified: map[prom.LabelValue]string{}}
 	names, reach := operands(e.gate.Query)
-	rules := e.recordingRules(ctx)
 	text := notOperands.ReplaceAllString(e.gate.Query, " ")
 
 	// find adds the hosts that have samples of a rule, but no recent one of the evidence.
@@ -98,7 +111,7 @@ func (e *evaluation) staleRules(ctx context.Context, label, matcher string, fini
 	}
 
 	for _, name := range names {
-		if !rules.isRule(name) {
+		if !e.rules.isRule(name) {
 			continue
 		}
 		if !hasFallback.MatchString(text) {
@@ -107,7 +120,7 @@ func (e *evaluation) staleRules(ctx context.Context, label, matcher string, fini
 			}
 		}
 		if !checksAge.MatchString(text) {
-			if err := find(stale.unverified, name, rules.inputs(name, 0)); err != nil {
+			if err := find(stale.unverified, name, e.rules.inputs(name, 0)); err != nil {
 				return stale, err
 			}
 		}

@@ -36,7 +36,7 @@ func TestWithVictoriaMetrics(t *testing.T) {
 	config := configure(t, "", "url: 'http://"+address+"'")
 	check := func(c verdict, ago time.Duration) {
 		t.Helper()
-		r := Evaluate(t.Context(), config, "infra", gate(c.query), strings.Fields(c.hosts), now.Add(-ago-time.Minute), now.Add(-ago))
+		r := judgeNow(t, config, gate(c.query), c.hosts, now.Add(-ago))
 		expect(t, c.query+" for "+c.hosts, r, c.want)
 	}
 	for _, c := range append([]verdict{
@@ -46,6 +46,8 @@ func TestWithVictoriaMetrics(t *testing.T) {
 		check(c, ago)
 	}
 	check(verdict{"errors * 1", "silent", "inconclusive: silent has no recent sample"}, time.Hour)
+	r := Evaluate(t.Context(), config, "infra", gate("rate(errors[5m])"), []string{"slow"}, now.Add(-2*ago), now.Add(-ago))
+	expect(t, "a range", r, "waiting: The query reads back 6m15s")
 	// These samples are younger than the 30 seconds that VictoriaMetrics hides by default.
 	check(verdict{"errors * 1", "web1", "passed"}, 3*time.Second)
 }
