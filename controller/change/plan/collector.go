@@ -29,6 +29,8 @@ type Collector struct {
 	places  map[string]int // in the inventory
 	always  map[string]Uncertainty
 
+	topology *inventoryTopology // see NoteTopology
+
 	hasUncertainty atomic.Bool // a host has an uncertain value
 	uncertainNames sync.Map    // the set of variables that have been uncertain on any host
 
@@ -48,6 +50,7 @@ type Collector struct {
 type host struct {
 	name          string
 	named         bool // by a play, rather than only by delegate_to
+	planned       bool // it is among Report.Hosts
 	place         int  // in Report.Hosts
 	play          string
 	pending       pending
@@ -175,6 +178,7 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 	same := map[[2]string]int{} // places in report.Failures
 	for i, h := range hosts {
 		h.place, report.Hosts = i, append(report.Hosts, h.name)
+		h.planned = true
 		if n := recap.Host(h.name); n.Failed+n.Unreachable > 0 {
 			h.failure = cmp.Or(h.last, &Failure{Message: "The host failed."})
 		}
@@ -195,6 +199,7 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 	c.files.digests(c.key, c.sources, c.inputs.Files)
 	return &Plan{
 		Report: report, Salt: c.key.salt, KeyCheck: c.key.Digest(nil, false), Options: opt, Inputs: c.inputs, Bindings: c.sortedBindings(),
+		Topology: c.finishTopology(report.LeadingHosts),
 	}
 }
 

@@ -14,6 +14,8 @@ type Plan struct {
 	// Private has the diffs of private files in age format; see SealPrivate.
 	Private   []byte    `json:"private,omitempty"`
 	FollowUps FollowUps `json:"follow_ups,omitzero"`
+	// Topology is set for a job with a rollout.
+	Topology *Topology `json:"topology,omitempty"`
 
 	payload []byte // as it is stored
 }

@@ -69,6 +69,7 @@ func (paint Painter) Text(w io.Writer, r *Report) error {
 	section("", l.changes)
 	section(titleReads+":\n", l.reads)
 	section(paint(titleFailures+". "+noteFailures, "error")+"\n", l.failures)
+	b.WriteString(r.wavesText())
 	b.WriteString(l.summary.String() + "\n")
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -36,8 +36,10 @@ func Markdown(w io.Writer, r *Report) error {
 	}
 	text += "\n\n**" + l.summary.String() + "**\n\n"
 	text += l.section("#### "+titleFailures+"\n\n"+noteFailures+"\n\n", l.failures, sectionSize)
+	waves := r.wavesMarkdown()
+	text += waves
 	title := ""
-	if len(l.failures) > 0 {
+	if len(l.failures) > 0 || waves != "" {
 		title = "#### Changes\n\n"
 	}
 	text += l.section(title, l.changes, markdownSize-len(text))

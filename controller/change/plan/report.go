@@ -44,6 +44,11 @@ type Report struct {
 	// the order of the tasks. Other waves skip those tasks, so a rollout begins with these hosts.
 	LeadingHosts []string `json:"leading_hosts,omitempty"`
 
+	// Waves are those of the job's rollout, and WavesError says why it would be refused or why they
+	// are unknown. A server adds them to a plan that is shown. They are not stored with it.
+	Waves      []Wave `json:"waves,omitempty"`
+	WavesError string `json:"waves_error,omitempty"`
+
 	// Unfolded has Text and Markdown list every entry (see Fold), and Text print whole scripts.
 	Unfolded bool `json:"-"`
 

@@ -9,6 +9,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/server/client"
+	"volant/internal/hostrange"
 )
 
 const (
@@ -108,6 +109,9 @@ func (r *remote) showPipeline(ctx context.Context, id int64) error {
 			s.Status, s.Message = "waiting", p.WaitingFor
 		}
 		lines = append(lines, s.Summary())
+		if len(s.Hosts) > 0 {
+			lines = append(lines, "  On "+record.Cell(hostrange.Join(s.Hosts)))
+		}
 		for _, a := range s.Attempts {
 			if a.Run != "" {
 				lines = append(lines, "  Run "+record.Cell(a.Run))

@@ -3,6 +3,7 @@ package inventorycmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -103,15 +104,19 @@ func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	basedir := cmp.Or(dir, j.Dir)
+	if opt.Domains != "" {
+		domains, err := j.Domains(ctx, basedir, opt.Domains)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(p.Stdout).Encode(domains)
+	}
 	store := j.StoreOptions(ctx, basedir, nil)
 	store.Dirs = inventory.NewVarsDirs(j.InventoryOptions(ctx), inventory.AtAll)
 	r := &inventoryReport{
 		inv: j.Inventory, store: vars.New(store), dirs: store.Dirs,
 		dir: dir, basedir: basedir, export: opt.Export || j.Config.Bool("INVENTORY_EXPORT"),
 		vars: opt.Vars, merge: j.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge",
-	}
-	if opt.Domains != "" {
-		return r.domains(ctx, p.Stdout, j.Engine, opt.Domains)
 	}
 	text, err := r.text(opt.Host, opt.Graph, opt.Group, opt.Limit, opt.Yaml, opt.Toml)
 	if err != nil {

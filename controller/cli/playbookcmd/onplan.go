@@ -33,9 +33,24 @@ func (p *runner) planOnServer(ctx context.Context, opt *planOptions) (made *plan
 		if made != nil && made.Report.Commit != "" {
 			p.printStatus("Commit: %.12s", record.Cell(made.Report.Commit))
 		}
+		if made != nil && made.Topology != nil {
+			addWaves(ctx, c, id, &made.Report)
+		}
 		return err
 	})
 	return made, err
+}
+
+// addWaves adds to the report of a run the waves that the server would make of it now.
+func addWaves(ctx context.Context, c *client.Client, id string, r *plan.Report) {
+	var shown struct {
+		Waves []plan.Wave `json:"waves"`
+		Error string      `json:"waves_error"`
+	}
+	if err := c.Get(ctx, "runs/"+url.PathEscape(id)+"/plan", &shown); err != nil {
+		shown.Error = "The waves are unknown: " + err.Error()
+	}
+	r.Waves, r.WavesError = shown.Waves, shown.Error
 }
 
 // fetchPlan waits for the end of a run, and returns its plan and its error.

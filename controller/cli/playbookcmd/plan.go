@@ -210,6 +210,9 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 		c.FileRead(p.Config.File)
 	}
 	c.Begin(plan.NewKey(p.VaultPasswords()), sources)
+	if err := prepared.NoteTopology(ctx, c); err != nil {
+		return nil, err
+	}
 	var made *plan.Plan
 	p.python = &callbacks.Python{Args: book.coreArgs()}
 	ctx = p.python.Stoppable(ctx)

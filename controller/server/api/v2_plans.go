@@ -18,6 +18,9 @@ type Plan struct {
 	Pending  List[string]      `json:"pending_hosts,omitempty" doc:"Offline hosts of a job with converge. They are not among hosts, and get the revision once it is released"`
 
 	Resources List[PlanResource] `json:"resources" doc:"What the entries act on, in the order of the tasks"`
+
+	Waves      List[PlannedWave] `json:"waves,omitempty" doc:"The stages of the job's rollout. Until that starts, those that it would have now"`
+	WavesError string            `json:"waves_error,omitempty" doc:"Why the rollout would be refused, or why its waves are unknown"`
 }
 
 // PlanResource is one thing on some hosts that a task acts on.
@@ -104,7 +107,9 @@ func planOf(r *plan.Report) Plan {
 				e.Environment, e.BecomeUser, string(e.Check), e.Caveat, e.Unknown, e.AllowsAny(), e.Times,
 			}
 		}),
-		Pending: r.Pending,
+		Pending:    r.Pending,
+		Waves:      each(r.Waves, func(w plan.Wave) PlannedWave { return PlannedWave{w.Name, w.Hosts, w.Team, w.Message} }),
+		WavesError: r.WavesError,
 		Failures: each(r.Failures, func(f plan.Failure) PlanFailure {
 			return PlanFailure{PlanTask(f.Task), f.Hosts, f.Message, f.Unreachable}
 		}),
@@ -138,7 +143,17 @@ func planOperations[I any](v *v2, path, noun string, owner func(context.Context,
 			return nil, err
 		}
 		r, _, err := v.Services.Reviews.ShownPlan(ctx, run, q, private)
-		return r, err
+		if err != nil {
+			return nil, err
+		}
+
+		shown := *r // r is shared
+		stages, why := v.Services.Reviews.WavesOfPlan(ctx, q)
+		for _, s := range stages {
+			shown.Waves = append(shown.Waves, plan.Wave{Name: s.Name, Hosts: s.Hosts, Team: s.Team, Message: s.Message})
+		}
+		shown.WavesError = why
+		return &shown, nil
 	}
 	respond(v, op("GET "+path+"/plan", "get-"+noun+"-plan", "Get the plan that a "+noun+" is held to or has made"), func(ctx context.Context, in *I) (Plan, error) {
 		r, err := find(ctx, in, true)

@@ -92,10 +92,13 @@ type Review struct {
 
 // PlannedWave is a stage of a rollout that has not started.
 type PlannedWave struct {
-	Name  string       `json:"name"`
-	Hosts List[string] `json:"hosts,omitempty"`
-	Team  string       `json:"team,omitempty" doc:"The stage is an approval by this team"`
+	Name    string       `json:"name"`
+	Hosts   List[string] `json:"hosts,omitempty"`
+	Team    string       `json:"team,omitempty" doc:"The stage is an approval by this team"`
+	Message string       `json:"message,omitempty" doc:"Such as the changes that the canaries do not cover"`
 }
+
+func plannedWaveOf(s model.Stage) PlannedWave { return PlannedWave{s.Name, s.Hosts, s.Team, s.Message} }
 
 // ChosenOptions are the choices of the requester.
 type ChosenOptions struct {
@@ -166,7 +169,7 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 	out.Review.WindowsClosed = !q.Options.Force && !q.Options.Check && !q.Rules.InWindow(v.Services.Now())
 	out.Review.NoUndoData = v.Services.Reviews.WithoutUndoData(ctx, q)
 	stages, why := v.Services.Reviews.Waves(ctx, q)
-	out.Review.Waves, out.Review.WavesError = each(stages, func(s model.Stage) PlannedWave { return PlannedWave{s.Name, s.Hosts, s.Team} }), why
+	out.Review.Waves, out.Review.WavesError = each(stages, plannedWaveOf), why
 	if r.LastCheck != nil {
 		out.Review.LastCheck = new(runOf(r.LastCheck))
 	}

@@ -95,7 +95,6 @@ func (dq *Queue) list(ctx context.Context, q *model.Request) (any, error) {
 		listing.Error, _, _ = strings.Cut(err.Error(), "\ngoroutine ")
 	}
 
-	listing.Domains = dq.domainsForApprover(ctx, q)
 	err = dq.Requests.Apply(ctx, q, queue.List, func(next *model.Request) { next.Listing = listing })
 	if !queued {
 		return nil, err
@@ -126,18 +125,4 @@ func (dq *Queue) confine(q *model.Request, spec model.RunSpec) model.RunSpec {
 		spec.Options.Limit = "" // it only repeats the hosts, and would make the recorded limit hard to read
 	}
 	return spec
-}
-
-// domainsForApprover returns model.Listing.Domains. A failure is reported when the rollout starts.
-func (dq *Queue) domainsForApprover(ctx context.Context, q *model.Request) map[string][]string {
-	if q.State != model.RequestAwaitingApproval || q.PipelineKind() != model.PipelineRollout || q.Definition.Rollout.By == "" {
-		return nil
-	}
-
-	spec, p, err := dq.Requests.Listable(ctx, q)
-	if err != nil {
-		return nil
-	}
-	listed, _ := dq.Executor.ListDomains(ctx, spec, p, q.Definition.Rollout.By)
-	return listed
 }

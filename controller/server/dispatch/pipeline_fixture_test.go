@@ -17,9 +17,10 @@ import (
 // rig drives pipelines with real passes. The processes exit at once, and the test writes their records.
 type rig struct {
 	*Services
-	t       *testing.T
-	now     *time.Time
-	verdict model.Verdict // of every gate
+	t        *testing.T
+	now      *time.Time
+	verdict  model.Verdict  // of every gate
+	topology *plan.Topology // of every plan
 }
 
 func newRig(t *testing.T, e *Services, now *time.Time) *rig {
@@ -92,6 +93,7 @@ func (r *rig) record(q *model.Request, hosts, failed []string, lines ...record.L
 func (r *rig) plan(unplanned []string, lines ...record.Line) {
 	r.t.Helper()
 	p := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{Hosts: strings.Fields("db1 web1 web2 web3 web4")}}
+	p.Topology = r.topology
 	p.Report.Entries = []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: p.Report.Hosts[1:]}}
 	if unplanned != nil {
 		p.Report.Failures = []plan.Failure{{Task: plan.Task{Name: "Write"}, Hosts: unplanned, Message: "No."}}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/review"
@@ -40,19 +41,36 @@ func TestApproverSeesWhyARolloutWouldBeRefused(t *testing.T) {
 	})
 }
 
-func TestWavesNeedTheFailureDomains(t *testing.T) {
+func TestWavesFollowTheTopologyOfThePlan(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "approve: leads, rollout: {waves: [100%], by: zone}")
+		r, ana, id := rollingOut(t, "approve: leads, rollout: {waves: [{hosts: late}, 100%], by: zone}")
+		r.topology = &plan.Topology{Patterns: map[string]string{"late": "0,3-4"}, Domains: map[string]string{"a": "2,4", "b": "1,3"}}
 		r.plan(nil)
-		q := r.stateOf(t, id)
-		shown, why := r.Reviews.Waves(ana, q)
-		if shown != nil || !strings.Contains(why, "have not been listed") {
-			t.Errorf("expected no waves without the domains, got %+v, %q", shown, why)
+		expect := func(when string) {
+			t.Helper()
+			shown, why := r.Reviews.WavesOfPlan(ana, r.stateOf(t, r.stateOf(t, id).Options.PlanRequest))
+			var got []string
+			for _, s := range shown {
+				got = append(got, s.Hosts...)
+			}
+			if len(shown) != 4 || strings.Join(got, " ") != "web4 web3 web2 web1" {
+				t.Errorf("%s: expected the pattern first, and a wave for each zone, got %+v, %q", when, shown, why)
+			}
 		}
-		q.Listing.Domains = map[string][]string{"web1": {"b"}, "web2": {"a"}, "web3": {"b"}, "web4": {"a"}}
-		shown, why = r.Reviews.Waves(ana, q)
-		if len(shown) != 2 || !cmp.Equal(shown[0].Hosts, []string{"web2", "web4"}) {
-			t.Errorf("expected a wave for each zone, got %+v, %q", shown, why)
+		expect("before the approval")
+		must(t, r.Requests.Approve(as(t, "ben"), id, ""))
+		r.wave("web4")
+		expect("during the rollout")
+	})
+}
+
+func TestPatternWithoutHostsIsRefusedBeforeAnyChange(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r, _, id := rollingOut(t, "rollout: {waves: [1, {hosts: ap}, 100%]}")
+		r.topology = &plan.Topology{}
+		r.plan(nil)
+		if p := r.is(id, model.PipelineFailed, `The pattern "ap" of a wave matches no host`); len(p.Stages) != 0 {
+			t.Errorf("expected no wave, got %+v", p.Stages)
 		}
 	})
 }

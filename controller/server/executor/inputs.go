@@ -38,6 +38,10 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 		text, _ := json.Marshal(digests) // it has only strings
 		env = append(env, jobenv.SecretDigests+"="+string(text))
 	}
+	if r := s.Definition.Rollout; r != nil && o.MakesPlan() {
+		text, _ := json.Marshal(jobenv.WaveQuestions{Patterns: r.Patterns(), By: r.By}) // it has only strings
+		env = append(env, jobenv.Waves+"="+string(text))
+	}
 	if tags := e.skippableTags(s); len(tags) > 0 {
 		env = append(env, jobenv.SkippableTags+"="+strings.Join(tags, "\n"))
 	}

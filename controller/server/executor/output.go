@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,12 +27,6 @@ func SingleValues(listed map[string][]string) map[string]string {
 		}
 	}
 	return addresses
-}
-
-// ListDomains is DomainsOf for the inventory of a run.
-func (e *Executor) ListDomains(ctx context.Context, spec model.RunSpec, p *projects.Project, by string) (map[string][]string, error) {
-	d := runspec.Launched(spec)
-	return e.DomainsOf(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), by)
 }
 
 // DomainsOf returns the output of `volant inventory --domains`. dir is the playbook directory.

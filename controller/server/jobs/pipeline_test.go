@@ -35,7 +35,7 @@ defaults: {playbook: p.yml, ssh_key: deploy, vars: {a: 1}, approve: leads, concu
 jobs:
   site:
     rollout:
-      waves: [canary, 3, {approve: ops}, 10%, 100%]
+      waves: [{hosts: db}, {canary: 'app:!app9'}, canary, 3, {approve: ops}, 10%, 100%]
       by: zone
       gates:
         - {name: error rate, query: 'instance:errors:ratio5m', max: 0.01}
@@ -49,7 +49,7 @@ jobs:
 		t.Fatal(errs)
 	}
 	want := &model.Rollout{
-		Waves: []model.WaveSize{{Canary: true}, {Amount: model.Amount{Hosts: 3}}, {Approve: "ops"}, {Amount: model.Amount{Percent: 10}}, {Amount: model.Amount{Percent: 100}}},
+		Waves: []model.WaveSize{{Pattern: "db"}, {Canary: true, Pattern: "app:!app9"}, {Canary: true}, {Amount: model.Amount{Hosts: 3}}, {Approve: "ops"}, {Amount: model.Amount{Percent: 10}}, {Amount: model.Amount{Percent: 100}}},
 		By:    "zone", Undo: true, Gates: []model.Gate{{Name: "error rate", Query: "instance:errors:ratio5m", HostLabel: "instance", Max: new(0.01)}},
 	}
 	if diff := cmp.Diff(want, got["site"].Rollout.Model()); diff != "" {
@@ -89,7 +89,13 @@ adhoc:
 		rollout("waves: [50%, 10%, 100%]"):               "must increase",
 		rollout("waves: [2, 2, 100%]"):                   "must increase",
 		rollout("waves: [canary, 50%]"):                  "must end with 100%",
-		rollout("waves: [1, canary, 100%]"):              "must be the first",
+		rollout("waves: [1, canary, 100%]"):              "cannot follow a number",
+		rollout("waves: [{hosts: a}, {hosts: a}, 100%]"): "repeats an earlier",
+		rollout("waves: [{hosts: a}]"):                   "must end with 100%",
+		rollout("waves: [{hosts: ''}, 100%]"):            "must name a group",
+		rollout("waves: [{canary: }, 100%]"):             "waves",
+		rollout("waves: [{hosts: a, canary: b}, 100%]"):  "exactly one of the keys",
+		rollout("waves: [{group: a}, 100%]"):             "group",
 		rollout("waves: [100%, {approve: x}]"):           "nothing can follow",
 		rollout("waves: [{approve: ''}, 100%]"):          "must name a team",
 		rollout("waves: 100%, by: ''"):                   "by must name",

@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	maxWaves = 50
-	maxGates = 20
-	maxCount = 100_000 // hosts
-	maxQuery = 10_000  // bytes
-	maxBake  = 7 * 24 * time.Hour
+	maxWaves   = 50
+	maxGates   = 20
+	maxCount   = 100_000 // hosts
+	maxQuery   = 10_000  // bytes
+	maxPattern = 1000    // bytes
+	maxBake    = 7 * 24 * time.Hour
 )
 
 // Rollout is the value of the key rollout. That of a job replaces that of the defaults.
 type Rollout struct {
-	Waves        []yamlfile.At[Wave] `yaml:"waves" doc:"canary, {approve: TEAM}, or the number or percentage of changing hosts that is reached after each wave, up to 100%"`
+	Waves        []yamlfile.At[Wave] `yaml:"waves" doc:"canary, {canary: PATTERN}, {hosts: PATTERN}, {approve: TEAM}, or the number or percentage of changing hosts that is reached after each wave, up to 100%"`
 	By           yamlfile.At[string] `yaml:"by" doc:"The failure domain: an inventory variable, or a group whose child groups are the domains"`
 	MaxPerDomain yamlfile.At[int]    `yaml:"max_per_domain" doc:"A wave has at most this many hosts of each domain; default: a wave stays within one domain"`
 	MaxCanaries  yamlfile.At[int]    `yaml:"max_canaries" doc:"The maximum number of canaries; default: 5"`
@@ -61,13 +62,37 @@ func (w *Wave) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 	var s Share
 	switch {
 	case n.Kind == yaml.MappingNode:
-		w.Approve = readApproval(f, n, name)
+		w.readMapping(f, n, name)
 	case n.Value == "canary":
 		w.Canary = true
 	case s.UnmarshalText([]byte(n.Value)) != nil || s == Share{} || s.Hosts > maxCount:
-		f.Wrong(n.Line, n.Column, "%s: %q is not canary, a number of hosts from 1 to %d, a percentage above 0%% and up to 100%%, or {approve: TEAM}.", name, n.Value, maxCount)
+		f.Wrong(n.Line, n.Column, "%s: %q is not canary, a number of hosts from 1 to %d, a percentage above 0%% and up to 100%%, {canary: PATTERN}, {hosts: PATTERN} or {approve: TEAM}.", name, n.Value, maxCount)
 	default:
 		w.Amount = model.Amount(s)
+	}
+}
+
+// readMapping reads {approve: TEAM}, {canary: PATTERN} or {hosts: PATTERN}.
+func (w *Wave) readMapping(f *yamlfile.File, n *yaml.Node, name string) {
+	var entry struct {
+		Approve yamlfile.At[string] `yaml:"approve"`
+		Canary  yamlfile.At[string] `yaml:"canary"`
+		Hosts   yamlfile.At[string] `yaml:"hosts"`
+	}
+	before := len(f.Mistakes())
+	f.ReadNode(n, &entry, name)
+	w.Approve, w.Canary, w.Pattern = entry.Approve.Value, entry.Canary.Line > 0, strings.TrimSpace(entry.Canary.Value+entry.Hosts.Value)
+
+	const oneKey = 2 // nodes: the key and its value
+	switch {
+	case len(f.Mistakes()) > before:
+	case len(n.Content) != oneKey:
+		f.Wrong(n.Line, n.Column, "%s: an entry must have exactly one of the keys approve, canary and hosts.", name)
+	case n.Content[0].Value == "approve":
+		w.Approve = readApproval(f, n, name)
+	case w.Approve != "": // through the merge key of YAML
+	case w.Pattern == "" || len(w.Pattern) > maxPattern || strings.ContainsFunc(w.Pattern, unprintable):
+		f.Wrong(n.Line, n.Column, "%s: a wave must name a group or a pattern of at most %d characters, as in {hosts: app}.", name, maxPattern)
 	}
 }
 
@@ -171,8 +196,10 @@ func (r *Rollout) waveError(i int) string {
 		switch earlier := at.Value; {
 		case earlier.Percent == 100:
 			return "nothing can follow the wave 100%"
-		case w.Canary && earlier.Approve == "":
-			return "canary must be the first wave"
+		case w.Canary && earlier.Amount != model.Amount{}:
+			return "canary cannot follow a number or a percentage"
+		case w == earlier && (w.Canary || w.Pattern != ""):
+			return "this wave repeats an earlier one"
 		case w.Hosts > 0 && w.Hosts <= earlier.Hosts, w.Percent > 0 && w.Percent <= earlier.Percent:
 			return "waves must increase, because each includes the hosts of the earlier ones"
 		}
@@ -207,5 +234,7 @@ func (g *Gate) problem(earlier []Gate) string {
 
 // label reports whether a text is short, printable and not blank.
 func label(text string) bool {
-	return strings.TrimSpace(text) != "" && len([]rune(text)) <= 100 && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+	return strings.TrimSpace(text) != "" && len([]rune(text)) <= 100 && !strings.ContainsFunc(text, unprintable)
 }
+
+func unprintable(r rune) bool { return !unicode.IsPrint(r) }

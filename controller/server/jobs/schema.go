@@ -38,19 +38,27 @@ var patterns = map[string]map[string]any{
 	"Window":   {"type": "string", "pattern": "^([a-zA-Z,-]+ +)?[0-9]{1,2}:[0-9]{2}-[0-9]{1,2}:[0-9]{2} +[^ ]+$"},
 	"Kind":     {"enum": kinds},
 	"Days":     {"enum": []Days{DaysAny, DaysBoth}},
-	"Reaction": {"enum": []string{"halt", "undo"}},
-	"Wave":     orApproval(map[string]any{"type": []string{"string", "integer"}, "pattern": "^(canary|[0-9.]+%?)$", "minimum": 1}),
-	"Step":     orApproval(map[string]any{"type": []string{"string", "number"}}),
-	"Missed":   {"enum": []string{"skip", "once"}},
-	"Overlap":  {"enum": []string{"skip", "queue", "cancel"}},
+	"Reaction": {"enum": []string{"halt", "undo", "rollback"}},
+	"Wave": orApproval(
+		map[string]any{"type": []string{"string", "integer"}, "pattern": "^(canary|[0-9.]+%?)$", "minimum": 1},
+		onlyKey("canary", "The group or pattern from which the canaries are taken"), onlyKey("hosts", "The group or pattern of the wave's hosts"),
+	),
+	"Step":    orApproval(map[string]any{"type": []string{"string", "number"}}),
+	"Missed":  {"enum": []string{"skip", "once"}},
+	"Overlap": {"enum": []string{"skip", "queue", "cancel"}},
 }
 
 // orApproval is the schema of an entry of waves or steps.
-func orApproval(other map[string]any) map[string]any {
-	return map[string]any{"anyOf": []any{other, map[string]any{
-		"type": "object", "additionalProperties": false, "required": []string{"approve"},
-		"properties": map[string]any{"approve": map[string]any{"type": "string", "description": "The team that must approve before the job continues"}},
-	}}}
+func orApproval(others ...any) map[string]any {
+	return map[string]any{"anyOf": append(others, onlyKey("approve", "The team that must approve before the job continues"))}
+}
+
+// onlyKey is the schema of a mapping with one key, whose value is a text.
+func onlyKey(key, description string) map[string]any {
+	return map[string]any{
+		"type": "object", "additionalProperties": false, "required": []string{key},
+		"properties": map[string]any{key: map[string]any{"type": "string", "description": description}},
+	}
 }
 
 func schemaOf(t reflect.Type) map[string]any {

@@ -96,8 +96,6 @@ type Listing struct {
 	Complete bool `json:"complete,omitempty"`
 	// Enforced means that the run was started with these hosts as an additional limit.
 	Enforced bool `json:"enforced,omitempty"`
-	// Domains has the failure domains of each host, while a rollout with such awaits approval.
-	Domains map[string][]string `json:"domains,omitempty"`
 }
 
 // Review is what an approver is shown besides the spec.

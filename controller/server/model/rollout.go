@@ -35,17 +35,28 @@ func (r *Rollout) OnFailure() string {
 	return "halt"
 }
 
+// Patterns returns the host patterns of the waves.
+func (r *Rollout) Patterns() (patterns []string) {
+	for _, w := range r.Waves {
+		if w.Pattern != "" {
+			patterns = append(patterns, w.Pattern)
+		}
+	}
+	return patterns
+}
+
 // Amount is a number or a percentage of hosts.
 type Amount struct {
 	Hosts   int     `json:"hosts,omitempty"`
 	Percent float64 `json:"percent,omitempty"`
 }
 
-// WaveSize is an entry of Rollout.Waves: the canaries, a manual gate, or the share of the
-// changing hosts that the rollout has reached after it.
+// WaveSize is an entry of Rollout.Waves: the canaries, the hosts of a pattern, a manual gate, or
+// the share of the changing hosts that the rollout has reached after it.
 type WaveSize struct {
 	Amount
 	Canary  bool   `json:"canary,omitempty"`
+	Pattern string `json:"pattern,omitempty" doc:"The hosts of the wave, or with canary those that may be canaries"`
 	Approve string `json:"approve,omitempty" doc:"The team that approves the next wave"`
 }
 

@@ -220,3 +220,9 @@ func TestNextHostReplacesACanaryWhoseFailureIsTolerated(t *testing.T) {
 	tolerant(false).run("b", Ended{}).run("c d", Ended{}).is(model.PipelineSucceeded, "1 host failed")
 	tolerant(true).pass("a", nil).run("b", Ended{}).pass("b", nil).run("c d", Ended{})
 }
+
+func TestSubstitutesReplaceDepartedCanaries(t *testing.T) {
+	r := newRollout(t, "web1", "balancer db web2 web3")
+	r.Stages[0].Substitutes = []string{"web2", "web3"}
+	r.run("web1", Ended{}).pass("", Departures{0: {"web1"}}).run("web2", Ended{}).pass("web2", nil).run("balancer db web3", Ended{})
+}

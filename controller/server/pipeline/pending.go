@@ -36,13 +36,22 @@ func FailedHosts(s model.Stage) []string {
 func (m *machine) replaceWave(empty int) {
 	distance := slices.IndexFunc(m.Stages[empty+1:], func(s model.Stage) bool { return s.Kind == model.StageWave })
 	next, size := empty+1+distance, len(m.Stages[empty].Hosts)
-	if distance < 0 || len(m.Stages[next].Hosts) <= size {
+	if distance < 0 {
 		return
 	}
-	hosts := m.Stages[next].Hosts
-	m.Stages[next].Hosts = hosts[size:]
+	hosts, preferred := m.Stages[next].Hosts, m.Stages[empty].Substitutes
+	candidates := within(hosts, preferred)
+	if len(candidates) == 0 {
+		candidates = hosts
+	}
+	chosen := slices.Clone(candidates[:min(size, len(candidates))])
+	if len(chosen) == len(hosts) {
+		return
+	}
+
+	m.Stages[next].Hosts = model.Without(hosts, union(chosen))
 	name := strings.TrimSuffix(m.Stages[empty].Name, replacement) + replacement
-	substitute := model.Stage{Kind: model.StageWave, Name: name, State: model.StageNotStarted, Hosts: hosts[:size:size]}
+	substitute := model.Stage{Kind: model.StageWave, Name: name, State: model.StageNotStarted, Hosts: chosen, Substitutes: preferred}
 	m.Stages = slices.Concat(m.Stages[:next], []model.Stage{substitute}, m.Stages[empty+1:])
 }
 

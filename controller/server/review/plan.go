@@ -2,44 +2,13 @@ package review
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 
 	"volant/controller/change"
 	"volant/controller/change/plan"
 	"volant/controller/server/model"
-	"volant/controller/server/pipeline/waves"
 )
-
-var errNoDomains = errors.New("the failure domains have not been listed")
-
-// Waves returns the stages that a pending rollout with a plan would have if it started now, or says
-// why they are unknown or it would be refused. It returns nothing for other requests.
-func (rv *Service) Waves(ctx context.Context, q *model.Request) (stages []model.Stage, why string) {
-	if !q.State.Pending() || q.Options.Plan == nil || q.PipelineKind() != model.PipelineRollout {
-		return nil, ""
-	}
-	by := q.Definition.Rollout.By
-	prepared, err := rv.Rollouts.Divide(ctx, q, func(hosts []string) (map[string]string, error) {
-		if by == "" || len(hosts) == 0 {
-			return nil, nil
-		}
-		if q.Listing == nil || q.Listing.Domains == nil {
-			return nil, errNoDomains
-		}
-		return waves.Domains(by, q.Listing.Domains, hosts)
-	})
-	switch {
-	case errors.Is(err, errNoDomains):
-		return nil, "The waves depend on the failure domains, which have not been listed. The rollout lists them when it starts."
-	case model.Refusal(err) != "":
-		return nil, "The rollout would be refused. " + model.Refusal(err)
-	case err != nil:
-		return nil, "The waves are unknown: " + err.Error()
-	}
-	return prepared.Stages, ""
-}
 
 // NoUndoData is a reason why hosts would keep no undo data, so that none of their changes can be undone.
 type NoUndoData struct {

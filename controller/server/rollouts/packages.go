@@ -12,7 +12,6 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
-	"volant/controller/server/pipeline/waves"
 	"volant/controller/server/requests"
 	"volant/internal/transaction"
 )
@@ -22,28 +21,6 @@ const packagesGate = "package versions and services"
 // needsPackagesGate reports whether a plan installs packages, or activates them with a reboot.
 func needsPackagesGate(report *plan.Report) bool {
 	return report.ChangesPackages() || len(report.Rebooted()) > 0
-}
-
-// requireTestedVersions fails if a later wave would get another version of a package than the first
-// one, as when the mirrors of the hosts differ.
-func (ro *Service) requireTestedVersions(ctx context.Context, q *model.Request, changed map[string][]string, domains map[string]string) error {
-	planned, err := ro.Executor.StoredPlan(ctx, q)
-	if err != nil {
-		return err
-	}
-
-	isCanary := map[string]bool{}
-	for host := range changed {
-		isCanary[host] = false
-	}
-	for _, host := range waves.First(*q.Definition.Rollout, changed, planned.Report.Packages(), domains, planned.Report.LeadingHosts...) {
-		isCanary[host] = true
-	}
-	if c := planned.ConflictWithCanaries(isCanary); c != nil {
-		return model.Errorf("%s would get %s, but the first wave tests %s on %s. Nothing was changed. "+
-			"Synchronize their mirrors, or start the waves with canary and enough max_canaries to test both.", c.Host, c.Untested, c.Tested.New, c.Canary)
-	}
-	return nil
 }
 
 // checkPackages is the gate that every wave with packages has. If its hosts have other versions by

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"volant/controller/change"
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -22,27 +23,24 @@ func (ro *Service) prepareRollout(ctx context.Context, q *model.Request) (prepar
 	if err != nil {
 		return prepared, err
 	}
-	domainsOf := func(hosts []string) (map[string]string, error) { return ro.domains(ctx, spec, project, hosts) }
-	prepared, err = ro.divide(ctx, q, domainsOf, ro.presenceAmong)
+	prepared, err = ro.divide(ctx, q, ro.presenceAmong)
 	if err != nil || !prepared.RollbackOnFailure {
 		return prepared, err
 	}
 	return prepared, cannotReturn(prepared.Previous, ro.Requests.Rollbacks().VerifyConnections(ctx, q, spec, project, prepared.Previous))
 }
 
-// domainSource returns the failure domains of the changing hosts.
-type domainSource func(hosts []string) (map[string]string, error)
-
 // Divide is prepareRollout without listing the inventory, so it knows only announced departures.
-func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf domainSource) (pipeline.Prepared, error) {
-	return ro.divide(ctx, q, domainsOf, ro.announcedPresence)
+func (ro *Service) Divide(ctx context.Context, q *model.Request) (pipeline.Prepared, error) {
+	return ro.divide(ctx, q, ro.announcedPresence)
 }
 
-func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domainSource, presenceOf presenceSource) (prepared pipeline.Prepared, _ error) {
-	report, err := ro.Requests.PlanOf(ctx, q)
+func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf presenceSource) (prepared pipeline.Prepared, _ error) {
+	planned, err := ro.StoredPlan(ctx, q)
 	if err != nil {
 		return prepared, err
 	}
+	report := &planned.Report
 	held, err := ro.DB.HostsHeldFor(ctx, q.RunSpec)
 	if err != nil {
 		return prepared, err
@@ -110,14 +108,24 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domai
 		return prepared, err
 	}
 
-	domains, err := domainsOf(hosts)
+	fleet, err := waves.FleetOf(r, planned.Plan, changed)
 	if err == nil {
-		prepared.Stages, err = waves.Split(r, changed, report.Packages(), domains, report.LeadingHosts...)
+		prepared.Stages, err = waves.Split(r, fleet)
 	}
 	if err == nil && report.ChangesPackages() && q.Options.Rollback == nil {
-		err = ro.requireTestedVersions(ctx, q, changed, domains)
+		err = requireTestedVersions(r, planned.Plan, fleet)
 	}
 	return prepared, err
+}
+
+// requireTestedVersions fails if a later wave would get another version of a package than the first
+// one, as when the mirrors of the hosts differ.
+func requireTestedVersions(r model.Rollout, planned *plan.Plan, fleet waves.Fleet) error {
+	if c := planned.ConflictWithCanaries(waves.First(r, fleet)); c != nil {
+		return model.Errorf("%s would get %s, but the first wave tests %s on %s. Nothing was changed. "+
+			"Synchronize their mirrors, or start the waves with canary and enough max_canaries to test both.", c.Host, c.Untested, c.Tested.New, c.Canary)
+	}
+	return nil
 }
 
 // requireUndoData fails if the plan of a request shows that a changing host would keep no undo data.

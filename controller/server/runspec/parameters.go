@@ -203,6 +203,10 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 	}
 	for _, w := range r.Waves {
 		switch {
+		case w.Canary && w.Pattern != "":
+			waves = append(waves, "canary of "+w.Pattern)
+		case w.Pattern != "":
+			waves = append(waves, "hosts of "+w.Pattern)
 		case w.Canary:
 			waves = append(waves, "canary")
 		case w.Approve != "":

@@ -83,7 +83,8 @@ func (h *runHead) HasPlan() bool {
 
 type planTab struct {
 	*runHead
-	Plan *planView
+	Plan  *planView
+	Waves *wavesView
 }
 
 func (p *runPages) runPlan(w http.ResponseWriter, r *http.Request) error {
@@ -96,6 +97,11 @@ func (p *runPages) runPlan(w http.ResponseWriter, r *http.Request) error {
 	tab.Plan = newPlanView(r, report, hidden, err)
 	if err != nil && tab.Going != nil && tab.Check {
 		tab.Plan.Error = "The plan is shown when the run has finished."
+	}
+	stages, why := p.Services.Reviews.WavesOfPlan(r.Context(), tab.For)
+	tab.Waves = wavesViewOf(r, stages, why)
+	if err := listError(tab.Waves.List); err != nil {
+		return err
 	}
 	page.Data = tab
 	return p.show(w, r, http.StatusOK, "runplan", page, tab.Plan.List)

@@ -9,7 +9,7 @@ import (
 	"volant/controller/server/review"
 )
 
-// wavesView is a page of the stages of a rollout that has not started.
+// wavesView is a page of the stages of a rollout, as its plan shows them.
 type wavesView struct {
 	Error string
 	Count int      // of waves, without approvals
@@ -20,8 +20,12 @@ type wavesView struct {
 }
 
 func (p *jobPages) newWavesView(r *http.Request, q *model.Request) *wavesView {
-	const namedHosts = 200 // by the template hostnames
 	stages, why := p.Services.Reviews.Waves(r.Context(), q)
+	return wavesViewOf(r, stages, why)
+}
+
+func wavesViewOf(r *http.Request, stages []model.Stage, why string) *wavesView {
+	const namedHosts = 200 // by the template hostnames
 	v := &wavesView{Error: why, List: newList(r, "wave_", "Filter by wave or host")}
 	for _, s := range stages {
 		if s.Kind != model.StageWave {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/server/model"
 	"volant/internal/plural"
 	"volant/internal/transaction"
 )
@@ -31,44 +32,92 @@ func subjects(tasks []string, packages []transaction.Change) iter.Seq[subject] {
 	}
 }
 
-// canaries picks at most limit hosts that together have every subject. It takes the leaders, which
-// are at the front of hosts, and then each time the first host with the most that are not covered
-// yet. Both lists keep the order of hosts, which must not be empty.
-func canaries(hosts []string, leaders int, changed map[string][]string, packages map[string][]transaction.Change, limit int) (picked, rest []string, message string) {
+// canaries picks some of hosts that together have every subject, up to max_canaries. It takes the
+// leaders, which are at the front of hosts, and then each time the first host with the most that
+// are not covered yet. The result keeps the order of hosts.
+//
+// The only host of a group, such as a single balancer, has no spare. It is taken last, and only for
+// a subject that it shares with another host: a test that protects no later host is only a risk.
+func (d *divider) canaries(hosts []string) (picked []string, message string) {
+	if len(hosts) == 0 {
+		return nil, ""
+	}
 	uncovered := map[subject][]int{} // the hosts of each
-	gain := make([]int, len(hosts))
 	for i, h := range hosts {
-		for s := range subjects(changed[h], packages[h]) {
+		for s := range subjects(d.Changed[h], d.Packages[h]) {
 			if list := uncovered[s]; len(list) == 0 || list[len(list)-1] != i {
 				uncovered[s] = append(list, i)
-				gain[i]++
 			}
 		}
 	}
 	tasks, _ := byKind(uncovered)
 
-	chosen := map[int]bool{}
+	gain, isSole, hasOwn := make([]int, len(hosts)), make([]bool, len(hosts)), make([]bool, len(hosts))
+	for i, h := range hosts {
+		isSole[i] = has(d.Sole, h)
+	}
+	for s, list := range uncovered {
+		if len(list) == 1 && isSole[list[0]] {
+			hasOwn[list[0]] = true
+			delete(uncovered, s)
+			continue
+		}
+		for _, i := range list {
+			gain[i]++
+		}
+	}
+
+	leaders := 0
+	for leaders < len(hosts) && slices.Contains(d.Leaders, hosts[leaders]) {
+		leaders++
+	}
+	limit, chosen := cmp.Or(d.rollout.MaxCanaries, defaultCanaries), map[int]bool{}
 	for len(chosen) == 0 || ((len(chosen) < leaders || len(uncovered) > 0) && len(chosen) < limit) {
 		best := len(chosen)
 		if best >= leaders {
-			best = slices.Index(gain, slices.Max(gain))
+			best = mostUseful(gain, isSole)
 		}
 		chosen[best] = true
-		for s := range subjects(changed[hosts[best]], packages[hosts[best]]) {
+		for s := range subjects(d.Changed[hosts[best]], d.Packages[hosts[best]]) {
 			for _, i := range uncovered[s] {
 				gain[i]--
 			}
 			delete(uncovered, s)
 		}
 	}
+
+	var spared []string
 	for i, h := range hosts {
 		if chosen[i] {
 			picked = append(picked, h)
-		} else {
-			rest = append(rest, h)
+		} else if hasOwn[i] {
+			spared = append(spared, h)
 		}
 	}
-	return picked, rest, describeUncovered(uncovered, tasks, limit)
+	return picked, strings.TrimSpace(describeUncovered(uncovered, tasks, limit) + describeSpared(spared))
+}
+
+// mostUseful returns the first host with the highest gain. It is a group's only host only if no
+// other host has any gain.
+func mostUseful(gain []int, isSole []bool) int {
+	best := -1
+	for i := range gain {
+		if !isSole[i] && gain[i] > 0 && (best < 0 || gain[i] > gain[best]) {
+			best = i
+		}
+	}
+	if best < 0 {
+		return slices.Index(gain, slices.Max(gain))
+	}
+	return best
+}
+
+// describeSpared names the hosts whose own changes no canary tests, after a space, or returns "".
+func describeSpared(hosts []string) string {
+	if len(hosts) == 0 {
+		return ""
+	}
+	return " The canaries do not cover changes that only the single host of a group gets: " + model.HostList(hosts) + "."
 }
 
 // byKind returns the number of tasks among some subjects, and their sorted packages.
