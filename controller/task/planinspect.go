@@ -15,7 +15,7 @@ type plannedItem struct{ *item }
 
 // inspect has the plan look at what check mode has not reported.
 func (it plannedItem) inspect(ctx context.Context) {
-	if it.host == nil || it.foreign {
+	if it.host == nil {
 		return
 	}
 	files := it.out.Files // they say whether the item's own file is private

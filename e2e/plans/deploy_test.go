@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 )
 
 // shell runs a script in the project, and returns its output.
@@ -219,4 +220,66 @@ func TestPlanShowsLiteralTextOfPrivateFiles(t *testing.T) {
 	s.File("site.yml", `[{hosts: h1, tasks: [replace: {path: "{{ dir }}/conf", regexp: 1gb, replace: 2gb}]}]`)
 	s.lacks(s.volant("plan site.yml --out site.plan --show-private-diffs", 0, "-maxmemory 1gb", "+maxmemory 2gb"), "hush")
 	s.lacks(s.shell("tail -n +2 site.plan | gunzip"), "maxmemory")
+}
+
+func TestPlanNamesTheFilesOfARelease(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.File("app/index.php", "hush\n")
+	s.File("app/lib/a.php", "hush\n")
+	for i := range 45 {
+		s.File(fmt.Sprint("many/", i), "")
+	}
+	s.shell("tar czf app.tgz -C app .; tar czf many.tgz -C many .")
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - set_fact: {release: "{{ dir }}/{{ lookup('pipe', 'date -u +%Y%m%d%H%M%SZ') }}"}
+  - {name: none, file: {path: "{{ release }}", state: directory}}
+  - {name: app, copy: {src: app/, dest: "{{ release }}"}}
+  - {name: app, copy: {src: "{{ playbook_dir }}/app/", dest: "{{ release }}", remote_src: true}}
+  - {name: app, unarchive: {src: app.tgz, dest: "{{ release }}"}}
+  - {name: app, unarchive: {src: "{{ playbook_dir }}/app.tgz", dest: "{{ release }}", remote_src: true}}
+  - {name: many, copy: {src: many, dest: "{{ release }}"}}
+  - {name: many, unarchive: {src: many.tgz, dest: "{{ release }}"}}
+  - {name: none, copy: {src: app/, dest: "{{ release }}"}, no_log: true}
+  - {name: none, copy: {src: app/, dest: "{{ release }}"}, diff: false}
+`)
+	resources := s.report(2, "--out", "site.plan").Resources()
+	if len(resources) != 9 {
+		t.Errorf("expected a resource for each task, got %+v", resources)
+	}
+	for _, r := range resources {
+		details := strings.Join(r.Details, "\n")
+		shown := map[string]bool{
+			"app":  strings.HasSuffix(details, "+ index.php\n+ lib/a.php"),
+			"many": strings.Count(details, "+ ") == 40 && strings.HasSuffix(details, "and 5 more files"),
+			"none": !strings.Contains(details, ".php"),
+		}
+		if !shown[r.Task.Name] || strings.Contains(details, "hush") {
+			t.Errorf("%s: expected the files of %s, got %q", r.Task.Path, r.Task.Name, details)
+		}
+	}
+	s.volant("apply site.plan", 0)
+}
+
+func TestPlanNamesSynchronizedFiles(t *testing.T) {
+	harness.SystemTier(t)
+	testneed.Programs(t, "rsync")
+	t.Parallel()
+	s := localSite(t)
+	s.Env = append(s.Env, "ANSIBLE_COLLECTIONS_PATH="+os.Getenv("VOLANT_TEST_COLLECTIONS"))
+	s.File("app/conf", "longer\n")
+	s.File("app/lib/new", "")
+	s.File("app/excluded", "")
+	s.put("h1/obsolete", "")
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - ansible.posix.synchronize: {src: app/, dest: "{{ dir }}", delete: true, rsync_opts: [--exclude=excluded]}
+  - ansible.posix.synchronize: {src: app/, dest: "{{ root }}/{{ lookup('pipe', 'date +%s') }}"}
+`)
+	s.lacks(s.text("- obsolete\n", "~ conf\n", "+ lib/new\n", "+ conf\n", "+ excluded\n"), "private file")
+	s.volant("apply site.plan", 0)
+	s.has("h1/conf", "longer\n")
 }

@@ -27,6 +27,8 @@ type Findings struct {
 	State string
 	// Commit is the one that git would check out, and Download describes the file at a URL.
 	Commit, Download string
+	// ReplacesDiff says that Lines have what the diff says.
+	ReplacesDiff bool
 	// Obstacle is an error that the one of check mode hides.
 	Obstacle string
 }
@@ -83,6 +85,12 @@ func Inspect(ctx context.Context, with Inspector, it *Item, t *Trial) {
 		return
 	}
 	in := &inspection{with, it, t, it.Outcome.Value}
+	if t.Plugin { // it may be a project's own, and do something else than its name says
+		if it.base() == "synchronize" {
+			in.synchronizedFiles()
+		}
+		return
+	}
 	switch it.short() {
 	case "script":
 		in.script()

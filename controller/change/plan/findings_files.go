@@ -26,11 +26,14 @@ const checksumsOf = `find -L %s -prune -type f -exec sha1sum {} + 2>/dev/null`
 // copiedFiles finds the files that a copy would overwrite, unless its diff shows their content.
 func (in *inspection) copiedFiles(ctx context.Context) {
 	dest, wanted := in.text("dest"), in.it.Checksums
-	if !in.trial.Changed || dest == "" {
-		return
-	}
-	if in.it.enabled("remote_src") {
+	switch {
+	case in.it.enabled("remote_src"):
 		in.filesFromHost(ctx, dest)
+		return
+	case in.knowsOnlySource():
+		in.sourceFiles()
+		return
+	case !in.trial.Changed || dest == "":
 		return
 	}
 	isTree := len(in.it.Destinations) > 1 && len(wanted) > 1
@@ -55,12 +58,9 @@ func (in *inspection) copiedFiles(ctx context.Context) {
 		}
 		lines = append(lines, sign+oneLine(strings.TrimPrefix(name, path.Clean(dest)+"/")))
 	}
-	if len(lines) > maxNamedFiles {
-		lines = append(lines[:maxNamedFiles], fmt.Sprintf("and %d more files", len(lines)-maxNamedFiles))
-	}
 	in.trial.Findings.State = state.String()
 	if isTree && len(present) > 0 {
-		in.trial.Findings.Lines = lines
+		in.trial.Findings.Lines = namedFiles(lines, len(lines))
 	}
 }
 
@@ -100,42 +100,68 @@ func (in *inspection) checksums(ctx context.Context, paths []string) (sums map[s
 	return sums, true
 }
 
-// filesFromHost notes what a copy with remote_src would overwrite.
+// filesFromHost notes what a copy with remote_src would overwrite, or else what it brings.
 func (in *inspection) filesFromHost(ctx context.Context, dest string) {
 	src := in.text("src")
-	if !path.IsAbs(src) || !path.IsAbs(dest) {
+	if !path.IsAbs(src) {
 		return
 	}
 	parent, name := path.Split(src)
 	if name == "" {
 		name = "."
 	}
-	in.overwritten(ctx, fmt.Sprintf("cd %s && find %s -type f", shlex.Quote(parent), shlex.Quote("./"+name)), dest)
+	list := fmt.Sprintf("cd %s && find %s -type f", shlex.Quote(parent), shlex.Quote("./"+name))
+	if in.knowsOnlySource() {
+		in.listedFiles(ctx, fmt.Sprintf("test -d %s && %s", shlex.Quote(src), list))
+	} else if in.trial.Changed && path.IsAbs(dest) {
+		in.overwritten(ctx, list, dest)
+	}
 }
 
-// archivedFiles notes what the extraction of an archive would overwrite.
+// archivedFiles notes what the extraction of an archive would overwrite, or else what it brings.
 func (in *inspection) archivedFiles(ctx context.Context) {
 	src, dest := in.text("src"), in.text("dest")
-	mayChange := in.trial.Changed || in.trial.Skipped
-	if !mayChange || in.it.Outcome.Status == events.Failed || src == "" || strings.Contains(src, "://") || !path.IsAbs(dest) {
+	mayChange := (in.trial.Changed || in.trial.Skipped) && in.it.Outcome.Status != events.Failed
+	mayOverwrite := mayChange && path.IsAbs(dest)
+	if src == "" || strings.Contains(src, "://") || (!mayOverwrite && !in.knowsOnlySource()) {
 		return
 	}
-	const list = `a=%s; tar -tf "$a" || unzip -Z1 "$a"`
-	if in.it.enabled("remote_src") || (in.it.Args.Has("copy") && !in.it.enabled("copy")) {
-		in.overwritten(ctx, fmt.Sprintf(list, shlex.Quote(src)), dest)
-		return
+
+	var files []stage.File
+	archive := shlex.Quote(src)
+	if onHost := in.it.enabled("remote_src") || (in.it.Args.Has("copy") && !in.it.enabled("copy")); !onHost {
+		file, ok := in.controllerArchive(src)
+		if !ok {
+			return
+		}
+		archive, files = file.Arg, []stage.File{file}
+	}
+	list := fmt.Sprintf(`a=%s; tar -tf "$a" || unzip -Z1 "$a"`, archive)
+	if mayOverwrite {
+		in.overwritten(ctx, list, dest, files...)
+	} else {
+		in.listedFiles(ctx, list, files...)
+	}
+}
+
+// controllerArchive returns an archive of the controller as a file for a command on the host.
+func (in *inspection) controllerArchive(src string) (file stage.File, ok bool) {
+	// An action that has failed before it read the file may have been forbidden to, as when a host
+	// has chosen the path.
+	if in.it.Outcome.Status == events.Failed && len(in.it.Content()) == 0 {
+		return file, false
 	}
 	found, err := in.Controller.Find("files", src)
 	if err != nil || mayBeEncrypted(found) {
-		return
+		return file, false
 	}
 	source, err := in.Controller.Open(found, false)
 	if err != nil {
-		return
+		return file, false
 	}
-	file := source.File
+	file = source.File
 	file.Arg, file.Suffix = "VOLANT_ARCHIVE", "/source"
-	in.overwritten(ctx, fmt.Sprintf(list, file.Arg), dest, file)
+	return file, true
 }
 
 // overwritten notes the content of dest if that is a file, or else of the files in it whose names

@@ -60,6 +60,9 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 		outcome.Value, outcome.Files = it.Outcome.Value, it.Outcome.Files
 	}
 	diffs, noDiff := record.Diffs(outcome.Value), it.noDiff(t) || it.Mark != nil
+	if t.Findings.ReplacesDiff {
+		diffs = nil
+	}
 	// A task that did not reach its file has only text from the project.
 	private := record.PrivateFile(&outcome) && (outcome.Files != nil || len(diffs) > 0 || args.Has("mode"))
 	switch {
