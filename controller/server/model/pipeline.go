@@ -183,8 +183,8 @@ type Stage struct {
 	// Departed are the sorted hosts that have left since they got the revision. Those of a wave do
 	// not include hosts on which a task or a gate has failed.
 	Departed []string `json:"departed,omitempty"`
-	// Substitutes are some sorted hosts of the next wave. They take the place of canaries that prove
-	// nothing, before its other hosts do.
+	// Substitutes are some sorted hosts of the next wave. They take the place of canaries that
+	// prove nothing, before its other hosts do.
 	Substitutes []string `json:"substitutes,omitempty"`
 	// Attempts has an entry for each request, since Resume repeats a failed stage.
 	Attempts []Attempt `json:"attempts,omitempty"`

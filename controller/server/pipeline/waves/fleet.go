@@ -24,8 +24,9 @@ type Fleet struct {
 	Members map[string][]string
 	// Sole are the sorted hosts that are the only member of a group.
 	Sole []string
-	// Leaders are the planned hosts of run_once tasks, and LeadersBefore is plan.Plan.LeadersBefore.
-	Leaders       []string
+	// Leaders are the planned hosts of run_once tasks.
+	Leaders []string
+	// LeadersBefore is plan.Plan.LeadersBefore.
 	LeadersBefore map[string]int
 }
 

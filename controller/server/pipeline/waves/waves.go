@@ -168,7 +168,8 @@ func Split(r model.Rollout, f Fleet) (stages []model.Stage, err error) {
 	return stages, nil
 }
 
-// substitutes returns model.Stage.Substitutes after canaries were taken, or nil if any host will do.
+// substitutes returns model.Stage.Substitutes after canaries were taken. It is nil if any host
+// will do.
 func (d *divider) substitutes(w model.WaveSize) []string {
 	hosts := model.Without(d.matching(w), d.Sole)
 	if len(hosts) == len(d.left) {
