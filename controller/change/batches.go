@@ -34,6 +34,17 @@ func (l *Listing) UndoBatches(hosts []string) (batches [][]string) {
 	return l.separateAliases(batches)
 }
 
+// Serial returns the hosts that only plays with several batches have changed. A play without serial
+// has all its hosts in one batch, which says nothing about how many may be out of service.
+func (l *Listing) Serial() map[string]bool {
+	hosts := map[string]bool{}
+	withoutSerial := func(s Step) bool { return s.batch == 0 || !l.serial[s.batch-1] }
+	for _, h := range l.Hosts {
+		hosts[h.Name] = len(h.Steps) > 0 && !slices.ContainsFunc(h.Steps, withoutSerial)
+	}
+	return hosts
+}
+
 // machineFile is a file of the machine at an address.
 type machineFile struct {
 	address, path string

@@ -29,6 +29,8 @@ type Listing struct {
 	Reversed map[string][]string
 	// Batches has the hosts of each batch of each play, in order.
 	Batches [][]string
+
+	serial []bool // for each of Batches, whether serial divided its play
 }
 
 // Host is what a run changed on one host.
@@ -192,6 +194,7 @@ func (l *lister) add(line record.Line) {
 		l.weight += len(line.Name) + len(line.Pattern)
 		clear(l.occurrences)
 		l.Batches, l.weight = append(l.Batches, line.Hosts), l.weight+24
+		l.serial = append(l.serial, line.Total > 0)
 		for _, name := range line.Hosts {
 			l.weight += 16 + len(name)
 		}
@@ -199,7 +202,8 @@ func (l *lister) add(line record.Line) {
 		l.task(line)
 	case *record.Undone:
 		line.Classify()
-		if line.State == record.HostUndone || (line.State == record.HostPartlyUndone && !line.ChangesRemain) {
+		mayBeReversed := line.State == record.HostPartlyUndone || line.Unhealthy
+		if line.State == record.HostUndone || (mayBeReversed && !line.ChangesRemain) {
 			l.reversed(line.Run, line.Host)
 		}
 	case *record.Lockout:

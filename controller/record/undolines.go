@@ -70,6 +70,14 @@ type (
 		UnknownEffects bool `json:"unknown_effects,omitempty"`
 		// Unverified says that Reason is about web sites that could not be asked after the undo.
 		Unverified bool `json:"unverified,omitempty"`
+		// Unhealthy says that Reason is about the playbook verify or undrain, and not about a
+		// change.
+		Unhealthy bool `json:"unhealthy,omitempty"`
+		// Passed has the playbooks that the host has passed, in order. In a preview, they would
+		// run on it.
+		Passed []HealthStep `json:"passed_playbooks,omitempty"`
+		// Drained says that the host is or may be still out of service. State is HostUndoFailed.
+		Drained bool `json:"still_drained,omitempty"`
 		// Batch is the number of the host's batch, starting at 1. It is 0 if the undo had only one.
 		Batch int `json:"batch,omitempty"`
 		// NotReached says that the undo stopped before the host. State is HostUndoFailed.

@@ -28,7 +28,7 @@ func Unknown(it wire.UndoItem) bool {
 
 // Classify sets ChangesRemain and UnknownEffects from the items. The lines of 0.3.0 lack both.
 func (l *Undone) Classify() {
-	hasObstacle := l.Incomplete() && l.Reason != "" && !l.Unverified
+	hasObstacle := l.Incomplete() && l.Reason != "" && !l.Unverified && !l.Unhealthy
 	l.ChangesRemain = l.ChangesRemain || hasObstacle
 	for _, it := range l.Items {
 		if Unknown(it) {

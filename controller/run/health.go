@@ -55,7 +55,8 @@ func (r *Prepared) loadHealth(ctx context.Context, dir string) error {
 		}
 		book, err := r.loadStep(ctx, h, path)
 		if err != nil {
-			return &usererr.Error{Kind: usererr.KindOf(err), Msg: fmt.Sprintf("Nothing was changed, because the %s playbook cannot run.", step), Cause: err}
+			msg := fmt.Sprintf("Nothing was changed, because the %s playbook cannot run.", step)
+			return &usererr.Error{Kind: usererr.KindOf(err), Msg: msg, Help: q.HealthHelp[step], Cause: err}
 		}
 		h.Books[step] = book
 	}
@@ -111,10 +112,10 @@ type Health struct {
 }
 
 // PrepareHealth loads and checks r.Health, once the inventory is read. u finds modules, and is nil
-// without ansible-core. The caller closes the result.
-func (p *Project) PrepareHealth(ctx context.Context, u *union.Union, r Request) (*Health, error) {
+// without ansible-core. dir stands for the directory of the run's playbook. The caller closes the
+// result.
+func (p *Project) PrepareHealth(ctx context.Context, u *union.Union, r Request, dir string) (*Health, error) {
 	r.Task, r.Changes, r.RevertOnLockout = &Task{}, nil, 0
-	dir := filepath.Dir(p.Absolute(cmp.Or(r.Health.Verify, r.Health.Drain, "playbook")))
 	out := &Prepared{project: p, request: r, login: p.Login(r.Login), modules: u, journal: &Journal{}, task: &taskPlay{}}
 	if err := out.openSSHAgent(ctx); err != nil {
 		return nil, err

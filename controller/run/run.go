@@ -58,6 +58,9 @@ type Request struct {
 	Ledger        *plan.Ledger    // nil: due handlers are not tracked
 	Unsupported   string          // what to do about statements that cannot run: refuse, warn or "" as configured
 
+	// HealthHelp has, by step, the advice for a playbook of Health that cannot run.
+	HealthHelp map[record.HealthStep]string
+
 	// Packages is task.Shared.Packages. RecordVersions receives the versions that it fixes.
 	Packages       *Packages
 	RecordVersions func(record.Line)

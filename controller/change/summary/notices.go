@@ -1,6 +1,10 @@
 package summary
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
 	"volant/controller/record"
 	"volant/wire"
 )
@@ -11,9 +15,12 @@ const (
 		"To keep that change, or newer data, apply the earlier settings with a playbook."
 )
 
-// Notices returns what a user should know besides the results: what the restarts of a preview
-// would lose, and how to go on after a conflict.
+// Notices returns what a user should know besides the results: the playbooks that run on the hosts,
+// what the restarts of a preview would lose, and how to go on after a conflict.
 func Notices(results []*record.Undone, preview bool) (notices []string) {
+	if text := playbooksNotice(results, preview); text != "" {
+		notices = append(notices, text)
+	}
 	restarts := func(it wire.UndoItem) bool { return Action(it) == string(wire.UndoRestarted) }
 	if preview && anyItem(results, restarts) {
 		notices = append(notices, restartNotice)
@@ -22,4 +29,36 @@ func Notices(results []*record.Undone, preview bool) (notices []string) {
 		notices = append(notices, conflictSteps)
 	}
 	return notices
+}
+
+// playbooksNotice says on which hosts drain, verify and undrain have passed or would run.
+func playbooksNotice(results []*record.Undone, preview bool) string {
+	var sentences []string
+	for _, step := range []record.HealthStep{record.StepDrain, record.StepVerify, record.StepUndrain} {
+		hosts := hostsWith(results, func(u *record.Undone) bool { return slices.Contains(u.Passed, step) })
+		if len(hosts) == 0 {
+			continue
+		}
+
+		verb := " passed on "
+		if preview {
+			verb = " would run on "
+		}
+		sentences = append(sentences, "The "+string(step)+" playbook"+verb+record.Cell(SomeHosts(hosts))+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// StillDrained returns the sorted names of the hosts that an undo has not returned to service.
+func StillDrained(results []*record.Undone) []string {
+	return hostsWith(results, func(u *record.Undone) bool { return u.Drained })
+}
+
+// SomeHosts names up to ten hosts.
+func SomeHosts(hosts []string) string {
+	const shown = 10
+	if len(hosts) > shown {
+		hosts = append(slices.Clone(hosts[:shown-1]), fmt.Sprintf("and %d more", len(hosts)-shown+1))
+	}
+	return strings.Join(hosts, ", ")
 }

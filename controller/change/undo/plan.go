@@ -1,6 +1,7 @@
 // Package undo undoes a recorded run, and finds the run that last changed a file. It reads from
-// the record which stores to ask (plan.go, login.go), and runs a play with one action (run.go) that
-// restores each host (restore.go) and grades the result (result.go).
+// the record which stores to ask (plan.go, login.go), and runs a play with one action (run.go)
+// that restores each host (restore.go) and grades the result (result.go). The playbooks drain,
+// verify and undrain run around each batch of that play (turns.go, health.go).
 package undo
 
 import (
@@ -43,6 +44,8 @@ type hostPlan struct {
 	unsure bool   // its stores may have changes that steps lacks
 	lost   string // why steps may lack changes that no store has either
 	listed bool   // the run's inventory had it
+	// drained says that the run or an earlier undo has left it drained.
+	drained bool
 	// reverted is the plan of the run, if this is that of its lockout revert.
 	reverted *hostPlan
 

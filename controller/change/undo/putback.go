@@ -57,8 +57,8 @@ func needsPutBack(done *record.Undone) bool {
 }
 
 // putBack fails the hosts that the undo has changed, and has them put the run's state back in the
-// run's order. siteHost has a failing site. It reports whether any host has done so.
-func (u *undoing) putBack(ctx context.Context, batches [][]string, siteHost string) (happened bool) {
+// run's order. hint says how to undo despite the cause. It reports whether any host has done so.
+func (u *undoing) putBack(ctx context.Context, batches [][]string, cause, hint string) (happened bool) {
 	var changed [][]string
 	for _, hosts := range slices.Backward(batches) {
 		hosts = slices.DeleteFunc(slices.Clone(hosts), func(name string) bool { return !needsPutBack(u.results[name]) })
@@ -67,7 +67,6 @@ func (u *undoing) putBack(ctx context.Context, batches [][]string, siteHost stri
 		}
 	}
 
-	cause := "a web site of " + siteHost + " did not work after the undo"
 	opt := *u.opt
 	opt.SkipHTTPCheck = true // a site may need the later batches
 	errs := u.visit(ctx, &opt, changed, func(ctx context.Context, h *hostUndo) error {
@@ -76,10 +75,13 @@ func (u *undoing) putBack(ctx context.Context, batches [][]string, siteHost stri
 		}
 
 		h.note(describePutBack(cause, h.items, h.omitted))
-		h.note(skipHint)
+		h.note(hint)
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		*u.results[h.name] = *h.result(nil)
+		done := h.result(nil)
+		done.Passed = u.results[h.name].Passed
+		done.Drained = u.results[h.name].Drained
+		*u.results[h.name] = *done
 		happened = true
 		return nil
 	})

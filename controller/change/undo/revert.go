@@ -73,12 +73,3 @@ func (u *undoing) noteLockout(r events.Result) {
 // defersResults reports whether the result of a host can change after its batch: by the new login
 // that follows the undo of a revert, or by checkSites.
 func (u *undoing) defersResults() bool { return u.plan.IsRevert() || u.hasNotedSites() }
-
-// recordDeferred records the results that have become final.
-func (u *undoing) recordDeferred(results []*record.Undone) {
-	for _, done := range results {
-		if t := u.opt.Request.Changes; t != nil && u.defersResults() {
-			t.Recorder().Undone(done)
-		}
-	}
-}

@@ -43,6 +43,8 @@ type Options struct {
 	Departed     []string
 	OwnInventory bool
 	Listen       func(*events.Bus) // adds the callbacks
+	// Health runs the playbooks of Request.Health. It is nil if there are none.
+	Health *run.Health
 }
 
 // Report is how an undo ended.
@@ -77,21 +79,32 @@ type undoing struct {
 	// sites are the web sites that worked before the first batch, by host.
 	sites, dependentSites map[string][]wire.UndoItem
 
+	// selected has the hosts that each of the playbooks drain, verify and undrain applies to.
+	selected map[record.HealthStep]map[string]bool
+
 	names      []string // of the hosts to undo
 	dependents map[string]dependent
-	unchecked  []string // the dependents beyond maxDependents
-	addresses  sync.Map // of the hosts to undo, as keys
+	unchecked  []string  // the dependents beyond maxDependents
+	addresses  *sync.Map // of the hosts to undo, as keys
 	values     sharedValues
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
+	recorded     map[string]bool
 	firstFailure *record.Undone
 }
 
 // Run undoes the plan's run. p has read its inventory. The report is also returned with an error
 // that interrupted the undo. A preview and then the undo can use the same project.
 func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report, error) {
-	u := &undoing{plan: plan, opt: opt, project: p, added: map[string]bool{}, results: map[string]*record.Undone{}}
+	if opt.Request.Health.Verify != "" { // it replaces the requests to web sites
+		opt = new(*opt)
+		opt.SkipHTTPCheck = true
+	}
+	u := &undoing{
+		plan: plan, opt: opt, project: p, added: map[string]bool{}, addresses: new(sync.Map),
+		results: map[string]*record.Undone{}, recorded: map[string]bool{},
+	}
 	defer u.removeAdded(p.Inventory)
 	names, err := u.selectHosts(p.Inventory)
 	if err != nil || len(names) == 0 {
@@ -100,35 +113,55 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	u.names = names
 	defer p.Inventory.Only(slices.AppendSeq(slices.Clone(names), maps.Keys(u.dependents))) // for the undo after a preview
 	u.findDeparted(p.Inventory)
-	r, batches := opt.Request, plan.listing.UndoBatches(names)
+	if err := u.selectForPlaybooks(); err != nil {
+		return &Report{}, err
+	}
+	batches := u.divideForDrain(plan.listing.UndoBatches(names))
 	u.useBatches(batches)
 	u.awaiting = u.awaitingOthers(batches)
 	present := slices.DeleteFunc(slices.Clone(names), u.isGone)
 	u.noteSites(ctx, present)
 	u.agreeOnPasswords(ctx, present)
-	r.RevertOnLockout = plan.lockoutWithin()
-	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
-	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
-	if err != nil {
+
+	report := &Report{}
+	if u.takesTurns() {
+		report.Summary, err = u.runInTurns(ctx, batches)
+	} else if report.Summary, err = u.runTask(ctx, batches, opt.Listen); u.plays.prepared == nil {
 		return &Report{}, err
 	}
-	u.plays.prepared = prepared
-	report := &Report{}
-	report.Summary, err = prepared.RunTask(ctx, func(bus *events.Bus) error {
-		bus.Add(u)
-		opt.Listen(bus)
-		return nil
-	})
-	prepared.Close()
 	for _, name := range names {
-		u.report(cmp.Or(u.departure(name), u.unreached(name, "the undo stopped before it reached this host")))
+		u.reportMissed(name)
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
 	u.checkSites(ctx, batches)
 	u.checkDependentSites(ctx, batches)
 	report.countLateFailures()
-	u.recordDeferred(report.Hosts)
+	u.record(names)
 	return report, err
+}
+
+// runTask runs the play of the undo on some batches. listen adds callbacks.
+func (u *undoing) runTask(ctx context.Context, batches [][]string, listen func(*events.Bus)) (*run.Summary, error) {
+	r := u.opt.Request
+	r.RevertOnLockout = u.plan.lockoutWithin()
+	r.Task = &run.Task{Name: "Undo run " + u.plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: u.plan.PlaybookDir(), Action: u.action, Batches: batches}
+	prepared, err := u.project.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
+	if err != nil {
+		return nil, err
+	}
+	defer prepared.Close()
+
+	u.plays = plays{prepared: prepared}
+	return prepared.RunTask(ctx, func(bus *events.Bus) error {
+		bus.Add(u)
+		listen(bus)
+		return nil
+	})
+}
+
+// reportMissed gives a host a result, unless it has one.
+func (u *undoing) reportMissed(name string) {
+	u.report(cmp.Or(u.departure(name), u.notReached(name), u.unreached(name, "the undo stopped before it reached this host")))
 }
 
 // isGone reports whether a host has departed, or the inventory has lost it.
@@ -175,7 +208,7 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 		return nil, fmt.Errorf("the limit %q matches no host that run %s changed; a change with delegate_to belongs to the delegated host", limit, u.plan.ID)
 	}
 	for _, h := range selected {
-		if u.plan.hosts[h.Name].changed() {
+		if plan := u.plan.hosts[h.Name]; plan.changed() || plan.drained {
 			names = append(names, h.Name)
 		}
 	}
@@ -227,10 +260,10 @@ func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo 
 	h := &hostUndo{hostPlan: plan, run: of.ID, opt: opt, ask: send, answered: new(false)}
 	h.othersPending = u.awaiting[plan.name]
 	if of == u.plan {
-		h.addresses = &u.addresses
+		h.addresses = u.addresses
 		h.values = u.values.forHost(plan.name)
 	}
-	h.provisional = u.hasNotedSites()
+	h.provisional = u.hasNotedSites() || u.selected[record.StepVerify][plan.name]
 	h.logins = route{given: opt.Given, locate: of.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, of.ID, plan.name) }
 	return h
@@ -286,8 +319,21 @@ func (u *undoing) report(done *record.Undone) {
 	if done.State == record.HostUndoFailed && !done.Offline && u.firstFailure == nil {
 		u.firstFailure = done
 	}
-	if t := u.opt.Request.Changes; t != nil && !u.defersResults() {
-		t.Recorder().Undone(done)
+	if u.opt.Request.Check {
+		done.Passed = u.expectedPlaybooks(done)
+	}
+	if !u.defersResults() && !u.takesTurns() {
+		u.record([]string{done.Host})
+	}
+}
+
+// record writes the results of hosts, each only once. They must be final.
+func (u *undoing) record(names []string) {
+	for _, name := range names {
+		if t := u.opt.Request.Changes; t != nil && !u.recorded[name] {
+			u.recorded[name] = true
+			t.Recorder().Undone(u.results[name])
+		}
 	}
 }
 

@@ -67,7 +67,12 @@ type siteAsker func(ctx context.Context, names []string, enforced bool) (map[str
 // failing site has the run's state put back.
 func (u *undoing) askAndPutBack(ctx context.Context, batches [][]string, names []string, enforced bool, ask siteAsker) (map[string][]wire.UndoItem, map[string]error) {
 	failing, unasked := ask(ctx, names, enforced)
-	if enforced && len(failing) > 0 && u.putBack(ctx, batches, slices.Min(slices.Collect(maps.Keys(failing)))) {
+	if !enforced || len(failing) == 0 {
+		return failing, unasked
+	}
+
+	cause := "a web site of " + slices.Min(slices.Collect(maps.Keys(failing))) + " did not work after the undo"
+	if u.putBack(ctx, batches, cause, skipHint) {
 		var still map[string][]wire.UndoItem
 		still, unasked = ask(ctx, names, false)
 		for _, name := range names {

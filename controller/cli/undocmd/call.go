@@ -47,7 +47,7 @@ func (c *undoCall) sayNotes(j *cli.Session) {
 // introduce says which run is undone.
 func (c *undoCall) introduce(j *cli.Session) {
 	plan := c.plan
-	if plan.Changed() {
+	if plan.HasWork() {
 		say(j, c.opt, "%s run %s: %s.", verb(c.opt.Check || c.asks), plan.ID, describe(plan.Summary))
 	}
 	if c.asks {
@@ -77,6 +77,14 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	if opt.Forks != nil {
 		r.Forks = *opt.Forks
 	}
+	r.Health = opt.playbooks(plan)
+	prepared, err := prepareHealth(ctx, j, r, plan.PlaybookDir())
+	if err != nil {
+		return false, err
+	}
+	if prepared != nil {
+		defer prepared.Close()
+	}
 	keys, err := plan.Keys(j.Project) // before the tracker creates an identity
 	if err != nil {
 		return false, err
@@ -84,7 +92,7 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	how := &undo.Options{
 		Request: r, Keys: keys, Given: cli.Login(c.given.ConnectOptions, c.given.BecomeOptions),
 		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
-		Exact: opt.Exact, AllowMixed: opt.AllowMixed, SkipHTTPCheck: opt.SkipHTTPCheck,
+		Exact: opt.Exact, AllowMixed: opt.AllowMixed, SkipHTTPCheck: opt.SkipHTTPCheck, Health: prepared,
 	}
 	if err := c.noteDepartures(j, how); err != nil {
 		return false, err

@@ -20,6 +20,7 @@ var Command = &cli.Command{
 			"The run's directory, configuration file, inventory, logins and become users are used, unless options override them. Records have no secrets, so passwords and -e values must be given again.",
 			"Hosts are undone in the run's batches, in reverse, and a failed batch stops the rest. Packages are removed and keep their data, unless --purge is given.",
 			"A host is exact if the whole run can be reversed, and mixed if a change stays, a used port may close, or a command's effects are unknown. --exact leaves mixed hosts alone. If an undo breaks a service, the run's state is put back and the host fails.",
+			"The run's playbooks drain, verify and undrain run around the undo of each batch, unless options replace them or leave them out. Only hosts that will change are drained, and a host that fails stays drained.",
 			"When you type the command in a terminal, it shows the run and a preview, and asks for confirmation, separately for mixed hosts. It never asks in a script or a pipe, and then undoes both groups.",
 		},
 		Environment: append(slices.Clone(cli.ConfigEnvironment), manual.Item{Term: cli.UndoYesVariable, Text: "With 1, true, yes or on, do not ask for confirmation, like --yes."}),
@@ -39,7 +40,7 @@ var Command = &cli.Command{
 		See: []string{"volant runs", "volant blame"},
 	},
 	Common: map[string][]string{
-		"": {"--check", "--diff", "--yes", "--exact", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
+		"": {"--check", "--diff", "--yes", "--exact", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--no-verify", "--no-drain", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
 	},
 }
 

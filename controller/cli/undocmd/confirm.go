@@ -109,7 +109,7 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 		return nil, nil
 	}
 
-	yes, err := confirm(fmt.Sprintf("%s on %s (%s), %s?", start, plural.Count(len(mixed), "mixed host"), someHosts(mixed), consequences(changing)))
+	yes, err := confirm(fmt.Sprintf("%s on %s (%s), %s?", start, plural.Count(len(mixed), "mixed host"), summary.SomeHosts(mixed), consequences(changing)))
 	switch {
 	case err != nil:
 		return nil, err

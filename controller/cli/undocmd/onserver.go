@@ -18,8 +18,8 @@ import (
 
 // remoteRequest returns the request that the options stand for, and refuses those that the server controls.
 func (o *undoOptions) remoteRequest() (*client.Undo, error) {
-	if len(o.args()) > 0 || o.Diff || o.Directory != "" || o.Forks != nil || o.MetricsFile != "" {
-		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --exact, --allow-mixed, --json, --reason, --purge, --skip-http-check, --restore-credentials and --run-handlers; the project on the server controls the rest")
+	if len(o.args()) > 0 || o.Diff || o.Directory != "" || o.Forks != nil || o.MetricsFile != "" || o.Verify+o.Drain+o.Undrain != "" {
+		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --exact, --allow-mixed, --json, --reason, --purge, --skip-http-check, --no-verify, --no-drain, --restore-credentials and --run-handlers; the project on the server controls the rest")
 	}
 	if !record.IsID(strings.TrimSuffix(o.Run, wire.RevertSuffix)) {
 		return nil, cli.UsageError("with --on, specify the whole ID of the run")
@@ -27,6 +27,8 @@ func (o *undoOptions) remoteRequest() (*client.Undo, error) {
 	u := &client.Undo{Check: o.Check, Reason: o.Reason, Credentials: o.RestoreCredentials, Handlers: o.RunHandlers, Purge: o.Purge}
 	u.Exact = o.Exact
 	u.SkipHTTPCheck = o.SkipHTTPCheck
+	u.NoVerify = o.NoVerify
+	u.NoDrain = o.NoDrain
 	u.AllowMixed = o.AllowMixed
 	if o.Limit != nil {
 		if u.Hosts = inventory.SplitPatterns(*o.Limit); len(u.Hosts) == 0 || strings.ContainsAny(*o.Limit, "@*!&~") {

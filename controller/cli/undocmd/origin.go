@@ -3,10 +3,10 @@ package undocmd
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
+	"volant/controller/change/summary"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/record"
@@ -110,17 +110,9 @@ func sayLater(j *cli.Session, opt *undoOptions, runs []undo.Other) {
 		say(j, opt, "Later runs have changed these hosts. Their changes that differ from this run's stay unless you undo them first:")
 	}
 	for _, run := range runs[:min(len(runs), maxLater)] {
-		say(j, opt, "  %s (%s) on %s", run.ID, describe(run.Summary), someHosts(run.Changed))
+		say(j, opt, "  %s (%s) on %s", run.ID, describe(run.Summary), summary.SomeHosts(run.Changed))
 	}
 	if len(runs) > maxLater {
 		say(j, opt, "  and %d more (--json lists them)", len(runs)-maxLater)
 	}
-}
-
-func someHosts(hosts []string) string {
-	const shown = 10
-	if len(hosts) > shown {
-		hosts = append(slices.Clone(hosts[:shown-1]), fmt.Sprintf("and %d more", len(hosts)-shown+1))
-	}
-	return strings.Join(hosts, ", ")
 }

@@ -11,6 +11,7 @@ import (
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/events"
+	"volant/controller/health"
 	"volant/controller/record"
 	"volant/internal/plural"
 	"volant/internal/py/value"
@@ -128,6 +129,9 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 		text += " This was a preview; nothing was changed."
 	}
 	d.Print(text, "")
+	if hosts := summary.StillDrained(results); len(hosts) > 0 {
+		d.Print(record.Cell(health.StillDrained(hosts)), "error")
+	}
 }
 
 // previewGroups are the parts of a preview. A heading has a verb for the number of hosts.

@@ -37,6 +37,7 @@ type undoOptions struct {
 	MetricsFile        string   `help:"Write the metrics of the undo to this file in Prometheus text format."`
 	On                 *string  `placeholder:"URL" help:"Have this server undo one of its runs."`
 	Reason             string   `placeholder:"TEXT" help:"With --on: reason for the undo, recorded in the audit log."`
+	healthOptions
 	hostOptions
 	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
 }
@@ -83,6 +84,10 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return cli.UsageError("--forks must be at least 1")
 	case len(opt.AllowMixed) > 0 && !opt.Exact:
 		return cli.UsageError("--allow-mixed requires --exact")
+	case opt.NoVerify && opt.Verify != "":
+		return cli.UsageError("--no-verify cannot be used with --verify")
+	case opt.NoDrain && opt.Drain+opt.Undrain != "":
+		return cli.UsageError("--no-drain cannot be used with --drain or --undrain")
 	case opt.On != nil:
 		return undoOnServer(ctx, p, &opt)
 	case opt.Reason != "":
@@ -112,12 +117,16 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		plan.AddDependents(records(j)) // a server has the records of other projects too
 		call.notes = choiceNotes(j, &opt, plan)
 	}
-	if !plan.Changed() && !onServer {
+	if err := call.noteDrained(j); err != nil {
+		return err
+	}
+	if !plan.HasWork() && !onServer {
 		j.Printable(opt.JSON)
 		defer call.sayNotes(j)
 		return nothingToUndo(j, plan, &opt)
 	}
 	opt.resolveLimit(j)
+	opt.resolvePlaybooks(j)
 	if opt.MetricsFile != "" {
 		opt.MetricsFile = j.Absolute(opt.MetricsFile)
 	}
@@ -175,5 +184,5 @@ func (o *undoOptions) recorded(id string) []string {
 		args = append(args, "--allow-mixed="+host)
 	}
 	slices.Sort(args)
-	return slices.Concat([]string{id}, args, o.args())
+	return slices.Concat([]string{id}, args, o.playbookArgs(), o.args())
 }

@@ -22,6 +22,8 @@ type Undo struct {
 	AllowMixed List[string] `json:"allow_mixed,omitempty" maxItems:"100000" doc:"With exact: the hosts to undo even if they are mixed"`
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`
+	NoVerify      bool `json:"no_verify,omitempty" doc:"Do not run the verify playbook of the run"`
+	NoDrain       bool `json:"no_drain,omitempty" doc:"Do not run the drain and undrain playbooks of the run"`
 }
 
 // ChosenUndo is the undo of a request.
@@ -37,6 +39,8 @@ type ChosenUndo struct {
 	AllowMixed []string `json:"allow_mixed,omitempty"`
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty"`
+	NoVerify      bool `json:"no_verify,omitempty"`
+	NoDrain       bool `json:"no_drain,omitempty"`
 }
 
 // RunChange is a change that a task made on some hosts.
@@ -112,6 +116,8 @@ func (v *v2) undo() {
 		o.Undo.Exact = in.Body.Exact
 		o.Undo.AllowMixed = in.Body.AllowMixed
 		o.Undo.SkipHTTPCheck = in.Body.SkipHTTPCheck
+		o.Undo.NoVerify = in.Body.NoVerify
+		o.Undo.NoDrain = in.Body.NoDrain
 		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)

@@ -19,6 +19,8 @@ type Undo struct {
 	AllowMixed  []string `json:"allow_mixed,omitempty"`
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty"`
+	NoVerify      bool `json:"no_verify,omitempty"`
+	NoDrain       bool `json:"no_drain,omitempty"`
 }
 
 // ChangingRunsSince returns the IDs of the latest finished runs since a time that may have changed a host, the latest first.

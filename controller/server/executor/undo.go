@@ -32,6 +32,12 @@ func undoArgs(u *model.Undo) []string {
 	if u.SkipHTTPCheck {
 		args = append(args, "--skip-http-check")
 	}
+	if u.NoVerify {
+		args = append(args, "--no-verify")
+	}
+	if u.NoDrain {
+		args = append(args, "--no-drain")
+	}
 	if u.Purge {
 		args = append(args, "--purge")
 	}

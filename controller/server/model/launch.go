@@ -43,6 +43,12 @@ func (o Options) Launch() (parts []string) {
 		if u.SkipHTTPCheck {
 			parts = append(parts, "skips the HTTP check")
 		}
+		if u.NoVerify {
+			parts = append(parts, "does not verify hosts")
+		}
+		if u.NoDrain {
+			parts = append(parts, "does not drain hosts")
+		}
 		if u.Purge {
 			parts = append(parts, "purges packages and their data")
 		}

@@ -21,6 +21,8 @@ type Undo struct {
 	AllowMixed []string `json:"allow_mixed,omitempty"` // with exact: the hosts to undo even if they are mixed
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty"` // do not check web sites for server errors
+	NoVerify      bool `json:"no_verify,omitempty"`       // leave out the run's verify playbook
+	NoDrain       bool `json:"no_drain,omitempty"`        // leave out the run's drain and undrain playbooks
 }
 
 // MixedHosts says what the undo does with mixed hosts.

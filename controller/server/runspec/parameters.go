@@ -41,6 +41,8 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 		if u.SkipHTTPCheck {
 			add("Skips the HTTP check", "yes")
 		}
+		addIf(u.NoVerify, "Skips the verify playbook", "yes")
+		addIf(u.NoDrain, "Skips the drain and undrain playbooks", "yes")
 	}
 	if o.Remediation != nil {
 		add("Repeats run", o.Remediation.Run)

@@ -23,12 +23,14 @@ type undoPage struct {
 	Hosts     []string       // that it has changed
 	From      string         // an earlier undo or preview, whose options are fixed
 	Preview   *undoPreview   // of From
-	Options   model.Options
-	Rules     model.Rules
-	Reason    string
-	Refusal   string
-	Warnings  []string
-	Paused    *model.Pause
+	// Verify and Drain are the playbooks of the run, if it had them.
+	Verify, Drain string
+	Options       model.Options
+	Rules         model.Rules
+	Reason        string
+	Refusal       string
+	Warnings      []string
+	Paused        *model.Pause
 
 	May, Open, Admin bool
 }
@@ -42,6 +44,10 @@ func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 	}
 	page := &undoPage{ID: id, Title: runindex.Title(s), From: from, Options: model.Options{Undo: &model.Undo{Run: id}}}
 	page.Options.Undo.Revert = r.FormValue("revert") != ""
+	if s.Hosts != nil {
+		page.Verify = s.Verify
+		page.Drain = s.Drain
+	}
 	of, err := p.Services.Requests.Undoable(ctx, id)
 	if errors.As(err, new(model.UserError)) {
 		page.Refusal = err.Error()
@@ -121,6 +127,8 @@ func (page *undoPage) read(form url.Values) error {
 	}
 	o.Undo.Credentials, o.Undo.Handlers, o.Undo.Purge = form.Get("credentials") != "", form.Get("handlers") != "", form.Get("purge") != ""
 	o.Undo.SkipHTTPCheck = form.Get("skip_http_check") != ""
+	o.Undo.NoVerify = form.Get("no_verify") != ""
+	o.Undo.NoDrain = form.Get("no_drain") != ""
 	s, err := decodeSelection(form["host"])
 	if err == nil {
 		o.Hosts = s.Hosts
