@@ -9,10 +9,8 @@ import (
 	"volant/actions"
 	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
+	"volant/wire"
 )
-
-// Module is the agent's module that takes and checks a baseline.
-const Module = "volant.fleet.baseline"
 
 // ignoreVariable names the units of a host that may fail.
 const ignoreVariable = "patch_ignore_failed"
@@ -56,7 +54,7 @@ func call(ctx context.Context, r *actions.Run, args *value.Dict) (actions.Result
 	}
 	args.Set("ignore", value.Strings(playbook.TextList(ignore)...))
 
-	res, err := r.Host.Module(ctx, Module, args)
+	res, err := r.Host.Module(ctx, wire.BaselineModule, args)
 	if errors.Is(err, actions.ErrAgentless) {
 		return skipped, nil
 	}

@@ -69,7 +69,7 @@ func (r *Report) Lockouts() []*Lockout {
 }
 
 // Recaps are how the hosts did: as the end of the run says, or as far as it went. A host whose
-// timer was not disarmed, or that was not fully undone, has not succeeded.
+// timer was not disarmed, that was not fully undone, or that is still drained has not succeeded.
 func (r *Report) Recaps() []*HostRecap {
 	recaps, bad := r.markLost(r.recaps()), map[string]bool{}
 	for _, l := range r.Lockouts() {
@@ -77,6 +77,9 @@ func (r *Report) Recaps() []*HostRecap {
 	}
 	for _, u := range r.Undone {
 		bad[u.Host] = bad[u.Host] || u.Incomplete()
+	}
+	for _, host := range StillDrained(r.Health) {
+		bad[host] = bad[host] || r.State != StateRunning
 	}
 	if len(bad) == 0 {
 		return recaps

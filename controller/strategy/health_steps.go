@@ -7,13 +7,13 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/controller/health"
 	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
 	"volant/controller/record"
 	"volant/controller/resume"
+	"volant/wire"
 )
 
 // This file runs one step of Options.Health. health.go decides when.
@@ -152,7 +152,7 @@ func (r *Runner) ownTask(ctx context.Context, p *playbook.Play, out *relay, name
 	}
 	defer r.opt.Ahead.Acted()
 	runner := r.stepRunner(out, hosts, func(opt *Options) {
-		opt.Compile.OnlyTask = &compile.OwnTask{Name: name, Module: health.Module}
+		opt.Compile.OnlyTask = &compile.OwnTask{Name: name, Module: wire.BaselineModule}
 		opt.Internal, opt.Actions = action, nil
 		opt.FindOffline = r.opt.FindOffline && out.step == record.StepDrain
 	})

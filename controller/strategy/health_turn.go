@@ -42,11 +42,9 @@ func (t *careTurn) run(ctx context.Context, v *playbook.Values, total int) (code
 		return code, false, err
 	}
 	t.blame("the play did not succeed on it")
-	if len(t.drained) > 0 { // a host that is about to revert the run must get no traffic
-		_, lockedOut := t.confirmLogins(ctx, code)
-		t.halted = t.halted || lockedOut
-		t.blame("access to it was not confirmed")
-	}
+	_, lockedOut := t.confirmLogins(ctx, code) // a host that is about to revert must get no traffic
+	t.halted = t.halted || lockedOut
+	t.blame("access to it was not confirmed")
 
 	if err := t.checkBaseline(ctx); err != nil {
 		return code, false, err

@@ -36,8 +36,17 @@ func logged(step string) string {
 	return fmt.Sprintf(task, step)
 }
 
+// newSite returns nil once the test has run again in a network namespace. Without one, the baseline
+// of a process host would have the ports and web sites of this machine, and those of other tests.
 func newSite(t *testing.T) *site {
 	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("needs root for a network namespace")
+	}
+	t.Parallel()
+	if !harness.InPrivateNetwork(t) {
+		return nil
+	}
 	s := &site{harness.NewLab(t, "process", "3"), t.TempDir()}
 	text, err := os.ReadFile(s.Inventory())
 	if err != nil {

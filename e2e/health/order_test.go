@@ -15,8 +15,10 @@ const (
 )
 
 func TestOneHostAtATime(t *testing.T) {
-	t.Parallel()
 	s := newSite(t)
+	if s == nil {
+		return
+	}
 	out := s.volant("playbook site.yml"+all, 0, "PLAY [drain: app]", "PLAY [baseline: all]", "ok: [app1 -> db1")
 	s.did(firstTurn + ", " + secondTurn)
 	s.verdicts("app2", passed)
@@ -77,8 +79,10 @@ const oneBatch = `- hosts: all
 `
 
 func TestRunOnceRunsOnce(t *testing.T) {
-	t.Parallel()
 	s := newSite(t)
+	if s == nil {
+		return
+	}
 	s.File("site.yml", oneBatch)
 	s.File("once.yml", "- shell: echo {{ item }} >> {{ root }}/log\n  run_once: true\n- set_fact: {last: '{{ item }}'}\n  run_once: true\n")
 	s.File("drain.yml", "- hosts: app\n  tasks:\n"+logged("drain")+"      register: drain_result\n")
@@ -106,8 +110,10 @@ const copies = `- name: Applications
 `
 
 func TestApplyDrainsOnlyHostsThatChange(t *testing.T) {
-	t.Parallel()
 	s := newSite(t)
+	if s == nil {
+		return
+	}
 	s.File("site.yml", copies)
 	s.put("app1.conf", "new")
 	s.put("shared", "same")
@@ -134,8 +140,10 @@ func TestApplyDrainsOnlyHostsThatChange(t *testing.T) {
 }
 
 func TestBaselineAlone(t *testing.T) {
-	t.Parallel()
 	s := newSite(t)
+	if s == nil {
+		return
+	}
 	s.volant("playbook site.yml", 0)
 	s.verdicts("app1", "")
 

@@ -12,6 +12,7 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/change/versions"
 	"volant/controller/events"
+	"volant/controller/health"
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/union"
@@ -69,7 +70,7 @@ func (p *runner) downloadForRollout(ctx context.Context, u *union.Union, r run.R
 	hosts, check := r.Packages.Handover.Download, plan.NewCollector(p.recording.Secrets())
 	r.Plan, r.Hold, r.Ledger = check, plan.NewHold(p.applying.plan, key, p.PlanProject()), plan.NewLedger()
 	r.Check, r.Diff, r.Changes, r.Inputs, r.Limit = true, true, nil, nil, ""
-	r.RevertOnLockout = 0 // as in checkAgain
+	r.RevertOnLockout, r.Health = 0, health.Playbooks{} // as in checkAgain
 	defer p.NewEngine()
 	prepared, err := p.Prepare(ctx, u, r, nil)
 	if err != nil {

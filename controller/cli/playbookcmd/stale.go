@@ -13,6 +13,7 @@ import (
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/events"
+	"volant/controller/health"
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/union"
@@ -54,7 +55,8 @@ func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, 
 	r.Plan, r.Hold = a.check, plan.NewHold(a.plan, key, p.PlanProject())
 	_, r.Hold.IgnoreUnreachable = p.Getenv(jobenv.PartOfPlan)
 	r.Check, r.Diff, r.Changes, r.Inputs = true, true, nil, nil
-	r.RevertOnLockout = 0 // it needs undo data, even for a task with check_mode: false
+	r.RevertOnLockout = 0         // it needs undo data, even for a task with check_mode: false
+	r.Health = health.Playbooks{} // their files would count as new inputs of the plan
 	prepared, err := p.prepareHeld(ctx, u, &r, nil, key)
 	if err != nil {
 		return err

@@ -66,7 +66,8 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			Lockouts     []*record.Lockout    `json:"lockouts,omitempty"`
 			Untested     map[string][]string  `json:"lockout_warnings,omitempty"`
 			Disarmed     []string             `json:"disarmed_later,omitempty"`
-		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts, r.Untested, disarmed}})
+			Drained      []string             `json:"still_drained,omitempty"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts, r.Untested, disarmed, record.StillDrained(r.Health)}})
 	}
 	if opt.Grouped || onTerminal(j) {
 		return errors.Join(report.printHead(j.Stdout, r.Source, onTerminal(j)), printGroupedReport(j, r))
@@ -158,6 +159,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport, allFiles bool
 		printFindings(b, "RESCUED OR IGNORED", handled, someHosts)
 	}
 	printLockouts(b, r)
+	printDrained(b, r)
 	printFindings(b, "CHANGED", r.Changed, someHosts)
 	printFindings(b, "NOT EVALUATED", r.NotEvaluated, someHosts)
 	if len(report.Hosts) > 0 {
@@ -201,6 +203,12 @@ func printGaps(b *strings.Builder, r *record.Report) {
 	}
 	if r.Cut {
 		b.WriteString("\nThis summary covers only the first part of the run, which is too large. Use volant runs log for the full output.\n")
+	}
+}
+
+func printDrained(b *strings.Builder, r *record.Report) {
+	if hosts := record.StillDrained(r.Health); len(hosts) > 0 {
+		fmt.Fprintf(b, "\nSTILL DRAINED\n  %s\n", someHosts(hosts))
 	}
 }
 

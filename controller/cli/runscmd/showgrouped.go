@@ -26,6 +26,7 @@ func printGroupedReport(p *cli.Session, r *record.Report) error {
 		printFindings(b, "FAILED", failures, hostRanges)
 	}
 	printLockouts(b, r)
+	printDrained(b, r)
 	printGaps(b, r)
 	if _, err := io.WriteString(p.Stdout, b.String()); err != nil || isUndo {
 		return err
