@@ -78,7 +78,8 @@ func TestEveryOptionWithOn(t *testing.T) {
 				"--limit": `"limit":"a=7"`, "--check": `"check":true`, "--extra-vars": `"answers":{"a":"7"}`, "--reason": `"reason":"a=7"`,
 				"--ignore-windows": `"force":true`, "--verbose": "", "--grouped": "",
 			},
-			shared + "--ref --tags --skip-tags --start-at-task --step --syntax-check --list-tasks --list-tags --force-handlers --become --become-user --forks --diff --resume",
+			shared + "--ref --tags --skip-tags --start-at-task --step --syntax-check --list-tasks --list-tags --force-handlers --become --become-user --forks --diff --resume" +
+				" --verify --drain --undrain",
 		},
 		"adhoc": {
 			"infra/web",
