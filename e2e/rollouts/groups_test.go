@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -63,10 +65,36 @@ func TestWavesOfGroups(t *testing.T) {
 		}
 	}
 
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "waves: [{canary: app}, 100%]")})
+	path := s.rollOut("shown")
+	s.await(path, model.PipelineSucceeded)
+	s.expectOutput("  On h1, h3, h4\n", "pipeline", "show", filepath.Base(path))
+	s.commit(map[string]string{"app.j2": "next"})
+	s.sync()
+	s.expectOutput("Waves:\n  1. Canary of app: h2\n  2. Remaining hosts: h1, h3, h4\n\nPlan: ", "plan", "infra/site")
+
 	before := read(t, dir+"/h2")
 	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "waves: [canary, {hosts: ap}, 100%]")})
 	if p, _ := s.await(s.rollOut("refused"), model.PipelineFailed); !strings.Contains(p.Message, `"ap" of a wave matches no host`) || read(t, dir+"/h2") != before {
 		t.Errorf("expected a refusal before any change, got %+v", p)
+	}
+}
+
+// expectOutput runs a command of the client, which must succeed and print a text.
+func (s *site) expectOutput(text string, args ...string) {
+	s.t.Helper()
+	var token struct{ Secret string }
+	s.call("account/tokens", fmt.Sprintf(`{"name": %q, "scope": "admin"}`, args[0]), &token)
+	home := s.t.TempDir()
+	file := filepath.Join(home, "token")
+	if err := os.WriteFile(file, []byte(token.Secret), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+
+	cmd := exec.CommandContext(s.t.Context(), filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), append(args, "--on", s.url)...)
+	cmd.Dir, cmd.Env = home, append(harness.ServerEnviron(home), "VOLANT_REPORT_TOKEN_FILE="+file)
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), text) {
+		s.t.Errorf("expected volant %v to print %q, got %v:\n%s", args, text, err, out)
 	}
 }
 
@@ -92,7 +120,7 @@ func TestGateWaitsForItsRange(t *testing.T) {
 	s.await(path, model.PipelineCanceled)
 
 	// At the end of the wave, all samples in the range are good ones from before it.
-	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "min_over_time(probe_error_ratio[5s])")})
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "min_over_time(probe_error_ratio[10s])")})
 	if p, body := s.await(s.rollOut("error"), model.PipelineHalted); len(p.Stages[1].Attempts) != 0 || !strings.Contains(p.Message, `"errors" failed`) {
 		t.Errorf("expected the gate to stop the release after the canary, got %s", body)
 	}
