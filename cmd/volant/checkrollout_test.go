@@ -68,6 +68,18 @@ func TestCheckWarnsAboutSplitJobs(t *testing.T) {
 	}
 }
 
+func TestCheckFindsAnInvalidVerifyPlaybook(t *testing.T) {
+	for verify, valid := range map[string]bool{"- hosts: '{{ from_a_prompt }}'\n": true, "- hosts: all\n  task: []\n": false, "- [\n": false} {
+		dir := writeTree(t, map[string]string{
+			"volant.yml": "jobs: {site: {playbook: site.yml, verify: verify.yml}}\n", "site.yml": "- hosts: all\n", "verify.yml": verify,
+		})
+		out, code := called(t, "serve", "check", dir)
+		if reported := code != 0 && strings.Contains(out, "verify.yml:"); reported == valid {
+			t.Errorf("%q: expected valid=%t, got the exit code %d:\n%s", verify, valid, code, out)
+		}
+	}
+}
+
 func TestCheckComparesRolloutsWithSettings(t *testing.T) {
 	project := writeTree(t, map[string]string{"site.yml": "- hosts: all\n", "volant.yml": `jobs:
   site:

@@ -63,7 +63,7 @@ func publicRemarks(full, public []jobs.Remark, hidden string) []jobs.Remark {
 
 // scanOnce scans a project with whatever its files and its engine can decrypt.
 func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *jobs.ScanResult {
-	c := &checker{Project: p, dir: dir, seen: map[string]bool{}, hasAllVariables: true, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
+	c := &checker{Project: p, dir: dir, seen: map[string]bool{}, hasAllVariables: !scan.LacksVariables, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
 	s := &scanner{c: c, strict: scan.Strict, texts: splitTexts}
 	if scan.Sequential {
 		s.texts = waveTexts
@@ -108,7 +108,7 @@ func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *
 		Tags: run.TagList(c.Config.Strings("TAGS_RUN"), scan.Tags), SkipTags: run.TagList(c.Config.Strings("TAGS_SKIP"), scan.SkipTags),
 	}), s)
 	for _, f := range c.report.Problems {
-		s.result.Gaps = append(s.result.Gaps, jobs.Remark{File: f.File, Line: f.Line, Column: f.Column, Text: f.Text})
+		s.result.Gaps = append(s.result.Gaps, jobs.Remark{File: f.File, Line: f.Line, Column: f.Column, Text: f.Text, Invalid: true})
 	}
 	return &s.result
 }

@@ -96,7 +96,7 @@ func (s *Server) addJobPipelines(ctx context.Context, state *metrics.ServerState
 		}
 		for _, stage := range p.Stages {
 			state.JobStages[metrics.JobCount{Job: job, State: string(stage.State)}]++
-			for _, g := range stage.Gates {
+			for _, g := range stage.Verdicts() {
 				state.JobGates[metrics.JobCount{Job: job, State: string(g.Verdict), Gate: g.Name}]++
 			}
 		}

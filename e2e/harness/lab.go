@@ -186,6 +186,9 @@ func (l *Lab) Playbook(text string, args ...string) (string, int) {
 // Inventory returns the path of the inventory of the lab.
 func (l *Lab) Inventory() string { return filepath.Join(l.Dir, "inventory.ini") }
 
+// SharesMachine reports whether the hosts are processes, which see the services of other tests.
+func (l *Lab) SharesMachine() bool { return l.kind == "process" }
+
 // File writes a file below Home and returns its path.
 func (l *Lab) File(name, text string) string {
 	l.T.Helper()

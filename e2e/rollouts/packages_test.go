@@ -124,8 +124,9 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	s.awaitCanary(path, model.StageRunning)
 	l.Within("h1", "cat /etc/demo.sh", "exit 0", 2*time.Minute) // a pause would hold a queued run
 	s.control(path, "pause")
-	l.MustExec("h1", "systemctl stop forgotten && touch /run/continue")
+	l.MustExec("h1", "touch /run/continue")
 	s.awaitCanary(path, model.StageBaking)
+	l.MustExec("h1", "systemctl stop forgotten")
 	expect("h1", "demo", "2")
 	expect("h2", "demo", "")
 	repository.Publish(demo("3", "1"), harness.Package{Name: "extra", Version: "2"})
@@ -133,19 +134,12 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	l.MustExec("h2", refresh+" && touch /run/continue")
 	s.control(path, "resume")
 
-	// Two services were stopped during the first wave, but only one by a task.
-	stops(model.PipelinePaused, "Stopped on h1 since its wave began: forgotten.service.")
+	// Two services were stopped since the first wave began, but only one by a task.
+	stops(model.PipelineHalted, "On h1: The service forgotten does not work")
 	l.MustExec("h1", "systemctl start forgotten")
 	s.control(path, "resume")
-	stops(model.PipelinePaused, "on h2 since its wave began: crashes.service")
-	l.MustExec("h2", "systemctl reset-failed")
-
-	// A service of the earlier wave exits without an error.
-	l.MustExec("h1", `printf '[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/exits.service`)
-	l.MustExec("h1", "systemctl enable --now exits")
-	s.control(path, "resume")
-	stops(model.PipelinePaused, "Stopped on h1 since its wave began: exits.service.")
-	l.MustExec("h1", "systemctl disable exits")
+	stops(model.PipelineHalted, "On h2: The service crashes does not work")
+	l.MustExec("h2", "sed -i 's,/bin/false,/bin/sleep infinity,' /etc/systemd/system/crashes.service && systemctl daemon-reload && systemctl start crashes")
 	s.control(path, "resume")
 	s.await(path, model.PipelineSucceeded)
 	for _, host := range []string{"h1", "h2"} {
@@ -251,7 +245,7 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 		"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [canary, 100%], max_failures: 1}}}\n",
 	})
 	path = s.rollOut("tolerated")
-	stops(model.PipelineSucceeded, "No host of this wave was checked")
+	stops(model.PipelineSucceeded, `"verdict":"unchecked"`)
 	expect("h1", "extra", "4")
 	expect("h2", "extra", "5")
 	if *versionProfiles == "" {

@@ -5,16 +5,24 @@ package jobenv
 // release or spread a planned revision.
 const PackageVersions = "VOLANT_PACKAGE_VERSIONS"
 
-// Inspect is the environment variable with the path of a file that has the template of a shell
-// script. --list-hosts then runs it once in each play, and prints InspectionMark and an Inspection
-// as JSON for each success.
+// Inspect is the environment variable with the path of a file that has an InspectionTask as JSON.
+// --list-hosts then runs it once in each play, and prints InspectionMark and an Inspection as JSON
+// for each success.
 const (
 	Inspect        = "VOLANT_INSPECT_HOSTS"
 	InspectionMark = "inspection: "
 )
 
-// Inspection is the output of that script on a host.
+// InspectionTask is a task that reads the state of a host.
+type InspectionTask struct {
+	Module string            `json:"module"`           // its full name
+	Args   map[string]string `json:"args"`             // templates
+	Become bool              `json:"become,omitempty"` // if the play does
+}
+
+// Inspection is the result of that task on a host.
 type Inspection struct {
-	Host   string `json:"host"`
-	Output string `json:"output"`
+	Host     string   `json:"host"`
+	Output   string   `json:"output"`             // of a script
+	Problems []string `json:"problems,omitempty"` // of a baseline
 }

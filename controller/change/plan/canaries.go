@@ -1,10 +1,7 @@
 package plan
 
 import (
-	"cmp"
-	"maps"
 	"slices"
-	"strings"
 
 	"volant/actions"
 	"volant/controller/record"
@@ -66,33 +63,4 @@ func (r *Report) Rebooted() map[string]bool {
 		}
 	}
 	return hosts
-}
-
-// StoppedServices returns the sorted names of the services that the plan stops on any host and
-// leaves stopped.
-func (r *Report) StoppedServices() []string {
-	type serviceOnHost struct{ name, host string }
-	stopped := map[serviceOnHost]bool{}
-	for _, e := range r.Entries {
-		form := formOf(actions.Short(e.Task.Module))
-		if form.kind != "service" {
-			continue
-		}
-		args := parseArguments(e.Args)
-		name, state := strings.TrimSuffix(args.take(form.names...).text, ".service"), args.get("state").text
-		for _, host := range e.Hosts {
-			key := serviceOnHost{name, cmp.Or(e.Delegate, host)}
-			if state == "stopped" {
-				stopped[key] = true
-			} else if state != "" && !e.Unexpected {
-				delete(stopped, key)
-			}
-		}
-	}
-
-	names := map[string]bool{}
-	for key := range stopped {
-		names[key.name] = true
-	}
-	return slices.Sorted(maps.Keys(names))
 }

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"maps"
-	"slices"
 	"testing"
 )
 
@@ -31,23 +30,5 @@ func TestOnlyExpectedRebootsCount(t *testing.T) {
 	r := Report{Entries: []Entry{{Task: reboot, Hosts: []string{"a"}}, {Task: reboot, Hosts: []string{"b"}, Unexpected: true}}}
 	if got := r.Rebooted(); !maps.Equal(got, map[string]bool{"a": true}) {
 		t.Errorf("got %v, want only a", got)
-	}
-}
-
-func TestOnlyServicesThatStayStoppedCount(t *testing.T) {
-	entry := func(module, args string, hosts ...string) Entry {
-		return Entry{Task: Task{Module: module}, Args: args, Hosts: hosts}
-	}
-	r := Report{Entries: []Entry{
-		entry("ansible.builtin.systemd", `{"unit": "old.service", "state": "stopped"}`, "a"),
-		entry("service", `{"name": "old", "enabled": true}`, "a"),
-		entry("service", `{"name": "cycled", "state": "stopped"}`, "a"),
-		entry("service", `{"name": "cycled", "state": "started"}`, "a"),
-		entry("service", `{"name": "standby", "state": "stopped"}`, "a", "b"),
-		entry("service", `{"name": "standby", "state": "restarted"}`, "a"),
-		entry("docker_container", `{"name": "container", "state": "stopped"}`, "a"),
-	}}
-	if got, want := r.StoppedServices(), []string{"old", "standby"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -50,6 +50,9 @@ type run struct {
 	Hosts            map[string]int `json:"host_counts"`
 	Summary          map[string]int `json:"summary_counts"` // only if it stopped hosts
 	Current          *currentTask   `json:"current_task"`
+
+	Health  []client.Result
+	Drained []string `json:"drained_hosts"`
 }
 
 // currentTask is the task that a run in progress is at.
@@ -304,6 +307,10 @@ func (r *remote) showRun(ctx context.Context, path string, v *run) error {
 	} else {
 		d.add("Hosts", v.hosts())
 	}
+	for _, result := range v.Health {
+		d.add(result.Label(), result.Summary())
+	}
+	d.add("Left drained", v.Drained...)
 	d.add("Status", v.status())
 	d.add("Error", v.Error)
 	d.add("Incomplete", v.Incomplete)

@@ -11,18 +11,20 @@ import (
 	"volant/controller/lang/compile"
 	"volant/controller/run"
 	"volant/internal/jobenv"
+	"volant/internal/py/value"
 )
 
 // inspect is --list-hosts with jobenv.Inspect.
 func (p *runner) inspect(ctx context.Context, prepared *run.Prepared, path string) error {
-	script, err := os.ReadFile(path)
+	var task jobenv.InspectionTask
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &task)
+	}
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", jobenv.Inspect, err)
 	}
-	if len(script) == 0 { // the plays would keep their tasks
-		return fmt.Errorf("the file of %s is empty", jobenv.Inspect)
-	}
-	prepared.Compile = compile.Options{OnlyScript: string(script)}
+	prepared.Compile = compile.Options{Inspection: &task}
 	_, err = prepared.Run(ctx, func(bus *events.Bus) error {
 		bus.Add(inspectionPrinter{p.Direct()})
 		return nil
@@ -38,7 +40,13 @@ func (p inspectionPrinter) Event(e events.Event) {
 	if !ok || r.Status != events.OK {
 		return
 	}
-	output, _ := r.Value.Str("stdout")
-	text, _ := json.Marshal(jobenv.Inspection{Host: r.Host, Output: output}) // it has only strings
-	_, _ = fmt.Fprintf(p.out, "%s%s\n", jobenv.InspectionMark, text)         // the server misses the host
+	answer := jobenv.Inspection{Host: r.Host}
+	answer.Output, _ = r.Value.Str("stdout")
+	if problems, ok := r.Value.Lookup("problems").(*value.List); ok {
+		for _, problem := range problems.Items {
+			answer.Problems = append(answer.Problems, value.Str(problem))
+		}
+	}
+	text, _ := json.Marshal(answer)                                  // it has only strings
+	_, _ = fmt.Fprintf(p.out, "%s%s\n", jobenv.InspectionMark, text) // the server misses the host
 }

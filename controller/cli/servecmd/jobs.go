@@ -42,6 +42,13 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	if len(mistakes) > 0 {
 		return &cli.Exit{Code: run.CodeOptions}
 	}
+	report, invalid := healthReport(ctx, *j.Process, f)
+	if _, err := io.WriteString(j.Stdout, report); err != nil {
+		return err
+	}
+	if invalid {
+		return &cli.Exit{Code: run.CodeOptions}
+	}
 	if _, err := io.WriteString(j.Stdout, jobWarnings(ctx, *j.Process, f)); err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ func Compile(l *playbook.Loader, play *playbook.Play, opt Options) (*Plan, error
 	p.head, p.tail = marker(bound, nil, nil), marker(bound, nil, nil)
 	insert(p.head, p.tail)
 	at := p.head
-	if opt.OnlyScript != "" {
-		return p, p.onlyScript(&at)
+	if opt.Inspection != nil {
+		return p, p.inspection(&at)
 	}
 	if opt.OnlyTask != nil {
 		return p, p.onlyTask(&at)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"volant/controller/lang/playbook"
+	"volant/internal/jobenv"
 	"volant/internal/py/value"
 )
 
@@ -37,8 +38,10 @@ type Options struct {
 	Tags, SkipTags []string // no Tags means "all"
 	ForceHandlers  bool     // --force-handlers or the setting
 	OnlyPing       bool     // a play has a ping in place of its tasks
-	OnlyScript     string   // a play has this template of a shell script in place of its tasks
 	OnlyTask       *OwnTask // unless nil, a play has this in place of its tasks
+
+	// Inspection, unless nil, is like OnlyTask for a question of the server.
+	Inspection *jobenv.InspectionTask
 
 	// Included is called for each inclusion that was loaded. It may be nil.
 	Included func(Inclusion)

@@ -149,7 +149,7 @@ func (v *v2) jobs() {
 		if err != nil || len(j.Playbook) == 0 {
 			return nil, cmp.Or[error](err, model.Conflict("Only jobs with playbooks are scanned."))
 		}
-		scan, remark := v.Services.Projects.Scan(ctx, in.Project, j), func(r jobs.Remark) Remark { return Remark(r) }
+		scan, remark := v.Services.Projects.Scan(ctx, in.Project, j), func(r jobs.Remark) Remark { return Remark{r.File, r.Line, r.Column, r.Text} }
 		return &Scan{each(scan.Tasks, remark), each(scan.Gaps, remark)}, nil
 	})
 	v.schedules()

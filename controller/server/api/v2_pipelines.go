@@ -48,6 +48,8 @@ type PipelineDetail struct {
 	Actions    List[model.PipelineAction] `json:"actions" doc:"Those that the caller may take now"`
 	Stages     List[PipelineStage]        `json:"stages"`
 
+	Drained List[string] `json:"drained_hosts,omitempty" doc:"The hosts that its runs have left drained, and that still are"`
+
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
 
 	UndoWarnings List[string] `json:"undo_warnings,omitempty" doc:"If undo is among the actions: what it would do besides reversing the waves"`
@@ -71,6 +73,9 @@ type PipelineStage struct {
 	User       string                 `json:"decided_by,omitempty" doc:"Who approved, rejected or skipped"`
 	StartedAt  time.Time              `json:"started_at,omitzero"`
 	FinishedAt time.Time              `json:"finished_at,omitzero"`
+
+	Health  List[model.GateResult] `json:"health,omitempty" doc:"The latest result of drain, baseline, verify and undrain"`
+	Skipped List[string]           `json:"skipped_hosts,omitempty" doc:"Those of hosts that did not pass the baseline or verify, and that a user has left behind"`
 
 	model.Results
 }
@@ -145,6 +150,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 	}
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
 	out.Hosts.Changed = results.Changed
+	out.Drained = results.Drained
 	out.Progress = pipeline.ProgressOf(p)
 	if p.State == model.PipelineAwaitingApproval {
 		q, err := v.Services.Requests.Request(ctx, p.ID)
@@ -167,7 +173,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		})
 		out.Stages = append(out.Stages, PipelineStage{
 			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.State, Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
-			Departed: s.Departed, Release: s.Release,
+			Departed: s.Departed, Release: s.Release, Health: s.Health, Skipped: s.Skipped,
 			Attempts:  each(s.Attempts, func(a model.Attempt) StageAttempt { return StageAttempt{a.Request, a.Run, a.Failed} }),
 			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished, Results: s.Results,
 		})

@@ -77,6 +77,9 @@ type RunDetail struct {
 	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
 	Repository string                     `json:"repository,omitempty" doc:"The address of the git repository, without credentials"`
 	Current    *CurrentTask               `json:"current_task,omitempty" doc:"Of a run in progress"`
+
+	Health  List[model.GateResult] `json:"health,omitempty" doc:"The results of drain, baseline, verify and undrain"`
+	Drained List[string]           `json:"drained_hosts,omitempty" doc:"The hosts that it has drained, and has not undrained"`
 }
 
 // CurrentTask is the task that a run is at.
@@ -234,6 +237,7 @@ func runDetailOf(r *record.Report) *RunDetail {
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
 		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock, Current: currentTaskOf(r),
+		Health: runindex.HealthOf(r).Health, Drained: record.StillDrained(r.Health),
 		Repository: cmp.Or(r.Source, &record.Source{}).Repository,
 		Spent:      map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}

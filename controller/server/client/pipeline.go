@@ -35,6 +35,7 @@ type Pipeline struct {
 	Stage      int    `json:"stage"`
 
 	UndoWarnings []string `json:"undo_warnings"`
+	Drained      []string `json:"drained_hosts"`
 }
 
 // Progress counts each host of the waves or slices once.
@@ -79,8 +80,21 @@ type Stage struct {
 		Run     string   `json:"run_id"`
 		Failed  []string `json:"failed_hosts"`
 	} `json:"attempts"`
-	Gates []struct{ Name, Verdict, Message string } `json:"gates"`
+	Health []Result `json:"health"`
+	Gates  []Result `json:"gates"`
 }
+
+// Result is that of a gate, or of drain, baseline, verify or undrain.
+type Result struct{ Name, Verdict, Message string }
+
+// Label returns the name of a step at the start of a line.
+func (r Result) Label() string {
+	first := min(1, len(r.Name))
+	return strings.ToUpper(r.Name[:first]) + r.Name[first:]
+}
+
+// Summary returns the verdict with its message.
+func (r Result) Summary() string { return stateAndMessage(r.Verdict, r.Message) }
 
 // ShownStatus returns the status that pages show, in the spelling of the API.
 func (p *Pipeline) ShownStatus() string {
@@ -96,7 +110,7 @@ func (p *Pipeline) Summary() string {
 	return record.Cell(fmt.Sprintf("%s/%s %s %d: %s", p.Project, p.Job, model.PipelineKind(p.Kind).Noun(), p.ID, state))
 }
 
-// Summary describes the stage in one line and each gate in another. They are safe for a terminal.
+// Summary describes the stage in one line and each result in another. They are safe for a terminal.
 func (s *Stage) Summary() string {
 	text := fmt.Sprintf("Stage %d, %s", s.Number, s.Name)
 	if n := len(s.Hosts); n == 1 {
@@ -118,8 +132,11 @@ func (s *Stage) Summary() string {
 	if len(s.Departed) > 0 {
 		text += "\n  " + record.Cell("Departed: "+model.HostList(s.Departed))
 	}
+	for _, r := range s.Health {
+		text += "\n  " + record.Cell(r.Label()+": "+r.Summary())
+	}
 	for _, g := range s.Gates {
-		text += "\n  " + record.Cell("Gate "+g.Name+": "+stateAndMessage(g.Verdict, g.Message))
+		text += "\n  " + record.Cell("Gate "+g.Name+": "+g.Summary())
 	}
 	return text
 }
@@ -142,6 +159,9 @@ func (p *Pipeline) HostSummary() string {
 		text += " Now " + n.describe() + "."
 	} else if n.Succeeded < n.Total {
 		text += fmt.Sprintf(" %d of %d succeeded.", n.Succeeded, n.Total)
+	}
+	if len(p.Drained) > 0 {
+		text += record.Cell(" Still drained: " + model.HostList(p.Drained) + ".")
 	}
 	return text
 }

@@ -85,6 +85,9 @@ type Facts struct {
 	// if State.AwaitsFirstRun.
 	Failed map[string]bool
 
+	// Drained are the sorted hosts that the job has left out of service.
+	Drained []string
+
 	// Unreleased has the hosts that keep a newer revision which differs from the released one.
 	Unreleased map[string]bool
 
@@ -386,6 +389,8 @@ func (d *decider) obstacle(c model.Convergence) string {
 		return d.Wait
 	case stopped:
 		return "Convergence has stopped after repeated failures."
+	case !c.New && d.awaitedUndrain(c.Host) != "":
+		return d.awaitedUndrain(c.Host) + " is still drained, so no other host is drained until a run has undrained it."
 	case c.Unselected:
 		return "The plays and the limit of the job do not select the host."
 	case c.Enrolled && d.Connected[c.Host].IsZero():
@@ -393,6 +398,21 @@ func (d *decider) obstacle(c model.Convergence) string {
 		return whyOffline
 	case !c.New && !d.InWindow:
 		return whyOutsideWindows
+	}
+	return ""
+}
+
+// awaitedUndrain returns a drained host that must return to service before a host is drained, or
+// "". A release that fails verify would otherwise take max_failures hosts out of service. A new
+// host has yet to serve, so it neither waits nor makes others wait.
+func (d *decider) awaitedUndrain(host string) string {
+	if slices.Contains(d.Drained, host) {
+		return ""
+	}
+	for _, other := range d.Drained {
+		if c, inJob := d.State[other]; inJob && c.State != model.ConvergenceDeparted && !awaitsFirstRun(c) {
+			return other
+		}
 	}
 	return ""
 }

@@ -10,6 +10,7 @@
 //   - A host that has the release gets changed inputs only if the job and the release follow them.
 //   - A host gets the jobs that after names first, and then those that precede in its link.
 //   - A release that was made without hosts goes to one host until it has succeeded there.
+//   - While a host that has served is still drained, only drained and new hosts converge.
 //   - Only new hosts converge outside the job's maintenance windows.
 //   - A host is not retried after [MaxAttempts] failures of one release.
 //   - The job stops when a release has failed on more than max_failures hosts with no successful

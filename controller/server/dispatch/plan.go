@@ -129,7 +129,11 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			// A release for later hosts or a rollback needs its approval even if no present host
 			// would change.
 			needsApproval := q.State != model.RequestQueued && (q.ReleasesToLaterHosts() || q.Options.RollsBack())
-			if len(p.Report.Changed()) == 0 && !needsApproval {
+			drained, err := dq.Executor.DrainedInPlan(ctx, q.RunSpec, &p.Report)
+			if err != nil {
+				return err
+			}
+			if len(p.Report.Changed()) == 0 && len(drained) == 0 && !needsApproval {
 				event = queue.EmptyPlan
 			}
 		}

@@ -125,6 +125,9 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 		err = dq.Executor.PassDue(ctx, spec, cmd, files)
 	}
 	if err == nil {
+		err = dq.Executor.PassHealth(ctx, spec, cmd)
+	}
+	if err == nil {
 		err = dq.Executor.PassPackageVersions(ctx, spec, cmd, files)
 	}
 	var watch []string

@@ -19,7 +19,7 @@ import (
 // sorted hosts on which that has succeeded.
 func (e *Executor) ReleaseInPlays(ctx context.Context, s model.RunSpec, p *projects.Project, rollout string) (hosts []string, _ error) {
 	script := "{% raw %}" + bootstrap.AgentLine("drop-undo", "--release="+rollout) + "{% endraw %}"
-	answers, err := e.runInPlays(ctx, s, p, nil, script)
+	answers, err := e.runInPlays(ctx, s, p, nil, shellTask(script))
 	for _, answer := range answers {
 		if strings.Contains(answer.Output, "VOLANT-AGENT") { // the script also succeeds without an agent
 			hosts = append(hosts, answer.Host)
@@ -29,15 +29,21 @@ func (e *Executor) ReleaseInPlays(ctx context.Context, s model.RunSpec, p *proje
 	return slices.Compact(hosts), err
 }
 
-// runInPlays runs a script as jobenv.Inspect describes, and returns the output of each success.
-func (e *Executor) runInPlays(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string, script string) ([]jobenv.Inspection, error) {
+// shellTask returns the task that runs the template of a script.
+func shellTask(script string) jobenv.InspectionTask {
+	return jobenv.InspectionTask{Module: "ansible.builtin.shell", Args: map[string]string{"cmd": script}}
+}
+
+// runInPlays runs a task as jobenv.Inspect describes, and returns the result of each success.
+func (e *Executor) runInPlays(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string, task jobenv.InspectionTask) ([]jobenv.Inspection, error) {
 	s.Options.Plan, s.Options.Verbosity, s.Definition.RevertOnLockout = nil, 0, 0
 	cmd, files, err := e.Command(ctx, s, p, secrets)
 	if err != nil {
 		return nil, err
 	}
 	cmd.Args = slices.Insert(cmd.Args, 2, "--list-hosts")
-	cmd.Env = append(cmd.Env, jobenv.Inspect+"="+files.Add(script), "VOLANT_KEEP_JOURNALS=0")
+	text, _ := json.Marshal(task) // it has only plain fields
+	cmd.Env = append(cmd.Env, jobenv.Inspect+"="+files.Add(string(text)), "VOLANT_KEEP_JOURNALS=0")
 	out := &capped.Head{Max: MaxListingSize}
 	cmd.Stdout, cmd.WaitDelay, cmd.SysProcAttr = out, time.Second, &syscall.SysProcAttr{Setsid: true}
 	files.User.Prepare(cmd)

@@ -24,6 +24,8 @@ type Scan struct {
 	Converge *model.Converge `json:",omitempty"`
 	// Partial makes ScanResult.Split about the run_once tasks that stop a run of this kind.
 	Partial jobenv.PartialKind `json:",omitempty"`
+	// LacksVariables says that a run has further ones, so that an undefined variable is no error.
+	LacksVariables bool `json:",omitempty"`
 }
 
 // Scan returns the input for a scan of the job's playbooks.
@@ -92,6 +94,7 @@ type Remark struct {
 	File         string // relative to the project; "" if unknown
 	Line, Column int
 	Text         string
+	Invalid      bool `json:",omitempty"` // the gap is an error that keeps the playbook from loading
 }
 
 // Position returns FILE:LINE:COLUMN, or only the file if the line is unknown.

@@ -12,6 +12,11 @@ func (j *Job) Health() model.HealthPlaybooks {
 	return model.HealthPlaybooks{Verify: j.Verify.Value, Drain: j.Drain.Value, Undrain: j.Undrain.Value}
 }
 
+// HealthScan returns the input for a scan of those playbooks.
+func (j *Job) HealthScan() Scan {
+	return Scan{Playbooks: j.Health().HealthPaths(), Vars: j.Vars, LacksVariables: true}
+}
+
 // checkHealth checks verify, drain and undrain. An empty value turns off a default. n is the job's
 // node.
 func (j *Job) checkHealth(f *yamlfile.File, dir string, n *yaml.Node) {

@@ -200,6 +200,7 @@ type Stage struct {
 	Started   time.Time    `json:"started,omitzero"`
 	Finished  time.Time    `json:"finished,omitzero"`
 
+	StageHealth
 	Results // of a step
 }
 

@@ -86,9 +86,13 @@ func (o Options) UndoWarning() string {
 		ShortCommit(o.Rollback.Commit) + ". To release the replaced revision again, run the job."
 }
 
-// IgnoresHold reports whether a request is a part of a rollback that ends a hold. It replaces that
-// of an earlier rollback by its own.
+// IgnoresHold reports whether a request is a part of a rollback that ends a hold, or a wave that
+// repeats the hosts on which its own rollout has failed a gate. A rollback replaces the hold of an
+// earlier one by its own.
 func (o Options) IgnoresHold(h Hold) bool {
+	if in := o.Parent; in != nil && in.Kind == StageWave && h.ByGate() && h.Request == in.Pipeline {
+		return true
+	}
 	return o.Rollback != nil && (h.ByRollback() || slices.Contains(o.Rollback.Holds, h.ID))
 }
 

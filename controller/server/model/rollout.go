@@ -78,14 +78,15 @@ const (
 	GatePassed       Verdict = "passed"
 	GateFailed       Verdict = "failed"
 	GateInconclusive Verdict = "inconclusive"
-	GateWaiting      Verdict = "waiting" // its query would still read samples from before the wave
+	GateWaiting      Verdict = "waiting"   // its query would still read samples from before the wave
+	GateUnchecked    Verdict = "unchecked" // it had no host to check, so it is no evidence
 )
 
 // GateResult is one evaluation of a gate.
 type GateResult struct {
 	Gate
 	Time    time.Time `json:"time"`
-	Verdict Verdict   `json:"verdict" enum:"passed,failed,inconclusive,waiting"`
+	Verdict Verdict   `json:"verdict" enum:"passed,failed,inconclusive,waiting,unchecked"`
 	Until   time.Time `json:"until,omitzero" doc:"When a waiting gate can be evaluated"`
 	Message string    `json:"message,omitempty"`
 	// Values has the worst value of a bounded number of hosts, those out of bounds first.

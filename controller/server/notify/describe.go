@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/shorten"
 )
@@ -57,6 +58,12 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 			return out
 		}
 		changed = append(changed, r.Changed...)
+		if health := verdicts(runindex.HealthOf(r).Health); health != "" {
+			lines = append(lines, "Health: "+health)
+		}
+		if drained := record.StillDrained(r.Health); len(drained) > 0 {
+			lines = append(lines, "Still drained: "+some(drained))
+		}
 		if outcome == "drifted" {
 			findings = append(findings, n.drift(ctx, run)...)
 		} else if outcome != "changed" {

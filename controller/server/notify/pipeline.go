@@ -53,7 +53,12 @@ func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p 
 	if p.RollingBack() {
 		event.title = "is being rolled back"
 	}
+	drained, err := tx.DrainedHosts(ctx, p.Project, p.Job)
+	if err != nil {
+		return err
+	}
 	out := n.describePipeline(q, p, event.title)
+	out.addLine("Still drained: ", some(pipeline.StillDrained(p, drained)))
 	for target, to := range n.targets(q.Project, q.Job) {
 		if p.State == model.PipelineSucceeded && slices.Contains(outer, target) {
 			continue
@@ -99,6 +104,8 @@ func (n *Notifier) describePipeline(q *model.Request, p *model.Pipeline, title s
 		s := &p.Stages[number-1]
 		out.addLine("Stage: ", s.Name)
 		out.addLine("Hosts: ", some(s.Hosts))
+		out.addLine("Health: ", verdicts(s.Health))
+		out.addLine("Gates: ", verdicts(s.Gates))
 		out.Run = s.LastRun()
 		out.setHosts(s.Hosts)
 		if n := len(s.Attempts); n > 0 {
@@ -108,6 +115,15 @@ func (n *Notifier) describePipeline(q *model.Request, p *model.Pipeline, title s
 	out.addLine("Requested by: ", q.Requester.Name)
 	out.addLine("Reason: ", q.Reason)
 	return out
+}
+
+// verdicts lists results without their messages.
+func verdicts(results []model.GateResult) string {
+	var parts []string
+	for _, r := range results {
+		parts = append(parts, r.Name+" "+string(r.Verdict))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // parentTargets returns the targets that learn the result of a stage from its pipeline.

@@ -26,7 +26,7 @@ func Allows(p *model.Pipeline, action model.PipelineAction) bool {
 		return stopped && p.Canceling == "" || p.State == model.PipelineFailed && p.Kind != model.PipelineRollout
 	case model.PipelineSkip:
 		i := Current(p)
-		return stopped && i >= 0 && (len(p.Stages[i].Gates) > 0 || awaitsHandlers(p, p.Stages[i]))
+		return stopped && i >= 0 && (len(p.Stages[i].Gates) > 0 || awaitsHandlers(p, p.Stages[i]) || awaitsHealth(p.Stages[i]))
 	case model.PipelineCancel:
 		return p.State.Open() && p.Canceling == ""
 	case model.PipelineUndo:
@@ -57,8 +57,12 @@ func (e Action) apply(m *machine) bool {
 	case model.PipelineSkip:
 		m.State, m.Message = model.PipelineRunning, ""
 		s := &m.Stages[i]
+		if awaitsHealth(*s) {
+			m.skipHealth(i, e.User, by("Gates skipped"))
+			break
+		}
 		if len(s.Gates) == 0 && len(Hosts(*s)) < len(s.Hosts) { // the gates still judge the other hosts
-			s.State, s.BakeUntil, s.User, s.Message = model.StageBaking, m.now.Add(m.Bake), e.User, s.Message+" "+by("Handlers skipped")
+			s.State, s.BakeUntil, s.User, s.Message = model.StageBaking, m.now.Add(BakeOf(&m.Pipeline, *s)), e.User, s.Message+" "+by("Handlers skipped")
 			break
 		}
 		m.Recheck = nil
@@ -90,7 +94,7 @@ func (e Action) apply(m *machine) bool {
 func (m *machine) resume() {
 	for i := range m.Stages {
 		switch s := &m.Stages[i]; {
-		case m.State == model.PipelinePaused:
+		case m.State == model.PipelinePaused && !awaitsHealth(*s):
 		case failed(*s) && len(s.Gates) > 0:
 			s.State = model.StageBaking
 		case failed(*s), s.Kind == model.StageOnFailure:

@@ -1,11 +1,9 @@
 package pipeline
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"volant/controller/server/model"
 	"volant/internal/plural"
@@ -25,10 +23,6 @@ type Prepared struct {
 	RollbackOnFailure bool
 }
 
-// packagesBake is the default bake time of a rollout with packages. A broken service is often
-// active for a few seconds after its start.
-const packagesBake = 15 * time.Second
-
 func (e Prepared) apply(m *machine) bool {
 	if !Preparing(&m.Pipeline) {
 		return false
@@ -36,9 +30,7 @@ func (e Prepared) apply(m *machine) bool {
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
 	m.Held, m.Pending = e.Held, e.Pending
 	m.New = e.New
-	if e.ChangesPackages {
-		m.Gated, m.Bake = true, cmp.Or(m.Bake, packagesBake)
-	}
+	m.Gated = m.Gated || e.ChangesPackages
 	m.Previous, m.RollbackOnFailure = e.Previous, e.RollbackOnFailure
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted
@@ -100,6 +92,9 @@ type Ended struct {
 
 	PartlyUndone []string // those of Failed with that result of an undo
 	KeptUpgrades string   // as in model.Pipeline
+
+	Health    model.StageHealth // of this run alone
+	Completed []string          // with Aborted: the sorted hosts that a repetition leaves out
 }
 
 func (e Ended) apply(m *machine) bool {
@@ -156,7 +151,10 @@ func (m *machine) closeAttempt(e Ended) {
 	s := &m.Stages[e.Stage]
 	hosts := Hosts(*s)
 	if e.Outcome == Failed {
-		e.Failed = model.Without(hosts, e.Pending)
+		e.Failed = model.Without(hosts, union(e.Pending, e.Completed))
+	}
+	if e.Outcome != NotRun {
+		noteHealth(s, e.Health, union(e.Failed, e.Pending, e.Held))
 	}
 	if !s.OfUndo {
 		m.Held = union(model.Without(m.Held, union(hosts)), e.Held)
@@ -176,6 +174,7 @@ func (m *machine) endWave(e Ended, abortedByDepartures bool) {
 	s := &m.Stages[e.Stage]
 	withinBudget := Failures(&m.Pipeline) <= m.MaxFailures
 	switch {
+	case m.stopForHealth(e):
 	case e.Outcome == Succeeded && m.Converges && len(Reached(&m.Pipeline, *s)) == 0:
 		s.State, s.Message = model.StageSucceeded, "It reached no host, so no gate has judged it."
 		m.replaceWave(e.Stage)
@@ -200,13 +199,14 @@ func (m *machine) endWave(e Ended, abortedByDepartures bool) {
 // startBaking starts the bake time of a wave whose run is good enough to be judged.
 func (m *machine) startBaking(i int) {
 	s := &m.Stages[i]
-	s.State, s.BakeUntil = model.StageBaking, m.now.Add(m.Bake)
+	s.State, s.BakeUntil = model.StageBaking, m.now.Add(BakeOf(&m.Pipeline, *s))
+	gated := isGated(&m.Pipeline, i)
 	if len(Stayed(&m.Pipeline, *s)) == 0 {
 		s.BakeUntil = m.now
-		if !m.Gated { // otherwise Evaluated does it
+		if !gated { // otherwise Evaluated does it
 			m.passWave(i)
 		}
-	} else if !m.Gated && m.onlyFailedUntil(i) {
+	} else if !gated && m.onlyFailedUntil(i) {
 		m.passWave(i)
 	}
 	if m.Canceling == "" {

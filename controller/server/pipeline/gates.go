@@ -34,6 +34,11 @@ func Judged(p *model.Pipeline, wave int) []string {
 
 func isFailure(r model.GateResult) bool { return r.Verdict == model.GateFailed }
 
+func isUnchecked(r model.GateResult) bool { return r.Verdict == model.GateUnchecked }
+
+// Objects reports whether a result keeps a rollout from continuing.
+func Objects(r model.GateResult) bool { return r.Verdict != model.GatePassed && !isUnchecked(r) }
+
 // gateSuspects returns the sorted hosts on which the query of a gate has failed after a wave, or
 // may have. A result has only the worst values, so it clears the other hosts only if one is within
 // bounds.
@@ -95,7 +100,7 @@ func (e Evaluated) apply(m *machine) bool {
 		return strings.TrimSpace(fmt.Sprintf("The gate %q %s after %s. %s", r.Name, verdict, s.Name, r.Message))
 	}
 	failure := slices.IndexFunc(e.Results, isFailure)
-	inconclusive := slices.IndexFunc(e.Results, func(r model.GateResult) bool { return r.Verdict != model.GatePassed })
+	inconclusive := slices.IndexFunc(e.Results, Objects)
 	if failure < 0 && inconclusive >= 0 && slices.ContainsFunc(earlier, isFailure) { // the revision stays rejected until the gates pass
 		s.Gates = earlier
 	}
@@ -131,8 +136,8 @@ func lastWaiting(results []model.GateResult) int {
 	return last
 }
 
-// passWave ends a wave. If none of its hosts stayed, or the change has yet to succeed on a host,
-// the next hosts take their place.
+// passWave ends a wave. If none of its hosts stayed, the change has yet to succeed on a host, or a
+// gate had none to check, the next hosts take their place.
 func (m *machine) passWave(i int) {
 	s := &m.Stages[i]
 	s.State = model.StageSucceeded
@@ -141,6 +146,9 @@ func (m *machine) passWave(i int) {
 		m.replaceWave(i)
 	} else if m.onlyFailedUntil(i) {
 		s.Message = strings.TrimSpace(s.Message + " The change has not succeeded on any host yet.")
+		m.replaceWave(i)
+	} else if len(Applied(&m.Pipeline, *s)) == 0 && slices.ContainsFunc(s.Gates, isUnchecked) {
+		s.Message = strings.TrimSpace(s.Message + " Its gates had no host to check.")
 		m.replaceWave(i)
 	}
 }

@@ -23,12 +23,13 @@ func Applied(p *model.Pipeline, s model.Stage) []string {
 	return model.Without(Stayed(p, s), FailedHosts(s))
 }
 
-// FailedHosts returns the sorted hosts on which the last attempt of a stage has failed.
+// FailedHosts returns the sorted hosts on which the last attempt of a stage has failed, and those
+// that were skipped.
 func FailedHosts(s model.Stage) []string {
 	if len(s.Attempts) == 0 {
 		return nil
 	}
-	return slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed))
+	return union(s.Attempts[len(s.Attempts)-1].Failed, s.Skipped)
 }
 
 // replaceWave gives the place of a wave that reached no host to as many hosts of the next one. The
@@ -58,7 +59,8 @@ func (m *machine) replaceWave(empty int) {
 const replacement = ", replacement"
 
 // provedNothing reports whether a pipeline was to change hosts, and has succeeded on none that
-// stayed. That requires converge or a departure: otherwise max_failures decides.
+// stayed. That requires converge, a departure, or a gate that has had no host to check: otherwise
+// max_failures decides.
 func (m *machine) provedNothing() bool {
 	var all, applied []string
 	for _, s := range m.Stages {
@@ -67,5 +69,6 @@ func (m *machine) provedNothing() bool {
 		}
 	}
 	hostsComeAndGo := m.Converges || len(Departed(&m.Pipeline)) > 0
-	return hostsComeAndGo && model.HasManagedHost(all) && !model.HasManagedHost(applied)
+	hasUnchecked := slices.ContainsFunc(m.Stages, func(s model.Stage) bool { return slices.ContainsFunc(s.Gates, isUnchecked) })
+	return (hostsComeAndGo || hasUnchecked) && model.HasManagedHost(all) && !model.HasManagedHost(applied)
 }

@@ -95,7 +95,7 @@ func Due(p *model.Pipeline) int {
 
 // GatesDue returns the position of the wave whose gates must be evaluated now, or -1.
 func GatesDue(p *model.Pipeline, now time.Time) int {
-	if i := Current(p); p.State == model.PipelineRunning && p.Gated && i >= 0 && p.Stages[i].State == model.StageBaking && !now.Before(p.Stages[i].BakeUntil) {
+	if i := Current(p); p.State == model.PipelineRunning && i >= 0 && p.Stages[i].State == model.StageBaking && isGated(p, i) && !now.Before(p.Stages[i].BakeUntil) {
 		return i
 	}
 	return -1
@@ -113,23 +113,23 @@ func Deadline(p *model.Pipeline) time.Time {
 }
 
 // Hosts returns the hosts of the next or running attempt of a stage: those that failed last, or all.
-// It leaves out departed hosts.
+// It leaves out departed and skipped hosts.
 func Hosts(s model.Stage) []string {
 	for _, a := range slices.Backward(s.Attempts) {
 		if len(a.Failed) > 0 {
-			return model.Without(a.Failed, s.Departed)
+			return model.Without(a.Failed, union(s.Departed, s.Skipped))
 		}
 	}
 	return model.Without(s.Hosts, s.Departed)
 }
 
 // Failures counts the hosts of a rollout that could not be planned, or failed in the last attempt of their wave.
-// Departed hosts do not count.
+// Departed and skipped hosts do not count.
 func Failures(p *model.Pipeline) int {
 	n := p.Unplanned
 	for _, s := range p.Stages {
 		if s.Kind == model.StageWave && len(s.Attempts) > 0 {
-			n += len(model.Without(s.Attempts[len(s.Attempts)-1].Failed, s.Departed))
+			n += len(model.Without(s.Attempts[len(s.Attempts)-1].Failed, union(s.Departed, s.Skipped)))
 		}
 	}
 	return n

@@ -193,13 +193,3 @@ func TestNextStage(t *testing.T) {
 		}
 	}
 }
-
-func TestRolloutWithPackagesBakesByDefault(t *testing.T) {
-	for configured, want := range map[time.Duration]time.Duration{0: 15 * time.Second, time.Second: time.Second} {
-		p := &model.Pipeline{Kind: model.PipelineRollout, State: model.PipelineRunning, Bake: configured}
-		prepared := Prepared{ChangesPackages: true, Stages: []model.Stage{{Kind: model.StageWave, Hosts: []string{"a"}}}}
-		if p, _ = Next(p, prepared, time.Now()); !p.Gated || p.Bake != want {
-			t.Errorf("bake %v: expected a gate after %v, got gated %t after %v", configured, want, p.Gated, p.Bake)
-		}
-	}
-}

@@ -31,7 +31,7 @@ func (m *machine) settle() {
 				s.State, s.Started = model.StageRunning, m.now
 			}
 			m.State, m.Message = model.PipelineAwaitingApproval, "Approval is required from a member of the team "+s.Team+"."
-		case s.State == model.StageBaking && !m.Gated && (!m.now.Before(s.BakeUntil) || i == len(m.Stages)-1):
+		case s.State == model.StageBaking && !isGated(&m.Pipeline, i) && (!m.now.Before(s.BakeUntil) || i == len(m.Stages)-1):
 			s.State = model.StageSucceeded
 		default:
 			return
@@ -81,8 +81,8 @@ func (m *machine) finish() {
 	}
 }
 
-// exceptions mentions the failures that were within the budget, and the held, pending and departed
-// hosts.
+// exceptions mentions the failures that were within the budget, and the held, pending, skipped and
+// departed hosts.
 func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
 		text = fmt.Sprintf("%s failed, and max_failures allows %d.", plural.Count(n, "host"), m.MaxFailures)
@@ -93,7 +93,7 @@ func (m *machine) exceptions() (text string) {
 	if len(m.Pending) > 0 {
 		text += " Pending hosts were left to convergence: " + model.HostList(m.Pending) + "."
 	}
-	return strings.TrimSpace(text + departedSentence(Departed(&m.Pipeline)))
+	return strings.TrimSpace(text + skippedSentence(&m.Pipeline) + departedSentence(Departed(&m.Pipeline)))
 }
 
 // fail halts a rollout, undoes it or rolls it back.

@@ -117,6 +117,7 @@ func hostCounters(p *model.Pipeline, n *HostProgress) map[string]*int {
 				break
 			}
 		}
+		set(s.Skipped, &n.Failed)
 		set(s.Departed, &n.Departed)
 		if !s.OfUndo { // convergence may have reached them since, and an undo then covers them
 			set(within(s.Hosts, p.Pending), &n.Pending)

@@ -35,6 +35,21 @@ func TestConcurrentOverlap(t *testing.T) {
 	}
 }
 
+func TestRunsThatDrainHostsDoNotOverlap(t *testing.T) {
+	for drain, waits := range map[string]bool{"": false, "drain.yml": true} {
+		batch := func(id int64, host string) *model.Request {
+			return &model.Request{ID: id, RunSpec: model.RunSpec{
+				Definition: &model.Definition{HealthPlaybooks: model.HealthPlaybooks{Drain: drain}},
+				Options:    model.Options{Hosts: []string{host}, Converge: &model.ConvergenceRun{}},
+			}}
+		}
+		c := Conditions{Running: []Neighbor{{Request: batch(1, "web1")}}}
+		if got, _ := c.overlap(batch(2, "web2"), false); (got != "") != waits {
+			t.Errorf("drain %q: got the wait %q, want one: %t", drain, got, waits)
+		}
+	}
+}
+
 func TestWaitDoesNotClaimThatLimitedRunsShareHosts(t *testing.T) {
 	limited := func(id int64, job, host string) *model.Request {
 		return &model.Request{ID: id, RunSpec: model.RunSpec{Project: "infra", Job: job, Options: model.Options{Hosts: []string{host}}}}

@@ -332,6 +332,13 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	if rc.Connected != nil {
 		f.Connected = rc.Connected()
 	}
+	if j.Drain.Value != "" {
+		drained, err := rc.DB.DrainedHosts(ctx, project, j.Name)
+		if err != nil {
+			return nil, f, err
+		}
+		f.Drained = slices.Sorted(maps.Keys(drained))
+	}
 	f.Now = rc.Now()
 	f.Held = model.HoldsByHost(holds)
 	f.InWindow = runspec.RulesOf(j).InWindow(f.Now)

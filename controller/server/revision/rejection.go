@@ -10,6 +10,9 @@ import (
 // its latest undo or rollback started. It is zero if there was neither.
 func RejectedAt(p *model.Pipeline) (at time.Time) {
 	for _, s := range p.Stages {
+		if len(s.Unhealthy) > 0 && len(s.Health) > 0 {
+			return s.Health[0].Time
+		}
 		for _, g := range s.Gates {
 			if g.Verdict == model.GateFailed && s.State != model.StageSucceeded {
 				return g.Time

@@ -220,6 +220,6 @@ func Rejects(p *model.Pipeline) bool {
 func FailedGate(p *model.Pipeline) bool {
 	failed := func(g model.GateResult) bool { return g.Verdict == model.GateFailed }
 	return slices.ContainsFunc(p.Stages, func(s model.Stage) bool {
-		return s.State != model.StageSucceeded && slices.ContainsFunc(s.Gates, failed)
+		return s.State != model.StageSucceeded && (len(s.Unhealthy) > 0 || slices.ContainsFunc(s.Gates, failed))
 	})
 }

@@ -37,12 +37,14 @@ func appliedWaves(p *model.Pipeline) (runs, hosts []string) {
 // gateHold returns the function that holds a job on the hosts of a rollout if an event fails its
 // gate, or nil. An automatic undo adds its own holds, and a rollback needs none.
 func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipeline, event pipeline.Event) (func(*store.Tx) error, error) {
-	if _, evaluated := event.(pipeline.Evaluated); !evaluated {
+	_, evaluated := event.(pipeline.Evaluated)
+	if ended, _ := event.(pipeline.Ended); !evaluated && len(ended.Health.Unhealthy) == 0 {
 		return nil, nil
 	}
 
 	next, _ := pipeline.Next(p, event, ro.Now())
 	runs, hosts := appliedWaves(next)
+	hosts = sortedSet(slices.Concat(hosts, notPassed(next)))
 	if next.State != model.PipelineHalted || !revision.FailedGate(next) || len(runs) == 0 {
 		return nil, nil
 	}
@@ -63,8 +65,24 @@ func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipe
 		if err := add(tx); err != nil {
 			return err
 		}
-		return runindex.FailGate(ctx, tx, *h, ro.Now())
+		return runindex.FailGate(ctx, tx, withoutFailedRuns(*h, next), ro.Now())
 	}, err
+}
+
+// notPassed returns the sorted hosts that have the revision of a rollout, but have not passed the
+// baseline or verify in their wave.
+func notPassed(p *model.Pipeline) (hosts []string) {
+	for _, s := range p.Stages {
+		hosts = slices.Concat(hosts, s.Unhealthy, s.Unverified, s.Skipped)
+	}
+	return sortedSet(hosts)
+}
+
+// withoutFailedRuns returns a hold without the hosts of notPassed. Their own run has failed, and
+// its status and finding stay whatever becomes of the gate.
+func withoutFailedRuns(h model.Hold, p *model.Pipeline) model.Hold {
+	h.Hosts = model.Without(h.Hosts, notPassed(p))
+	return h
 }
 
 // releaseGateHold ends the hold of a rollout whose failed gate has now passed or been skipped.
@@ -84,7 +102,7 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 		return err
 	}
 	runs, _ := appliedWaves(after)
-	if err := runindex.PassGate(ctx, tx, h, runs, now); err != nil {
+	if err := runindex.PassGate(ctx, tx, withoutFailedRuns(h, after), runs, now); err != nil {
 		return err
 	}
 	return auth.Audit(ctx, tx, "hold released", h.FullName(), "the rollout has continued: on "+model.HostList(h.Hosts))
@@ -150,14 +168,14 @@ func (ro *Service) judge(ctx context.Context, q *model.Request, p *model.Pipelin
 	hosts := pipeline.Judged(p, wave)
 
 	var e pipeline.Evaluated
-	if len(hosts) > 0 && p.Converges && p.Bake > 0 {
+	if len(hosts) > 0 && p.Converges && pipeline.BakeOf(p, s) > 0 {
 		var lost []string
 		e, lost = ro.checkPresence(ctx, q, p, model.Without(hosts, pipeline.FailedHosts(s)))
 		hosts = model.Without(hosts, lost)
 	}
 	e.Departed = departed
 	if len(hosts) > 0 {
-		e.Results = slices.Concat(ro.query(ctx, q, s, hosts), e.Results, ro.checkPackages(ctx, q, p, wave, hosts))
+		e.Results = slices.Concat(ro.query(ctx, q, s, hosts), e.Results, ro.checkPackages(ctx, q, p, wave, hosts), ro.checkBaseline(ctx, q, p, wave, hosts))
 	}
 	return e
 }
@@ -206,6 +224,8 @@ func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model
 		lost = nil
 		r.Verdict = model.GateInconclusive
 		r.Message = "The hosts cannot be checked. " + err.Error()
+	case len(hosts) == 0:
+		r.Verdict, r.Message = model.GateUnchecked, noHostToCheck
 	case len(lost) == 0:
 	case allLost || pipeline.Failures(p)+len(lost) > p.MaxFailures:
 		r.Verdict = model.GateFailed

@@ -17,6 +17,8 @@ type PipelineResults struct {
 	Waits  string                // why the request of the current stage has not started
 	// Changed is Counts.Changed plus the incomplete hosts with changes.
 	Changed int
+	// Drained are the sorted hosts that its runs have left drained, and that still are.
+	Drained []string
 }
 
 // PipelineResults returns the results of the stages that have ended.
@@ -31,6 +33,12 @@ func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *P
 	if r.Runs, err = ro.DB.RunsByID(ctx, ids); err != nil {
 		return nil, err
 	}
+
+	drained, err := ro.DB.DrainedHosts(ctx, p.Project, p.Job)
+	if err != nil {
+		return nil, err
+	}
+	r.Drained = pipeline.StillDrained(p, drained)
 
 	for _, s := range p.Stages {
 		if s.Kind != model.StageWave && s.Kind != model.StageSlice {

@@ -65,6 +65,13 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 
 	r := *q.Definition.Rollout
 	changed := report.Changed()
+	drained, err := ro.Executor.DrainedInPlan(ctx, q.RunSpec, report)
+	if err != nil {
+		return prepared, err
+	}
+	for _, host := range drained {
+		changed[host] = append([]string{}, changed[host]...)
+	}
 	for _, host := range slices.Concat(unplanned, held, departed) {
 		delete(changed, host)
 	}
@@ -109,7 +116,8 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 	}
 
 	fleet, err := waves.FleetOf(r, planned.Plan, changed)
-	if err == nil {
+	if err == nil { // a drained host returns to service before another one is drained
+		fleet.Leaders = slices.Concat(fleet.Leaders, slices.DeleteFunc(drained, func(host string) bool { return slices.Contains(fleet.Leaders, host) }))
 		prepared.Stages, err = waves.Split(r, fleet)
 	}
 	if err == nil && report.ChangesPackages() && q.Options.Rollback == nil {

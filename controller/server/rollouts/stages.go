@@ -31,6 +31,10 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Message: "Its remaining hosts have left."})
 	}
 
+	if why := ro.whyUnrepaired(ctx, q, current, current.Stages[i]); why != "" {
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Outcome: pipeline.NotRun, Message: why})
+	}
+
 	child, err := ro.stageRequest(ctx, q, current, i)
 	switch {
 	case core.Transient(err) || ctx.Err() != nil:
@@ -145,6 +149,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			leavesPending := q.Converges() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
 			evaluateRun(ended, r, s, leavesPending)
 			addDueHandlers(ended, r, s)
+			ro.addHealth(ctx, ended, parent, r, s)
 			state = r.State
 			if err := ro.explain(ctx, ended, q, r, s); err != nil {
 				return nil, err
@@ -256,11 +261,13 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 	}
 
 	stalePlan := r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave
+	// An invalid playbook ends a run before its first task, which is no reason to undo.
+	refused := r.End.Error != "" && len(r.Tasks) == 0 && len(r.Recaps()) == 0 && s.Kind == model.StageWave
 	aborted := r.Aborted || r.End.Aborted
 	hasOtherHosts := len(ended.Failed)+len(ended.Pending) < len(pipeline.Hosts(s))
 
 	switch {
-	case stalePlan:
+	case stalePlan, refused:
 		ended.Outcome = pipeline.NotRun
 		ended.Failed = nil
 		ended.Message = fmt.Sprintf("%.1000s", oneLine(r.End.Error))

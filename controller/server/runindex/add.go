@@ -122,7 +122,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	}
 	for _, step := range []func(context.Context) error{
 		x.saveInventory, x.saveHostSets, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
-		x.markUnfinished, x.keepGateFailures, x.keepCauses, x.keepUnknown, x.markUnevaluated, x.saveStatuses, x.saveCaused,
+		x.markUnfinished, x.keepGateFailures, x.saveDrained, x.failDrainedHosts, x.keepCauses, x.keepUnknown, x.markUnevaluated, x.saveStatuses, x.saveCaused,
 		x.markStoppedInFirstTask, x.markOtherRevision, x.noteOvertakenMachines, x.saveMachines, x.saveReversals, x.markRejectedAfterUndo,
 		x.markKilledUndo, x.markAdhoc, x.revealDrift, x.expireUpdates, x.saveUpdates,
 	} {

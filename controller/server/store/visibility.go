@@ -72,7 +72,8 @@ func (v view) of(table string) string {
 		where = v.visible("owner")
 	case "host_owners":
 		where = v.visibleHost("t")
-	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "leftovers", "host_updates":
+	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "leftovers", "host_updates",
+		"drained_hosts":
 		where = v.visible("project || '/' || job")
 	case "pipeline_stages":
 		where = "pipeline IN (SELECT id FROM " + v.schema + "pipelines WHERE " + v.visible("project || '/' || job") + ")"

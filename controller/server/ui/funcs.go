@@ -34,6 +34,7 @@ func functions() template.FuncMap {
 		"first":        first,
 		"hostURL":      hostURL,
 		"hosts":        someHosts,
+		"capitalized":  capitalized,
 		"join":         strings.Join,
 		"limited":      model.LimitText,
 		"lines":        func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") },

@@ -49,7 +49,7 @@ var pipelineButtons = []pipelineButton{
 	{model.PipelineReject, "Reject", "The stages that await this approval do not run. Changes that were made stay in place.", "danger"},
 	{model.PipelinePause, "Pause", "", ""},
 	{model.PipelineResume, "Resume", "The pipeline continues, and repeats what failed or was inconclusive.", ""},
-	{model.PipelineSkip, "Skip", "The rollout continues although a gate has not passed, or a host has handlers due.", ""},
+	{model.PipelineSkip, "Skip", "The rollout continues although a gate has not passed, or a host has handlers due. A drained host stays drained.", ""},
 	{model.PipelineCancel, "Cancel", "Running stages are interrupted, and no others start. Changes that were made stay in place.", "danger"},
 	{model.PipelineUndo, "Undo", "The waves that have run are undone, the latest first, and the job is held on their hosts.", "danger"},
 }

@@ -45,6 +45,9 @@ type runHead struct {
 	ReleaseNote    string
 	PendingHosts   []string
 
+	Health  []model.GateResult // see model.StageHealth
+	Drained []string           // the hosts that it has left drained, once it has ended
+
 	UndoOf    string           // the run that it undoes
 	Reversals []model.Reversal // that it reports
 	Later     []model.Reversal // that later runs report about it
@@ -172,6 +175,10 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 		h.Sentence = ""
 	} else if h.Check && r.State == record.StateChanged {
 		h.Sentence = hostsOf(h.Counts.Changed, h.Counts, "would change")
+	}
+	h.Health = runindex.HealthOf(r).Health
+	if r.State != record.StateRunning {
+		h.Drained = record.StillDrained(r.Health)
 	}
 	h.Reversals = runindex.ReversalsOf(r)
 	if len(r.Undone) > 0 {

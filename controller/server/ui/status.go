@@ -85,7 +85,7 @@ var stageLabels = map[model.StageState]statusLabel{
 
 var verdictLabels = map[model.Verdict]statusLabel{
 	model.GatePassed: {"ok", "Passed"}, model.GateFailed: {"failed", "Failed"}, model.GateInconclusive: {"lost", "Inconclusive"},
-	model.GateWaiting: {"waits", "Waiting"},
+	model.GateWaiting: {"waits", "Waiting"}, model.GateUnchecked: {"none", "Unchecked"},
 }
 
 var updateLabels = map[updates.Status]statusLabel{

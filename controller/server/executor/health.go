@@ -1,0 +1,116 @@
+package executor
+
+import (
+	"context"
+	"maps"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/change/plan"
+	"volant/controller/health"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/runspec"
+	"volant/internal/jobenv"
+)
+
+// PassHealth gives a run that changes hosts the playbooks verify, drain and undrain of its
+// revision, and a wave the baseline. It is not part of Command, because listings use that too. An
+// undo finds the playbooks in the record of its run.
+func (e *Executor) PassHealth(ctx context.Context, s model.RunSpec, cmd *exec.Cmd) error {
+	d, o := s.Definition, s.Options
+	if o.RunsJob() {
+		for _, option := range [][2]string{{"--verify", d.Verify}, {"--drain", d.Drain}, {"--undrain", d.Undrain}} {
+			if option[1] != "" {
+				cmd.Args = append(cmd.Args, option[0]+"="+option[1])
+			}
+		}
+	}
+	if o.RunsJob() && o.Parent != nil && o.Parent.Kind == model.StageWave {
+		cmd.Env = append(cmd.Env, jobenv.Baseline+"=true")
+	}
+	if !s.Drains() && o.Undo == nil {
+		return nil
+	}
+
+	drained, err := e.drainedHosts(ctx, s)
+	cmd.Env = append(cmd.Env, jobenv.Drained+"="+strings.Join(drained, "\n"))
+
+	// A repair of one host after another could take all of them out of service. Convergence waits
+	// instead, and a pipeline stops by itself.
+	isAutomatic := s.Requester.Kind.IsTrigger() && s.Drains() && o.Undo == nil && o.Parent == nil && o.Converge == nil
+	others := model.Without(drained, slices.Sorted(slices.Values(o.Hosts)))
+	if isAutomatic && len(o.Hosts) > 0 && len(others) > 0 {
+		return model.Errorf("Still drained: %s. This run would drain a further host. Repair the drained hosts, and run the job on them.", model.HostList(others))
+	}
+	return err
+}
+
+// DrainedInPlan returns the sorted hosts of a plan that its run would undrain. They need that run
+// even if they would not change, as after a repair by hand.
+func (e *Executor) DrainedInPlan(ctx context.Context, s model.RunSpec, report *plan.Report) ([]string, error) {
+	if !s.Drains() {
+		return nil, nil
+	}
+	drained, err := e.drainedHosts(ctx, s)
+	return slices.DeleteFunc(drained, func(host string) bool { return !slices.Contains(report.Hosts, host) }), err
+}
+
+// drainedHosts returns the sorted hosts of a spec's inventory that its job has left drained.
+func (e *Executor) drainedHosts(ctx context.Context, s model.RunSpec) ([]string, error) {
+	if s.Options.Inventory != "" { // its names belong to other hosts
+		return nil, nil
+	}
+	drained, err := e.DB.DrainedHosts(model.Unrestricted(ctx), s.Project, s.Job)
+	return slices.Sorted(maps.Keys(drained)), err
+}
+
+// Baseline is what worked on a host before a run, as in record.Health.
+type Baseline struct {
+	Since   string
+	Stopped []string
+}
+
+// baselinesVariable has the baselines by host while they are checked.
+const baselinesVariable = "volant_baselines"
+
+// CheckBaselines compares hosts with their baselines once, and returns the problems of each, which
+// are untrusted. A host that has not answered has no entry. p and secrets are as for Command.
+func (e *Executor) CheckBaselines(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string,
+	baselines map[string]Baseline,
+) (map[string][]string, error) {
+	byHost := map[string]any{}
+	for host, b := range baselines {
+		stopped := []any{}
+		for _, unit := range b.Stopped {
+			stopped = append(stopped, runspec.Literal(unit))
+		}
+		byHost[host] = map[string]any{"since": runspec.Literal(b.Since), "stopped": stopped} // hosts have written both
+	}
+	s.Definition = new(*s.Definition)
+	vars := map[string]any{}
+	maps.Copy(vars, s.Definition.ExtraVars)
+	vars[baselinesVariable] = byHost
+	s.Definition.ExtraVars = vars
+	s.Options.Hosts = slices.Sorted(maps.Keys(baselines))
+
+	// A play with connection: local would judge the server. An empty baseline fails its task.
+	answers, err := e.runInPlays(ctx, s, p, secrets, jobenv.InspectionTask{Module: health.Module, Become: true, Args: map[string]string{
+		"since":   "{{ '' if ansible_connection | default('') == 'local' else " + baselinesVariable + "[inventory_hostname].since }}",
+		"stopped": "{{ " + baselinesVariable + "[inventory_hostname].stopped }}",
+		"ignore":  "{{ patch_ignore_failed | default([]) }}",
+		"sites":   strconv.FormatBool(s.Definition.Verify == ""),
+		"watch":   "false",
+	}})
+
+	found := map[string][]string{}
+	for _, answer := range answers {
+		// The login of another play may see less.
+		if len(answer.Problems) >= len(found[answer.Host]) {
+			found[answer.Host] = answer.Problems
+		}
+	}
+	return found, err
+}
