@@ -31,7 +31,7 @@ type Options struct {
 type Verdict struct {
 	// Problems are full sentences. Without any, the host has passed.
 	Problems []string
-	// Restarted says that a service was started, restarted or reloaded, or that the host has booted.
+	// Restarted says that the host has booted, or a service was started, restarted or reloaded.
 	Restarted bool
 }
 
