@@ -4,6 +4,8 @@ import (
 	"context"
 	"sort"
 	"strings"
+
+	"volant/internal/transaction"
 )
 
 // Spec says how the executor treats an action.
@@ -74,6 +76,9 @@ func Short(name string) string {
 // Own tells whether a module is one that the agents alone have: ansible-core has no file
 // for it.
 func Own(name string) bool { return strings.HasPrefix(name, "volant.fleet.") }
+
+// Question tells whether a module is one of those that only answer a question about the host.
+func Question(name string) bool { return Own(name) && name != transaction.Module }
 
 // Lookup returns the action for a task's action name. A name without an action
 // plugin of its own is a module and gets the normal action: ok is false then.

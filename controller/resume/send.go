@@ -15,7 +15,10 @@ import (
 var readOnly = map[string]bool{
 	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true,
 	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, "wait_for_connection": true, wire.GetModule: true,
-	wire.BaselineModule: true,
+}
+
+func onlyReads(module string) bool {
+	return readOnly[actions.Short(module)] || actions.Question(module)
 }
 
 // answerFromJournal answers a sub-task from the journal, or prepares req to ask the agent
@@ -27,7 +30,7 @@ func (t *hostTask) answerFromJournal(req *fleet.Request) (ans *fleet.Answer, aga
 		return nil, false, nil
 	}
 	id := t.r.lastID(req.Task.ID)
-	harmless := req.Task.Check || readOnly[actions.Short(req.Task.Module)] && req.Task.Then == nil
+	harmless := req.Task.Check || (onlyReads(req.Task.Module) && req.Task.Then == nil)
 	sent := past.Sent(id)
 	if sent != nil && sent.Module != req.Task.Module {
 		return nil, false, actions.ErrLost // the action takes another way than before
@@ -155,7 +158,7 @@ func (t *hostTask) keepSent(sent *journal.Sent) {
 
 // Start implements Journal.
 func (t *hostTask) Start(id wire.TaskID, module string, check bool) bool {
-	if check || readOnly[actions.Short(module)] {
+	if check || onlyReads(module) {
 		return true
 	}
 	if past := t.r.opt.Past; past != nil && past.Sent(id) != nil {

@@ -29,14 +29,17 @@ type itemChanges struct {
 var inspecting = map[string]bool{
 	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true, "fetch": true, "async_status": true,
 	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, "wait_for_connection": true, wire.GetModule: true,
-	wire.BaselineModule: true,
+}
+
+func isInspecting(module string) bool {
+	return inspecting[actions.Short(module)] || actions.Question(module)
 }
 
 // alwaysChanged are the modules whose result says "changed" whatever they did.
 var alwaysChanged = map[string]bool{"command": true, "shell": true, "raw": true, "script": true, "expect": true}
 
 func inspects(t *wire.Task) bool {
-	return t.Check || t.Then == nil && inspecting[actions.Short(t.Module)]
+	return t.Check || (t.Then == nil && isInspecting(t.Module))
 }
 
 // trackedTask describes the item's task for undo.
@@ -201,7 +204,7 @@ func (it *item) noteExecutor(ctx context.Context) {
 	tracker := it.runner.opt.Changes
 	it.notePlannedUndo(ctx, change.ReasonAgentless)
 	it.changes.ran = true
-	if it.keywords.check || inspecting[actions.Short(it.resolved)] {
+	if it.keywords.check || isInspecting(it.resolved) {
 		return
 	}
 	unprotectedItem{it}.warnAgentless(ctx)

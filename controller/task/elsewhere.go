@@ -32,7 +32,8 @@ func (it *item) elsewhere(ctx context.Context) (e *actions.Elsewhere, optional b
 	if optional = !it.reach.Agentless(ctx, plugin) && !it.host.fellBack(ctx); optional && !it.runner.reach.KeepsFiles() {
 		return nil, false
 	}
-	if optional && !it.keepsFiles(ctx, plugin) || it.runner.opt.Elsewhere == nil {
+	staysOnAgent := optional && (actions.Own(it.resolved) || !it.keepsFiles(ctx, plugin))
+	if staysOnAgent || it.runner.opt.Elsewhere == nil {
 		return nil, false
 	}
 	e = &actions.Elsewhere{Connection: reach.ExecutorConnection(plugin), Host: it.Host, Environment: value.NewDict(0)}
@@ -49,6 +50,9 @@ func (it *item) elsewhere(ctx context.Context) (e *actions.Elsewhere, optional b
 
 // inExecutor runs the action in ansible-core's executor.
 func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Elsewhere) (actions.Result, error) {
+	if actions.Own(it.resolved) && !e.Reset { // ansible-core has no such module
+		return value.DictOf("changed", false, "skipped", true, "msg", "The host has no agent."), nil
+	}
 	if e.Call == nil && !e.Reset {
 		diff, err := readOnlyItem{it}.admitToExecutor(ctx)
 		if err != nil {

@@ -92,7 +92,7 @@ func skippedOnceEffect(register string, changed bool) string {
 // cannotChange reports whether the item is in check mode, or is certain to only read.
 func (it *item) cannotChange() bool {
 	readOnly, certain := compile.ReadOnly(it.Task)
-	reads := (readOnly && certain) || actions.Short(it.resolved) == "async_status"
+	reads := (readOnly && certain) || actions.Question(it.resolved) || actions.Short(it.resolved) == "async_status"
 	return it.keywords.check || (reads && !it.foreign)
 }
 

@@ -153,6 +153,7 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 	t.Args = wire.Dict{Dict: args}
 	if actions.Own(name) { // it takes no Python
 		t.Native, t.Options, t.Environment = true, wire.Dict{Dict: h.options(ctx, name)}, h.keywords.environment
+		t.Check = h.keywords.check
 		return req, nil
 	}
 	span := stopwatch.Begin(ctx, stopwatch.Union, "")

@@ -46,7 +46,7 @@ func (it *item) file() string {
 // noteMarkedFile makes the file of a marked item private for the rest of the run. Otherwise the
 // diff of a task that changes another line would show the secret.
 func (it *item) noteMarkedFile() {
-	if it.host != nil && it.out.Mark.HidesArguments() && it.file() != "" && !inspecting[actions.Short(it.resolved)] {
+	if it.host != nil && it.out.Mark.HidesArguments() && it.file() != "" && !isInspecting(it.resolved) {
 		it.runner.markedFiles.add(it.targetName(), it.file())
 	}
 }

@@ -73,7 +73,11 @@ func (it *Item) onController() bool {
 }
 
 // neverChanges reports whether the task cannot change a host, whatever its arguments.
-func neverChanges(t *playbook.Task, kw playbook.Keywords) bool {
+func (it *Item) neverChanges() bool {
+	t, kw := it.Task, it.Keywords
+	if actions.Question(it.Module) { // also if its name is a template
+		return true
+	}
 	readOnly, _ := compile.ReadOnly(t)
 	checked, _ := playbook.ToBool(kw.Value(playbook.CheckMode))
 	return readOnly && t.Resolved != "" || checked || t.Meta() != "" || actions.Short(t.Resolved) == "async_status"
@@ -81,7 +85,7 @@ func neverChanges(t *playbook.Task, kw playbook.Keywords) bool {
 
 // MayChange reports whether the item is of a task that can change a host.
 func (it *Item) MayChange() bool {
-	return it.Task.Include != playbook.NotInclude || !neverChanges(it.Task, it.Keywords) && !it.onController()
+	return it.Task.Include != playbook.NotInclude || !it.neverChanges() && !it.onController()
 }
 
 // readsOnly is Binding.ReadsOnly. A playbook may silence any task with changed_when: false, so that
@@ -208,7 +212,7 @@ func Decide(it *Item, t *Trial) Mode {
 			return NotAtAll
 		}
 	case t.Assumed || t.Plugin || t.Loop.Or(t.Args).Level >= Predicted:
-	case neverChanges(it.Task, it.Keywords):
+	case it.neverChanges():
 		if _, certain := compile.ReadOnly(it.Task); certain && t.Forced {
 			return ForReal
 		}

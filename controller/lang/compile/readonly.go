@@ -7,7 +7,6 @@ import (
 
 	"volant/actions"
 	"volant/controller/lang/playbook"
-	"volant/wire"
 )
 
 // readers are the built-in modules that only read from a host.
@@ -23,7 +22,7 @@ func ReadOnly(t *playbook.Task) (readOnly, certain bool) {
 	if t.Include != playbook.NotInclude || t.Meta() != "" {
 		return true, true
 	}
-	if t.Resolved == wire.BaselineModule {
+	if actions.Question(t.Resolved) {
 		return true, true
 	}
 	name := strings.TrimPrefix(t.Resolved, "ansible.builtin.")
