@@ -114,6 +114,9 @@ func (e *Entry) Resources() []Resource {
 	return list
 }
 
+// withoutRestarts is an environment that only keeps apt from doing what a plan would not list.
+const withoutRestarts = `{"NEEDRESTART_SUSPEND":"1"}`
+
 // addKeywords adds what alters the effect of a task besides its arguments.
 func (d *draft) addKeywords(written arguments) {
 	e := d.entry
@@ -126,7 +129,7 @@ func (d *draft) addKeywords(written arguments) {
 		d.args.add("become_user", e.BecomeUser)
 	}
 	d.args.add("delegate_to", e.Delegate)
-	if e.Environment != "" && e.Environment != "{}" {
+	if e.Environment != "" && e.Environment != "{}" && e.Environment != withoutRestarts {
 		d.args = append(d.args, argument{name: "environment", text: e.Environment, structured: true})
 	}
 }

@@ -110,6 +110,8 @@ func describeService(d *draft, names []string) {
 		d.attributes = append(d.attributes, state)
 	case d.Name == "" && d.args.takeIf("daemon_reload", "true", "yes"):
 		d.Action, d.Kind, d.Name = ActionRestart, "reload", "systemd"
+	case d.Name == "" && d.args.takeIf("daemon_reexec", "true", "yes"):
+		d.Action, d.Kind, d.Name = ActionRestart, "restart", "systemd"
 	}
 	for _, word := range []string{d.args.takeBool("enabled", "enabled", "disabled"), d.args.takeBool("masked", "masked", "unmasked")} {
 		if word != "" {

@@ -111,7 +111,11 @@ func describeVersions(d *draft, names []string, changes []transaction.Change) {
 	d.args.takeIf("state", "present", "installed", "latest", "absent", "removed")
 	d.args.takeIf("security", "false") // beside a package, it would read as its type
 	d.args.take(names...)
+	d.args.drop(selectingOptions...)
 }
+
+// selectingOptions only decide which packages change, so a list of those says it all.
+var selectingOptions = []string{"upgrade", "only_upgrade", "update_only", "update_cache", "force_apt_get", "fail_on_autoremove"}
 
 func versionsText(c transaction.Change) string {
 	if c.Old != "" && c.New != "" {
