@@ -14,7 +14,8 @@ func nativeModules() []string {
 	return strings.Fields(`ansible.posix.authorized_key ansible.posix.mount ansible.posix.sysctl apt apt_repository async_status blockinfile command
 		copy cron debconf dnf dnf5 file find get_url getent git group hostname known_hosts lineinfile package_facts ping pip raw
 		replace service service_facts setup shell slurp stat systemd systemd_service sysvinit tempfile unarchive uri user
-		volant.fleet.ask volant.fleet.baseline volant.fleet.packages volant.fleet.who wait_for`)
+		volant.fleet.ask volant.fleet.baseline volant.fleet.packages volant.fleet.patched volant.fleet.restarts volant.fleet.updates
+		volant.fleet.who wait_for`)
 }
 
 // becomeMethods are those of the Linux agents.

@@ -26,6 +26,9 @@ var Table = map[string]native.Module{
 
 	"volant.fleet.ask":      native.Define(fleetquery.Ask),
 	"volant.fleet.baseline": native.Define(fleetBaseline),
+	"volant.fleet.patched":  native.Define(fleetquery.Patched),
+	"volant.fleet.restarts": native.Define(fleetquery.Restarts),
+	"volant.fleet.updates":  native.Define(fleetquery.Updates),
 	"volant.fleet.who":      native.Define(fleetquery.Who),
 
 	transaction.Module: native.Define(versions.Stores),

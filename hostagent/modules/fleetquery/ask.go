@@ -1,5 +1,5 @@
 // Package fleetquery holds the modules that answer the controller's questions about a host:
-// volant.fleet.ask and volant.fleet.who. ansible-core has no such modules.
+// volant.fleet.ask, volant.fleet.who and those of patch.yml. ansible-core has no such modules.
 package fleetquery
 
 import (

@@ -24,34 +24,34 @@ Debug::NoLocking "true";
 #clear APT::Install::Post-Invoke-Success;
 `
 
-func (h *Host) aptUpdates(ctx context.Context) (updates.Packages, error) {
+func (h *Host) aptUpdates(ctx context.Context) (listing, error) {
 	settings, err := h.aptSettings(ctx)
 	if err != nil {
-		return updates.Packages{}, err
+		return listing{}, err
 	}
-	targets, err := h.run(ctx, []string{"apt-get", "indextargets", "--no-release-info"})
+	targets, err := h.run(ctx, h.apt("apt-get", "indextargets", "--no-release-info"))
 	if err != nil {
-		return updates.Packages{}, err
+		return listing{}, err
 	}
 	lists, err := readAptLists(string(targets.Stdout))
 	if err != nil {
-		return updates.Packages{}, err
+		return listing{}, err
 	}
 	if err := checkAge(lists.refreshed, h.call.LocalNow()); err != nil {
-		return updates.Packages{ListsTime: lists.refreshed}, err
+		return listing{Packages: updates.Packages{ListsTime: lists.refreshed}}, err
 	}
 	state := func() string {
 		journal := filepath.Dir(settings["status"]) + "/updates/*"
 		files := identities(settings["status"], journal, settings["lists"]+"*_*", settings["etc"]+"*", settings["etc"]+"*/*", "/etc/machine-id")
 		return string(targets.Stdout) + files
 	}
-	found, err := h.cached(state, func(dir string) (updates.Packages, error) { return h.askApt(ctx, dir, lists) })
+	found, err := h.cached(state, func(dir string) (listing, error) { return h.askApt(ctx, dir, lists) })
 	found.ListsTime = lists.refreshed
 	found.Security = updates.Status{Known: true}
 	if len(lists.security) == 0 {
 		found.Security = updates.Status{Reason: "apt has no source of security updates, or it is empty"}
 	}
-	aptDoubts(lists.sources, h.call.LocalNow()).apply(&found)
+	found.Doubts = aptDoubts(lists.sources, h.call.LocalNow())
 	return found, err
 }
 
@@ -77,8 +77,8 @@ func (h *Host) aptSettings(ctx context.Context) (map[string]string, error) {
 
 // askApt compares the installed packages with their candidates, and simulates an upgrade to find
 // the updates that it leaves out.
-func (h *Host) askApt(ctx context.Context, dir string, lists aptLists) (updates.Packages, error) {
-	var found updates.Packages
+func (h *Host) askApt(ctx context.Context, dir string, lists aptLists) (listing, error) {
+	var found listing
 	config := filepath.Join(dir, "apt.conf")
 	if err := os.WriteFile(config, fmt.Appendf(nil, aptReadOnly, dir), 0o600); err != nil {
 		return found, fmt.Errorf("writing a temporary file: %w", err)
@@ -87,13 +87,14 @@ func (h *Host) askApt(ctx context.Context, dir string, lists aptLists) (updates.
 	if err != nil {
 		return found, err
 	}
-	installed, err := parseDpkg(string(status.Stdout))
+	installed, unfinished, err := parseDpkg(string(status.Stdout))
 	if err != nil {
 		return found, err
 	}
-	argv := []string{"apt-cache", "-c", config, "policy", "--"}
+	found.Unfinished = unfinished
+	argv := h.apt("apt-cache", "-c", config, "policy", "--")
 	for _, p := range installed {
-		argv = append(argv, p.name+":"+p.arch)
+		argv = append(argv, p.Name+":"+p.Arch)
 	}
 	policy, err := h.run(ctx, argv)
 	if err != nil {
@@ -102,12 +103,12 @@ func (h *Host) askApt(ctx context.Context, dir string, lists aptLists) (updates.
 	policies := parsePolicies(string(policy.Stdout))
 	var labels []string // of found.Updates, as apt prints them
 	for _, p := range installed {
-		label := p.name + ":" + p.arch
+		label := p.Name + ":" + p.Arch
 		if policies[label] == nil {
-			label = p.name
+			label = p.Name
 		}
 		if policies[label] == nil {
-			return found, fmt.Errorf("apt-cache did not describe the package %s", p.name)
+			return found, fmt.Errorf("apt-cache did not describe the package %s", p.Name)
 		}
 		if update, ok := policies[label].update(p, lists.security); ok {
 			found.Updates, labels = append(found.Updates, update), append(labels, label)
@@ -116,7 +117,7 @@ func (h *Host) askApt(ctx context.Context, dir string, lists aptLists) (updates.
 	if len(found.Updates) == 0 {
 		return found, nil
 	}
-	simulation, err := h.run(ctx, []string{"apt-get", "-c", config, "--simulate", "--with-new-pkgs", "upgrade"})
+	simulation, err := h.run(ctx, h.apt("apt-get", "-c", config, "--simulate", "--with-new-pkgs", "upgrade"))
 	if err != nil {
 		return found, err
 	}
@@ -137,31 +138,30 @@ func (h *Host) askApt(ctx context.Context, dir string, lists aptLists) (updates.
 	return found, nil
 }
 
-// debPackage is an installed package.
+// debPackage is a package that is installed, or partly installed.
 type debPackage struct {
-	name, arch string
-	held       bool
+	Name, Arch, State string
+	held              bool
 }
 
-// parseDpkg reads lines of name, architecture, selection, error flag and state. It fails for a
-// package that is partly installed, since neither its old nor its new version is in effect.
-func parseDpkg(output string) ([]debPackage, error) {
-	var installed []debPackage
+// parseDpkg reads lines of name, architecture, selection, error flag and state. The unfinished
+// packages are among the installed ones.
+func parseDpkg(output string) (installed, unfinished []debPackage, _ error) {
 	for line := range strings.Lines(output) {
 		words := strings.Fields(line)
 		if len(words) != 5 {
 			continue
 		}
-		switch words[4] {
+		switch p := (debPackage{words[0], words[1], words[4], words[2] == "hold"}); p.State {
 		case "not-installed", "config-files":
 		case "installed", "triggers-pending", "triggers-awaited":
-			installed = append(installed, debPackage{words[0], words[1], words[2] == "hold"})
+			installed = append(installed, p)
 		default:
-			return nil, fmt.Errorf("dpkg is running or was interrupted: %s is %s", words[0], words[4])
+			installed, unfinished = append(installed, p), append(unfinished, p)
 		}
 	}
 	if len(installed) == 0 {
-		return nil, errors.New("dpkg lists no packages")
+		return nil, nil, errors.New("dpkg lists no packages")
 	}
-	return installed, nil
+	return installed, unfinished, nil
 }

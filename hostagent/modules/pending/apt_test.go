@@ -39,7 +39,7 @@ func TestAptPolicyYieldsTheUpdate(t *testing.T) {
 		},
 	} {
 		policy := parsePolicies("a:i386:\n  Installed: 9\n  Candidate: " + c.candidate + "\n  Version table:\n" + c.table)["a:i386"]
-		got, ok := policy.update(debPackage{"a", "i386", c.held}, map[string]bool{"http://s stable-security/main amd64 Packages": true})
+		got, ok := policy.update(debPackage{Name: "a", Arch: "i386", held: c.held}, map[string]bool{"http://s stable-security/main amd64 Packages": true})
 		c.want.Name, c.want.Arch, c.want.Installed = "a", "i386", "9"
 		if ok != (c.want.Available != "") || (ok && got != c.want) {
 			t.Errorf("%s: got %+v (%t), want %+v", name, got, ok, c.want)
@@ -47,9 +47,10 @@ func TestAptPolicyYieldsTheUpdate(t *testing.T) {
 	}
 }
 
-func TestPartlyInstalledPackageIsAnError(t *testing.T) {
-	if _, err := parseDpkg("a all install ok installed\nb all install ok unpacked\n"); err == nil {
-		t.Error("got no error, want one about b")
+func TestPartlyInstalledPackageIsUnfinished(t *testing.T) {
+	_, got, err := parseDpkg("a all install ok installed\nb all install ok unpacked\n")
+	if err != nil || len(got) != 1 || got[0].Name != "b" {
+		t.Errorf("got %v and %v, want b", got, err)
 	}
 }
 
@@ -96,7 +97,7 @@ func TestAptListsMustBeCompleteAndConfirmed(t *testing.T) {
 		t.Fatal(err)
 	}
 	lists, err := read(dir)
-	if got := aptDoubts(lists.sources, time.Now()).security; err != nil || !strings.HasPrefix(got, "m (s) is not signed") {
+	if got := aptDoubts(lists.sources, time.Now()).first(true); err != nil || !strings.HasPrefix(got, "m (s) is not signed") {
 		t.Errorf("with an unsigned source: got %q, %v, want a doubt that names it", got, err)
 	}
 }

@@ -61,7 +61,7 @@ func (p *aptPolicy) update(pkg debPackage, security map[string]bool) (updates.Up
 	fixesSecurity := func(v *aptVersion) bool {
 		return slices.ContainsFunc(v.lists, func(list string) bool { return security[list] })
 	}
-	update := updates.Update{Name: pkg.name, Arch: pkg.arch, Installed: p.installed}
+	update := updates.Update{Name: pkg.Name, Arch: pkg.Arch, Installed: p.installed}
 	var newer []*aptVersion
 	for _, v := range p.versions {
 		if packages.CompareDeb(v.version, p.installed) > 0 {

@@ -64,7 +64,7 @@ func isCopyOf(list, key, copied string) bool {
 	return err == nil && copyErr == nil && strings.Contains(original, strings.TrimSpace(content))
 }
 
-// aptDoubts examines the signatures and dates of the sources. contrib/patch.yml has the same rules.
+// aptDoubts examines the signatures and dates of the sources.
 //
 // An expiry counts even if apt is set to ignore it, as it is for snapshots. Only the suites that
 // change continuously must be recent, because a release or a third party's repository is old by
@@ -75,10 +75,10 @@ func aptDoubts(sources []aptSource, now time.Time) doubts {
 	var security []aptSource
 	for _, source := range sources {
 		if source.unverified != "" {
-			found.add(source.unverified, source.security)
+			found.add(DoubtUnsigned, source.unverified, source.security)
 		}
 		if !source.until.IsZero() && source.until.Before(now) {
-			found.add("the package list of "+source.name+" has expired", source.security)
+			found.add(DoubtFrozen, "the package list of "+source.name+" has expired", source.security)
 		}
 		if source.security {
 			security = append(security, source)
@@ -87,12 +87,12 @@ func aptDoubts(sources []aptSource, now time.Time) doubts {
 
 	if len(security) == 0 {
 		if newest := newestSource(sources); !newest.published.IsZero() {
-			found.add(frozenReason(newest.name, newest.published, now, maxReleaseAge), false)
+			found.add(DoubtFrozen, frozenReason(newest.name, newest.published, now, maxReleaseAge), false)
 		}
 		return found
 	}
 	newest := newestSource(security)
-	found.add(frozenReason(newest.name, newest.published, now, maxSourceAge), true)
+	found.add(DoubtFrozen, frozenReason(newest.name, newest.published, now, maxSourceAge), true)
 
 	// A host may get security updates from the distribution, and the others from a stopped mirror.
 	maintained := map[string]bool{}
@@ -103,7 +103,7 @@ func aptDoubts(sources []aptSource, now time.Time) doubts {
 	}
 	for _, source := range sources {
 		if maintained[source.origin] && updatesSuite.MatchString(source.suite) {
-			found.add(frozenReason(source.name, source.published, now, maxSourceAge), false)
+			found.add(DoubtFrozen, frozenReason(source.name, source.published, now, maxSourceAge), false)
 		}
 	}
 	return found

@@ -51,40 +51,63 @@ var dnfDialects = map[string]dnfDialect{
 // updatesFound is the exit code of `dnf check-update` if there are updates.
 const updatesFound = 100
 
-func (h *Host) dnfUpdates(ctx context.Context) (updates.Packages, error) {
+// dnfCache returns the directory of the host's lists.
+func (h *Host) dnfCache() string {
 	config, _ := readHead("/etc/dnf/dnf.conf") // dnf reports it if that is an error
-	dialect := dnfDialects[h.manager]
-	cache := dnfCacheDir(config, dialect.cache)
-	failures := failedRefreshes(dialect.log+".1", dialect.log)
+	return dnfCacheDir(config, dnfDialects[h.manager].cache)
+}
+
+// dnfSource returns the directory of the lists to use, and the failures of their refreshes.
+func (h *Host) dnfSource() (cache string, failures map[string]time.Time) {
+	if h.fresh != "" {
+		return h.freshLists(), nil
+	}
+	log := dnfDialects[h.manager].log
+	return h.dnfCache(), failedRefreshes(log+".1", log)
+}
+
+func (h *Host) dnfUpdates(ctx context.Context) (listing, error) {
+	cache, failures := h.dnfSource()
 	state := func() string {
 		_, database := packages.RPMStamp()
 		files := identities(cache+"/*/repodata/*", cache+"/*/attrs/*", "/etc/dnf/*", "/etc/dnf/*/*", "/etc/yum/*/*", "/etc/*.repos.d/*", "/usr/share/dnf5/*/*")
 		return fmt.Sprint(database[0].Key(), database[1].Key(), database[2].Key(), files, failures)
 	}
-	found, err := h.cached(state, func(dir string) (updates.Packages, error) { return h.askDnf(ctx, dir, cache, failures) })
-	if lock := releaseLock(""); lock != "" {
-		doubts{updates: lock, security: lock}.apply(&found)
-	}
+	found, err := h.cached(state, func(dir string) (listing, error) { return h.askDnf(ctx, dir) })
+	found.Doubts.add(DoubtFrozen, releaseLock(""), true)
 	return found, err
 }
 
-// askDnf runs dnf on a view of its cache in dir, which also gets its logs, locks and history.
-func (h *Host) askDnf(ctx context.Context, dir, cache string, failures map[string]time.Time) (updates.Packages, error) {
-	var found updates.Packages
-	dialect := dnfDialects[h.manager]
+// privateDnf returns the command line of a dnf that has its lists in cache, and its logs, locks and
+// history in dir.
+func (h *Host) privateDnf(cache, dir string) []string {
+	return slices.Concat([]string{
+		h.manager, "--setopt=cachedir=" + cache, "--setopt=system_cachedir=" + cache,
+		"--setopt=logdir=" + dir, "--setopt=persistdir=" + dir, "--setopt=*.skip_if_unavailable=0",
+	}, dnfDialects[h.manager].options)
+}
+
+// dnfView makes a view of the lists in dir, and returns the command line of a dnf that uses it.
+func (h *Host) dnfView(ctx context.Context, dir string) ([]string, dnfLists, error) {
 	view := filepath.Join(dir, "cache")
 	if err := os.Mkdir(view, 0o700); err != nil {
-		return found, fmt.Errorf("creating a temporary directory: %w", err)
+		return nil, dnfLists{}, fmt.Errorf("creating a temporary directory: %w", err)
 	}
-	dnf := slices.Concat([]string{
-		h.manager, "--cacheonly", "--setopt=cachedir=" + view, "--setopt=system_cachedir=" + view,
-		"--setopt=logdir=" + dir, "--setopt=persistdir=" + dir, "--setopt=*.skip_if_unavailable=0",
-	}, dialect.options)
+	dnf := append(h.privateDnf(view, dir), "--cacheonly")
 	repolist, err := h.run(ctx, slices.Concat(dnf, []string{"--quiet", "repolist"}))
 	if err != nil {
-		return found, err
+		return nil, dnfLists{}, err
 	}
+	cache, failures := h.dnfSource()
 	lists, err := linkDnfLists(parseRepolist(string(repolist.Stdout)), cache, view, failures)
+	return dnf, lists, err
+}
+
+// askDnf runs dnf on a view of its cache in dir.
+func (h *Host) askDnf(ctx context.Context, dir string) (listing, error) {
+	var found listing
+	dialect := dnfDialects[h.manager]
+	dnf, lists, err := h.dnfView(ctx, dir)
 	if err != nil {
 		return found, err
 	}
@@ -121,9 +144,23 @@ func (h *Host) askDnf(ctx context.Context, dir, cache string, failures map[strin
 	}
 	found.Updates = mergeUpdates(allowed, all, installed, advisories)
 	found.Security = securityStatus(all, installed, lists.advisories)
-	frozen := frozenDistribution(lists, ofDistribution, installed, h.call.LocalNow())
-	doubts{updates: frozen, security: frozen}.apply(&found)
+	found.Capped = cappedUpdates(found.Updates, all)
+	found.Doubts.add(DoubtFrozen, frozenDistribution(lists, ofDistribution, installed, h.call.LocalNow()), true)
 	return found, nil
+}
+
+// cappedUpdates returns the names of the updates of which all has a newer version. An exclude may
+// allow one security update and block the next, and dnf5 then installs neither.
+func cappedUpdates(merged []updates.Update, all []rpmPackage) (names []string) {
+	for _, u := range merged {
+		isNewer := func(p rpmPackage) bool {
+			return p.name == u.Name && p.arch == u.Arch && packages.CompareRPM(p.version, u.Available) > 0
+		}
+		if slices.ContainsFunc(all, isNewer) {
+			names = append(names, u.Name)
+		}
+	}
+	return names
 }
 
 // securityAdvisories returns the advisories for installed packages and for their replacements.

@@ -44,7 +44,6 @@ func (h *Host) distributionRepos(ctx context.Context, dnf []string) ([]string, e
 }
 
 // frozenDistribution returns why the repositories may lack the distribution's updates, or "".
-// contrib/patch.yml has the same rules.
 //
 // Only the newest of the distribution's repositories must be recent, because Fedora's release and
 // many third parties are old by design. A recent third party, such as EPEL, proves nothing.

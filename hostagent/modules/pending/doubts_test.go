@@ -42,8 +42,8 @@ func TestAptSourcesThatChangeContinuouslyMustBeRecent(t *testing.T) {
 		"unsigned vendor":  {[]aptSource{security, unsignedVendor}, "unsigned", ""},
 	} {
 		got := aptDoubts(c.sources, now)
-		wantDoubt(t, name+", updates", got.updates, c.updates)
-		wantDoubt(t, name+", security", got.security, c.security)
+		wantDoubt(t, name+", updates", got.first(false), c.updates)
+		wantDoubt(t, name+", security", got.first(true), c.security)
 	}
 }
 

@@ -1,6 +1,7 @@
 // Package pending finds what a host still needs: package updates, a reboot, and restarts of
 // services. It reads the host and runs its package manager on the existing lists. It changes
-// nothing and takes none of the package manager's locks. Every failure gives an unknown answer.
+// nothing, and a Report takes none of the package manager's locks. Every failure gives an unknown
+// answer. For patching, it also selects updates and restarts, and says what remains afterward.
 package pending
 
 import (
@@ -27,9 +28,12 @@ const unsupported = "this question requires apt or dnf"
 
 // Host answers the questions for one sub-task. It finds each answer at most once.
 type Host struct {
-	call     *native.Call
-	manager  string
-	packages *updates.Packages
+	call    *native.Call
+	manager string
+	// fresh is the directory of UseFreshLists, or "".
+	fresh    string
+	listing  *listing
+	listErr  error
 	services *updates.Services
 	// unitErr is why it is unknown whether an outdated service can be restarted.
 	unitErr error
@@ -65,14 +69,40 @@ func (h *Host) Report(ctx context.Context) updates.Report {
 	return updates.Report{Manager: h.manager, Packages: h.Packages(ctx), Reboot: h.Reboot(ctx), Services: h.Services(ctx)}
 }
 
-// Packages returns the pending updates.
+// listing is what the package manager says about updates. Its Packages do not reflect the doubts.
+type listing struct {
+	updates.Packages
+	Doubts doubts
+	// Unfinished are the packages that dpkg has partly installed.
+	Unfinished []debPackage
+	// Capped are the packages that dnf may update, but not to their newest version.
+	Capped []string
+}
+
+// Packages returns the pending updates. They are unknown if a package is partly installed, since
+// neither its old nor its new version is in effect.
 func (h *Host) Packages(ctx context.Context) updates.Packages {
-	if h.packages != nil {
-		return *h.packages
+	found, err := h.list(ctx)
+	if len(found.Unfinished) > 0 {
+		err = fmt.Errorf("dpkg is running or was interrupted: %s is %s", found.Unfinished[0].Name, found.Unfinished[0].State)
+	}
+	if err != nil {
+		status := updates.Status{Reason: err.Error()}
+		return updates.Packages{Status: status, Security: status, ListsTime: found.ListsTime}
+	}
+	found.Known = true
+	found.Doubts.apply(&found.Packages)
+	return found.Packages
+}
+
+// list asks the package manager.
+func (h *Host) list(ctx context.Context) (listing, error) {
+	if h.listing != nil {
+		return *h.listing, h.listErr
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var found updates.Packages
+	var found listing
 	err := errors.New(unsupported)
 	switch h.manager {
 	case "apt":
@@ -83,16 +113,11 @@ func (h *Host) Packages(ctx context.Context) updates.Packages {
 	if err == nil {
 		err = checkAge(found.ListsTime, h.call.LocalNow())
 	}
-	found.Known = true
-	if err != nil {
-		status := updates.Status{Reason: err.Error()}
-		found = updates.Packages{Status: status, Security: status, ListsTime: found.ListsTime}
-	}
 	slices.SortFunc(found.Updates, func(a, b updates.Update) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Arch, b.Arch))
 	})
-	h.packages = &found
-	return found
+	h.listing, h.listErr = &found, err
+	return found, err
 }
 
 // checkAge returns an error unless lists that were refreshed at the given time can be used.
@@ -108,25 +133,37 @@ func checkAge(refreshed, now time.Time) error {
 
 // cached returns the saved result of find while state, which describes its inputs, is the same.
 // A result is kept for a day at most, in case state misses an input. find gets an empty directory.
-func (h *Host) cached(state func() string, find func(dir string) (updates.Packages, error)) (updates.Packages, error) {
-	var found updates.Packages
-	before := state()
-	saved := native.NewUnitAnswer(h.call.Answers(), "pending updates", h.call.LocalNow().Format(time.DateOnly)+before)
+func (h *Host) cached(state func() string, find func(dir string) (listing, error)) (listing, error) {
+	var found listing
+	before, cache := state(), h.call.Answers()
+	if h.fresh != "" { // no later question has these lists
+		cache = ""
+	}
+	saved := native.NewUnitAnswer(cache, "listing of updates", h.call.LocalNow().Format(time.DateOnly)+before)
 	if text, ok := saved.Load(); ok && json.Unmarshal([]byte(text), &found) == nil {
 		return found, nil
 	}
-	dir, err := os.MkdirTemp(h.call.StagingDir(), "updates-")
+	err := h.inTemporaryDir(func(dir string) (err error) {
+		found, err = find(dir)
+		return err
+	})
 	if err != nil {
-		return found, fmt.Errorf("creating a temporary directory: %w", err)
-	}
-	defer os.RemoveAll(dir) //nolint:errcheck // the staging directory is removed too
-	if found, err = find(dir); err != nil {
 		return found, err
 	}
 	if text, err := json.Marshal(found); err == nil && state() == before {
 		saved.Save(string(text))
 	}
 	return found, nil
+}
+
+// inTemporaryDir calls use with an empty directory.
+func (h *Host) inTemporaryDir(use func(dir string) error) error {
+	dir, err := os.MkdirTemp(h.call.StagingDir(), "updates-")
+	if err != nil {
+		return fmt.Errorf("creating a temporary directory: %w", err)
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // the staging directory is removed too
+	return use(dir)
 }
 
 // identities describes the current versions of the files that match the patterns.

@@ -1,6 +1,7 @@
 package pending
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -44,20 +45,11 @@ func (h *Host) Reboot(ctx context.Context) updates.Reboot {
 			answer.Reasons, answer.Since = append(answer.Reasons, r.text), older(answer.Since, r.since)
 		}
 	}
-	container := inContainer("")
-	if !container {
-		running, err := runningKernel()
-		add(reason{}, err)
-		if err == nil {
-			add(running.outdated("", h.manager))
-		}
-		if err == nil && h.manager == "apt" {
-			add(unpackedSince(filepath.Dir(packages.DpkgStatus), running.booted))
-		} else if err == nil {
-			add(h.installedSince(ctx, running.booted))
-		}
+	reasons, err := h.bootReasons(ctx)
+	add(reason{}, err)
+	for _, r := range reasons {
+		add(r, nil)
 	}
-	add(requestedReboot("", container), nil)
 	services := h.Services(ctx)
 	if !services.Known && answer.Reason == "" {
 		answer.Reason = services.Reason
@@ -76,6 +68,32 @@ func (h *Host) Reboot(ctx context.Context) updates.Reboot {
 		answer.Status = updates.Status{Known: true}
 	}
 	return answer
+}
+
+// bootReasons returns the reasons to reboot other than outdated services, and the first error
+// that may hide one.
+func (h *Host) bootReasons(ctx context.Context) (reasons []reason, first error) {
+	add := func(r reason, err error) {
+		first = cmp.Or(first, err)
+		if r.text != "" {
+			reasons = append(reasons, r)
+		}
+	}
+	container := inContainer("")
+	if !container {
+		running, err := runningKernel()
+		add(reason{}, err)
+		if err == nil {
+			add(running.outdated("", h.manager))
+		}
+		if err == nil && h.manager == "apt" {
+			add(unpackedSince(filepath.Dir(packages.DpkgStatus), running.booted))
+		} else if err == nil {
+			add(h.installedSince(ctx, running.booted))
+		}
+	}
+	add(requestedReboot("", container), nil)
+	return reasons, first
 }
 
 // inContainer reports whether the system below root shares the kernel of another one.

@@ -190,20 +190,26 @@ func pythonPath(dir, python string) []string {
 	return locations
 }
 
-// startTime returns when the process in dir started, in seconds since 1970.
-func startTime(dir string) (seconds int64, known bool) {
+// startTicks returns when the process in dir started, in ticks since the boot.
+func startTicks(dir string) (ticks int64, known bool) {
 	process, err := readHead(dir + "/stat")
 	fields := strings.Fields(process[strings.LastIndex(process, ")")+1:])
 	if err != nil || len(fields) <= startField {
 		return 0, false
 	}
+	ticks, err = strconv.ParseInt(fields[startField], 10, 64)
+	return ticks, err == nil
+}
+
+// startTime returns when the process in dir started, in seconds since 1970.
+func startTime(dir string) (seconds int64, known bool) {
+	ticks, known := startTicks(dir)
 	system, err := readHead(filepath.Dir(dir) + "/stat")
-	if err != nil {
+	if !known || err != nil {
 		return 0, false
 	}
 	_, boot, _ := strings.Cut(system, "\nbtime ")
 	boot, _, _ = strings.Cut(boot, "\n")
-	booted, bootErr := strconv.ParseInt(boot, 10, 64)
-	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
-	return booted + ticks/ticksPerSecond, err == nil && bootErr == nil
+	booted, err := strconv.ParseInt(boot, 10, 64)
+	return booted + ticks/ticksPerSecond, err == nil
 }

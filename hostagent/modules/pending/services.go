@@ -153,7 +153,6 @@ func unitOf(groups string) string {
 }
 
 // replacedFile returns a deleted program, library or script that the process in dir still runs.
-// contrib/patch.yml has the same rules.
 func (h *Host) replacedFile(ctx context.Context, dir string) (string, error) {
 	f, err := os.Open(dir + "/maps")
 	if err != nil {
