@@ -76,6 +76,7 @@ nav:
           - reference/lockout.md
           - reference/health.md
           - reference/ask.md
+          - reference/patch.md
           - reference/doctor.md
           - reference/check.md
           - reference/compare.md

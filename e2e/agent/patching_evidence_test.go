@@ -38,12 +38,12 @@ func TestAptSourcesMustShowThatNothingIsPending(t *testing.T) {
 	h.ask("updates", 0, "1 update: tool; there may be others: ")
 	h.ask("updates contains bash", 4, "may be frozen")
 	h.ask("security updates", 4, "may be frozen")
-	h.Want(h.patch(2, "was published 40 days ago. Repair the cause, or add frozen to"), 0, 0, "changed=1 ")
+	h.Want(h.patch(2, "Repair the cause, or add frozen to"), 0, 0, "changed=1 ")
 	h.ask("updates", 4, "may be frozen")
 	h.patch(0, "changed=0 ", "-e", `{"patch_ignore_unknown": ["frozen"]}`)
 	plan := []string{"plan", "-i", h.Inventory(), filepath.Join(harness.Root(t), "contrib", "patch.yml")}
 	out, code := h.Run(3*time.Minute, "volant", plan...)
-	h.Want(out, code, 2, "was published 40 days ago")
+	h.Want(out, code, 2, "may be frozen")
 
 	// A plan judges the source, and not the host's old copy of it.
 	h.MustExec("h1", `sed -i "s/^Date: .*/Date: $(date -Ru)/" /srv/lab-security/Release`)
@@ -60,13 +60,13 @@ func TestAptSourcesMustShowThatNothingIsPending(t *testing.T) {
 	h.publishSuite("lab-updates", 40, "")
 	h.ask("updates", 4, "may be frozen")
 	h.ask("security updates", 0, "no security updates")
-	h.patch(2, "was published 40 days ago", "--check")
+	h.patch(2, "may be frozen", "--check")
 	h.publishSuite("lab-updates", 0, "")
 
 	h.MustExec("h1", `set -e; rm /var/lib/apt/lists/[0-9]*; sed -i 's/signed-by=[^]]*/trusted=yes/' /etc/apt/sources.list.d/test.list
 		apt-get -qq update`)
 	h.ask("updates", 4, "is not signed")
-	h.patch(2, "has no verified signature", "--check")
+	h.patch(2, "is not signed", "--check")
 	h.patch(0, "changed=0 ", "--check", "-e", "patch_security_only=true")
 }
 
@@ -102,7 +102,7 @@ func TestDnfRepositoriesMustShowThatNothingIsPending(t *testing.T) {
 	repository.Delete("kernel", "1")
 	date(40)
 	h.ask("updates", 4, "the repository lab may be frozen")
-	h.patch(2, "the repository lab was published 40 days ago")
+	h.patch(2, "the repository lab may be frozen")
 }
 
 func TestPatchRemovesNoPackage(t *testing.T) {
@@ -137,11 +137,11 @@ func TestRebootNeedsEvidenceAndFollowsMicrocode(t *testing.T) {
 	repository := h.AptRepository("h1")
 	repository.Publish(harness.Package{Name: "intel-microcode", Version: "1"})
 	h.ask("reboot required", 4, "no image of the running kernel")
-	h.patch(2, "No image of the running kernel", "-e", "patch_reboot=false")
+	h.patch(2, "no image of the running kernel", "-e", "patch_reboot=false")
 
 	h.MustExec("h1", "rmdir /lib/modules/$(uname -r)")
 	h.ask("reboot required", 0, "no reboot required")
 	h.MustExec("h1", "apt-get -qq install intel-microcode")
 	h.ask("reboot required", 0, "updated since the boot: intel-microcode")
-	h.patch(0, "A reboot is required: intel-microcode was updated", "-e", "patch_reboot=false")
+	h.patch(0, "A reboot is required: updated since the boot: intel-microcode", "-e", "patch_reboot=false")
 }

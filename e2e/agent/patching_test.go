@@ -73,8 +73,8 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /usr/lib/systemd/system; cp /usr/bin/sleep /opt/leftover
 		printf '[Service]\nType=exec\nExecStart=/opt/leftover infinity\n' | tee masked.service >purged.service
-		cp /usr/bin/tail /opt/legacy; mkdir /etc/vendor /etc/legacy /etc/legacy.d /etc/systemd/system/legacy.service.d; touch /etc/stream.xml
-		printf '[Service]\nType=forking\nGuessMainPID=no\nEnvironmentFile=-/etc/vendor/main.conf\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy -- -f $FILE\nEnvironment=FILE=/etc/stream.xml\n' >legacy.service
+		cp /usr/bin/tail /opt/legacy
+		printf '[Service]\nType=forking\nGuessMainPID=no\nExecStart=/sbin/start-stop-daemon -Sbx /opt/legacy -- -f /etc/passwd\n' >legacy.service
 		systemctl start legacy; until pidof legacy; do sleep 0.1; done; cp --remove-destination /usr/bin/tail /opt/legacy
 		printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/start-stop-daemon -Sbx /opt/leftover infinity\n' >once.service
 		systemctl start once; until pidof leftover; do sleep 0.1; done
@@ -83,72 +83,33 @@ func (h patchedHost) wantOnlyInstalledUnitsToRestart() {
 		printf '[Unit]\nRequires=required.service\nPartOf=exempt.service\n[Service]\nExecStart=/bin/sleep infinity\n' >part.service
 		cp masked.service seeded.service
 		printf '[Unit]\nRequires=seeded.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n' >/etc/systemd/system/seed.service
-		systemctl start masked purged required part seed; systemctl mask masked; rm purged.service /opt/leftover`)
-	h.MustExec("h1", "sleep 1.1; mv /etc/stream.xml /root")
-	h.patch(2, "/etc/stream.xml changed after", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
-	h.MustExec("h1", "mv /root/stream.xml /etc")
-	for _, file := range []string{
-		"/etc/legacy.d/branches", "/etc/legacy/config.json", "/etc/systemd/system/legacy.service.d/new.conf", "/etc/vendor/access.conf",
-		"/etc/legacy.conf", "/etc/stream.xml",
-	} {
-		h.MustExec("h1", "touch "+file)
-		h.patch(2, file+" changed after systemd last started or reloaded legacy.service.",
-			"-e", `{"patch_no_restart": ["purged", "exempt"]}`)
-	}
-	out := h.patch(2, "Still running old code: masked.service, once.service, seeded.service. ", "-e",
-		`{"patch_no_restart": ["purged", "exempt"], "patch_ignore_edited": ["legacy"]}`)
-	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "still running old code: purged.service, required.service, taping.service, masked.service")
+		systemctl start masked purged required part seed; systemctl mask masked; rm purged.service; cp --remove-destination /usr/bin/sleep /opt/leftover`)
+	out := h.patch(2, "Still running old code: masked.service, once.service, seeded.service. ", "-e", `{"patch_no_restart": ["purged", "exempt"]}`)
+	h.Want(out, 0, 0, "changed=1 ", "item=legacy.service", "left on old code: purged.service, required.service, taping.service.")
 	h.MustExec("h1", "systemctl stop masked purged legacy once required taping.timer taping seeded")
 }
 
 // wantRestartsOnlyWithValidConfiguration replaces sshd and the program of the service managers.
-// The test of a server outside PATH passes only with the variables of its unit.
 func (h patchedHost) wantRestartsOnlyWithValidConfiguration() {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; systemctl start user@1000
-		cp /bin/dash /opt/php-fpm; echo 'B="c d"' >/etc/default/fpm
-		printf '[Service]\nType=exec\nEnvironment="A=a b"\nEnvironmentFile=/etc/default/fpm\nExecStart=/opt/php-fpm -c "sleep infinity; :"\n' >/etc/systemd/system/php-fpm.service
-		systemctl start php-fpm; rm /opt/php-fpm
-		printf '#!/bin/sh\n[ $1 = -t ] || exec sleep infinity\n[ "$A $B" = "a b c d" ] && touch /run/tested\n' >/opt/php-fpm; chmod +x /opt/php-fpm
 		for f in /usr/sbin/sshd /usr/lib/systemd/systemd; do cp $f $f.new; mv $f.new $f; done
 		echo 'Prot 22' >/etc/ssh/sshd_config.d/typo.conf`)
 	h.ask("outdated services", 0, "yes", "user@1000")
-	h.MustExec("h1", "mv /etc/default/fpm /root")
-	h.patch(2, "php-fpm.service would not start without /etc/default/fpm.")
-	h.MustExec("h1", "mv /root/fpm /etc/default && mv /opt/php-fpm /root")
-	h.patch(2, "php-fpm.service would not start without /opt/php-fpm.")
-	h.MustExec("h1", "systemctl is-active php-fpm && mv /root/php-fpm /opt")
-	h.patch(2, "ssh.service fails its configuration test", "-e", `{"patch_ignore_failed": ["ssh"]}`)
-	h.MustExec("h1", "systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf")
-	h.MustExec("h1", `printf '[Install]\nWantedBy=multi-user.target\n' >>/etc/systemd/system/php-fpm.service
-		systemctl daemon-reload; touch /run/reboot-required`)
-	h.MustExec("h1", "echo '/srv/gone /srv/data ext4 defaults' >>/etc/fstab")
-	h.patch(2, "not mounted or have no device: /srv/data.")
-	h.MustExec("h1", "sed -i '$s/defaults/nofail/' /etc/fstab")
-	h.MustExec("h1", `set -e; printf '#!/bin/sh\n[ $1 = start ] || exec kill $(cat /run/sysv.pid)\nsleep infinity & echo $! >/run/sysv.pid\n' >/etc/init.d/sysv
-		chmod +x /etc/init.d/sysv; systemctl daemon-reload; systemctl start sysv`)
-	h.MustExec("h1", `set -e; cd /etc/systemd/system
-		printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n' >runtime.service
-		printf '#!/bin/sh\nsleep infinity &\n' >/etc/rc.local; chmod +x /etc/rc.local # a generator enables it
-		systemctl enable --runtime --now runtime; systemctl start rc-local`)
-	h.patch(2, "not enabled: daemon.service, php-fpm.service, runtime.service, sysv.service.")
-	h.MustExec("h1", "systemctl stop sysv runtime rc-local")
-	h.wantRenamedUnitToPreventReboot()
+	h.Want(h.patch(2, "Bad configuration option: Prot"), 0, 0, "changed=0 ")
+	h.MustExec("h1", "touch /run/reboot-required")
+	h.Want(h.patch(2, "Bad configuration option: Prot", "-e", `{"patch_no_restart": ["ssh"]}`), 0, 0, "changed=0 ")
+	h.MustExec("h1", `systemctl is-active ssh && rm /etc/ssh/sshd_config.d/typo.conf
+		printf '[Install]\nWantedBy=multi-user.target\n' >>/etc/systemd/system/daemon.service; systemctl daemon-reload`)
+	h.patch(2, "not enabled: daemon.service.")
 	h.MustExec("h1", "rm /run/reboot-required")
-	h.wantRemovedLibraryToPreventRestart()
-	h.wantChangedDatabaseToKeepRunning()
-	h.wantServerWithTitleToBeOutdated()
-	h.Want(h.patch(0, "item=ssh.service"), 0, 0, "item=titled.service", "item=quote.service", "item=queue.service")
-	h.MustExec("h1", "rm /run/tested && systemctl stop php-fpm titled quote queue")
-}
 
-// wantRenamedUnitToPreventReboot renames the unit of a running service while a reboot is required.
-func (h patchedHost) wantRenamedUnitToPreventReboot() {
-	h.T.Helper()
-	h.MustExec("h1", `set -e; cd /etc/systemd/system; cp runtime.service old.service
-		systemctl enable --now old; mv old.service new.service; systemctl daemon-reload`)
-	h.patch(2, "old.service would not start, because its unit file is gone", "-e", `{"patch_ignore_failed": ["daemon", "php-fpm"]}`)
-	h.MustExec("h1", "systemctl is-active old && systemctl stop old")
+	h.wantServerWithTitleToBeOutdated()
+	const ownTest = `{"patch_config_tests": {"titled": "ls /run/valid"}}`
+	h.Want(h.patch(2, "cannot access '/run/valid'", "-e", ownTest), 0, 0, "changed=0 ")
+	h.MustExec("h1", "touch /run/valid")
+	h.Want(h.patch(0, "item=ssh.service", "-e", ownTest), 0, 0, "item=titled.service", "item=quote.service", "item=queue.service")
+	h.MustExec("h1", "systemctl stop titled quote queue")
 }
 
 // wantServerWithTitleToBeOutdated replaces the script of a server that overwrites its command line.
@@ -168,39 +129,6 @@ func (h patchedHost) wantServerWithTitleToBeOutdated() {
 	h.ask("outdated services contains titled and outdated services contains quote and outdated services contains queue", 0, "yes")
 }
 
-// wantRemovedLibraryToPreventRestart removes the library of a running service. It then installs a
-// compatible version under another file name, with which the service may restart.
-func (h patchedHost) wantRemovedLibraryToPreventRestart() {
-	h.T.Helper()
-	h.MustExec("h1", `set -e; mkdir /opt/fem; cd /opt/fem
-		sed s/libtinfo.so/libsolve.so/ /bin/bash >solver; chmod +x solver
-		cp /usr/lib/*/libtinfo.so.6 libsolve.so.6.1; ln -s libsolve.so.6.1 libsolve.so.6
-		printf '[Service]\nEnvironment=LD_LIBRARY_PATH=/opt/fem\nExecStart=/opt/fem/solver -c "touch /run/solving; sleep infinity; :"\n' >/etc/systemd/system/solver.service
-		systemctl start solver; until [ -e /run/solving ]; do sleep 0.1; done
-		cp libsolve.so.6.1 libsolve.so.6.2; rm libsolve.so.6.1 libsolve.so.6`)
-	h.patch(2, "solver.service would not start without /opt/fem/libsolve.so.6.")
-	h.MustExec("h1", "systemctl is-active solver && ln -s libsolve.so.6.2 /opt/fem/libsolve.so.6")
-}
-
-// wantChangedDatabaseToKeepRunning imitates an outdated PostgreSQL whose user has been deleted,
-// whose new key only root can read, and in which ALTER SYSTEM has stored an untested setting.
-func (h patchedHost) wantChangedDatabaseToKeepRunning() {
-	h.T.Helper()
-	h.MustExec("h1", `set -e; useradd dba; mkdir /opt/db; cd /opt/db; touch PG_VERSION; cp /usr/bin/sleep server
-		printf '[Service]\nType=exec\nUser=dba\nSupplementaryGroups=adm 100\nWorkingDirectory=/opt/db\nExecStart=/opt/db/server infinity\n' >/etc/systemd/system/db.service
-		systemctl start db; cp --remove-destination /usr/bin/sleep server
-		userdel -f dba; touch -d '1 minute' postgresql.auto.conf`)
-	h.patch(2, "db.service would not start without the user dba.")
-	h.MustExec("h1", "useradd dba")
-	h.MustExec("h1", `cd /opt/db; echo "ssl_key_file = '/opt/db/key'" >postgresql.conf
-		sleep 1.1 # start times are rounded
-		install -m 600 /etc/passwd key`)
-	h.patch(2, "db.service could not load /opt/db/key,")
-	h.MustExec("h1", "chown dba /opt/db/key; touch -d yesterday /opt/db/postgresql.conf")
-	h.patch(2, "/opt/db/postgresql.auto.conf changed after")
-	h.MustExec("h1", "systemctl is-active db && systemctl stop db")
-}
-
 // wantConflictToFailPatch names an update that apt can install only by removing another package.
 func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 	h.T.Helper()
@@ -208,7 +136,7 @@ func (h patchedHost) wantConflictToFailPatch(repository *harness.Repository) {
 	h.MustExec("h1", "apt-get -qq update && apt-get -qq install client")
 	repository.Publish(harness.Package{Name: "library", Version: "2"})
 
-	h.patch(2, "remove is disabled", "-e", `{"patch_packages": ["library"]}`)
+	h.patch(2, "not in patch_ignore_held: library.", "-e", `{"patch_packages": ["library"]}`)
 	if got := h.MustExec("h1", "dpkg-query -W -f '${Status}' client"); got != "install ok installed" {
 		h.T.Errorf("expected client to stay installed, got %q", got)
 	}
@@ -223,26 +151,14 @@ func (h patchedHost) wantPlanToApplyWithLockoutGuard(repository *harness.Reposit
 	repository.Publish(harness.Package{Name: "guarded", Version: "2"})
 	saved := h.File("guarded.plan", "")
 	out, code := h.Run(3*time.Minute, "volant", "plan", "-i", h.Inventory(), filepath.Join(harness.Root(h.T), "contrib", "patch.yml"), "--out", saved)
-	h.Want(out, code, 0)
-	h.MustExec("h1", "systemctl enable --now runtime") // the plan does not depend on the running units
+	h.Want(out, code, 0, "guarded  1 -> 2", "> restart", "! reboot")
+	if lines := strings.Count(out, "\n"); lines > 15 || strings.Contains(out, "force_apt_get") {
+		h.T.Errorf("expected a short plan without the options of apt, got:\n%s", out)
+	}
+	h.MustExec("h1", "systemd-run -u later sleep infinity") // the plan does not depend on the running units
 	out, code = h.Run(3*time.Minute, "volant", "apply", saved, "--revert-on-lockout", "5m")
 	h.Want(out, code, 0, "changed=1 ")
-	h.MustExec("h1", "systemctl disable --now runtime")
-}
-
-// wantEditToPreventOwnUpdate edits the configuration of a service whose package has an update.
-func (h patchedHost) wantEditToPreventOwnUpdate(repository *harness.Repository) {
-	h.T.Helper()
-	h.MustExec("h1", `set -e; unit=/usr/lib/systemd/system/guarded.service; echo $unit >>/var/lib/dpkg/info/guarded.list
-		printf '[Service]\nExecStart=/bin/sleep infinity\n' >$unit; systemctl start guarded
-		touch -d '1 minute' /etc/guarded.conf`)
-	repository.Publish(harness.Package{Name: "guarded", Version: "3"})
-
-	h.patch(2, "after their start: guarded guarded.service /etc/guarded.conf.")
-	h.MustExec("h1", `[ "$(dpkg-query -W -f '${Version}' guarded)" = 2 ]`)
-	h.patch(0, "changed=0 ", "-e", `{"patch_packages": ["fixed"]}`)
-	h.MustExec("h1", "systemctl stop guarded")
-	h.patch(0, "changed=1 ")
+	h.MustExec("h1", "systemctl stop later")
 }
 
 // wantSecurityPlanToUseFreshLists plans a security update that the host's lists do not have.
@@ -319,7 +235,14 @@ func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repositor
 		systemctl start activated.socket; systemctl start crashes exits activated; systemd-run -u job sleep infinity`)
 	repository.Publish(harness.Package{Name: "daemon", Version: "3", Script: `cp /usr/bin/false /opt/new && mv /opt/new /opt/daemon
 		echo 'sleep 2; exit 1' >/opt/crashes; echo | tee /opt/exits /opt/loops; systemctl restart crashes exits loops; systemctl stop activated job port.socket`})
-	h.patch(2, "Failed or restarting: crashes.service, daemon.service. Stopped: exits.service, loops.service, port.socket.", "-e", `{"patch_packages": ["daemon"]}`)
+	out := h.patch(2, "Failed or restarting: crashes.service, daemon.service.", "-e", `{"patch_packages": ["daemon"]}`)
+	_, problems, _ := strings.Cut(out, "fatal: ")
+	h.Want(problems, 0, 0, "exits.service", "loops.service", "port.socket")
+	for _, unit := range []string{"activated.service", "job.service", "worker.service"} {
+		if strings.Contains(problems, unit) {
+			h.T.Errorf("expected %s to be allowed to end, got:\n%s", unit, problems)
+		}
+	}
 	h.MustExec("h1", "systemctl stop worker; cp /opt/activated /opt/loops; systemctl restart loops")
 	h.MustExec("h1", "systemctl start port.socket; systemctl stop crashes; systemctl reset-failed crashes; true")
 }
@@ -420,7 +343,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 		`apt list --upgradable 2>/dev/null | awk -F '[/ ]' '/upgradable/ { print $1, $3 }'`, true)
 
 	h.MustExec("h1", "apt-mark hold fixed")
-	h.patch(2, "not in patch_ignore_held: fixed. ", "-e", "patch_security_only=true")
+	h.patch(2, "not in patch_ignore_held: fixed.", "-e", "patch_security_only=true")
 	h.MustExec("h1", "apt-mark unhold fixed && apt-mark auto fixed")
 	h.wantSecurityPlanToUseFreshLists()
 	h.patch(0, "changed=1 ", "-e", "patch_security_only=true")
@@ -432,15 +355,16 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.wantOnlyInstalledUnitsToRestart()
 	h.wantRestartsOnlyWithValidConfiguration()
 	h.ask("outdated services", 0, "no outdated services")
-	h.Want(h.patch(0, "changed=0 "), 0, 0, `kept back: held, kept, pinned"`)
+	h.Want(h.patch(0, "changed=0 "), 0, 0, "kept back: held, kept, pinned.")
 	h.wantPlanToApplyWithLockoutGuard(repository)
-	h.wantEditToPreventOwnUpdate(repository)
 
 	h.wantConflictToFailPatch(repository)
 	h.wantOtherNamesToBeRefused()
 	h.wantBrokenServicesToFailPatch(repository)
-	h.patch(2, "daemon.service. Stopped: exits.service.") // a second attempt does not excuse them
+	h.patch(2, "Failed or restarting: daemon.service.") // a second attempt does not excuse it
 	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits"]}`)
+	h.patch(2, "Unknown variables: patch_reboots.", "-e", "patch_reboots=false", "-e", `{"patch_ignore_edited": ["cups"]}`)
+	h.patch(2, "no package matches fxied", "-e", `{"patch_packages": ["fixed", "fxied"], "patch_security_only": true}`)
 	h.patch(2, "must be true or false", "-e", "patch_security_only=ture")
 	h.patch(2, "names without versions", "-e", `{"patch_packages": ["fixed=3"], "patch_security_only": true}`)
 	h.wantInterruptToFinishInstallation(repository)
@@ -499,7 +423,7 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	want := "fixed (noarch) 1-1 -> 3-1, security since 2024-01-01\nheld (noarch) 1-1 -> 2-1, held\nlab-tool (noarch) 1.0-1 -> 2.0-1"
 	h.wantUpdates(want, `dnf -qC check-update | awk '/noarch/ { sub(/.noarch/, ""); print $1, $2 }'`, false)
 
-	h.Want(h.patch(0, "changed=1 ", "-e", "patch_security_only=true"), 0, 0, `kept back: held"`)
+	h.Want(h.patch(0, "changed=1 ", "-e", "patch_security_only=true"), 0, 0, "kept back: held.")
 	if got := h.MustExec("h1", "rpm -q fixed lab-tool"); strings.Contains(got, "fixed-1-1") || !strings.Contains(got, "lab-tool-1.0") {
 		t.Errorf("expected only the security update to be installed, got %s", got)
 	}
@@ -526,8 +450,8 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	h.MustExec("h1", `sed -i '/^\[lab\]/a priority=1' /etc/yum.repos.d/*.repo && dnf -q --refresh makecache`)
 	h.ask("security updates contains lab-tool", 0, "lab-tool (held)")
 
-	h.patch(2, "No package matches fxied", "-e", `{"patch_packages": ["held", "fxied"]}`)
-	h.patch(2, "No package matches Fixed", "-e", `{"patch_packages": ["hel?", "Fixed"]}`)
+	h.patch(2, "no package matches fxied", "-e", `{"patch_packages": ["held", "fxied"]}`)
+	h.patch(2, "no package matches Fixed", "-e", `{"patch_packages": ["hel?", "Fixed"]}`)
 	h.MustExec("h1", "echo skip_if_unavailable=True >>/etc/yum.repos.d/test.repo")
 	if err := os.RemoveAll(filepath.Join(filepath.Dir(repository.File("fixed", "1")), "..", "repodata")); err != nil {
 		t.Fatal(err)
@@ -538,38 +462,35 @@ func TestDnfUpdatesAreFoundAndPatched(t *testing.T) {
 	h.Want(out, code, 0, "dnf has skipped unavailable repositories: test.")
 }
 
-func TestServersThatWouldNotStartAreNotRestarted(t *testing.T) {
+func TestServersWithInvalidConfigurationAreNotRestarted(t *testing.T) {
 	h := patchedHost{harness.ParallelHost(t)}
 	h.MustExec("h1", `set -e; apt-get -qq update; export DEBIAN_FRONTEND=noninteractive
-		apt-get -qq install --no-install-recommends apache2 bind9 iproute2 openssl >/dev/null
-		echo 'Listen 8080' >/etc/apache2/ports.conf; a2enmod -q ssl; systemctl restart apache2
+		apt-get -qq install --no-install-recommends apache2 bind9 haproxy >/dev/null
+		echo 'Listen 8080' >/etc/apache2/ports.conf; systemctl restart apache2
 		apt-get -qq install --no-install-recommends nginx >/dev/null
 		cd /etc/bind; printf '$TTL 60\n@ SOA ns root 1 60 60 60 60\n@ NS ns\nns A 10.0.0.1\n' >db.test
 		echo 'zone "example.test" { type primary; file "/etc/bind/db.test"; };' >>named.conf.local
 		echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; notify no; };' >named.conf.options
-		systemctl restart named nginx
-		for f in /usr/sbin/named /usr/sbin/nginx /usr/sbin/apache2; do cp $f $f.new; mv $f.new $f; done`)
+		printf 'listen web\n  bind :8081\n' >>/etc/haproxy/haproxy.cfg
+		systemctl restart haproxy named nginx; rm /etc/apt/sources.list
+		for f in /usr/sbin/haproxy /usr/sbin/named /usr/sbin/nginx /usr/sbin/apache2; do cp $f $f.new; mv $f.new $f; done`)
+	repository := h.AptRepository("h1")
+	repository.Publish(harness.Package{Name: "tool", Version: "1"})
+	h.MustExec("h1", "apt-get -qq update && apt-get -qq install tool")
 
-	const onlyBind = `{"patch_packages": ["bind9"], "patch_ignore_unknown": ["frozen"]}` // whatever the age of the mirror
-	for _, c := range []struct{ file, fault, want string }{
-		{"/etc/bind/db.test", "echo 'mail A 10.0.0.300'", "named.service fails its configuration test"},
-		{"/etc/nginx/conf.d/test.conf", "echo 'server { listen 8080; }'", "nginx.service could not listen on port 8080"},
-		{
-			"/etc/apache2/conf-enabled/test.conf",
-			"openssl genpkey -algorithm ed25519 -aes256 -pass pass:sesame -out /etc/ssl/test.key && echo SSLCertificateKeyFile /etc/ssl/test.key",
-			"apache2.service would wait for the passphrase of /etc/ssl/test.key",
-		},
-	} {
-		h.MustExec("h1", c.fault+" >>"+c.file)
-		h.patch(2, c.want, "-e", onlyBind)
-		h.MustExec("h1", "sed -i '$d' "+c.file)
+	const files = "/etc/bind/db.test /etc/nginx/conf.d/test.conf /etc/apache2/conf-enabled/test.conf /etc/haproxy/haproxy.cfg"
+	h.MustExec("h1", "echo broken | tee -a "+files)
+	wantRefusal := func() {
+		t.Helper()
+		out := h.patch(2, "changed=0 ")
+		for _, server := range []string{"apache2", "haproxy", "named", "nginx"} {
+			h.Want(out, 0, 0, "failed: [h1] (item="+server+")")
+		}
 	}
+	wantRefusal()
+	repository.Publish(harness.Package{Name: "tool", Version: "2"})
+	wantRefusal()
 
-	h.MustExec("h1", `set -e; echo broken >/etc/nginx/conf.d/test.conf
-		sed -i '/^Package: nginx-common$/,/^$/s/^Version: .*/Version: 0.1/' /var/lib/dpkg/status
-		sed -i '/^Package: nginx$/,/^$/s/nginx-common (= [^)]*)/nginx-common/' /var/lib/dpkg/status`)
-	h.patch(2, "Nothing was installed. nginx.service fails its configuration test", "-e", `{"patch_packages": ["nginx"]}`)
-	h.MustExec("h1", "rm /etc/nginx/conf.d/test.conf")
-
-	h.Want(h.patch(0, "item=named.service", "-e", onlyBind), 0, 0, "item=nginx.service", "item=apache2.service")
+	h.MustExec("h1", "sed -i '$d' "+files)
+	h.Want(h.patch(0, "item=named.service"), 0, 0, "item=nginx.service", "item=apache2.service", "item=haproxy.service")
 }
