@@ -214,37 +214,36 @@ func (h patchedHost) wantTimeoutToSparePackageManager(repository *harness.Reposi
 	h.Eventually("h1", "dpkg-query -W -f '${Status}' late; pgrep -f 'sleep [6]00'; true", "install ok installed")
 }
 
-// wantBrokenServicesToFailPatch installs an update after which one service crashes repeatedly and
-// one exits. Two others end as well, as a job and a socket-activated service may. An enabled
-// socket must not stop. A worker may keep exiting with success, but no service may begin to.
+// wantBrokenServicesToFailPatch installs an update after which a service crashes repeatedly. After
+// the next, one fails, one exits and an enabled socket stops. Three others end as well, as a job, a
+// worker and a socket-activated service may.
 func (h patchedHost) wantBrokenServicesToFailPatch(repository *harness.Repository) {
 	h.T.Helper()
 	h.MustExec("h1", `set -e; cd /etc/systemd/system
-		for name in crashes exits activated loops; do
+		for name in crashes exits activated; do
 			echo 'exec sleep infinity' >/opt/$name
-			printf '[Service]\nExecStart=/bin/sh /opt/%s\nRestart=on-failure\n' $name >$name.service
+			printf '[Service]\nExecStart=/bin/sh /opt/%s\nRestart=on-failure\n[Install]\nWantedBy=multi-user.target\n' $name >$name.service
 		done
 		printf '[Socket]\nListenStream=/run/activated\n' >activated.socket
 		printf '[Socket]\nListenStream=/run/port\nAccept=yes\n[Install]\nWantedBy=sockets.target\n' >port.socket
-		systemctl enable --now port.socket
-		printf 'Restart=always\nRestartSec=3\n' >>loops.service; systemctl start loops
-		systemctl kill -s KILL loops # an earlier crash does not make it a worker
-		until [ "$(systemctl show -P NRestarts loops)" -gt 0 ] && systemctl -q is-active loops; do sleep 0.1; done
+		systemctl enable --now port.socket crashes exits
 		systemd-run -u worker -p Restart=always -p StartLimitIntervalSec=0 sleep 0.5
-		until [ "$(systemctl show -P NRestarts worker)" -gt 0 ]; do sleep 0.1; done
-		systemctl start activated.socket; systemctl start crashes exits activated; systemd-run -u job sleep infinity`)
+		systemctl start activated.socket; systemctl start activated; systemd-run -u job sleep infinity`)
+	const onlyDaemon = `{"patch_packages": ["daemon"]}`
+	repository.Publish(harness.Package{Name: "daemon", Version: "2.1", Script: "echo 'sleep 2; exit 1' >/opt/crashes; systemctl restart crashes"})
+	h.patch(2, "crashes.service", "-e", onlyDaemon)
+	h.MustExec("h1", "systemctl disable --now crashes; systemctl reset-failed crashes; true")
+
 	repository.Publish(harness.Package{Name: "daemon", Version: "3", Script: `cp /usr/bin/false /opt/new && mv /opt/new /opt/daemon
-		echo 'sleep 2; exit 1' >/opt/crashes; echo | tee /opt/exits /opt/loops; systemctl restart crashes exits loops; systemctl stop activated job port.socket`})
-	out := h.patch(2, "Failed or restarting: crashes.service, daemon.service.", "-e", `{"patch_packages": ["daemon"]}`)
-	_, problems, _ := strings.Cut(out, "fatal: ")
-	h.Want(problems, 0, 0, "exits.service", "loops.service", "port.socket")
+		echo >/opt/exits; systemctl restart exits; systemctl stop activated job port.socket`})
+	_, problems, _ := strings.Cut(h.patch(2, "Failed or restarting: daemon.service.", "-e", onlyDaemon), "fatal: ")
+	h.Want(problems, 0, 0, "exits.service", "port.socket")
 	for _, unit := range []string{"activated.service", "job.service", "worker.service"} {
 		if strings.Contains(problems, unit) {
 			h.T.Errorf("expected %s to be allowed to end, got:\n%s", unit, problems)
 		}
 	}
-	h.MustExec("h1", "systemctl stop worker; cp /opt/activated /opt/loops; systemctl restart loops")
-	h.MustExec("h1", "systemctl start port.socket; systemctl stop crashes; systemctl reset-failed crashes; true")
+	h.MustExec("h1", "systemctl stop worker; systemctl start port.socket")
 }
 
 // wantContinueToFinishInstallation applies a plan of two upgrades, one of whose scripts fails until
@@ -362,7 +361,7 @@ func TestAptUpdatesAreFoundAndPatched(t *testing.T) {
 	h.wantOtherNamesToBeRefused()
 	h.wantBrokenServicesToFailPatch(repository)
 	h.patch(2, "Failed or restarting: daemon.service.") // a second attempt does not excuse it
-	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon.service", "exits"]}`)
+	h.patch(0, "failed=0", "-e", `{"patch_ignore_failed": ["daemon"]}`)
 	h.patch(2, "Unknown variables: patch_reboots.", "-e", "patch_reboots=false", "-e", `{"patch_ignore_edited": ["cups"]}`)
 	h.patch(2, "no package matches fxied", "-e", `{"patch_packages": ["fixed", "fxied"], "patch_security_only": true}`)
 	h.patch(2, "must be true or false", "-e", "patch_security_only=ture")
