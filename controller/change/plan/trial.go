@@ -85,7 +85,7 @@ func (it *Item) neverChanges() bool {
 
 // MayChange reports whether the item is of a task that can change a host.
 func (it *Item) MayChange() bool {
-	return it.Task.Include != playbook.NotInclude || !it.neverChanges() && !it.onController()
+	return it.Task.Include != playbook.NotInclude || (!it.neverChanges() && !it.onController())
 }
 
 // readsOnly is Binding.ReadsOnly. A playbook may silence any task with changed_when: false, so that
