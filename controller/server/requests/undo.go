@@ -3,6 +3,7 @@ package requests
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"volant/controller/record"
@@ -52,13 +53,28 @@ func (rs *Service) Undoable(ctx context.Context, run string) (*model.Request, er
 	return before, err
 }
 
-// UndoHosts returns the sorted hosts that a run has changed or may have changed.
+// UndoHosts returns the sorted hosts that a run has changed, may have changed or has left drained.
+// Without the last, the undo of an earlier wave would drain a second host.
 func (rs *Service) UndoHosts(ctx context.Context, run string) ([]string, error) {
 	changes, err := rs.History.ChangesOf(ctx, run)
 	if err != nil {
 		return nil, err
 	}
-	return changes.Affected, nil
+	_, s, err := rs.History.Summary(ctx, run)
+	if err != nil {
+		return nil, err
+	}
+	if s.Hosts == nil || s.Drain == "" {
+		return changes.Affected, nil
+	}
+
+	lines, err := record.ReadHealth(s.Path)
+	if err != nil {
+		return nil, fmt.Errorf("reading the drained hosts of run %s: %w", run, err)
+	}
+	hosts := slices.Concat(changes.Affected, record.StillDrained(lines))
+	slices.Sort(hosts)
+	return slices.Compact(hosts), nil
 }
 
 // CompleteUndo gives the spec of a new undo what it takes from the run.

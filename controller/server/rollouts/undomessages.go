@@ -26,6 +26,9 @@ func leftovers(results []*record.Undone) (text string) {
 	if offline := undoHosts(results, func(u *record.Undone) bool { return u.Offline }); len(offline) > 0 {
 		text += " These hosts were offline: " + model.HostList(offline) + "."
 	}
+	if hosts := summary.StillDrained(results); len(hosts) > 0 {
+		text += " Still drained: " + model.HostList(hosts) + "."
+	}
 	return text + leftAlone(results) + firstUndoFailure(results)
 }
 
@@ -40,9 +43,9 @@ func undoHosts(results []*record.Undone, match func(*record.Undone) bool) (hosts
 }
 
 // undoFailures returns the hosts on which an undo has failed, without those that it never reached
-// because they were offline.
+// because they were offline. A drained host counts, since the next stage would drain another.
 func undoFailures(results []*record.Undone) []string {
-	return undoHosts(results, func(u *record.Undone) bool { return u.State == record.HostUndoFailed && !u.Offline })
+	return undoHosts(results, func(u *record.Undone) bool { return u.Drained || (u.State == record.HostUndoFailed && !u.Offline) })
 }
 
 func leftAlone(results []*record.Undone) string {
