@@ -13,6 +13,10 @@ import (
 // it has changed nothing. Either way, h2 must be in service before h1 is drained.
 func TestAutomaticUndoReturnsDrainedHosts(t *testing.T) {
 	harness.SystemTier(t)
+	t.Parallel()
+	if !harness.InPrivateNetwork(t) { // the baseline of a process host would have the ports of other tests
+		return
+	}
 	l := harness.NewLab(t, "process", "2")
 	root := filepath.Dir(l.File("hosts/h1", "old"))
 	l.File("hosts/h2", "old")

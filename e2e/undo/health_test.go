@@ -93,13 +93,26 @@ func (l *healthLab) wantRelease(host, release string) {
 	wantFile(l.t, l.root+"/"+host+"/conf", release)
 }
 
+// isolated is harness.InPrivateNetwork for a parallel test whose runs take a baseline. That of a
+// process host would otherwise have the ports of other tests.
+func isolated(t *testing.T) bool {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("needs root for a network namespace")
+	}
+	t.Parallel()
+	return harness.InPrivateNetwork(t)
+}
+
 // passes is the log of a host whose undo passes.
 func passes(host string) string {
 	return strings.ReplaceAll("drain-H-new verify-H-new verify-H-old undrain-H-old", "H", host)
 }
 
-// It is not parallel, since the baseline of a process host has the ports of other tests.
 func TestUndoUsesThePlaybooksOfTheRun(t *testing.T) {
+	if !isolated(t) {
+		return
+	}
 	l := newHealthLab(t, 3)
 	run := l.release("", 0, l.options...)
 	putFile(t, l.root+"/h2/conf", "old")
@@ -163,8 +176,10 @@ func TestUndoStopsAtAFailedPlaybook(t *testing.T) {
 	l.wantSteps("verify-h2-old verify-h2-old undrain-h2-old " + passes("h1"))
 }
 
-// It is not parallel, since the baseline of a process host has the ports of other tests.
 func TestUndoReturnsAHostThatTheRunLeftDrained(t *testing.T) {
+	if !isolated(t) {
+		return
+	}
 	l := newHealthLab(t, 2)
 	l.failOn("verify-h1-new")
 	run := l.release("", 2, l.options...)
