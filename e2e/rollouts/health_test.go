@@ -135,7 +135,7 @@ jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [1, 100%], 
 		if !strings.Contains(p.Message, `The gate "verify" failed`) || !slices.Equal(p.Drained, []string{"h2"}) {
 			t.Fatalf("expected verify to fail on h2, got %s", body)
 		}
-		s.shows(pageOf(path), "Still drained, and so out of service: h2.")
+		s.shows(strings.TrimPrefix(path, "/api/v2"), "Still drained, and so out of service: h2.")
 		s.shows("/runs/"+p.Stages[1].Attempts[0].Run, "This run left h2 drained.")
 		s.shows("/api/v2/hosts/h2", "still drained")
 		return path

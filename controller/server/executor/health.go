@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"volant/controller/change/plan"
-	"volant/controller/health"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runspec"
 	"volant/internal/jobenv"
+	"volant/wire"
 )
 
 // PassHealth gives a run that changes hosts the playbooks verify, drain and undrain of its
@@ -97,7 +97,7 @@ func (e *Executor) CheckBaselines(ctx context.Context, s model.RunSpec, p *proje
 	s.Options.Hosts = slices.Sorted(maps.Keys(baselines))
 
 	// A play with connection: local would judge the server. An empty baseline fails its task.
-	answers, err := e.runInPlays(ctx, s, p, secrets, jobenv.InspectionTask{Module: health.Module, Become: true, Args: map[string]string{
+	answers, err := e.runInPlays(ctx, s, p, secrets, jobenv.InspectionTask{Module: wire.BaselineModule, Become: true, Args: map[string]string{
 		"since":   "{{ '' if ansible_connection | default('') == 'local' else " + baselinesVariable + "[inventory_hostname].since }}",
 		"stopped": "{{ " + baselinesVariable + "[inventory_hostname].stopped }}",
 		"ignore":  "{{ patch_ignore_failed | default([]) }}",
