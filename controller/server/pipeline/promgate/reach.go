@@ -16,6 +16,10 @@ import (
 // maxReach is the longest time for which a gate waits, as for a bake time.
 const maxReach = 7 * 24 * time.Hour
 
+// pastOffset is the offset from which a query compares with the past on purpose. To wait for
+// "offset 1d" would take a day, and then compare the new revision with itself.
+const pastOffset = time.Hour
+
 // reachToken matches a range or subquery, an offset, the modifier @, a name, or any other
 // character. The groups are the text in the brackets, the offset, and the time after @.
 var reachToken = lazyregexp.New(`\[([^\]]*)\]|(?i:\boffset\b)\s*(-?\s*[\w.]*)|@\s*(\w*)(?:\s*\(\s*\))?|[\w:.]+|\S`)
@@ -55,10 +59,11 @@ func (r *reaches) of(query string) (time.Duration, error) {
 			}
 		case strings.HasPrefix(m[2], "-"): // a negative offset reads nothing older
 		case m[2] != "" || strings.EqualFold(strings.TrimSpace(token), "offset"):
-			if last == 0 {
+			if span, err = parseSpan(m[2]); span >= pastOffset {
+				span = 0
+			} else if last == 0 {
 				last = firstScrape
 			}
-			span, err = parseSpan(m[2])
 		default:
 			isRule = r.rules.isRule(token)
 			last, err = r.ofRule(token)
