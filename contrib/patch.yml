@@ -53,10 +53,11 @@
           - patch_reboot | default(true) | string | lower in ['true', 'false', 'yes', 'no']
           - "[names, no_restart, ignore_failed, ignore_held, ignore_unknown] | select('string') | list == []"
           - no_restart | select('search', ',') | list == []
+          - ignore_unknown | difference(['frozen', 'unsigned', 'kernel', 'processes']) == []
           - patch_packages is undefined or (names != [] and names | reject('match', '(@.+|[^ ,=<>]+)$') | list == [])
         fail_msg: >-
           {{ 'Unknown variables: ' ~ misspelled | sort | join(', ') ~ '. Correct them, or add them to patch_ignore_vars.' if misspelled
-          else 'Switches must be true or false, lists must be lists, and patch_packages must have names without versions.' }}
+          else 'Switches must be true or false, lists must be lists of valid items, and patch_packages must have names without versions.' }}
         quiet: true
       vars:
         known: patch_(packages|security_only|reboot|no_restart|config_tests|serial|ignore_(failed|edited|held|unknown|vars))$
