@@ -78,8 +78,8 @@ func TestOfflineHostsGetTheReleasedRevision(t *testing.T) {
 	l.MustExec("h3", "systemctl stop volant-agent")
 	path := s.rollOut("v2")
 	p, body := s.await(path, model.PipelineSucceeded)
-	if !slices.Equal(p.Pending, []string{"h3"}) || len(p.Stages[0].Gates) != 1 {
-		t.Errorf("expected h3 to be pending, and a gate after the bake time, got %s", body)
+	if !slices.Equal(p.Pending, []string{"h3"}) || verdicts(p.Stages[0]) != "baseline passed, hosts are reachable passed, baseline after bake passed" {
+		t.Errorf("expected h3 to be pending, and two gates after the bake time, got %s", body)
 	}
 	s.shows(pageOf(path), "1 pending")
 

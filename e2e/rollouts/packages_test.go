@@ -135,10 +135,10 @@ func testWavesGetTheSameVersions(t *testing.T, profile string) {
 	s.control(path, "resume")
 
 	// Two services were stopped since the first wave began, but only one by a task.
-	stops(model.PipelineHalted, "On h1: The service forgotten does not work")
+	stops(model.PipelineHalted, "On h1: The service forgotten.service does not work")
 	l.MustExec("h1", "systemctl start forgotten")
 	s.control(path, "resume")
-	stops(model.PipelineHalted, "On h2: The service crashes does not work")
+	stops(model.PipelineHalted, "On h2: The service crashes.service does not work")
 	l.MustExec("h2", "sed -i 's,/bin/false,/bin/sleep infinity,' /etc/systemd/system/crashes.service && systemctl daemon-reload && systemctl start crashes")
 	s.control(path, "resume")
 	s.await(path, model.PipelineSucceeded)
