@@ -16,18 +16,18 @@ import (
 const ignoreVariable = "patch_ignore_failed"
 
 // Take returns the action that takes a host's baseline. Its result has that under "baseline".
-// sites includes the answers to GET /.
-func Take(sites bool) actions.Action {
+// It includes the answers to GET /, except on the hosts that a verify playbook judges.
+func Take(verified map[string]bool) actions.Action {
 	return func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		return call(ctx, r, value.DictOf("sites", sites))
+		return call(ctx, r, value.DictOf("sites", !verified[r.Hostname]))
 	}
 }
 
 // Check returns the action that fails on a host on which something no longer works. since has the
 // baseline of each host. The result says under "restarted" whether a service was restarted.
-func Check(since map[string]string, stopped Stopped, sites bool) actions.Action {
+func Check(since map[string]string, stopped Stopped) actions.Action {
 	return func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		res, err := call(ctx, r, value.DictOf("since", since[r.Hostname], "stopped", value.Strings(stopped.On(r.Hostname)...), "sites", sites))
+		res, err := call(ctx, r, value.DictOf("since", since[r.Hostname], "stopped", value.Strings(stopped.On(r.Hostname)...)))
 		if err != nil || res.Bool("failed") || res.Bool("skipped") {
 			return res, err
 		}

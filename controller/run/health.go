@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/health"
+	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
@@ -71,13 +72,23 @@ func (r *Prepared) loadStep(ctx context.Context, h *strategy.Health, path string
 	if err != nil {
 		return nil, err
 	}
+	matches := false
 	for _, play := range book.Plays {
-		if _, err := h.Loader.Finish(play); err != nil {
+		values, err := h.Loader.Finish(play)
+		if err != nil {
 			return nil, err
 		}
 		if _, err := compile.Compile(h.Loader, play, compile.Options{}); err != nil {
 			return nil, err
 		}
+		hosts, err := p.Inventory.Match(values.Hosts...)
+		if err != nil {
+			return nil, err
+		}
+		matches = matches || slices.ContainsFunc(hosts, func(host *inventory.Host) bool { return !host.Implicit })
+	}
+	if !matches { // after a typo in hosts, a broken host would be undrained without a test
+		return nil, &usererr.Error{Msg: "The plays of " + path + " select no host of the inventory."}
 	}
 
 	support := p.RequiredPlugins(ctx, r.Names, p.Inventory, h.Store.WithoutPlugins(), r.login)

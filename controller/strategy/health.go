@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"volant/controller/events"
 	"volant/controller/health"
@@ -20,11 +21,12 @@ import (
 // play, check the baseline, verify, undrain.
 type care struct {
 	*Runner
-	already  map[string]bool // drained by an earlier run, and not undrained since
-	drained  map[string]bool // by this run, and not undrained since
-	verified map[string]record.HealthVerdict
-	stopped  health.Stopped
-	halted   bool // no further batch may run
+	verifiable map[string]bool // the hosts that the verify playbook selects; nil until needed
+	already    map[string]bool // drained by an earlier run, and not undrained since
+	drained    map[string]bool // by this run, and not undrained since
+	verified   map[string]record.HealthVerdict
+	stopped    health.Stopped
+	halted     bool // no further batch may run
 }
 
 func newCare(r *Runner) *care {
@@ -61,7 +63,11 @@ func (c *care) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, 
 	if err != nil {
 		return 0, false, err
 	}
+	leftOut := those(c.opt.Health.Drained, func(host string) bool { return !drain[host] })
 	maps.DeleteFunc(drain, func(host string, _ bool) bool { return !changing[host] || !c.inPlay(host) })
+	if len(leftOut) > 0 && len(drain) > 0 {
+		c.opt.Warn("This run drains hosts while these, which it leaves out, are still drained: " + strings.Join(leftOut, ", ") + ".")
+	}
 
 	started := c.startDone // each turn starts at the same task
 	if len(v.Serial) == 0 && len(drain) > 1 {
@@ -139,7 +145,7 @@ func (c *care) gatherFirst(ctx context.Context, p *playbook.Play, v *playbook.Va
 func (c *care) reach(ctx context.Context, p *playbook.Play, hosts []string) error {
 	out := newRelay(c.opt.Bus, record.StepDrain)
 	out.quiet = true
-	if err := c.ownTask(ctx, p, out, "Reach the host before it is drained", health.Take(false), hosts); err != nil {
+	if err := c.ownTask(ctx, p, out, "Reach the host before it is drained", health.Take(setOf(hosts)), hosts); err != nil {
 		return err
 	}
 	missed := those(hosts, func(host string) bool { return out.failures[host].Outcome != nil })

@@ -92,15 +92,18 @@ func (t *careTurn) runPlay(ctx context.Context, v *playbook.Values, total int) (
 	return code, ended, err
 }
 
-// sites reports whether the baseline includes GET /, which a verify playbook replaces.
-func (t *careTurn) sites() bool { return t.opt.Health.Books[record.StepVerify] == nil }
-
 // takeBaseline fails only hosts that are drained. Any other may be new, so that the play has yet
 // to wait for it or to install sudo.
 func (t *careTurn) takeBaseline(ctx context.Context) error {
 	hosts, out := t.left(t.changing), newRelay(t.opt.Bus, record.StepBaseline)
 	out.quiet = true
-	if err := t.ownTask(ctx, t.play, out, "Take the baseline", health.Take(t.sites()), hosts); err != nil {
+	if t.verifiable == nil {
+		var err error
+		if t.verifiable, err = t.opt.Health.Selected(record.StepVerify); err != nil {
+			return err
+		}
+	}
+	if err := t.ownTask(ctx, t.play, out, "Take the baseline", health.Take(t.verifiable), hosts); err != nil {
 		return err
 	}
 
@@ -127,7 +130,7 @@ func (t *careTurn) takeBaseline(ctx context.Context) error {
 func (t *careTurn) checkBaseline(ctx context.Context) error {
 	hosts := those(t.left(t.changing), func(host string) bool { return t.baselines[host] != "" })
 	out := newRelay(t.opt.Bus, record.StepBaseline)
-	if err := t.ownTask(ctx, t.play, out, "Check that what worked before still works", health.Check(t.baselines, t.stopped, t.sites()), hosts); err != nil {
+	if err := t.ownTask(ctx, t.play, out, "Check that what worked before still works", health.Check(t.baselines, t.stopped), hosts); err != nil {
 		return err
 	}
 

@@ -22,6 +22,8 @@ func TestRefusals(t *testing.T) {
 	s.volant("playbook site.yml --verify missing.yml", 1, "verify playbook cannot run", "missing.yml could not be found")
 	s.volant("playbook site.yml --drain drain.yml --undrain unknown.yml", 4, "undrain playbook cannot run", "no_such_module")
 	s.volant("playbook site.yml --drain drain.yml --undrain some.yml", 1, "the undrain playbook does not: app2.")
+	s.File("typo.yml", "- hosts: ap\n  tasks: []\n")
+	s.volant("playbook site.yml --verify typo.yml", 1, "typo.yml select no host of the inventory")
 	s.volant("playbook site.yml --syntax-check --verify unknown.yml", 4, "no_such_module")
 	s.volant("plan site.yml --out site.plan", 0)
 	s.volant("apply site.plan --verify missing.yml", 1, "missing.yml could not be found")

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/controller/change/plan"
@@ -101,7 +100,6 @@ func (e *Executor) CheckBaselines(ctx context.Context, s model.RunSpec, p *proje
 		"since":   "{{ '' if ansible_connection | default('') == 'local' else " + baselinesVariable + "[inventory_hostname].since }}",
 		"stopped": "{{ " + baselinesVariable + "[inventory_hostname].stopped }}",
 		"ignore":  "{{ patch_ignore_failed | default([]) }}",
-		"sites":   strconv.FormatBool(s.Definition.Verify == ""),
 		"watch":   "false",
 	}})
 
