@@ -65,8 +65,8 @@ func (c *care) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, 
 	}
 	leftOut := those(c.opt.Health.Drained, func(host string) bool { return !drain[host] })
 	maps.DeleteFunc(drain, func(host string, _ bool) bool { return !changing[host] || !c.inPlay(host) })
-	if len(leftOut) > 0 && len(drain) > 0 {
-		c.opt.Warn("This run drains hosts while these, which it leaves out, are still drained: " + strings.Join(leftOut, ", ") + ".")
+	if err := c.keepOneInService(leftOut, drain, len(v.Serial) > 0); err != nil {
+		return 0, false, err
 	}
 
 	started := c.startDone // each turn starts at the same task
@@ -103,6 +103,35 @@ func (c *care) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, 
 		}
 	}
 	return c.codeAfter(code), ended, err
+}
+
+// keepOneInService refuses to drain the last hosts that serve while leftOut, which the run will not
+// return, are still drained. together says that the hosts are drained at once.
+func (c *care) keepOneInService(leftOut []string, drain map[string]bool, together bool) error {
+	inService := those(slices.Sorted(maps.Keys(drain)), func(host string) bool { return !c.already[host] })
+	if len(leftOut) == 0 || len(inService) == 0 {
+		return nil
+	}
+	pool, err := c.opt.Health.Matched(record.StepDrain)
+	if err != nil {
+		return err
+	}
+	if leftOut = those(leftOut, func(host string) bool { return pool[host] }); len(leftOut) == 0 {
+		return nil
+	}
+
+	if !together {
+		inService = inService[:1]
+	}
+	names := strings.Join(leftOut, ", ")
+	if len(pool) > len(leftOut)+len(inService) {
+		c.opt.Warn("This run drains hosts while these, which it leaves out, are still drained: " + names + ".")
+		return nil
+	}
+	return &usererr.Error{
+		Msg:  "Draining " + strings.Join(inService, ", ") + " would leave no host in service, because these are still drained: " + names + ".",
+		Help: "Repair them first. A run that includes them undrains them if they pass.",
+	}
 }
 
 // changing returns those of the hosts that a play may change. A host that is drained already and

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"volant/actions"
 	"volant/controller/events"
@@ -33,9 +34,19 @@ type Health struct {
 
 // Selected returns the hosts within the run's limit that the playbook of a step selects.
 func (h *Health) Selected(step record.HealthStep) (map[string]bool, error) {
+	return h.namesOf(step, (*inventory.Inventory).Select)
+}
+
+// Matched is Selected without regard to the limit.
+func (h *Health) Matched(step record.HealthStep) (map[string]bool, error) {
+	return h.namesOf(step, (*inventory.Inventory).Match)
+}
+
+func (h *Health) namesOf(step record.HealthStep, find func(*inventory.Inventory, ...string) ([]*inventory.Host, error)) (_ map[string]bool, err error) {
 	selected := map[string]bool{}
 	for _, p := range h.plays(step) {
-		hosts, err := h.hostsOf(p)
+		var hosts []*inventory.Host
+		h.Store.Inventory(func(inv *inventory.Inventory) { hosts, err = find(inv, p.Values.Hosts...) })
 		if err != nil {
 			return nil, err
 		}
@@ -175,7 +186,7 @@ func describeFailure(r events.Result) string {
 		what = "did not reach its host"
 	}
 	if msg := messageOf(r); msg != "" {
-		return fmt.Sprintf("The task '%s' %s: %s", name, what, msg)
+		return fmt.Sprintf("The task '%s' %s: %s.", name, what, strings.TrimSuffix(msg, "."))
 	}
 	return fmt.Sprintf("The task '%s' %s.", name, what)
 }

@@ -46,3 +46,43 @@ jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [1, 100%], 
 		}
 	}
 }
+
+// TestHaltedRolloutKeepsAHostInService resumes and skips a wave whose host keeps failing, and then
+// undoes the rollout.
+func TestHaltedRolloutKeepsAHostInService(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	if !harness.InPrivateNetwork(t) {
+		return
+	}
+	l := harness.NewLab(t, "process", "2")
+	root := filepath.Dir(l.File("hosts/h1", "old"))
+	l.File("hosts/h2", "old")
+	s := plainSite(l, map[string]string{
+		"volant.yml": `defaults: {verify: verify.yml, drain: drain.yml, undrain: undrain.yml}
+jobs: {site: {playbook: site.yml, inventory: hosts, rollout: {waves: [1, 100%]}}}
+`,
+		"site.yml":    onEachHost(root, "template: {src: app.j2, dest: 'ROOT/HOST'}"),
+		"drain.yml":   onEachHost(root, "file: {path: 'ROOT/HOST.drained', state: touch}"),
+		"verify.yml":  onEachHost(root, "command: grep -q old ROOT/HOST"),
+		"undrain.yml": onEachHost(root, "file: {path: 'ROOT/HOST.drained', state: absent}"),
+	})
+
+	path := s.rollOut("bad")
+	s.await(path, model.PipelineHalted)
+	s.control(path, "resume")
+	if p, body := s.await(path, model.PipelineHalted); len(p.Stages[0].Attempts) != 2 {
+		t.Fatalf("expected a second attempt, got %s", body)
+	}
+	s.call(strings.TrimPrefix(path, "/api/v2/")+"/skip", `{"reason":"It will be fine."}`, nil)
+	if p, body := s.await(path, model.PipelineHalted); !strings.Contains(p.Message, "would leave no host in service") {
+		t.Fatalf("expected h2 not to be drained, got %s", body)
+	}
+
+	s.control(path, "undo")
+	s.await(path, model.PipelineUndone)
+	drained, err := filepath.Glob(filepath.Join(root, "*.drained"))
+	if got := read(t, filepath.Join(root, "h1")); got != "old" || len(drained) > 0 || err != nil {
+		t.Errorf("expected h1 to be restored and no host to be drained, got %q, %q and %v", got, drained, err)
+	}
+}

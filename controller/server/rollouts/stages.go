@@ -148,6 +148,9 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		} else {
 			leavesPending := q.Converges() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
 			evaluateRun(ended, r, s, leavesPending)
+			if err := ro.leaveToEarlierAttempt(ctx, ended, r, s); err != nil {
+				return nil, err
+			}
 			addDueHandlers(ended, r, s)
 			ro.addHealth(ctx, ended, parent, r, s)
 			state = r.State

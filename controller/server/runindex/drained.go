@@ -12,7 +12,7 @@ import (
 // A drained host is out of service, although its files may be in sync. No check can see that, so
 // the host is Failed until a run undrains it.
 
-const drainedFinding = "The host is still drained. Run the job to verify and undrain it"
+const drainedFinding = "The host is still drained. Resume or undo its rollout if that has halted, or else run the job"
 
 // saveDrained stores which hosts a run has drained and undrained.
 func (x *indexer) saveDrained(ctx context.Context) error {
