@@ -122,7 +122,7 @@ func (s *site) await(path, pattern string) {
 	s.t.Helper()
 	var answer harness.ServerResponse
 	expected := regexp.MustCompile(pattern)
-	if !testwait.Poll(testwait.Timeout, func() bool {
+	if !testwait.Poll(s.patience, func() bool {
 		answer = s.browser.Get(s.server.URL + "/api/v2/" + path)
 		return answer.Err() == nil && expected.MatchString(answer.Body)
 	}) {

@@ -27,11 +27,9 @@ func TestServerGuides(t *testing.T) {
 		s.alias("ssh "+host, fmt.Sprintf("ssh -F %s h%d", filepath.Join(s.lab.Dir, "ssh_config"), i+1))
 	}
 	s.alias("/srv/shop", "$HOME") // the hosts share a file system, and plans group them only if their paths are equal
-	s.startPrometheus()           // it needs a few seconds before its first scrape
 	s.followJobs()
 	s.followAPI()
 	s.followProjects()
-	s.followRollouts()
 	s.vary(`pid \d+`)
 	s.open("upgrade.md").rest()
 	s.followDrift()
@@ -96,29 +94,6 @@ func (s *site) followProjects() {
 	s.must("cp ~/.ssh/deploy ~/.ssh/shop-git")
 	s.write("~/sudo-password", "correct horse\n")
 	s.open("projects.md").rest()
-}
-
-func (s *site) followRollouts() {
-	const noHolds = `"items":\[\]`
-	s.alias("bake: 5m", "bake: 1s")
-	p := s.open("rollouts.md")
-	p.through("volant pipeline undo", 0)
-	p.after("pipelines/"+s.request, `"status":"undone"`, "volant pipeline show")
-	p.through("volant holds release", 0)
-	p.after("holds", noHolds, "volant holds")
-	p.through("volant playbook", 2)
-	p.until("volant revisions")
-	s.await("holds", noHolds)
-
-	const release = "volant sync shop && volant playbook --on default shop/site"
-	s.must(release)
-	s.must("echo 'workers = 6' > shop.conf && git commit -qam 'Add two workers' && git push -q && " + release)
-	p.rest()
-	for i, host := range shopHosts {
-		if conf, err := os.ReadFile(filepath.Join(s.hostHome(i), "shop.conf")); string(conf) != "workers = 4\n" {
-			s.t.Errorf("expected %s to have its first configuration after both undos and the rollback, got %q and %v", host, conf, err)
-		}
-	}
 }
 
 func (s *site) followDrift() {

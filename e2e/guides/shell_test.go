@@ -25,13 +25,15 @@ type shell struct {
 	env     []string
 	aliases [][2]string // what a page shows, and what it stands for
 	varying []*regexp.Regexp
+	// patience bounds a command, or the wait for what it has started.
+	patience time.Duration
 }
 
 // newShell opens a terminal in ~/shop. Pages show the home directory, lab.Home, as /home/ana.
 func newShell(t *testing.T, lab *harness.Lab) *shell {
 	t.Helper()
 	testneed.Programs(t, "bash", "ssh")
-	s := &shell{t: t, lab: lab, dir: filepath.Join(lab.Home, "shop"), varying: slices.Clone(alwaysVarying)}
+	s := &shell{t: t, lab: lab, dir: filepath.Join(lab.Home, "shop"), varying: slices.Clone(alwaysVarying), patience: harness.Patience * time.Minute}
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +112,7 @@ func (s *shell) command(ctx context.Context, line string) *exec.Cmd {
 // questions and answers, the command has a terminal.
 func (s *shell) run(line string, dialog ...string) (out string, code int) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), s.patience)
 	defer cancel()
 	if len(dialog) > 0 {
 		return harness.Typed(s.t, s.command(ctx, "exec "+line), dialog...) // Volant asks only if it leads its process group
