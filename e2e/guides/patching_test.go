@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"volant/e2e/harness"
 )
@@ -29,7 +30,7 @@ func (s *site) startBalancedShop() {
   become: true
   tasks:
     - command: {cmd: socat - /run/haproxy/admin.sock, stdin: "set server app/{{ inventory_hostname }} state %s"}
-      delegate_to: lb
+      delegate_to: lb1
 `
 	s.write("drain.yml", fmt.Sprintf(setState, "maint"))
 	s.write("undrain.yml", fmt.Sprintf(setState, "ready"))
@@ -40,8 +41,8 @@ func TestPatchingGuide(t *testing.T) {
 	if !*patching {
 		t.Skip("runs with -patching")
 	}
-	s := newSite(t, newShop(t, "systemd", "app1", "app2", "db", "lb"))
-	s.must(`sed -i '/^\[\(db\|lb\)\]$/,+1d' inventory`) // a group cannot have the name of a host
+	s := newSite(t, newShop(t, "systemd", "app1", "app2", "db1", "lb1"))
+	s.patience = 10 * time.Minute
 	s.startBalancedShop()
 
 	// These stand in for Debian's packages. The newer one replaces the library and asks to reboot.

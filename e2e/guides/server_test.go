@@ -6,11 +6,9 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testkit/promtest"
 	"volant/internal/testkit/testneed"
 )
 
@@ -40,28 +38,6 @@ func TestServerGuides(t *testing.T) {
 
 func (s *site) hostHome(i int) string {
 	return filepath.Join(s.lab.Dir, "hosts", fmt.Sprint("h", i+1), "home")
-}
-
-// startPrometheus collects shop_error_ratio, which is high on a host without workers.
-func (s *site) startPrometheus() {
-	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ratio := 0.0
-		conf, _ := os.ReadFile(filepath.Join(r.FormValue("home"), "shop.conf")) // missing before the first run
-		if string(conf) == "workers = 0\n" {
-			ratio = 0.25
-		}
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-		_, _ = fmt.Fprintln(w, "shop_error_ratio", ratio) // Prometheus asks again
-	}))
-	s.t.Cleanup(exporter.Close)
-	var config strings.Builder
-	config.WriteString("global: {scrape_interval: 1s}\nscrape_configs:\n  - job_name: shop\n    static_configs:\n")
-	for i, host := range shopHosts {
-		fmt.Fprintf(&config, "      - {targets: [%q], labels: {__param_home: %q, instance: %s}}\n", exporter.Listener.Addr(), s.hostHome(i), host)
-	}
-	prometheus := promtest.New(s.t, config.String(), "")
-	prometheus.Start()
-	s.alias("prometheus.example.com:9090", prometheus.Address)
 }
 
 func (s *site) followJobs() {
