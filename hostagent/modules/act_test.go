@@ -45,6 +45,8 @@ const (
 	packageStore = "the agent's store of downloaded packages, and the timer that removes it"
 )
 
+const freshLists = "a temporary copy of the package lists"
+
 // unguarded are functions that change something without a call of Env.Act in front of it.
 var unguarded = map[string]string{
 	"(e *Env) start":        "Run calls Act",
@@ -76,11 +78,11 @@ var unguarded = map[string]string{
 
 	"(h *Host) dnfView":        stagedFiles,
 	"(h *Host) inTemporaryDir": stagedFiles,
-	"(h *Host) UseFreshLists":  stagedFiles,
-	"(h *Host) Close":          stagedFiles,
-	"(h *Host) refreshApt":     stagedFiles,
-	"copyLists":                stagedFiles,
-	"copyList":                 stagedFiles,
+	"(h *Host) UseFreshLists":  freshLists,
+	"(h *Host) Close":          freshLists,
+	"(h *Host) refreshApt":     freshLists,
+	"copyLists":                freshLists,
+	"copyList":                 freshLists,
 	"(h *Host) askApt":         stagedFiles,
 	"linkDnfLists":             stagedFiles,
 	"linkTree":                 stagedFiles,
