@@ -160,7 +160,7 @@ func TestLoginIsInTheFileAfterWait(t *testing.T) {
 	want := &Listing{Tracked: true, Incomplete: Killed, Hosts: []*Host{
 		{Name: "web1", Logins: []Login{{login, "web1.test"}}}, {Name: "web2", Logins: []Login{{login, "web2.test"}}},
 	}}
-	if diff := cmp.Diff(want, list); diff != "" {
+	if diff := cmp.Diff(want, list, cmp.AllowUnexported(Listing{})); diff != "" {
 		t.Errorf("listing (-want +got):\n%s", diff)
 	}
 }
