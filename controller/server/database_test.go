@@ -34,7 +34,7 @@ func TestSQLiteIsNotMigratedUnderAnOlderServer(t *testing.T) {
 	}
 
 	// This takes back the last migration.
-	storetest.Exec(t, db, "DROP TABLE restricted_projects; DELETE FROM goose_db_version WHERE version_id >= 55")
+	storetest.Exec(t, db, "DROP TABLE drained_hosts; DELETE FROM goose_db_version WHERE version_id >= 56")
 	check(t, db.Close())
 	_, serveErr := server.Open(t.Context(), o)
 	for name, err := range map[string]error{"serve": serveErr, "a command": command(), "reindex": server.Reindex(t.Context(), o.Dir, nil, nil, nil)} {
