@@ -291,7 +291,7 @@ func (d *fetchDest) openRoot() (*os.Root, error) {
 	for i := range parts {
 		p := path.Join(parts[:i+1]...)
 		if info, err := root.Lstat(p); err == nil && info.Mode()&fs.ModeSymlink != 0 {
-			root.Close()
+			_ = root.Close()
 			return nil, Fail("the fetched path %s goes through the symbolic link %s", d.path, filepath.Join(d.root, p))
 		}
 	}
@@ -310,7 +310,7 @@ func (d *fetchDest) sums() (sum, md5sum string, err error) {
 	if err != nil {
 		return "", "", nil //nolint:nilerr // not readable counts as different
 	}
-	defer f.Close()
+	defer f.Close()               //nolint:errcheck // only read
 	h, m := sha1.New(), md5.New() //nolint:gosec // see import
 	if _, err := io.Copy(io.MultiWriter(h, m), f); err != nil {
 		return "", "", nil //nolint:nilerr // not readable counts as different

@@ -38,7 +38,7 @@ func (d *fetchDest) create(mode fs.FileMode) (*fetchWriter, error) {
 	}
 	dir := path.Dir(d.name)
 	if err := root.MkdirAll(dir, 0o777); err != nil {
-		root.Close()
+		_ = root.Close()
 		return nil, Fail("making %s: %v", path.Join(d.root, dir), err)
 	}
 
@@ -50,7 +50,7 @@ func (d *fetchDest) create(mode fs.FileMode) (*fetchWriter, error) {
 		w.file, err = root.OpenFile(w.tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	}
 	if err != nil {
-		root.Close()
+		_ = root.Close()
 		return nil, Fail("Failed to fetch the file. %v", err)
 	}
 	return w, nil
@@ -97,7 +97,7 @@ func (w *fetchWriter) commit(ctx context.Context) error {
 	if w.tmp == "" {
 		return errors.Join(w.overwrite(ctx), w.discard())
 	}
-	defer w.root.Close()
+	defer w.root.Close() //nolint:errcheck // a directory has nothing to write
 	err := w.file.Close()
 	if err == nil {
 		err = w.root.Rename(w.tmp, w.dest.name)

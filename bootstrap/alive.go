@@ -29,8 +29,11 @@ func (c *Client) keepAlive() {
 }
 
 func (n native) sendAlive(interval time.Duration) {
-	closed := make(chan error, 1)
-	go func() { closed <- n.c.Wait() }() // ends with the connection
+	closed := make(chan struct{})
+	go func() { // ends with the connection
+		_ = n.c.Wait()
+		close(closed)
+	}()
 	for {
 		select {
 		case <-closed:

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"volant/bootstrap/sshconfig"
 	"volant/internal/py/shlex"
@@ -244,6 +243,3 @@ var sshInstalled = sync.OnceValue(func() bool {
 
 // HasOpenSSH reports whether the system has an ssh program.
 func HasOpenSSH() bool { return sshInstalled() }
-
-// forwardTimeout bounds the check whether an agent is forwarded.
-const forwardTimeout = 10 * time.Second

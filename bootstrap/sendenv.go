@@ -66,12 +66,13 @@ func (c *Client) AcceptedEnv(ctx context.Context) (map[string]bool, error) {
 	if len(c.s.env) == 0 {
 		return nil, nil
 	}
-	script := "set --; "
+	var script strings.Builder
+	script.WriteString("set --; ")
 	for _, v := range c.s.env {
-		script += fmt.Sprintf(`[ "$%s" = %s ] && set -- "$@" %[1]s; `, v.Name, probeValue)
+		fmt.Fprintf(&script, `[ "$%s" = %s ] && set -- "$@" %[1]s; `, v.Name, probeValue)
 	}
 	probe := &Client{ssh: probing{c.ssh, c.s}, s: c.s, log: c.log}
-	out, err := probe.script(ctx, probeWithin, script+`echo "`+acceptedMark+`$*"`, nil)
+	out, err := probe.script(ctx, probeWithin, script.String()+`echo "`+acceptedMark+`$*"`, nil)
 	if err != nil {
 		return nil, err
 	}

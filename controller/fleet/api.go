@@ -141,5 +141,5 @@ func (u *Unreachable) Censored() *Unreachable {
 	if !strings.Contains(u.Error(), bootstrap.ViaSSH) {
 		return u
 	}
-	return &Unreachable{Host: u.Host, Err: errors.New(bootstrap.ViaSSH + "<error censored due to no log>")}
+	return &Unreachable{Host: u.Host, Err: errors.New(bootstrap.ViaSSH + "<error censored due to no log>")} //nolint:staticcheck // the text of ansible-core
 }

@@ -33,11 +33,11 @@ func (d *division) leavesOut(gathersFacts bool) bool {
 
 // onceKey identifies a task in all turns, each of which loads included files anew.
 func onceKey(s *compile.Step) string {
-	key := fmt.Sprint(s.Task.Pos, s.Task.ActionName())
+	key := fmt.Append(nil, s.Task.Pos, s.Task.ActionName())
 	for _, include := range s.Task.Includes() { // their variables have the items of their loops
-		key += fmt.Sprint(include.Pos, value.Repr(playbook.Plain(include.Vars)))
+		key = fmt.Append(key, include.Pos, value.Repr(playbook.Plain(include.Vars)))
 	}
-	return key
+	return string(key)
 }
 
 // outcomeOf returns what a step with run_once has ended with in an earlier turn, or nil if it has

@@ -91,7 +91,7 @@ func TestResetNeedsALogin(t *testing.T) {
 // check.
 func underBoth(l *harness.Lab, book string, check func(t *testing.T, out string)) {
 	t := l.T
-	controls, err := os.MkdirTemp("/tmp", "cp") //nolint:usetesting // the path of a socket must be short
+	controls, err := os.MkdirTemp("/tmp", "cp") // the path of a socket must be short
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func expectsStep(r *record.Report, step record.HealthStep) bool {
 	if r.Hosts == nil || r.End == nil || r.Check {
 		return false
 	}
-	return map[record.HealthStep]string{record.StepDrain: r.Hosts.Drain, record.StepVerify: r.Hosts.Verify}[step] != ""
+	return map[record.HealthStep]string{record.StepDrain: r.Drain, record.StepVerify: r.Verify}[step] != ""
 }
 
 // resultOfStep returns the worst verdict of a step, with its hosts and the message of the first.

@@ -51,12 +51,12 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 		return err
 	}
 	defer release()
-	defer os.RemoveAll(s.Dir)
+	defer os.RemoveAll(s.Dir) //nolint:errcheck // sweepJobs tries again
 	lock, err := lockJob(s.Dir)
 	if err != nil {
 		return fmt.Errorf("locking the job's directory: %w", err)
 	}
-	defer lock.Close()
+	defer lock.Close() //nolint:errcheck // it is only locked
 	host, _ := os.Hostname()
 	_, _ = lock.WriteString(host) // for sweepJobs
 	t := new(wire.Task)
@@ -112,7 +112,7 @@ func lockJob(dir string) (*os.File, error) {
 		return nil, err
 	}
 	if err := filelock.TryLock(f); err != nil {
-		f.Close()
+		_ = f.Close()
 		return nil, err
 	}
 	return f, nil
@@ -146,7 +146,7 @@ func sweepJobs(dir string) {
 			continue // at work, or another user's
 		}
 		_ = os.RemoveAll(d)
-		lock.Close()
+		_ = lock.Close()
 	}
 }
 
@@ -162,7 +162,7 @@ const jobOver = time.Second
 // run is the job itself. It stores its latest process group in group, and then calls running.
 func (s *jobSpec) run(ctx context.Context, t *wire.Task, group *atomic.Int64, running func(), log *slog.Logger) error {
 	r := New(Options{Log: log, Memory: s.Memory, OneTask: true, KeepStderr: true})
-	defer r.Close()
+	defer r.Close() //nolint:errcheck // the status has been written
 	henv := &subtask.Env{
 		Session: "job", Staging: func() string { return s.Dir }, Cache: s.Cache, Home: s.Home, Cwd: s.Cwd, Environ: s.Environ, Umask: s.Umask, Log: log,
 		Layout: func(_ context.Context, m stage.Hash) (string, error) {

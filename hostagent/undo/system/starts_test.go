@@ -10,10 +10,16 @@ import (
 func TestStartsHaveTheirCauses(t *testing.T) {
 	var messages []string
 	for i, m := range [][2]string{
-		{messageStarting, "a"}, {messageStarted, "a"},
-		{messageFailed, "a"}, {messageStarted, "b"}, // it exits with an error when a user restarts it
-		{messageRestarting, "b"}, {messageStarting, "c"},
-		{messageFailed, "c"}, {messageRestarting, "c"}, {messageStarting, "d"}, {messageStarted, "d"},
+		{messageStarting, "a"},
+		{messageStarted, "a"},
+		{messageFailed, "a"},
+		{messageStarted, "b"}, // it exits with an error when a user restarts it
+		{messageRestarting, "b"},
+		{messageStarting, "c"},
+		{messageFailed, "c"},
+		{messageRestarting, "c"},
+		{messageStarting, "d"},
+		{messageStarted, "d"},
 	} {
 		messages = append(messages, fmt.Sprintf(`{"MESSAGE_ID":%q,"INVOCATION_ID":%q,"__REALTIME_TIMESTAMP":"%d"}`, m[0], m[1], i))
 	}
