@@ -90,7 +90,8 @@ func (c *care) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, 
 		}
 	}
 	for i, turn := range turns {
-		if c.startDone = started; c.division != nil {
+		c.startDone = started
+		if c.division != nil {
 			clear(c.division.seen)
 		}
 		t := &careTurn{care: c, play: p, hosts: turn, changing: changing, drain: drain}

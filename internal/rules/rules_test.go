@@ -296,6 +296,7 @@ var mayFamily = map[string]string{
 	"playbookcmd": "runscmd setupcmd", // --resume and --on show runs; a run offers to install ansible-core
 	"runscmd":     "clientcmd",        // --on shows the runs of a server
 	"servecmd":    "runscmd",          // both import records
+	"undocmd":     "setupcmd",         // its verify and drain playbooks need ansible-core
 }
 
 func TestCommandFamiliesAreIndependent(t *testing.T) {

@@ -126,8 +126,11 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	report := &Report{}
 	if u.takesTurns() {
 		report.Summary, err = u.runInTurns(ctx, batches)
-	} else if report.Summary, err = u.runTask(ctx, batches, opt.Listen); u.plays.prepared == nil {
-		return &Report{}, err
+	} else {
+		report.Summary, err = u.runTask(ctx, batches, opt.Listen)
+		if u.plays.prepared == nil {
+			return &Report{}, err
+		}
 	}
 	for _, name := range names {
 		u.reportMissed(name)

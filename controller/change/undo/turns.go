@@ -196,7 +196,8 @@ func (t *turns) undrain(ctx context.Context, hosts []string) error {
 		t.drained[line.Host] = line.Verdict != record.HealthPassed
 		t.triedUndrain[line.Host] = true
 		t.recordVerdict(line)
-		if done := t.results[line.Host]; line.Verdict == record.HealthPassed {
+		done := t.results[line.Host]
+		if line.Verdict == record.HealthPassed {
 			done.Passed = append(done.Passed, record.StepUndrain)
 		} else {
 			failUnhealthy(done, describeVerdict(line))

@@ -26,8 +26,8 @@ func (rv *Service) WavesOfPlan(ctx context.Context, q *model.Request) (stages []
 		return rv.wavesOfPreview(ctx, q)
 	}
 
-	id := q.ID
-	if parent := q.Options.Parent; q.Options.PlanFor != 0 {
+	id, parent := q.ID, q.Options.Parent
+	if q.Options.PlanFor != 0 {
 		id = q.Options.PlanFor
 	} else if parent != nil && parent.Kind == model.StageWave {
 		id = parent.Pipeline

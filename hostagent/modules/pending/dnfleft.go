@@ -22,7 +22,8 @@ func (h *Host) dnfUnfinished(ctx context.Context) ([]string, error) {
 	names := strings.Fields(string(ran.Stdout))
 
 	var transaction string
-	if log := dnfDialects[h.manager].log; h.manager == "dnf5" { // its history lacks the output of scripts
+	log := dnfDialects[h.manager].log
+	if h.manager == "dnf5" { // its history lacks the output of scripts
 		earlier, _ := readHead(log + ".1") // it may not have been rotated yet
 		latest, _ := readHead(log)
 		_, transaction, _ = cutLast(earlier+latest, "RPM callback transaction start")

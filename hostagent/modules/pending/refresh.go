@@ -84,7 +84,8 @@ func copyLists(from, to string) error {
 	}
 	for _, entry := range entries {
 		name := entry.Name()
-		switch source, target := filepath.Join(from, name), filepath.Join(to, name); {
+		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		switch {
 		case err != nil:
 			return err
 		case slices.Contains([]string{"packages", "partial", "auxfiles", "lock"}, name), strings.HasSuffix(name, ".pid"):

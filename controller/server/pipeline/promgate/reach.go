@@ -68,9 +68,10 @@ func (r *reaches) of(query string) (time.Duration, error) {
 			isRule = r.rules.isRule(token)
 			last, err = r.ofRule(token)
 		}
-		if last += span; err != nil {
+		if err != nil {
 			return 0, err
 		}
+		last += span
 		if last > maxReach {
 			return 0, fmt.Errorf("it reads back more than %s", prom.Duration(maxReach))
 		}
