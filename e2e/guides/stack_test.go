@@ -93,7 +93,8 @@ func startCustomers(t *testing.T, url string) *customers {
 		for wait.Sleep(t.Context(), 100*time.Millisecond) {
 			err := get(t.Context(), web, url)
 			c.mu.Lock()
-			if c.sent++; err != nil {
+			c.sent++
+			if err != nil {
 				c.failures = append(c.failures, fmt.Errorf("at %s: %w", time.Now().Format(time.TimeOnly), err))
 			}
 			c.mu.Unlock()
@@ -112,7 +113,8 @@ func get(ctx context.Context, web *http.Client, url string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = io.Copy(io.Discard, resp.Body); resp.StatusCode != http.StatusOK {
+	_, err = io.Copy(io.Discard, resp.Body)
+	if resp.StatusCode != http.StatusOK {
 		err = errors.New(resp.Status)
 	}
 	return errors.Join(err, resp.Body.Close())
