@@ -30,7 +30,7 @@ var goodRollouts = map[string][]struct{ role, first, change string }{
 	},
 }
 
-// TestGoodRolloutsAreNotHalted expects no false alarm of the baseline in twenty rollouts of public roles.
+// TestGoodRolloutsAreNotHalted expects no false alarm in twenty rollouts of public roles.
 func TestGoodRolloutsAreNotHalted(t *testing.T) {
 	s := newRolesSite(t, "a1", "b1", "c1", "d1")
 	jobs, inOrder := "defaults: {inventory: inventory, ssh_key: deploy}\njobs:\n", map[string][]string{}

@@ -8,7 +8,7 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestRolloutGuide follows docs/rollouts.md and then patches the same hosts, under constant requests.
+// TestRolloutGuide follows docs/rollouts.md and then patches its hosts, under constant requests.
 func TestRolloutGuide(t *testing.T) {
 	const noHolds = `"items":\[\]`
 	s := newStack(t)

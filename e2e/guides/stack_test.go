@@ -59,7 +59,7 @@ func (s *site) addressOf(host string) string {
 	return regexp.MustCompile(`(?m)^` + host + ` ansible_host=(\S+)`).FindStringSubmatch(string(inventory))[1]
 }
 
-// newStack returns a site with a balancer, two application hosts and a database, which serve the shop.
+// newStack returns a site whose shop has a balancer, two application hosts and a database.
 func newStack(t *testing.T) *site {
 	t.Helper()
 	s := newRolesSite(t, "lb1", "app1", "app2", "db1")
