@@ -3,6 +3,7 @@ package harness
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,9 +23,7 @@ func InPrivateNetwork(t *testing.T) bool {
 	pattern := "^" + t.Name() + "$"
 	flags := slices.DeleteFunc(slices.Clone(os.Args[1:]), func(arg string) bool {
 		if selected, ok := strings.CutPrefix(arg, "-test.run="); ok {
-			if _, subtests, found := strings.Cut(selected, "/"); found {
-				pattern += "/" + subtests
-			}
+			pattern += subtestsOf(t.Name(), selected)
 		}
 		return strings.HasPrefix(arg, "-test.") && !strings.HasPrefix(arg, "-test.timeout=")
 	})
@@ -37,4 +36,16 @@ func InPrivateNetwork(t *testing.T) bool {
 	}
 	t.Logf("%s", out)
 	return false
+}
+
+// subtestsOf returns the part of a pattern of -test.run that selects the subtests of a test, with
+// its slash, or "". The alternatives for other tests must not be passed on, or those would run too.
+func subtestsOf(test, pattern string) string {
+	for alternative := range strings.SplitSeq(strings.ReplaceAll(pattern, "|^Test", "\n^Test"), "\n") {
+		name, subtests, found := strings.Cut(alternative, "/")
+		if matches, _ := regexp.MatchString(name, test); matches && found { // go test has checked it
+			return "/" + subtests
+		}
+	}
+	return ""
 }
