@@ -158,7 +158,18 @@ type UndoRequest struct {
 	LoginChanged bool `cbor:"27,keyasint,omitempty"`
 	// Values are those that all stores have reported to UndoCompare.
 	Values *UndoValues `cbor:"28,keyasint,omitempty"`
+	// Override goes ahead despite the items that have a Cause.
+	Override bool `cbor:"29,keyasint,omitempty"`
+	// Kept names up to MaxKept items that stay as they are: absolute paths, which include what is
+	// below them, or the names of other items.
+	Kept []string `cbor:"30,keyasint,omitempty"`
+	// Unhealthy says that the host has failed the verify playbook before the undo, so that
+	// CauseIrreversible does not stop it.
+	Unhealthy bool `cbor:"31,keyasint,omitempty"`
 }
+
+// MaxKept bounds UndoRequest.Kept.
+const MaxKept = 256
 
 // UndoReply is the result of UndoModule.
 type UndoReply struct {
@@ -187,7 +198,22 @@ type UndoReply struct {
 	Addresses []string `cbor:"13,keyasint,omitempty"`
 	// Values answer UndoCompare.
 	Values *UndoValues `cbor:"14,keyasint,omitempty"`
+	// LeftAlone says that nothing was changed, because some Items have a Cause that the request
+	// does not lift. The Items are those of a preview with Override.
+	LeftAlone bool `cbor:"15,keyasint,omitempty"`
 }
+
+// UndoCause is why an item stops the undo of its host.
+type UndoCause string
+
+// The causes. No other may be added: a new case is evidence for one of these.
+const (
+	CauseChangedSince UndoCause = "changed_since" // the item has changed since the run
+	CauseIrreversible UndoCause = "irreversible"  // its change cannot be reversed
+	CauseDependency   UndoCause = "dependency"    // something newer depends on it
+	CauseNewerData    UndoCause = "newer_data"    // restoring it would hide newer data
+	CauseCredential   UndoCause = "credential"    // a revoked credential would return
+)
 
 // UndoPort is a port that the host did not have before the run.
 type UndoPort struct {
@@ -229,8 +255,10 @@ const (
 	UndoChecked UndoAction = "checked"
 	// UndoReapplied, with UndoNotReversed, is for a change that is in place because of that.
 	UndoReapplied UndoAction = "put back"
-	// UndoOverwritten is for a file that a lockout revert restored although it was edited since.
+	// UndoOverwritten is for an item that was restored although it has changed since.
 	UndoOverwritten UndoAction = "overwritten"
+	// UndoKept, with UndoNotReversed, is for an item that UndoRequest.Kept names.
+	UndoKept UndoAction = "kept"
 )
 
 // UndoItem is the result of undoing one change.
@@ -251,6 +279,9 @@ type UndoItem struct {
 	// Harmless says of a change that was not reversed that such leftovers are usual, as the system account and the
 	// configuration files of a removed package are. The host still counts as undone.
 	Harmless bool `cbor:"9,keyasint,omitempty" json:"harmless,omitempty"`
+	// Cause is set if the item stops the host, or would without the request's options. Reason has
+	// the evidence, and Status says what an override does with the item.
+	Cause UndoCause `cbor:"10,keyasint,omitempty" json:"cause,omitempty"`
 }
 
 // Blame is the last change of a file that a store knows.
