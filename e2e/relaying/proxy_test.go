@@ -93,6 +93,7 @@ END
 )."
 pid=$(sed -n 's/.*"pid": \([0-9]*\).*/\1/p' agent.json); kill $pid
 flock lock true
+: > log # or the loop may see the line of the earlier agent
 env -i setsid bin/volant-agent serve --listen none > log 2>&1 &
 for i in $(seq 600); do grep -q 'Connected to the server' log && break; sleep 0.1; done
 cat agent.json log`)
