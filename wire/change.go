@@ -62,3 +62,6 @@ type Changes struct {
 	// StoreBytes is the size of this user's undo store after the sub-task; 0 if it did not use the store.
 	StoreBytes int64 `cbor:"3,keyasint,omitempty"`
 }
+
+// HomeRemoval precedes the path in the name of the external change that removes a home directory.
+const HomeRemoval = "removal of the home directory "

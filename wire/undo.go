@@ -1,6 +1,10 @@
 package wire
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 // Feature is a set of the parts of the protocol that an agent serves.
 type Feature uint64
@@ -166,10 +170,28 @@ type UndoRequest struct {
 	// Unhealthy says that the host has failed the verify playbook before the undo, so that
 	// CauseIrreversible does not stop it.
 	Unhealthy bool `cbor:"31,keyasint,omitempty"`
+	// Irreversible says that the controller knows of a change that cannot be reversed. It counts
+	// like an item with CauseIrreversible.
+	Irreversible bool `cbor:"32,keyasint,omitempty"`
+	// LeftAlone says that one of the host's stores has stopped the undo, so all only show a preview.
+	LeftAlone bool `cbor:"33,keyasint,omitempty"`
 }
 
 // MaxKept bounds UndoRequest.Kept.
 const MaxKept = 256
+
+// Keeps reports whether UndoRequest.Kept names a change.
+func Keeps(kept []string, c Change) bool {
+	return slices.ContainsFunc(kept, func(name string) bool {
+		switch {
+		case strings.HasPrefix(name, "/"):
+			return strings.HasPrefix(c.Name+"/", strings.TrimSuffix(name, "/")+"/")
+		case c.Kind == ChangeUnit || c.Kind == ChangeRestart || c.Kind == ChangeReload:
+			return strings.TrimSuffix(name, ".service") == strings.TrimSuffix(c.Name, ".service")
+		}
+		return name == c.Name
+	})
+}
 
 // UndoReply is the result of UndoModule.
 type UndoReply struct {
@@ -201,6 +223,9 @@ type UndoReply struct {
 	// LeftAlone says that nothing was changed, because some Items have a Cause that the request
 	// does not lift. The Items are those of a preview with Override.
 	LeftAlone bool `cbor:"15,keyasint,omitempty"`
+	// Unhealthy says that the host did not work before the undo. A store examines that only if a
+	// change cannot be reversed.
+	Unhealthy bool `cbor:"16,keyasint,omitempty"`
 }
 
 // UndoCause is why an item stops the undo of its host.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // DefaultOptions are the options of the default callback.
@@ -277,7 +278,7 @@ func (c *Default) result(e Result) {
 		c.skipped(e, shown)
 	case Unreachable:
 		c.needBanner(e.Task)
-		problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
+		problems(c.d, shownOutcome(e), shown, c.opt.FailedStderr)
 		msg := fmt.Sprintf("fatal: [%s]: UNREACHABLE! => %s", hostLabel(e.Host, e.Task, shown), c.dump(shown))
 		c.d.print(msg, "unreachable", c.opt.FailedStderr, levelInfo)
 		if e.Task.IgnoreUnreachable {
@@ -297,9 +298,20 @@ func (c *Default) shownPart(e Result) *value.Dict {
 	return value.DictOf("changed", v.Lookup("changed"))
 }
 
+// shownOutcome leaves out the error of the task of an undo. Its block would point to a task that no
+// user wrote, and the result has the same message.
+func shownOutcome(e Result) *Outcome {
+	if e.Task.Action != wire.UndoModule {
+		return e.Outcome
+	}
+	o := *e.Outcome
+	o.Err = nil
+	return &o
+}
+
 func (c *Default) failed(e Result, shown *value.Dict) {
 	c.needBanner(e.Task)
-	problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
+	problems(c.d, shownOutcome(e), shown, c.opt.FailedStderr)
 	cleanResult(c.d, e.Task, shown)
 	if !e.Task.Loop || !shown.Has("results") {
 		if c.d.Verbosity < 2 && c.opt.ShowTaskPathOnFailure {

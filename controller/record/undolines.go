@@ -17,10 +17,10 @@ type UndoState string
 const (
 	HostUndone       UndoState = "undone"
 	HostPartlyUndone UndoState = "partly_undone"
-	HostConflict     UndoState = "conflict"
+	HostConflict     UndoState = "conflict"     // only in records of 0.5.0 and earlier
 	HostNotUndoable  UndoState = "not_undoable" // it has no undo data of the run
 	HostUndoFailed   UndoState = "failed"       // including unreachable
-	HostLeftAlone    UndoState = "left_alone"   // it is mixed, and the undo was only for exact hosts
+	HostLeftAlone    UndoState = "left_alone"   // it has a cause, or is mixed and had to be exact
 	HostDeparted     UndoState = "departed"     // it has left, or its name belongs to another machine
 )
 
@@ -55,7 +55,8 @@ type (
 		Command   string `json:"command,omitempty"`
 		ReadsOnly bool   `json:"reads_only,omitempty"`
 	}
-	// Undone is the result of volant undo on one host.
+	// Undone is the result of volant undo on one host. If it has Causes, its Items are what an
+	// override would do.
 	Undone struct {
 		Run     string          `json:"run"` // that was undone
 		Host    string          `json:"host"`
@@ -63,6 +64,10 @@ type (
 		Reason  string          `json:"reason,omitempty"`
 		Items   []wire.UndoItem `json:"items,omitempty"`
 		Omitted int             `json:"omitted,omitempty"`
+		// Causes are why the host was left alone, in the order of UndoCauses.
+		Causes []wire.UndoCause `json:"causes,omitempty"`
+		// FailedBefore says that the host failed the verify playbook before the undo.
+		FailedBefore bool `json:"failed_verify_before,omitempty"`
 		// OmittedIn has the directories or paths of the omitted files, as far as they are known.
 		OmittedIn []string `json:"omitted_in,omitempty"`
 		// ChangesRemain and UnknownEffects say why the host is not undone. See Classify.
@@ -76,7 +81,8 @@ type (
 		// Passed has the playbooks that the host has passed, in order. In a preview, they would
 		// run on it.
 		Passed []HealthStep `json:"passed_playbooks,omitempty"`
-		// Drained says that the host is or may be still out of service. State is HostUndoFailed.
+		// Drained says that the host is or may be still out of service. State is HostUndoFailed
+		// or HostLeftAlone.
 		Drained bool `json:"still_drained,omitempty"`
 		// Batch is the number of the host's batch, starting at 1. It is 0 if the undo had only one.
 		Batch int `json:"batch,omitempty"`

@@ -10,8 +10,16 @@ import (
 // maxOmittedIn bounds Undone.OmittedIn.
 const maxOmittedIn = 200
 
-// NoUndoData is the reason of an item that may or may not still be in place.
-const NoUndoData = "the host has no undo data of this change: it has expired or was removed, or this is another machine"
+// NoUndoData begins the reason of an item that may or may not still be in place.
+const NoUndoData = "the host has no undo data of this change"
+
+// UndoData is the name of an external item that stands for changes whose undo data is missing.
+const UndoData = "undo data"
+
+// UndoCauses has all causes, in the order of the manual.
+var UndoCauses = []wire.UndoCause{
+	wire.CauseChangedSince, wire.CauseIrreversible, wire.CauseDependency, wire.CauseNewerData, wire.CauseCredential,
+}
 
 // Succeeded reports whether a change is as it was before the run.
 func Succeeded(it wire.UndoItem) bool {
@@ -26,12 +34,19 @@ func Unknown(it wire.UndoItem) bool {
 	return it.Change.Kind == wire.ChangeProgram && it.Status == wire.UndoNotReversed && !it.Harmless
 }
 
+// Effect reports whether an item is an effect that stays and stops no undo: that of a command, an
+// HTTP request or a reboot.
+func Effect(it wire.UndoItem) bool {
+	isEvent := it.Change.Kind == wire.ChangeExternal && it.Status == wire.UndoNotReversed && !it.Harmless
+	return Unknown(it) || (isEvent && it.Cause == "" && it.Action == "")
+}
+
 // Classify sets ChangesRemain and UnknownEffects from the items. The lines of 0.3.0 lack both.
 func (l *Undone) Classify() {
 	hasObstacle := l.Incomplete() && l.Reason != "" && !l.Unverified && !l.Unhealthy
-	l.ChangesRemain = l.ChangesRemain || hasObstacle
+	l.ChangesRemain = l.ChangesRemain || hasObstacle || l.State == HostLeftAlone || l.State == HostNotUndoable
 	for _, it := range l.Items {
-		if Unknown(it) {
+		if Effect(it) {
 			l.UnknownEffects = true
 		} else if !Succeeded(it) && !Harmless(it) {
 			l.ChangesRemain = true
@@ -45,9 +60,25 @@ func (l *Undone) Departed() bool { return l.State == HostDeparted }
 // Incomplete reports whether the host is present and not fully undone.
 func (l *Undone) Incomplete() bool { return l.State != HostUndone && !l.Departed() }
 
+// Refused reports whether the host was left alone for a cause.
+func (l *Undone) Refused() bool { return l.State == HostLeftAlone && len(l.Causes) > 0 }
+
+// Stops reports whether an item is a reason why the host was left alone.
+func (l *Undone) Stops(it wire.UndoItem) bool {
+	return slices.Contains(l.Causes, it.Cause) && it.Action != wire.UndoKept
+}
+
+// Done returns the items, unless they only say what an override would do.
+func (l *Undone) Done() []wire.UndoItem {
+	if len(l.Causes) > 0 {
+		return nil
+	}
+	return l.Items
+}
+
 // Exact reports whether the whole run was reversed on the host, or in a preview would be, without
 // cutting off a client.
-func (l *Undone) Exact() bool { return l.State == HostUndone && !l.CutsOffClients() }
+func (l *Undone) Exact() bool { return l.State == HostUndone && !l.Mixed() }
 
 // CutsOffClients reports whether the undo closes a port that a machine outside the undo uses, or
 // a local one that was opened to other machines.
@@ -55,10 +86,15 @@ func (l *Undone) CutsOffClients() bool {
 	return slices.ContainsFunc(l.Ports, func(p wire.UndoPort) bool { return len(p.Clients) > 0 || p.WasLocal })
 }
 
-// Mixed reports whether the host was examined and is not exact.
+// HasEffects reports whether the effects of commands or requests stay on the host.
+func (l *Undone) HasEffects() bool { return l.UnknownEffects || slices.ContainsFunc(l.Items, Effect) }
+
+// Mixed reports whether the undo of a host needs consent: effects stay, or it cuts off clients.
 func (l *Undone) Mixed() bool {
-	examined := l.State != HostUndoFailed || len(l.Items) > 0
-	return examined && (l.Incomplete() || l.CutsOffClients())
+	if l.State == HostLeftAlone {
+		return !l.Refused()
+	}
+	return l.State != HostNotUndoable && (l.HasEffects() || l.CutsOffClients())
 }
 
 // UndoResult combines the results of the hosts of an undo that ended in state. It returns "" if
@@ -134,8 +170,9 @@ func (r *Recorder) Undone(l *Undone) {
 			keep[i] = &wire.UndoItem{
 				Change: c, Task: secrets.keptTo(it.Task, maxChangeText), Status: it.Status, Reason: secrets.keptTo(it.Reason, maxChangeText),
 				Action: wire.UndoAction(secrets.keptTo(string(it.Action), maxChangeText)), Harmless: it.Harmless,
+				Cause: wire.UndoCause(secrets.keptTo(string(it.Cause), maxChangeText)),
 			}
-			size += 100 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note) + len(keep[i].Task) + len(keep[i].Reason) + len(keep[i].Action)
+			size += 120 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note) + len(keep[i].Task) + len(keep[i].Reason) + len(keep[i].Action)
 		}
 	}
 	for _, it := range keep {
@@ -153,7 +190,7 @@ func omissionOrder(it wire.UndoItem) int {
 	switch {
 	case it.Change.Kind != wire.ChangeFile:
 		return 0
-	case !Succeeded(it) && !Harmless(it):
+	case it.Cause != "", !Succeeded(it) && !Harmless(it):
 		return 1
 	}
 	return 2

@@ -109,7 +109,8 @@ func withInventoryPort(login []actions.LoginVariable, lookup func(name string) a
 // recordUndo records the changes of one request, since the next may be another user's.
 func (h *managedHost) recordUndo(err error) {
 	restored := func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored }
-	changed, status := err == nil && h.undoReply != nil && slices.ContainsFunc(h.undoReply.Items, restored), events.OK
+	acted := err == nil && h.undoReply != nil && !h.undoReply.LeftAlone
+	changed, status := acted && slices.ContainsFunc(h.undoReply.Items, restored), events.OK
 	if err != nil {
 		status = events.Failed
 	}

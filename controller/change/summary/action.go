@@ -23,7 +23,8 @@ const (
 // previews has the words of a preview for each action that has other ones.
 var previews = map[string]string{
 	restored: "would restore", removed: "would remove", repeated: "would repeat", kept: "would keep",
-	mounted: "would mount", unmounted: "would unmount", string(wire.UndoLocked): "would lock",
+	string(wire.UndoOverwritten): "would overwrite",
+	mounted:                      "would mount", unmounted: "would unmount", string(wire.UndoLocked): "would lock",
 	string(wire.UndoStarted): "would start", string(wire.UndoStopped): "would stop", string(wire.UndoPurged): "would purge",
 	string(wire.UndoRestarted): "would restart", string(wire.UndoNotRestarted): "would not restart",
 	string(wire.UndoReloaded): "would reload", string(wire.UndoNotReloaded): "would not reload",
@@ -43,7 +44,7 @@ func Action(it wire.UndoItem) string {
 	negative := strings.HasPrefix(own, "not ")
 	switch {
 	case it.Status == wire.UndoFailed:
-	case it.Action == wire.UndoReapplied:
+	case it.Action == wire.UndoReapplied, it.Action == wire.UndoKept:
 		return own
 	case previews[own] != "" && negative != (it.Status == wire.UndoRestored):
 		return own
@@ -98,6 +99,8 @@ func Noun(it wire.UndoItem) string {
 		return "link"
 	case repeats, kind == wire.ChangeUnit:
 		return "service"
+	case kind == wire.ChangeExternal && it.Change.Name == record.UndoData:
+		return ""
 	case kind == wire.ChangePassword:
 		return passwordNoun(it.Change)
 	}

@@ -8,13 +8,12 @@ import (
 	"volant/wire"
 )
 
-// MixedHosts returns the sorted names of the mixed hosts.
-func MixedHosts(results []*record.Undone) []string { return hostsWith(results, (*record.Undone).Mixed) }
+// PartStays reports whether a host was examined, and keeps changes or effects of the run.
+func PartStays(u *record.Undone) bool {
+	return u.State == record.HostLeftAlone || u.State == record.HostPartlyUndone || u.State == record.HostConflict || u.HasEffects()
+}
 
-// PartStays reports whether a host is mixed for another reason than the clients of its ports.
-func PartStays(u *record.Undone) bool { return u.Mixed() && u.Incomplete() }
-
-// LeftAlone returns the sorted names of the hosts that an undo left alone because they are mixed.
+// LeftAlone returns the sorted names of the hosts that an undo left alone, for a cause or as mixed.
 func LeftAlone(results []*record.Undone) []string {
 	return hostsWith(results, func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
 }
@@ -39,7 +38,7 @@ func Acts(u *record.Undone) bool {
 	acts := func(it wire.UndoItem) bool {
 		return it.Status == wire.UndoRestored || strings.HasSuffix(it.Reason, stopsProcess)
 	}
-	return u.Omitted > 0 || slices.ContainsFunc(u.Items, acts)
+	return u.State != record.HostLeftAlone && (u.Omitted > 0 || slices.ContainsFunc(u.Items, acts))
 }
 
 // Restarts returns the services that an undo starts, restarts or reloads on a host, and the
@@ -101,44 +100,51 @@ func DependencyWarning(results []*record.Undone) string {
 	if !slices.ContainsFunc(results, changes) || !slices.ContainsFunc(results, PartStays) {
 		return ""
 	}
-	return "Each host is examined alone. What stays on the mixed hosts may depend on the run's changes to the exact ones."
+	return "Each host is examined alone. What stays on the other hosts may depend on the run's changes to the exact ones."
+}
+
+func anyDone(results []*record.Undone, matches func(wire.UndoItem) bool) bool {
+	return slices.ContainsFunc(results, func(u *record.Undone) bool { return slices.ContainsFunc(u.Done(), matches) })
 }
 
 // ReverseCommand returns the command that reverses the undo with this ID and these results, or ""
 // if it changed nothing. The caller adds the options that reach the hosts.
 func ReverseCommand(id string, results []*record.Undone) string {
-	if !record.IsID(id) || !anyItem(results, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored }) {
+	if !record.IsID(id) || !anyDone(results, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored }) {
 		return ""
 	}
 
-	command := "volant undo " + id
-	unlisted := slices.ContainsFunc(results, func(u *record.Undone) bool { return u.Omitted > 0 })
-	if unlisted || anyItem(results, mayRevoke) {
-		command += " --restore-credentials"
+	// Any file may have had a password. The option brings back only what the host had before the undo.
+	command := "volant undo " + id + " --restore-credentials"
+	if anyDone(results, stopsReversal) {
+		command += " --override"
 	}
-	if anyItem(results, func(it wire.UndoItem) bool { return Action(it) == repeated }) {
+	if anyDone(results, func(it wire.UndoItem) bool { return Action(it) == repeated }) {
 		command += " --run-handlers"
+	}
+	if slices.ContainsFunc(results, func(u *record.Undone) bool { return u.FailedBefore && Acts(u) }) {
+		command += " --no-verify" // or the state that failed would be replaced again
 	}
 	return command
 }
 
-// mayRevoke reports whether undoing a change may have revoked a login. In doubt it has: the option
-// brings back only what the host had before the undo.
-func mayRevoke(it wire.UndoItem) bool {
-	c := it.Change
-	account := c.Kind == wire.ChangeUser || c.Kind == wire.ChangePassword
-	keys := c.Kind == wire.ChangeFile && (c.Name == "" || strings.Contains(c.Name, "ssh") || strings.Contains(c.Name, "key") || strings.Contains(c.Name, record.Hidden))
-	return it.Status == wire.UndoRestored && (account || keys)
+// stopsReversal reports whether the reversal of an undo may find a cause in an item although nothing
+// has changed since. The removal of a package cannot be reversed, and where one place has newer
+// data or users, the other one may have them too.
+func stopsReversal(it wire.UndoItem) bool {
+	wasInUse := it.Cause == wire.CauseNewerData || it.Cause == wire.CauseDependency
+	return removesPackage(it) || (wasInUse && it.Status == wire.UndoRestored)
+}
+
+func removesPackage(it wire.UndoItem) bool {
+	action := Action(it)
+	unnamed := it.Change.Name == "" && action == restored // no_log also hides its states
+	return it.Change.Kind == wire.ChangePackage && (action == removed || action == string(wire.UndoPurged) || unnamed)
 }
 
 // ReverseLimit says what ReverseCommand does not bring back, or returns "".
 func ReverseLimit(results []*record.Undone) string {
-	removedPackage := func(it wire.UndoItem) bool {
-		action := Action(it)
-		unnamed := it.Change.Name == "" && action == restored // no_log also hides its states
-		return it.Change.Kind == wire.ChangePackage && (action == removed || action == string(wire.UndoPurged) || unnamed)
-	}
-	if !anyItem(results, removedPackage) {
+	if !anyDone(results, removesPackage) {
 		return ""
 	}
 	return "That does not install the removed packages again; run the playbook for those."

@@ -2,6 +2,7 @@ package summary
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -43,10 +44,18 @@ func (c Commands) Take(it wire.UndoItem) []string {
 }
 
 // HostLines is Lines with a line for each command of a program. Commands that only read are listed
-// only with all.
+// only with all. For a host that a cause has stopped, the lines say what an override would do.
 func HostLines(u *record.Undone, all bool) (lines []Line) {
 	commands := CommandsOf(u)
-	for _, l := range Lines(u.Items, all) {
+	items := slices.Clone(u.Items)
+	for i, it := range items {
+		if u.Stops(it) { // Causes has the evidence
+			items[i].Reason, items[i].Change.Note = "", ""
+		}
+	}
+	items = slices.DeleteFunc(items, func(it wire.UndoItem) bool { return u.Stops(it) && it.Change.Name == record.UndoData })
+
+	for _, l := range Lines(items, all) {
 		texts := commands.Take(l.UndoItem)
 		if texts == nil {
 			lines = append(lines, l)

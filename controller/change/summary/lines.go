@@ -18,7 +18,7 @@ type Section int
 const (
 	Done    Section = iota // the change is reversed
 	Notes                  // a harmless leftover
-	Unknown                // a command whose effects are unknown
+	Unknown                // an effect of a command or request
 	Remains                // any other change that is not reversed
 )
 
@@ -54,7 +54,7 @@ func sectionOf(it wire.UndoItem) Section {
 		return Done
 	case record.Harmless(it):
 		return Notes
-	case record.Unknown(it):
+	case record.Effect(it):
 		return Unknown
 	}
 	return Remains
@@ -147,8 +147,7 @@ func summarize(lines []Line) (out []Line) {
 		observed    bool
 	}
 	keyOf := func(l Line) (key, bool) {
-		keptForAnother := strings.HasSuffix(l.Reason, " stays and needs it")
-		noProblem := l.Section <= Notes || l.Action == wire.UndoReapplied || keptForAnother
+		noProblem := l.Section <= Notes || l.Action == wire.UndoReapplied || l.Action == wire.UndoKept || l.Reason == ""
 		movedLink := l.Change.Before != "" && l.Target() != ""
 		return key{l.Did, l.Reason, l.Change.Observed}, l.Change.Kind == wire.ChangeFile && l.Change.Name != "" && noProblem && !movedLink && l.Diffs == nil && l.Files == 0
 	}

@@ -8,10 +8,9 @@ import (
 	"volant/wire"
 )
 
-func TestNoticesFollowRestartsOfPreviewsAndConflicts(t *testing.T) {
+func TestNoticesFollowRestartsOfPreviews(t *testing.T) {
 	restart := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeRestart}, Status: wire.UndoRestored, Action: wire.UndoRestarted}
 	reload := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeReload}, Status: wire.UndoRestored, Action: wire.UndoReloaded}
-	conflict := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeFile}, Status: wire.UndoConflict}
 	for _, c := range []struct {
 		item    wire.UndoItem
 		preview bool
@@ -20,8 +19,6 @@ func TestNoticesFollowRestartsOfPreviewsAndConflicts(t *testing.T) {
 		{restart, true, []string{restartNotice}},
 		{restart, false, nil},
 		{reload, true, nil},
-		{conflict, true, []string{conflictSteps}},
-		{conflict, false, []string{conflictSteps}},
 	} {
 		if got := Notices([]*record.Undone{{Items: []wire.UndoItem{c.item}}}, c.preview); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: got %q", c, got)

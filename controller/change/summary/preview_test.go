@@ -48,11 +48,12 @@ Add -v to list every file.
 
 func TestReverseCommandHasTheOptionsThatItNeeds(t *testing.T) {
 	const id = "20260101-000000-abcd"
+	const command = "volant undo " + id + " --restore-credentials"
 	for want, it := range map[string]wire.UndoItem{
-		"":                  with(item(wire.UndoNotReversed, wire.ChangeFile, "/etc/motd", "a", "b"), wire.UndoReapplied, ""),
-		"volant undo " + id: item(wire.UndoRestored, wire.ChangeFile, "/etc/motd", "a", "b"),
-		"volant undo " + id + " --restore-credentials": item(wire.UndoRestored, wire.ChangeFile, "/root/.ssh/authorized_keys", "a", "b"),
-		"volant undo " + id + " --run-handlers":        item(wire.UndoRestored, wire.ChangeProgram, "sh", "", ""),
+		"":                          with(item(wire.UndoNotReversed, wire.ChangeFile, "/etc/motd", "a", "b"), wire.UndoReapplied, ""),
+		command:                     item(wire.UndoRestored, wire.ChangeFile, "/etc/motd", "a", "b"),
+		command + " --override":     item(wire.UndoRestored, wire.ChangePackage, "nginx", "", "1"),
+		command + " --run-handlers": item(wire.UndoRestored, wire.ChangeProgram, "sh", "", ""),
 	} {
 		if got := ReverseCommand(id, []*record.Undone{{Items: []wire.UndoItem{it}}}); got != want {
 			t.Errorf("expected %q, got %q", want, got)
@@ -96,7 +97,7 @@ Add -v to list every file.
 func TestPreviewWarnsThatMixedHostsMayDependOnExactOnes(t *testing.T) {
 	exact := &record.Undone{State: record.HostUndone, Items: []wire.UndoItem{{Status: wire.UndoRestored}}}
 	unchanged := &record.Undone{State: record.HostUndone}
-	mixed := &record.Undone{State: record.HostConflict}
+	mixed := &record.Undone{State: record.HostLeftAlone}
 	for name, c := range map[string]struct {
 		results []*record.Undone
 		warns   bool

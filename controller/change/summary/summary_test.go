@@ -78,7 +78,7 @@ func TestOnlyFilesWithoutProblemsAreSummarized(t *testing.T) {
 	for i := range 30 {
 		u.Items = append(u.Items,
 			item(wire.UndoRestored, wire.ChangeFile, fmt.Sprint("/etc/nginx/", i), "", "new"),
-			item(wire.UndoConflict, wire.ChangeFile, fmt.Sprint("/etc/edited/", i), "", "new"),
+			with(item(wire.UndoConflict, wire.ChangeFile, fmt.Sprint("/etc/edited/", i), "", "new"), "", "it changed"),
 			item(wire.UndoRestored, wire.ChangeUser, fmt.Sprint("u", i), "", "new"))
 	}
 	u.Items = append(u.Items, item(wire.UndoRestored, wire.ChangeFile, "/etc/nginx/nginx.conf", "old", "new"), item(wire.UndoRestored, wire.ChangeFile, "/etc/motd", "", "new"))
@@ -96,16 +96,16 @@ func TestOnlyFilesWithoutProblemsAreSummarized(t *testing.T) {
 	}
 }
 
-func TestFilesThatStayForAnotherAreSummarized(t *testing.T) {
+func TestKeptFilesAreSummarized(t *testing.T) {
 	var items []wire.UndoItem
 	for i := range 30 {
 		change := wire.Change{Kind: wire.ChangeFile, Name: fmt.Sprintf("/srv/img/%d.jpg", i), Before: "0644", After: "0700"}
-		items = append(items, wire.UndoItem{Change: change, Status: wire.UndoConflict, Reason: "/srv/img stays and needs it"})
+		items = append(items, wire.UndoItem{Change: change, Status: wire.UndoNotReversed, Action: wire.UndoKept, Reason: "it is kept"})
 	}
-	items[0].Reason = "it changed after the task"
+	items[0].Action, items[0].Reason = "", "it was not saved"
 
 	lines := Lines(items, false)
 	if len(lines) != 2 || lines[0].Change.Name != "/srv/img/0.jpg" || lines[1].Files != 29 {
-		t.Errorf("expected the edited file and a summary of the others, got %+v", lines)
+		t.Errorf("expected the unsaved file and a summary of the others, got %+v", lines)
 	}
 }

@@ -27,10 +27,14 @@ var headings = map[Section]string{
 }
 
 func heading(u *record.Undone, s Section) string {
-	// Without undo data, it is unknown whether a change is still in place.
-	untouched := u.State == record.HostLeftAlone || u.State == record.HostNotUndoable
-	if untouched && s == Remains {
-		return "These changes cannot be reversed:"
+	isOtherEffect := func(it wire.UndoItem) bool { return record.Effect(it) && !record.Unknown(it) }
+	switch {
+	case s == Unknown && slices.ContainsFunc(u.Items, isOtherEffect):
+		return "The effects of these tasks stay:"
+	case s == Remains && u.Refused():
+		return "These changes would remain:"
+	case s == Remains && (u.State == record.HostLeftAlone || u.State == record.HostNotUndoable):
+		return "These changes cannot be reversed:" // without undo data, they may not be in place any more
 	}
 	return headings[s]
 }
@@ -47,6 +51,21 @@ func Text(u *record.Undone, s Style) string {
 	if u.Reason != "" {
 		line("", record.Cell(u.Reason))
 	}
+
+	summarized := false
+	if u.Refused() {
+		for _, l := range Causes(u, s.All) {
+			line("", Cause(l.Cause)+": "+record.Cell(l.Subject()))
+			summarized = summarized || l.Files > 0
+		}
+		if AwaitsVerify(u) && s.Check {
+			line("", "If the host fails the verify playbook at its turn, the undo goes ahead.")
+		}
+		line("", "An override would do this:")
+		s.Check = true
+		s.Indent += "  "
+	}
+
 	for _, port := range u.Ports {
 		verb := "closed"
 		if s.Check || u.State == record.HostLeftAlone {
@@ -54,13 +73,13 @@ func Text(u *record.Undone, s Style) string {
 		}
 		line("", fmt.Sprintf(s.Format, verb, record.Cell(Port(port))))
 	}
-	section, indent, summarized := Done, "", false
+	section, indent := Done, ""
 	for _, l := range HostLines(u, s.All) {
 		if l.Section != section {
 			section, indent = l.Section, "  "
 			line("", heading(u, section))
 		}
-		if l.Reason == record.NoUndoData { // an earlier undo may have reversed it
+		if strings.HasPrefix(l.Reason, record.NoUndoData) { // an earlier undo may have reversed it
 			l.Did = "state unknown"
 		}
 		if s.Check && l.Change.Kind == wire.ChangeFile && l.Did == string(wire.UndoPurged) {
@@ -76,7 +95,7 @@ func Text(u *record.Undone, s Style) string {
 	if s.Check && slices.ContainsFunc(u.Items, purges) {
 		line("", "Files that a package's scripts or services created stay unless its purge script deletes them.")
 	}
-	if services := Restarts(u); s.Check && u.Incomplete() && len(services) > 0 {
+	if services := Restarts(u); s.Check && u.HasEffects() && len(services) > 0 {
 		line("", record.Cell("Would restart or reload on top of what stays: "+strings.Join(services, ", ")))
 	}
 	if u.Omitted > 0 {

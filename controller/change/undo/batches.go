@@ -75,7 +75,10 @@ func (u *undoing) notReached(host string) *record.Undone {
 		return nil
 	}
 	reason := "the undo stopped because it failed on %s in batch %d; correct that and undo again, or leave that host out"
-	if u.opt.Request.Check {
+	switch {
+	case failed.State == record.HostLeftAlone:
+		reason = "%s in batch %d is left alone and stays drained, and the undo takes no other host out of service; undo that host first, or leave it out"
+	case u.opt.Request.Check:
 		reason = "the undo would stop because it would fail on %s in batch %d; correct that, or leave that host out"
 	}
 	return u.unreached(host, fmt.Sprintf(reason, failed.Host, failed.Batch))

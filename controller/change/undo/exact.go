@@ -25,10 +25,13 @@ func (u *undoing) undoIfAllowed(ctx context.Context, r *actions.Run, h *hostUndo
 	}
 
 	result := preview.result(nil)
-	if result.Exact() {
-		return nil, h.undo(ctx)
+	switch {
+	case result.Refused():
+		return result, nil
+	case result.Mixed():
+		return leaveAlone(result), nil
 	}
-	return leaveAlone(result), nil
+	return nil, h.undo(ctx)
 }
 
 // leaveAlone turns the preview of a mixed host into its result, which lists what makes it mixed.

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -52,6 +53,21 @@ func (p *Plan) LeftDrained(dir record.Dir) ([]string, error) {
 		}
 	}
 	return record.StillDrained(lines), nil
+}
+
+// sharesInventory reports whether two runs have the same inventory sources.
+func sharesInventory(a, b *record.Summary) bool {
+	sources := func(s *record.Summary) (paths []string) {
+		for _, name := range s.Inventory {
+			if !filepath.IsAbs(name) && !strings.HasPrefix(name, "~/") {
+				name = filepath.Join(s.Dir, name)
+			}
+			paths = append(paths, filepath.Clean(name))
+		}
+		slices.Sort(paths)
+		return paths
+	}
+	return a.Hosts != nil && b.Hosts != nil && slices.Equal(sources(a), sources(b))
 }
 
 // AddDrained has the undo return these hosts to service, if they belong to the run and pass.
@@ -134,6 +150,29 @@ func (u *undoing) wasDrained(name string) bool {
 	return u.plan.hosts[name].drained && u.selected[record.StepUndrain][name]
 }
 
+// predictPlaybooks completes the preview of a host, assuming that it passes its playbooks.
+func (u *undoing) predictPlaybooks(done *record.Undone) {
+	done.Passed = u.expectedPlaybooks(done)
+	done.Drained = done.State == record.HostLeftAlone && u.wasDrained(done.Host)
+	if u.isUndoneIfVerified(done) {
+		done.State = record.HostUndone
+	}
+}
+
+// isUndoneIfVerified reports whether only the verify playbook is missing for a host to be undone.
+func (u *undoing) isUndoneIfVerified(done *record.Undone) bool {
+	return u.selected[record.StepVerify][done.Host] && hasOnlyEffects(done)
+}
+
+// noteUnhealthy notes the hosts that have failed the verify playbook before their undo.
+func (u *undoing) noteUnhealthy(verdicts []record.Health) {
+	for _, line := range verdicts {
+		if line.Verdict == record.HealthFailed {
+			u.unhealthy[line.Host] = true
+		}
+	}
+}
+
 // expectedPlaybooks returns the playbooks that would run on the host of a preview.
 func (u *undoing) expectedPlaybooks(done *record.Undone) (steps []record.HealthStep) {
 	name := done.Host
@@ -141,13 +180,10 @@ func (u *undoing) expectedPlaybooks(done *record.Undone) (steps []record.HealthS
 	if drains {
 		steps = append(steps, record.StepDrain)
 	}
-	if !mayPass(done) {
-		return steps
-	}
-	if u.selected[record.StepVerify][name] {
+	if u.selected[record.StepVerify][name] && (mayPass(done) || stopsOnlyIfHealthy(done)) {
 		steps = append(steps, record.StepVerify)
 	}
-	if u.selected[record.StepUndrain][name] && (drains || u.wasDrained(name)) {
+	if u.selected[record.StepUndrain][name] && mayPass(done) && (drains || u.wasDrained(name)) {
 		steps = append(steps, record.StepUndrain)
 	}
 	return steps

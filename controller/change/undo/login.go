@@ -23,6 +23,7 @@ type login struct {
 	hint      string // added to its errors
 	completed bool   // see plays.complete
 	used      bool   // the record has changes of its user
+	standsIn  bool   // --become added it, to reach the store of a login that has changed
 	account   string // that has logged in; the inventory and options may replace the recorded one
 }
 
@@ -161,7 +162,9 @@ func (r route) logins(h *hostPlan) []*login {
 		extra.BecomeMethod, extra.BecomeUser = cmp.Or(r.given.BecomeMethod, "sudo"), cmp.Or(r.given.BecomeUser, "root")
 		if !slices.ContainsFunc(all, func(l *login) bool { return l.BecomeUser == extra.BecomeUser }) {
 			extra.BecomeExe, extra.BecomeFlags = "", ""
-			all = append(all, r.login(extra))
+			via := r.login(extra)
+			via.standsIn = true
+			all = append(all, via)
 		}
 	}
 	return all

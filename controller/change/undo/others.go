@@ -22,17 +22,6 @@ type Other struct {
 // InEffect returns such runs with an ID above after, the latest first. It skips records that cannot be read.
 func InEffect(dir record.Dir, after string) iter.Seq[Other] {
 	return func(yield func(Other) bool) {
-		for run := range inEffect(dir, after) {
-			if !yield(run) {
-				return
-			}
-		}
-	}
-}
-
-// inEffect is InEffect with the steps of each changed host.
-func inEffect(dir record.Dir, after string) iter.Seq2[Other, []*hostPlan] {
-	return func(yield func(Other, []*hostPlan) bool) {
 		ids, _ := dir.IDs()
 		ids = slices.DeleteFunc(ids, func(id string) bool { return id <= after || !record.IsID(id) })
 		type runOnHost struct{ run, host string }
@@ -52,10 +41,8 @@ func inEffect(dir record.Dir, after string) iter.Seq2[Other, []*hostPlan] {
 				}
 			}
 			run := Other{Summary: s, OnlyRestarted: true}
-			var changed []*hostPlan
 			for _, h := range list.Hosts {
 				if hasChanges(h.Steps) && !undone[runOnHost{id, h.Name}] {
-					changed = append(changed, &hostPlan{name: h.Name, steps: h.Steps, logins: h.Logins})
 					run.Changed = append(run.Changed, h.Name)
 					run.OnlyRestarted = run.OnlyRestarted && onlyRestarts(h.Steps)
 				}
@@ -63,7 +50,7 @@ func inEffect(dir record.Dir, after string) iter.Seq2[Other, []*hostPlan] {
 			if len(run.Changed) == 0 {
 				continue
 			}
-			if !yield(run, changed) {
+			if !yield(run) {
 				return
 			}
 		}

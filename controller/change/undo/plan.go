@@ -1,7 +1,8 @@
 // Package undo undoes a recorded run, and finds the run that last changed a file. It reads from
 // the record which stores to ask (plan.go, login.go), and runs a play with one action (run.go)
-// that restores each host (restore.go) and grades the result (result.go). The playbooks drain,
-// verify and undrain run around each batch of that play (turns.go, health.go).
+// that restores each host (restore.go) or leaves it alone (causes.go), and grades the result
+// (result.go). The playbooks drain, verify and undrain run around each batch of that play
+// (turns.go, health.go).
 package undo
 
 import (
@@ -32,8 +33,6 @@ type Plan struct {
 	listing   *change.Listing
 	hosts     map[string]*hostPlan // that the run reached or changed
 	dir, home string               // of the project and the user now
-
-	dependents []dependent // the most recently changed first
 }
 
 // hostPlan is what a record says about one host.
@@ -48,9 +47,6 @@ type hostPlan struct {
 	drained bool
 	// reverted is the plan of the run, if this is that of its lockout revert.
 	reverted *hostPlan
-
-	laterRun     string   // the first later one with unknown effects
-	removedLater []string // the removedNames of such runs
 }
 
 func (h *hostPlan) changed() bool { return hasChanges(h.steps) || h.unsure && len(h.logins) > 0 }

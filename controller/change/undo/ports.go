@@ -28,9 +28,6 @@ func (u *undoing) noteAddresses(ctx context.Context, names []string) {
 }
 
 func (u *hostUndo) addAddresses(addresses []string) {
-	if u.addresses == nil {
-		return
-	}
 	for _, address := range addresses {
 		u.addresses.Store(address, true)
 	}
@@ -38,9 +35,6 @@ func (u *hostUndo) addAddresses(addresses []string) {
 
 // addPorts adds the closed ports of a store, without the clients that are undone too.
 func (u *hostUndo) addPorts(ports []wire.UndoPort) {
-	if u.addresses == nil {
-		return
-	}
 	for _, port := range ports {
 		others := slices.DeleteFunc(port.Clients, func(client string) bool {
 			_, isUndone := u.addresses.Load(client)

@@ -28,20 +28,20 @@ func stopsService(it wire.UndoItem) bool { return it.Action == wire.UndoStopped 
 // first deployment of an application.
 func takesDown(done *record.Undone) bool {
 	var removes, bringsBack bool
-	for _, it := range done.Items {
+	for _, it := range done.Done() {
 		if it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored {
 			removes = removes || !strings.HasPrefix(it.Change.Name, "/etc/")
 			bringsBack = bringsBack || it.Change.Before != ""
 		}
 	}
-	return (removes && !bringsBack) || slices.ContainsFunc(done.Items, stopsService)
+	return (removes && !bringsBack) || slices.ContainsFunc(done.Done(), stopsService)
 }
 
 // staysBehind reports whether a host keeps changes of the run, which may need those of others.
 func staysBehind(done *record.Undone) bool {
 	remains := func(it wire.UndoItem) bool {
 		isSite := it.Change.Kind == wire.ChangeUnit && strings.Contains(it.Change.Name, "://")
-		return !isSite && !Succeeded(it) && !record.Harmless(it) && !record.Unknown(it)
+		return !isSite && !Succeeded(it) && !record.Harmless(it) && !record.Effect(it)
 	}
 	if done.State == record.HostPartlyUndone && !slices.ContainsFunc(done.Items, remains) {
 		return false
@@ -51,7 +51,7 @@ func staysBehind(done *record.Undone) bool {
 
 // needsPutBack reports whether the undo has changed a host that has not put the run's state back.
 func needsPutBack(done *record.Undone) bool {
-	changed := slices.ContainsFunc(done.Items, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored })
+	changed := slices.ContainsFunc(done.Done(), func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored })
 	reapplied := slices.ContainsFunc(done.Items, func(it wire.UndoItem) bool { return it.Action == wire.UndoReapplied })
 	return changed && !reapplied
 }
@@ -70,6 +70,9 @@ func (u *undoing) putBack(ctx context.Context, batches [][]string, cause, hint s
 	opt := *u.opt
 	opt.SkipHTTPCheck = true // a site may need the later batches
 	errs := u.visit(ctx, &opt, changed, func(ctx context.Context, h *hostUndo) error {
+		if h.unread != nil && !h.opt.Override { // its part of the run would stay reversed
+			return h.unread
+		}
 		if err := multistore.PutBack(ctx, h.listedStores()); err != nil {
 			return err
 		}
@@ -80,6 +83,7 @@ func (u *undoing) putBack(ctx context.Context, batches [][]string, cause, hint s
 		defer u.mu.Unlock()
 		done := h.result(nil)
 		done.Passed = u.results[h.name].Passed
+		done.FailedBefore = u.results[h.name].FailedBefore
 		done.Drained = u.results[h.name].Drained
 		*u.results[h.name] = *done
 		happened = true

@@ -3,11 +3,14 @@ package undo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"volant/actions"
+	"volant/controller/change"
 	"volant/wire"
 	"volant/wire/multistore"
 )
@@ -36,36 +39,48 @@ type hostUndo struct {
 	answered      *bool
 	othersPending bool      // see wire.UndoRequest
 	provisional   bool      // see wire.UndoRequest
-	addresses     *sync.Map // see undoing.addresses; nil for a dependent
-	values        *wire.UndoValues
+	unhealthy     bool      // see wire.UndoRequest
+	ofUndo        bool      // the run is itself an undo
+	addresses     *sync.Map // see undoing.addresses
 
-	ports    []wire.UndoPort
-	stores   []*store
-	accounts []string // of the logins that work
-	items    []wire.UndoItem
-	omitted  int      // items that the host left out
-	gaps     []string // why the stores may lack changes
-	missing  []string // become users who do not exist
-	aborted  bool     // see wire.UndoReply
+	ports []wire.UndoPort
+	attempt
+}
+
+// attempt is what one pass over the stores of a host has found.
+type attempt struct {
+	stores       []*store
+	accounts     []string // of the logins that work
+	items        []wire.UndoItem
+	omitted      int      // items that the host left out
+	gaps         []string // why the stores may lack changes, which then cannot be reversed
+	notes        []string // other reasons why the host is not undone
+	awaited      []string // become users whom the undo has to create before it can read their stores
+	unread       error    // of the first store that has changes and cannot be read
+	irreversible bool     // see wire.UndoRequest
+	aborted      bool     // see wire.UndoReply
+	leftAlone    bool     // see wire.UndoReply
 }
 
 // undo restores the host's changes, the latest first. After an error, items has what was done.
 func (u *hostUndo) undo(ctx context.Context) error {
 	err := u.undoStores(ctx)
 	recreated := slices.ContainsFunc(u.items, func(it wire.UndoItem) bool {
-		return it.Change.Kind == wire.ChangeUser && it.Status == wire.UndoRestored && slices.Contains(u.missing, it.Change.Name)
+		return it.Change.Kind == wire.ChangeUser && it.Status == wire.UndoRestored && slices.Contains(u.awaited, it.Change.Name)
 	})
-	if err != nil || !recreated || u.opt.Request.Check {
+	if err != nil || !recreated || u.leftAlone || u.opt.Request.Check {
 		return err
 	}
 
 	// An undo that removed a user left that user's store, which can be read now.
 	first := u.items
-	*u = hostUndo{
-		hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered,
-		othersPending: u.othersPending, provisional: u.provisional, addresses: u.addresses, ports: u.ports, values: u.values,
-	}
+	u.attempt = attempt{}
 	err = u.undoStores(ctx)
+	if u.leftAlone { // the host has changed already, so only that user's part stays
+		u.items, u.leftAlone = first, false
+		u.note("the changes of a user whom the undo has created again stay; undo again to see why")
+		return err
+	}
 	for i, it := range u.items {
 		j := slices.IndexFunc(first, func(was wire.UndoItem) bool { return was.Change == it.Change && was.Status == wire.UndoRestored })
 		if j >= 0 && it.Status == wire.UndoUnchanged {
@@ -80,6 +95,7 @@ func (u *hostUndo) undoStores(ctx context.Context) error {
 	if err := u.list(ctx); err != nil {
 		return err
 	}
+	u.irreversible = u.knowsIrreversible()
 	err := multistore.Undo(ctx, u.listedStores())
 	if u.aborted {
 		u.note(describePutBack("a service did not work after the undo", u.items, u.omitted))
@@ -122,8 +138,8 @@ func describePutBack(cause string, items []wire.UndoItem, omitted int) string {
 	return cause + "; the changes stay reversed, and none was put back"
 }
 
-// list finds the stores that have changes of the run, and decrypts their keys. It fails if one that
-// is known to have changes cannot be read, because the others may depend on those.
+// list finds the stores that have changes of the run, and decrypts their keys. It fails if the host
+// is unreachable, or if all such stores are unreadable.
 func (u *hostUndo) list(ctx context.Context) error {
 	read, unread := map[string]bool{}, map[*login]error{}
 	for _, via := range u.logins {
@@ -150,15 +166,20 @@ func (u *hostUndo) list(ctx context.Context) error {
 		switch err := unread[via]; {
 		case err == nil, read[via.owner()]:
 		case lacksStore(err):
-			u.note(err.Error())
+			u.noteGap(err.Error())
 		case via.lacksUser(err):
-			u.missing = append(u.missing, via.owner())
-			u.note(fmt.Sprintf("the user %s does not exist, so that user's undo data cannot be read", via.owner()))
-		case via.used || len(read) == 0:
+			u.noteMissingUser(via.owner())
+		case len(read) == 0, via.used && errors.As(err, new(*actions.Unreachable)):
 			return via.explain(err)
+		case via.used:
+			u.unread = cmp.Or(u.unread, via.explain(err))
+			u.noteGap(via.explain(err).Error())
 		default:
-			u.note(via.explain(err).Error())
+			u.noteGap(via.explain(err).Error())
 		}
+	}
+	if u.unread != nil && len(u.stores) == 0 {
+		return u.unread
 	}
 	if u.reverted != nil && len(u.stores) == 0 {
 		u.note("the host has no undo data of a revert of this run")
@@ -166,12 +187,25 @@ func (u *hostUndo) list(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// noteMissingUser notes a become user who does not exist. If an undo removed that user, its reversal
+// creates the user again, and can then read the store.
+func (u *hostUndo) noteMissingUser(name string) {
+	text := fmt.Sprintf("the user %s does not exist, so that user's undo data cannot be read", name)
+	isRemoval := func(c wire.Change) bool { return c.Kind == wire.ChangeUser && c.Name == name && c.After == "" }
+	if u.ofUndo && slices.ContainsFunc(u.steps, func(s change.Step) bool { return slices.ContainsFunc(s.Changes, isRemoval) }) {
+		u.awaited = append(u.awaited, name)
+		u.note(text)
+		return
+	}
+	u.noteGap(text)
+}
+
 func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {
 	if i := slices.IndexFunc(u.stores, func(s *store) bool { return s.uid == reply.UID && s.dir == reply.Store }); i >= 0 {
 		u.stores[i].logins = append(u.stores[i].logins, via)
 		return nil
 	}
-	u.note(reply.Incomplete)
+	u.noteGap(reply.Incomplete)
 	if len(reply.Keys) == 0 {
 		return nil
 	}
@@ -187,10 +221,15 @@ func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {
 	return nil
 }
 
-func (u *hostUndo) note(gap string) {
-	if gap != "" && !slices.Contains(u.gaps, gap) {
-		u.gaps = append(u.gaps, gap)
+func (u *hostUndo) note(text string) { u.notes = addOnce(u.notes, text) }
+
+func (u *hostUndo) noteGap(text string) { u.gaps = addOnce(u.gaps, text) }
+
+func addOnce(texts []string, text string) []string {
+	if text == "" || slices.Contains(texts, text) {
+		return texts
 	}
+	return append(texts, text)
 }
 
 // send tries each login of a store, since the undo itself may have revoked one. Restoring twice is harmless.
@@ -198,13 +237,14 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.Run, req.Host, req.Keys, req.Logins = u.run, u.name, s.keys, u.accounts
 	req.Credentials, req.Handlers, req.Purge = u.opt.Credentials, u.opt.Handlers, u.opt.Purge
 	req.SaveLimit = u.opt.SaveLimit
+	req.Override, req.Kept = u.opt.Override, u.opt.Keep
+	req.Unhealthy = req.Unhealthy || u.unhealthy
+	req.Irreversible = u.irreversible
 	req.UnknownEffects = u.hasUnknownEffects()
-	req.Removed = u.removedNames()
 	req.AskSites = !u.opt.SkipHTTPCheck
 	req.OthersPending = u.othersPending
 	req.Provisional = u.provisional
 	req.LoginChanged = loginChanged(u.logins, u.accounts)
-	req.Values = u.values
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)
@@ -212,10 +252,11 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 			first = cmp.Or(first, via.explain(err))
 			continue
 		}
+		u.unhealthy = u.unhealthy || reply.Unhealthy
 		if req.Op != wire.UndoPlan {
 			u.collect(reply)
 		}
-		u.note(reply.Incomplete)
+		u.noteGap(reply.Incomplete)
 		return reply, nil
 	}
 	return nil, first
@@ -228,6 +269,7 @@ func (u *hostUndo) collect(reply *wire.UndoReply) {
 		u.items = nil
 		u.omitted = 0
 	}
+	u.leftAlone = u.leftAlone || reply.LeftAlone
 	u.items = append(u.items, reply.Items...)
 	u.omitted += reply.Omitted
 	u.addPorts(reply.Ports)

@@ -45,19 +45,18 @@ func TestOrderAndResult(t *testing.T) {
 			record.HostUndone,
 			[]string{"root 3-4", "app 2-2", "root 1-1", "app finish", "root finish"},
 		},
-		"a conflict":       {[]change.Step{step("root", file)}, root(wire.UndoConflict, 1), scriptedStore{}, record.HostConflict, []string{"root 1-1 finish"}},
 		"a failure":        {[]change.Step{step("root", file)}, root(wire.UndoFailed, 1), scriptedStore{}, record.HostUndoFailed, []string{"root 1-1 finish"}},
 		"only a program":   {[]change.Step{step("root", program)}, root(""), scriptedStore{}, record.HostPartlyUndone, nil},
 		"no data":          {[]change.Step{step("root", file)}, root(""), scriptedStore{}, record.HostNotUndoable, nil},
-		"a task is lost":   {[]change.Step{step("root", file), step("root", file)}, root(wire.UndoRestored, 1), scriptedStore{}, record.HostPartlyUndone, []string{"root 1-1 finish"}},
-		"a store is empty": {[]change.Step{step("root", file), step("app", restart)}, root(wire.UndoRestored, 1), scriptedStore{uid: 1}, record.HostPartlyUndone, []string{"root 1-1 finish"}},
+		"a task is lost":   {[]change.Step{step("root", file), step("root", file)}, root(wire.UndoRestored, 1), scriptedStore{}, record.HostLeftAlone, nil},
+		"a store is empty": {[]change.Step{step("root", file), step("app", restart)}, root(wire.UndoRestored, 1), scriptedStore{uid: 1}, record.HostLeftAlone, nil},
 		"a missing store has a change of the same file": {
-			[]change.Step{step("app", file), step("root", file)}, root(wire.UndoRestored, 2), scriptedStore{uid: 1}, record.HostPartlyUndone, []string{"root 2-2 finish"},
+			[]change.Step{step("app", file), step("root", file)}, root(wire.UndoRestored, 2), scriptedStore{uid: 1}, record.HostLeftAlone, nil,
 		},
 		"an unreadable store stops everything": {
-			[]change.Step{step("root", file), step("app", file)}, root(wire.UndoRestored, 1), scriptedStore{listErr: errors.New("denied")}, record.HostUndoFailed, nil,
+			[]change.Step{step("root", file), step("app", file)}, root(wire.UndoRestored, 1), scriptedStore{listErr: errors.New("denied")}, record.HostLeftAlone, nil,
 		},
-		"unless its user is missing": {
+		"the reversal of an undo creates the user of a store": {
 			[]change.Step{step("app", file), step("root", removal)},
 			root(wire.UndoRestored, 1),
 			scriptedStore{listErr: errors.New("unknown user")},
@@ -72,12 +71,15 @@ func TestOrderAndResult(t *testing.T) {
 				plan.logins = append(plan.logins, change.Login{Login: record.Login{BecomeMethod: "sudo", BecomeUser: user}})
 			}
 			var requests []string
-			u := &hostUndo{hostPlan: plan, logins: route{}.logins(plan), opt: &Options{}, unwrap: func(b []byte) ([]byte, error) { return b, nil }}
+			u := &hostUndo{hostPlan: plan, logins: route{}.logins(plan), opt: &Options{}, ofUndo: true}
+			u.unwrap = func(b []byte) ([]byte, error) { return b, nil }
 			u.ask = func(_ context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
 				s := stores[via.BecomeUser]
 				switch {
 				case req.Op == wire.UndoList:
 					return &wire.UndoReply{UID: s.uid, Times: s.times, Keys: make([][]byte, min(1, len(s.times)))}, s.listErr
+				case req.Irreversible:
+					return &wire.UndoReply{LeftAlone: true}, nil
 				case req.Op == wire.UndoPlan, req.Op == wire.UndoCheck, req.Op == wire.UndoCommit:
 				case req.Op == wire.UndoFinish:
 					requests = append(requests, via.BecomeUser+" finish")

@@ -26,17 +26,17 @@ func (u *hostUndo) result(err error) *record.Undone {
 	out.Items = append(out.Items, recorded...)
 	u.excuseCacheUpdates(out.Items)
 	out.Commands = u.explainPrograms(out.Items)
-	u.note(u.lost)
-	u.note(u.laterMigration())
-	out.Reason = strings.Join(u.gaps, "; ")
+	u.noteGap(u.lost)
+	u.noteUnhealthy(out.Items)
+	out.Reason = strings.Join(slices.Concat(u.gaps, u.notes), "; ")
 	has := func(status wire.UndoStatus) bool {
 		return slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return it.Status == status })
 	}
 	switch {
+	case u.leftAlone:
+		u.refuse(out)
 	case has(wire.UndoFailed):
 		out.State = record.HostUndoFailed
-	case has(wire.UndoConflict):
-		out.State = record.HostConflict
 	case len(u.stores) == 0 && (lacking || out.Reason != ""):
 		out.State = record.HostNotUndoable
 	case out.Reason != "" || slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return !Succeeded(it) && !record.Harmless(it) }):
@@ -71,12 +71,12 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 			unnamed[itemKey{kind: it.Change.Kind, task: it.Task}] = true
 		}
 	}
-	add := func(c wire.Change, task, reason string) {
-		key := keyOf(c, task)
-		key.missing = reason == record.NoUndoData
+	add := func(it wire.UndoItem) {
+		key := keyOf(it.Change, it.Task)
+		key.missing = it.Change.Reversal != wire.ReversalNone
 		if !seen[key] {
 			seen[key] = true
-			items = append(items, wire.UndoItem{Change: c, Task: task, Status: wire.UndoNotReversed, Reason: reason})
+			items = append(items, it)
 		}
 	}
 	expected, stored := 0, 0
@@ -88,18 +88,19 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 			case c.Reversal != wire.ReversalNone:
 				reversible = true
 				if !kept {
-					add(c, s.Task, record.NoUndoData)
+					add(u.staying(s, c, u.whyNoData(s), true))
 				}
 			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last
 			case (!s.Private && !strings.Contains(c.Name, record.Hidden)) || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
-				add(c, s.Task, c.Note)
+				add(u.staying(s, c, c.Note, isLost(c, kept)))
 			}
 		}
 		if s.NotUndoable != "" {
-			add(wire.Change{Kind: wire.ChangeExternal, Name: "task", Reversal: wire.ReversalNone}, s.Task, s.NotUndoable)
+			task := wire.Change{Kind: wire.ChangeExternal, Name: "task", Reversal: wire.ReversalNone}
+			add(u.staying(s, task, s.NotUndoable, changesHost(s.NotUndoable)))
 		}
-		if s.Omitted > 0 && !kept {
-			u.note(record.NoUndoData)
+		if s.Omitted > 0 && !kept && !slices.Contains(u.awaited, s.User) {
+			u.noteGap(u.whyNoData(s))
 		}
 		if reversible && kept {
 			expected++
@@ -110,14 +111,65 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 		stored += len(s.times)
 	}
 	if stored < expected {
-		u.note(fmt.Sprintf("the record has changes of %d tasks, but the host has undo data of only %d", expected, stored))
+		u.noteGap(fmt.Sprintf("the record has changes of %d tasks, but the host has undo data of only %d", expected, stored))
 	}
 	for _, l := range u.hostPlan.logins {
-		if u.unsure {
+		if u.unsure && changesHost(l.NotUndoable) {
+			u.noteGap(l.NotUndoable)
+		} else if u.unsure {
 			u.note(l.NotUndoable)
 		}
 	}
 	return items, lacking
+}
+
+// staying returns the item of a change that no store reverses. irreversible is false for an effect.
+func (u *hostUndo) staying(s change.Step, c wire.Change, reason string, irreversible bool) wire.UndoItem {
+	it := wire.UndoItem{Change: c, Task: s.Task, Status: wire.UndoNotReversed, Reason: reason}
+	if !irreversible || slices.Contains(u.awaited, s.User) {
+		return it
+	}
+
+	it.Cause = wire.CauseIrreversible
+	if wire.Keeps(u.opt.Keep, c) {
+		it.Action = wire.UndoKept
+	}
+	return it
+}
+
+// isLost reports whether a change without a reversal is more than an effect, and no store judges it.
+func isLost(c wire.Change, hasStore bool) bool {
+	if c.Kind == wire.ChangeExternal {
+		return strings.HasPrefix(c.Name, wire.HomeRemoval)
+	}
+	return c.Kind != wire.ChangeProgram && !hasStore
+}
+
+// changesHost reports whether a task without undo data acted on the host itself. One that ran on the
+// controller, such as a call of an API, only has effects.
+func changesHost(notUndoable string) bool {
+	return notUndoable != change.ReasonLocal && notUndoable != change.ReasonPlugin
+}
+
+// whyNoData says why no store has the changes of a step. A store reports expired data itself.
+func (u *hostUndo) whyNoData(s change.Step) string {
+	i := slices.IndexFunc(u.logins, func(via *login) bool { return via.BecomeUser == s.User && via.account != "" })
+	var then, now string
+	if i >= 0 && s.User == "" && !strings.Contains(u.logins[i].User, record.Hidden) {
+		then, now = u.logins[i].User, u.logins[i].account
+	}
+
+	switch {
+	case u.unread != nil:
+		return "its undo data cannot be read"
+	case then == "root" && now != then:
+		return record.NoUndoData + " for " + now + "; it belongs to root, so add --become"
+	case then != "" && now != then:
+		return record.NoUndoData + " for " + now + "; it belongs to the login " + then + ", so add -e ansible_user=" + then
+	case len(u.gaps)+len(u.awaited) > 0:
+		return record.NoUndoData
+	}
+	return record.NoUndoData + ": it was removed, or this is another machine; if it belongs to root or another user, add --become"
 }
 
 // omittedFiles returns the files of the record that the stores had no room to report.
@@ -164,9 +216,9 @@ func runsApt(c wire.Change) bool {
 
 // hasStore reports whether the user who ran a step still has undo data of the run.
 func (u *hostUndo) hasStore(step change.Step) bool {
-	return slices.ContainsFunc(u.logins, func(via *login) bool {
-		return via.BecomeUser == step.User && slices.ContainsFunc(u.stores, func(s *store) bool {
-			return slices.ContainsFunc(s.logins, func(l *login) bool { return l.owner() == via.owner() })
-		})
-	})
+	reaches := func(l *login) bool {
+		hasSameOwner := func(via *login) bool { return via.BecomeUser == step.User && via.owner() == l.owner() }
+		return (l.standsIn && step.User == "") || slices.ContainsFunc(u.logins, hasSameOwner)
+	}
+	return slices.ContainsFunc(u.stores, func(s *store) bool { return slices.ContainsFunc(s.logins, reaches) })
 }

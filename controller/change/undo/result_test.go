@@ -38,7 +38,8 @@ func TestHarmlessLeftoversLeaveAHostUndone(t *testing.T) {
 		"apt-get as a command":           {steps: []change.Step{step("command", aptGet), step("apt", aptGet)}, omitted: 1, unknown: true},
 	} {
 		plan := &hostPlan{steps: tc.steps, logins: []change.Login{{}}}
-		u := &hostUndo{hostPlan: plan, logins: route{}.logins(plan), items: tc.items, omitted: tc.omitted}
+		u := &hostUndo{hostPlan: plan, logins: route{}.logins(plan), opt: &Options{}}
+		u.items, u.omitted = tc.items, tc.omitted
 		u.stores = []*store{{logins: u.logins}}
 		got := u.result(nil)
 		got.Classify()

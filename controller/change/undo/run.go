@@ -32,6 +32,11 @@ type Options struct {
 	Given                        reach.Login
 	Credentials, Handlers, Purge bool // see wire.UndoRequest
 	SkipHTTPCheck                bool // see wire.UndoRequest.AskSites
+	Override                     bool // see wire.UndoRequest
+	// Keep names the items that stay as they are. See CleanKept.
+	Keep []string
+	// SharesKeep says that Keep is also for other runs, so its names need not match anything here.
+	SharesKeep bool
 	// Exact leaves mixed hosts alone, except those of AllowMixed.
 	Exact      bool
 	AllowMixed []string
@@ -77,16 +82,16 @@ type undoing struct {
 	batchOf  map[string]int  // see record.Undone.Batch
 	awaiting map[string]bool // see awaitingOthers
 	// sites are the web sites that worked before the first batch, by host.
-	sites, dependentSites map[string][]wire.UndoItem
+	sites map[string][]wire.UndoItem
 
 	// selected has the hosts that each of the playbooks drain, verify and undrain applies to.
 	selected map[record.HealthStep]map[string]bool
 
-	names      []string // of the hosts to undo
-	dependents map[string]dependent
-	unchecked  []string  // the dependents beyond maxDependents
-	addresses  *sync.Map // of the hosts to undo, as keys
-	values     sharedValues
+	// unhealthy has the hosts that failed verify before their undo. It changes only between tasks.
+	unhealthy map[string]bool
+
+	names     []string  // of the hosts to undo
+	addresses *sync.Map // of the hosts to undo, as keys
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -103,7 +108,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	}
 	u := &undoing{
 		plan: plan, opt: opt, project: p, added: map[string]bool{}, addresses: new(sync.Map),
-		results: map[string]*record.Undone{}, recorded: map[string]bool{},
+		results: map[string]*record.Undone{}, recorded: map[string]bool{}, unhealthy: map[string]bool{},
 	}
 	defer u.removeAdded(p.Inventory)
 	names, err := u.selectHosts(p.Inventory)
@@ -111,7 +116,6 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		return &Report{}, err
 	}
 	u.names = names
-	defer p.Inventory.Only(slices.AppendSeq(slices.Clone(names), maps.Keys(u.dependents))) // for the undo after a preview
 	u.findDeparted(p.Inventory)
 	if err := u.selectForPlaybooks(); err != nil {
 		return &Report{}, err
@@ -120,8 +124,10 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	u.useBatches(batches)
 	u.awaiting = u.awaitingOthers(batches)
 	present := slices.DeleteFunc(slices.Clone(names), u.isGone)
+	if err := u.checkKept(ctx, present); err != nil {
+		return &Report{}, err
+	}
 	u.noteSites(ctx, present)
-	u.agreeOnPasswords(ctx, present)
 
 	report := &Report{}
 	if u.takesTurns() {
@@ -137,7 +143,6 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
 	u.checkSites(ctx, batches)
-	u.checkDependentSites(ctx, batches)
 	report.countLateFailures()
 	u.record(names)
 	return report, err
@@ -160,6 +165,29 @@ func (u *undoing) runTask(ctx context.Context, batches [][]string, listen func(*
 		listen(bus)
 		return nil
 	})
+}
+
+// preview examines some hosts without a record or output, and returns a result for each. ended is
+// nil if no task ran.
+func (u *undoing) preview(ctx context.Context, hosts []string) (results map[string]*record.Undone, ended *run.Summary, err error) {
+	if len(hosts) == 0 {
+		return nil, nil, nil
+	}
+
+	opt := *u.opt
+	opt.Request.Check = true
+	opt.Request.Changes = nil
+	preview := &undoing{
+		plan: u.plan, opt: &opt, project: u.project, added: u.added, departed: u.departed, awaiting: u.awaiting,
+		unhealthy: u.unhealthy, addresses: u.addresses, results: map[string]*record.Undone{},
+	}
+	if ended, err = preview.runTask(ctx, [][]string{hosts}, func(*events.Bus) {}); err != nil {
+		return nil, nil, err
+	}
+	for _, name := range hosts {
+		preview.reportMissed(name)
+	}
+	return preview.results, ended, nil
 }
 
 // reportMissed gives a host a result, unless it has one.
@@ -205,7 +233,6 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 	if err != nil {
 		return nil, err
 	}
-	u.selectDependents(selected)
 	selected = slices.DeleteFunc(selected, func(h *inventory.Host) bool { return u.plan.hosts[h.Name] == nil })
 	if limit != "" && len(selected) == 0 {
 		return nil, fmt.Errorf("the limit %q matches no host that run %s changed; a change with delegate_to belongs to the delegated host", limit, u.plan.ID)
@@ -259,13 +286,11 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 }
 
 func (u *undoing) newHostUndo(plan *hostPlan, opt *Options, send ask) *hostUndo {
-	of := cmp.Or(u.dependents[plan.name].run, u.plan)
-	h := &hostUndo{hostPlan: plan, run: of.ID, opt: opt, ask: send, answered: new(false)}
+	of := u.plan
+	h := &hostUndo{hostPlan: plan, run: of.ID, opt: opt, ask: send, answered: new(false), addresses: u.addresses}
+	h.ofUndo = of.Command == Command
+	h.unhealthy = u.unhealthy[plan.name]
 	h.othersPending = u.awaiting[plan.name]
-	if of == u.plan {
-		h.addresses = u.addresses
-		h.values = u.values.forHost(plan.name)
-	}
 	h.provisional = u.hasNotedSites() || u.selected[record.StepVerify][plan.name]
 	h.logins = route{given: opt.Given, locate: of.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return opt.Keys.Unwrap(file, of.ID, plan.name) }
@@ -319,15 +344,22 @@ func (u *undoing) report(done *record.Undone) {
 	}
 	done.Classify()
 	done.Batch, u.results[done.Host] = u.batchOf[done.Host], done
-	if done.State == record.HostUndoFailed && !done.Offline && u.firstFailure == nil {
-		u.firstFailure = done
-	}
+	done.FailedBefore = u.unhealthy[done.Host]
 	if u.opt.Request.Check {
-		done.Passed = u.expectedPlaybooks(done)
+		u.predictPlaybooks(done)
+	}
+	if stopsLaterBatches(done) && u.firstFailure == nil {
+		u.firstFailure = done
 	}
 	if !u.defersResults() && !u.takesTurns() {
 		u.record([]string{done.Host})
 	}
+}
+
+// stopsLaterBatches reports whether a host has failed, or stays drained. The latter counts even if
+// it is offline or left alone, since a later batch would take another host out of service.
+func stopsLaterBatches(done *record.Undone) bool {
+	return done.Drained || (done.State == record.HostUndoFailed && !done.Offline)
 }
 
 // record writes the results of hosts, each only once. They must be final.
@@ -361,7 +393,7 @@ func failure(r events.Result) string {
 func (u *undoing) taskResult(done *record.Undone) actions.Result {
 	changed, diffs := false, value.ListOf()
 	for _, it := range done.Items {
-		changed = changed || it.Status == wire.UndoRestored
+		changed = changed || (it.Status == wire.UndoRestored && !done.Refused())
 		if it.Diff.Dict != nil && u.opt.RecordDiffs && it.Mode&syscall.S_IROTH != 0 {
 			diffs.Items = append(diffs.Items, u.hidden(it.Diff.Dict))
 		}
@@ -370,7 +402,13 @@ func (u *undoing) taskResult(done *record.Undone) actions.Result {
 	if done.Reason != "" {
 		msg += ": " + done.Reason
 	}
-	res := value.DictOf("changed", changed, "failed", done.Incomplete(), "msg", msg)
+	separator := ": "
+	for _, cause := range done.Causes {
+		msg += separator + summary.Cause(cause)
+		separator = "; "
+	}
+	failed := done.Incomplete() && !u.isUndoneIfVerified(done)
+	res := value.DictOf("changed", changed, "failed", failed, "msg", msg)
 	if len(diffs.Items) > 0 {
 		res.Set("diff", diffs)
 	}

@@ -29,13 +29,12 @@ func (u *undoing) noteSites(ctx context.Context, present []string) {
 		return
 	}
 
-	u.noteDependentSites(ctx)
 	if len(present) > 1 {
 		u.sites, _ = u.askSites(ctx, present, false) // the undo itself reports such hosts
 	}
 }
 
-func (u *undoing) hasNotedSites() bool { return len(u.sites)+len(u.dependentSites) > 0 }
+func (u *undoing) hasNotedSites() bool { return len(u.sites) > 0 }
 
 // checkSites asks the noted sites after the last batch. If one fails and that was not meant, it has
 // the run's state put back. It adds the failures to the results.
@@ -49,7 +48,7 @@ func (u *undoing) checkSites(ctx context.Context, batches [][]string) {
 		return
 	}
 
-	failing, unasked := u.askAndPutBack(ctx, batches, names, u.enforcesSites(), u.askSites)
+	failing, unasked := u.askAndPutBack(ctx, batches, names)
 	for _, name := range names {
 		if len(failing[name]) > 0 {
 			addFailingSites(u.results[name], failing[name])
@@ -60,13 +59,11 @@ func (u *undoing) checkSites(ctx context.Context, batches [][]string) {
 	}
 }
 
-// siteAsker is askSites or askDependents.
-type siteAsker func(ctx context.Context, names []string, enforced bool) (map[string][]wire.UndoItem, map[string]error)
-
-// askAndPutBack returns the failing sites of some hosts, and the errors. If enforced is set, a
-// failing site has the run's state put back.
-func (u *undoing) askAndPutBack(ctx context.Context, batches [][]string, names []string, enforced bool, ask siteAsker) (map[string][]wire.UndoItem, map[string]error) {
-	failing, unasked := ask(ctx, names, enforced)
+// askAndPutBack returns the failing sites of some hosts, and the errors. A failing site has the
+// run's state put back, unless its end may be meant.
+func (u *undoing) askAndPutBack(ctx context.Context, batches [][]string, names []string) (map[string][]wire.UndoItem, map[string]error) {
+	enforced := u.enforcesSites()
+	failing, unasked := u.askSites(ctx, names, enforced)
 	if !enforced || len(failing) == 0 {
 		return failing, unasked
 	}
@@ -74,7 +71,7 @@ func (u *undoing) askAndPutBack(ctx context.Context, batches [][]string, names [
 	cause := "a web site of " + slices.Min(slices.Collect(maps.Keys(failing))) + " did not work after the undo"
 	if u.putBack(ctx, batches, cause, skipHint) {
 		var still map[string][]wire.UndoItem
-		still, unasked = ask(ctx, names, false)
+		still, unasked = u.askSites(ctx, names, false)
 		for _, name := range names {
 			if unasked[name] == nil {
 				failing[name] = sitesAfterPutBack(failing[name], still[name])
@@ -121,22 +118,14 @@ func addFailingSites(done *record.Undone, failing []wire.UndoItem) {
 // askSites sends wire.UndoSites to some hosts. It returns the replies that have items, and the
 // errors. enforced says that a put-back depends on the answers.
 func (u *undoing) askSites(ctx context.Context, names []string, enforced bool) (found map[string][]wire.UndoItem, unasked map[string]error) {
-	return u.askSitesWith(ctx, *u.opt, names, enforced)
-}
-
-func (u *undoing) askSitesWith(ctx context.Context, opt Options, names []string, enforced bool) (found map[string][]wire.UndoItem, unasked map[string]error) {
+	opt := *u.opt
 	opt.Request.Check = true
 	mismatched := u.anyResult(staysBehind)
 	found = map[string][]wire.UndoItem{}
 	unasked = u.visit(ctx, &opt, [][]string{names}, func(ctx context.Context, h *hostUndo) error {
 		h.provisional = enforced
 		h.othersPending = mismatched
-		worked := u.sites[h.name]
-		if sites, ok := u.dependentSites[h.name]; ok {
-			worked = sites
-			h.othersPending = true // it keeps the changes of the later run
-		}
-		items, err := h.askSites(ctx, worked)
+		items, err := h.askSites(ctx, u.sites[h.name])
 		if len(items) > 0 {
 			u.mu.Lock()
 			defer u.mu.Unlock()
@@ -160,7 +149,7 @@ func (u *undoing) visit(ctx context.Context, opt *Options, batches [][]string, d
 
 	var p plays
 	action := func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		h := u.newHostUndo(cmp.Or(u.dependents[r.Hostname].hostPlan, u.plan.hosts[r.Hostname]), opt, asker(r, &p))
+		h := u.newHostUndo(u.plan.hosts[r.Hostname], opt, asker(r, &p))
 		err := h.list(ctx)
 		switch {
 		case err != nil:

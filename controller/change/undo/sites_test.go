@@ -12,7 +12,6 @@ func TestHostWithFailingSiteIsNotUndone(t *testing.T) {
 	failing := []wire.UndoItem{{Change: wire.Change{Kind: wire.ChangeUnit, Name: "http://shop/"}, Status: wire.UndoNotReversed}}
 	for state, want := range map[record.UndoState]record.UndoState{
 		record.HostUndone:    record.HostPartlyUndone,
-		record.HostConflict:  record.HostConflict,
 		record.HostLeftAlone: record.HostLeftAlone,
 	} {
 		done := &record.Undone{State: state}
@@ -33,12 +32,12 @@ func TestSitesAreEnforcedUnlessTheirEndMayBeMeant(t *testing.T) {
 		balancer record.UndoState
 		want     bool
 	}{
-		"conflict":         {"playbook", moved, record.HostConflict, true},
+		"moved backend":    {"playbook", moved, record.HostLeftAlone, true},
 		"left alone":       {"playbook", stopped, record.HostLeftAlone, true},
 		"failed":           {"playbook", stopped, record.HostUndoFailed, true},
 		"first deployment": {"playbook", stopped, record.HostUndone, false},
-		"reversal":         {Command, moved, record.HostConflict, false},
-		"nothing changed":  {"playbook", wire.UndoItem{Status: wire.UndoUnchanged}, record.HostConflict, false},
+		"reversal":         {Command, moved, record.HostLeftAlone, false},
+		"nothing changed":  {"playbook", wire.UndoItem{Status: wire.UndoUnchanged}, record.HostLeftAlone, false},
 	} {
 		u := &undoing{plan: &Plan{Summary: &record.Summary{Run: &record.Run{Command: c.command}}}}
 		u.results = map[string]*record.Undone{"app": {State: record.HostUndone, Items: []wire.UndoItem{c.backend}}, "lb": {State: c.balancer}}

@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -76,6 +77,7 @@ func (t *turns) undoBatch(ctx context.Context, hosts []string) error {
 	if err != nil {
 		return err
 	}
+	t.noteUnhealthy(before)
 
 	ended, err := t.runTask(ctx, [][]string{hosts}, t.events.listen)
 	t.count(ended, hosts)
@@ -94,8 +96,8 @@ func (t *turns) undoBatch(ctx context.Context, hosts []string) error {
 	}
 
 	hosts = filter(hosts, func(name string) bool {
-		becameMixed := t.results[name].State == record.HostLeftAlone && slices.Contains(drainedNow, name)
-		return mayPass(t.results[name]) || becameMixed
+		drainedInVain := t.results[name].State == record.HostLeftAlone && slices.Contains(drainedNow, name)
+		return mayPass(t.results[name]) || (drainedInVain && !t.wasDrained(name))
 	})
 	if err := t.verify(ctx, hosts, before); err != nil {
 		return err
@@ -126,31 +128,31 @@ func (t *turns) drain(ctx context.Context, hosts []string) (drained []string, _ 
 }
 
 // examine previews the undo of hosts at their turn, and returns those that it would change. Those
-// that it cannot examine get that result, since they might change without having been drained.
+// that it cannot examine or would leave alone get that result, since they might otherwise change
+// without having been drained.
 func (t *turns) examine(ctx context.Context, hosts []string) (changing []string, _ error) {
-	if len(hosts) == 0 {
-		return nil, nil
-	}
-
-	opt := *t.opt
-	opt.Request.Check = true
-	opt.Request.Diff = false
-	opt.Request.Changes = nil
-	preview := &undoing{
-		plan: t.plan, opt: &opt, project: t.project, added: t.added, departed: t.departed, awaiting: t.awaiting,
-		addresses: t.addresses, values: t.values, results: map[string]*record.Undone{},
-	}
-	ended, err := preview.runTask(ctx, [][]string{hosts}, func(*events.Bus) {})
+	results, ended, err := t.preview(ctx, hosts)
 	if err != nil {
 		return nil, err
 	}
 
+	doubtful := filter(hosts, func(name string) bool { return stopsOnlyIfHealthy(results[name]) })
+	verdicts, err := t.runPlaybook(ctx, record.StepVerify, doubtful, nil)
+	if err != nil {
+		return nil, err
+	}
+	t.noteUnhealthy(verdicts)
+	again, _, err := t.preview(ctx, filter(doubtful, func(name string) bool { return t.unhealthy[name] }))
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(results, again)
+
 	for _, name := range hosts {
-		preview.reportMissed(name)
-		switch done := preview.results[name]; {
+		switch done := results[name]; {
 		case summary.Acts(done):
 			changing = append(changing, name)
-		case done.State == record.HostUndoFailed && len(done.Items) == 0:
+		case done.State == record.HostLeftAlone, done.State == record.HostUndoFailed && len(done.Items) == 0:
 			t.report(done)
 			t.count(ended, []string{name})
 		}
@@ -171,6 +173,9 @@ func (t *turns) verify(ctx context.Context, hosts []string, before []record.Heal
 		switch {
 		case line.Verdict == record.HealthPassed:
 			done.Passed = append(done.Passed, record.StepVerify)
+			if hasOnlyEffects(done) {
+				done.State = record.HostUndone
+			}
 		case line.Verdict != record.HealthFailed || !needsPutBack(done):
 			failUnhealthy(done, describeVerdict(line))
 		case passedBefore:
@@ -206,14 +211,13 @@ func (t *turns) undrain(ctx context.Context, hosts []string) error {
 	return err
 }
 
-// settle completes the results of a batch, whether or not it has started. A host that stays drained
-// stops the later batches even if it is offline, since they would take another one out of service.
+// settle completes the results of a batch, whether or not it has started.
 func (t *turns) settle(hosts []string) {
 	for _, name := range hosts {
 		t.reportMissed(name)
 		done := t.results[name]
-		if t.drained[name] {
-			done.Drained = true
+		done.Drained = t.drained[name]
+		if done.Drained && done.State != record.HostLeftAlone {
 			failUnhealthy(done, staysDrained)
 		}
 		if t.drained[name] && !t.triedUndrain[name] {
@@ -223,8 +227,7 @@ func (t *turns) settle(hosts []string) {
 		if counts := t.stats.Host(name); done.Incomplete() && counts.Unreachable == 0 {
 			counts.Failed = 1
 		}
-		stops := done.Drained || (done.State == record.HostUndoFailed && !done.Offline)
-		if stops && !done.NotReached && t.firstFailure == nil {
+		if stopsLaterBatches(done) && !done.NotReached && t.firstFailure == nil {
 			t.firstFailure = done
 		}
 	}

@@ -91,9 +91,10 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	}
 	how := &undo.Options{
 		Request: r, Keys: keys, Given: cli.Login(c.given.ConnectOptions, c.given.BecomeOptions),
-		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
+		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge, Override: opt.Override, Keep: opt.Keep,
 		Exact: opt.Exact, AllowMixed: opt.AllowMixed, SkipHTTPCheck: opt.SkipHTTPCheck, Health: prepared,
 	}
+	_, how.SharesKeep = j.Getenv(jobenv.PartOfUndo)
 	if err := c.noteDepartures(j, how); err != nil {
 		return false, err
 	}

@@ -51,6 +51,7 @@ func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.P
 func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, preview []*record.Undone, later []undo.Other) error {
 	sayLater(j, opt, later)
 	printReport(j, preview, true)
+	sayOverrides(j, opt, preview)
 
 	accepted, err := consent(id, preview, func(question string) (bool, error) {
 		yes, err := j.Prompt.Confirm(ctx, "\n"+record.Cell(question))
@@ -73,31 +74,35 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 
 // consent asks about the mixed hosts of a preview apart from the others, and returns those that the
 // user accepts. The error is errDeclined if the user wants no undo. It asks nothing about hosts on
-// which nothing would change.
+// which nothing would change, so a cause is never overridden by an answer.
 func consent(id string, preview []*record.Undone, confirm func(question string) (bool, error)) (accepted []string, err error) {
 	present := slices.DeleteFunc(slices.Clone(preview), (*record.Undone).Departed)
-	offered := slices.DeleteFunc(slices.Clone(present), func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
-	changing := slices.DeleteFunc(slices.Clone(offered), func(u *record.Undone) bool { return !summary.Acts(u) })
-	inexact := func(u *record.Undone) bool { return !u.Exact() }
+	offered := slices.DeleteFunc(slices.Clone(present), func(u *record.Undone) bool { return u.State == record.HostLeftAlone && !summary.AwaitsVerify(u) })
+	changing := slices.DeleteFunc(slices.Clone(offered), func(u *record.Undone) bool { return !summary.Acts(u) && !summary.AwaitsVerify(u) })
 	switch {
 	case len(present) == 0:
 		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("all hosts of the run have left, so nothing was changed")}
 	case len(offered) == 0:
-		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("no host is exact, so nothing was changed")}
-	case len(changing) == 0 && slices.ContainsFunc(present, inexact):
+		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("all hosts are left alone, so nothing was changed")}
+	case len(changing) == 0 && slices.ContainsFunc(present, (*record.Undone).Incomplete):
 		return nil, errNothingPossible
 	case len(changing) == 0:
 		return nil, errNothingToDo
 	}
 
 	// A host that was not examined may be exact at its turn, so the first question includes it.
-	mixed := summary.MixedHosts(changing)
-	others := len(slices.DeleteFunc(offered, func(u *record.Undone) bool { return u.Mixed() || (u.Exact() && !summary.Acts(u)) }))
+	var mixed []string
+	for _, u := range changing {
+		if needsConsent(u) {
+			mixed = append(mixed, u.Host)
+		}
+	}
+	others := len(slices.DeleteFunc(offered, func(u *record.Undone) bool { return needsConsent(u) || (u.Exact() && !summary.Acts(u)) }))
 
 	start := "Undo run " + id
 	if others > 0 {
 		question := start + " on " + countHosts(others)
-		if slices.ContainsFunc(preview, (*record.Undone).Mixed) {
+		if slices.ContainsFunc(preview, needsConsent) {
 			question = "The mixed hosts may depend on what is undone. " + question + ", without the mixed ones"
 		}
 		if yes, err := confirm(question + "?"); err != nil || !yes {
@@ -121,10 +126,15 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 	return nil, nil
 }
 
+// needsConsent reports whether a host is mixed, or will be if it turns out to be unhealthy.
+func needsConsent(u *record.Undone) bool {
+	return u.Mixed() || (summary.AwaitsVerify(u) && (u.HasEffects() || u.CutsOffClients()))
+}
+
 // consequences says what the user accepts by undoing the mixed hosts of a preview.
 func consequences(preview []*record.Undone) string {
 	var list []string
-	if slices.ContainsFunc(preview, summary.PartStays) {
+	if slices.ContainsFunc(preview, (*record.Undone).HasEffects) {
 		list = append(list, "leaving a state that never existed")
 	}
 	if slices.ContainsFunc(preview, (*record.Undone).CutsOffClients) {

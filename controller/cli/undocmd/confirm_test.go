@@ -57,8 +57,13 @@ func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
 	}
 	exact := host("exact", record.HostUndone, wire.UndoRestored)
 	undone := host("undone", record.HostUndone, wire.UndoUnchanged)
-	mixed := host("mixed", record.HostConflict, wire.UndoRestored, wire.UndoConflict)
-	stuck := host("stuck", record.HostConflict, wire.UndoConflict)
+	mixed := host("mixed", record.HostPartlyUndone, wire.UndoRestored)
+	mixed.UnknownEffects = true
+	partial := host("partial", record.HostPartlyUndone, wire.UndoRestored, wire.UndoNotReversed)
+	stuck := host("stuck", record.HostLeftAlone, wire.UndoRestored)
+	stuck.Causes = []wire.UndoCause{wire.CauseIrreversible}
+	doubtful := *stuck
+	doubtful.Passed, doubtful.UnknownEffects = []record.HealthStep{record.StepVerify}, true
 	absent := host("absent", record.HostUndoFailed)
 
 	for name, c := range map[string]struct {
@@ -69,7 +74,9 @@ func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
 	}{
 		"already undone":   {[]*record.Undone{undone}, 0, "", errNothingToDo},
 		"not examined":     {[]*record.Undone{absent}, 0, "", errNothingPossible},
-		"only conflicts":   {[]*record.Undone{stuck, undone}, 0, "", errNothingPossible},
+		"an override":      {[]*record.Undone{exact, partial}, 1, "", nil},
+		"verify decides":   {[]*record.Undone{&doubtful}, 1, "stuck", nil},
+		"only causes":      {[]*record.Undone{stuck, undone}, 0, "", errNothingPossible},
 		"exact and stuck":  {[]*record.Undone{exact, stuck}, 1, "", nil},
 		"undone and mixed": {[]*record.Undone{undone, mixed, stuck}, 1, "mixed", nil},
 		"absent and mixed": {[]*record.Undone{absent, mixed}, 2, "mixed", nil},
@@ -87,7 +94,7 @@ func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
 
 func TestQuestionAboutExactHostsWarnsOfMixedOnes(t *testing.T) {
 	exact := &record.Undone{State: record.HostUndone, Items: []wire.UndoItem{{Status: wire.UndoRestored}}}
-	mixed := &record.Undone{State: record.HostConflict}
+	mixed := &record.Undone{State: record.HostPartlyUndone, UnknownEffects: true}
 	for want, preview := range map[string][]*record.Undone{
 		"Undo run ID on 1 host?": {exact},
 		"The mixed hosts may depend on what is undone. Undo run ID on 1 host, without the mixed ones?": {exact, mixed},

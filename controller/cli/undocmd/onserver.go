@@ -19,12 +19,14 @@ import (
 // remoteRequest returns the request that the options stand for, and refuses those that the server controls.
 func (o *undoOptions) remoteRequest() (*client.Undo, error) {
 	if len(o.args()) > 0 || o.Diff || o.Directory != "" || o.Forks != nil || o.MetricsFile != "" || o.Verify+o.Drain+o.Undrain != "" {
-		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --exact, --allow-mixed, --json, --reason, --purge, --skip-http-check, --no-verify, --no-drain, --restore-credentials and --run-handlers; the project on the server controls the rest")
+		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --override, --keep, --exact, --allow-mixed, --json, --reason, --purge, --skip-http-check, --no-verify, --no-drain, --restore-credentials and --run-handlers; the project on the server controls the rest")
 	}
 	if !record.IsID(strings.TrimSuffix(o.Run, wire.RevertSuffix)) {
 		return nil, cli.UsageError("with --on, specify the whole ID of the run")
 	}
 	u := &client.Undo{Check: o.Check, Reason: o.Reason, Credentials: o.RestoreCredentials, Handlers: o.RunHandlers, Purge: o.Purge}
+	u.Override = o.Override
+	u.Keep = o.Keep
 	u.Exact = o.Exact
 	u.SkipHTTPCheck = o.SkipHTTPCheck
 	u.NoVerify = o.NoVerify
@@ -53,6 +55,8 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 	if err != nil {
 		return err
 	}
+	opt.again = opt.repetition(opt.Run)
+	opt.again.Options = append(opt.again.Options, "--on", c.URL)
 	dir, err := os.MkdirTemp("", "volant-on-")
 	if err != nil {
 		return err
@@ -73,7 +77,7 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 		j.Display.Note("Cannot list the later runs: %s", err)
 	}
 	err = show(j, opt, result)
-	if slices.ContainsFunc(result.hosts, func(h *record.Undone) bool { return h.State == record.HostConflict }) {
+	if slices.ContainsFunc(result.hosts, (*record.Undone).Refused) {
 		say(j, opt, "For a job in git, volant rollback runs an earlier release, whatever later runs have changed.")
 	}
 	return cmp.Or(err, ended)

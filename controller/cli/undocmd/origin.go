@@ -107,7 +107,7 @@ func laterRuns(dir record.Dir, id string, results []*record.Undone) []undo.Other
 
 func sayLater(j *cli.Session, opt *undoOptions, runs []undo.Other) {
 	if len(runs) > 0 {
-		say(j, opt, "Later runs have changed these hosts. Their changes that differ from this run's stay unless you undo them first:")
+		say(j, opt, "Later runs have changed these hosts. If they changed or need the same items, undo them first:")
 	}
 	for _, run := range runs[:min(len(runs), maxLater)] {
 		say(j, opt, "  %s (%s) on %s", run.ID, describe(run.Summary), summary.SomeHosts(run.Changed))

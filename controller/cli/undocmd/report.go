@@ -28,7 +28,7 @@ var states = []struct {
 	{record.HostPartlyUndone, false, "changed"},
 	{record.HostPartlyUndone, true, "error"},
 	{record.HostConflict, false, "error"},
-	{record.HostLeftAlone, false, "skip"},
+	{record.HostLeftAlone, false, "warn"},
 	{record.HostDeparted, false, "skip"},
 	{record.HostNotUndoable, false, "error"},
 	{record.HostUndoFailed, false, "error"},
@@ -46,8 +46,12 @@ type outcome struct {
 	secretOptions []string // that it lacks
 }
 
+// anyFailed reports whether a host has failed, or has undo data that could not be read.
 func anyFailed(results []*record.Undone) bool {
-	return slices.ContainsFunc(results, func(r *record.Undone) bool { return r.State == record.HostUndoFailed })
+	lacksData := func(it wire.UndoItem) bool { return it.Change.Name == record.UndoData }
+	return slices.ContainsFunc(results, func(r *record.Undone) bool {
+		return r.State == record.HostUndoFailed || slices.ContainsFunc(r.Items, lacksData)
+	})
 }
 
 func show(j *cli.Session, opt *undoOptions, o outcome) error {
@@ -62,9 +66,10 @@ func show(j *cli.Session, opt *undoOptions, o outcome) error {
 	}
 	maskDiffs(redact.Unplanned(j.Masker), o.hosts)
 	if opt.JSON {
-		return printJSON(j, o, opt.Check)
+		return printJSON(j, opt, o)
 	}
 	printReport(j, o.hosts, opt.Check)
+	sayOverrides(j, opt, o.hosts)
 	sayReverse(j, opt, o)
 	return nil
 }
@@ -134,27 +139,27 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 	}
 }
 
-// previewGroups are the parts of a preview. A heading has a verb for the number of hosts.
+// previewGroups are the parts of a preview. A host belongs to the first that has it. A heading has a
+// verb for the number of hosts.
 var previewGroups = []struct {
 	has            func(*record.Undone) bool
 	heading, color string
 }{
 	{(*record.Undone).Exact, "EXACT (%s): the whole run can be reversed", "ok"},
-	{onlyCutsOff, "MIXED (%s): an undo may close a port that other machines may use", "error"},
-	{func(u *record.Undone) bool { return u.Mixed() && !onlyCutsOff(u) }, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
-	{func(u *record.Undone) bool { return !u.Exact() && !u.Mixed() }, "NOT EXAMINED (%s)", "error"},
+	{func(u *record.Undone) bool { return u.Mixed() && u.HasEffects() }, "MIXED (%s): the effects of commands stay, so an undo leaves a state that never existed", "error"},
+	{(*record.Undone).Mixed, "MIXED (%s): an undo may close a port that other machines may use", "error"},
+	{func(u *record.Undone) bool { return u.State == record.HostPartlyUndone }, "PARTIAL (%s): the listed changes stay", "changed"},
+	{(*record.Undone).Refused, "LEFT ALONE (%s): an undo restores all of a run or nothing", "error"},
+	{func(u *record.Undone) bool { return len(u.Items) > 0 }, "NOT POSSIBLE (%s)", "error"},
+	{func(*record.Undone) bool { return true }, "NOT EXAMINED (%s)", "error"},
 }
 
-// onlyCutsOff reports whether nothing but the clients of its ports makes a host mixed.
-func onlyCutsOff(u *record.Undone) bool {
-	hasNoObstacle := u.State == record.HostLeftAlone && len(u.Items) == 0 && u.Reason == ""
-	return u.CutsOffClients() && (u.State == record.HostUndone || hasNoObstacle)
-}
-
-// printPreview is printHosts with the exact and the mixed hosts apart.
+// printPreview is printHosts with a heading for each of previewGroups.
 func printPreview(j *cli.Session, results []*record.Undone, style summary.Style) (counts []string) {
+	rest := slices.Clone(results)
 	for _, group := range previewGroups {
-		members := slices.DeleteFunc(slices.Clone(results), func(u *record.Undone) bool { return !group.has(u) })
+		members := slices.DeleteFunc(slices.Clone(rest), func(u *record.Undone) bool { return !group.has(u) })
+		rest = slices.DeleteFunc(rest, group.has)
 		if len(members) == 0 {
 			continue
 		}
@@ -226,7 +231,7 @@ func leftovers(results []*record.Undone, check bool) (text string) {
 func countHosts(n int) string { return plural.Count(n, "host") }
 
 // printJSON shows the results for programs.
-func printJSON(j *cli.Session, o outcome, check bool) error {
+func printJSON(j *cli.Session, opt *undoOptions, o outcome) error {
 	type item struct {
 		wire.UndoItem
 		Diff string `json:"diff,omitempty"`
@@ -237,13 +242,17 @@ func printJSON(j *cli.Session, o outcome, check bool) error {
 		Items []item `json:"items,omitempty"`
 	}
 	out := struct {
-		Run     string   `json:"run"`
-		Undo    string   `json:"undo_run,omitempty"`
-		Check   bool     `json:"check"`
-		Hosts   []host   `json:"hosts"`
-		Later   []string `json:"later_runs,omitempty"`
-		Reverse string   `json:"reverse_command,omitempty"`
-	}{Run: o.run, Undo: o.own, Check: check, Hosts: []host{}, Reverse: o.reverse}
+		Run      string   `json:"run"`
+		Undo     string   `json:"undo_run,omitempty"`
+		Check    bool     `json:"check"`
+		Hosts    []host   `json:"hosts"`
+		Later    []string `json:"later_runs,omitempty"`
+		Reverse  string   `json:"reverse_command,omitempty"`
+		Override string   `json:"override_command,omitempty"`
+	}{Run: o.run, Undo: o.own, Check: opt.Check, Hosts: []host{}, Reverse: o.reverse}
+	if list := opt.again.suggestions(o.hosts); len(list) > 0 && len(summary.Refused(o.hosts)) > 0 {
+		out.Override = list[0].Command
+	}
 	for _, run := range o.later {
 		out.Later = append(out.Later, run.ID)
 	}
@@ -290,7 +299,7 @@ func nothingToUndo(j *cli.Session, plan *undo.Plan, opt *undoOptions) error {
 	}
 	say(j, opt, "Run %s (%s) %s, so there is nothing to undo.", plan.ID, describe(plan.Summary), why)
 	if opt.JSON {
-		return printJSON(j, outcome{run: plan.ID}, opt.Check)
+		return printJSON(j, opt, outcome{run: plan.ID})
 	}
 	return nil
 }

@@ -52,10 +52,14 @@ func sayReverse(j *cli.Session, opt *undoOptions, o outcome) {
 	}
 
 	say(j, opt, "To reverse this undo: %s", o.reverse)
-	if len(o.secretOptions) > 0 {
-		say(j, opt, "Add these options again if they are needed to reach the hosts: %s", strings.Join(o.secretOptions, ", "))
-	}
+	saySecretOptions(j, opt, o.secretOptions)
 	if limit := summary.ReverseLimit(o.hosts); limit != "" {
 		say(j, opt, "%s", limit)
+	}
+}
+
+func saySecretOptions(j *cli.Session, opt *undoOptions, options []string) {
+	if len(options) > 0 {
+		say(j, opt, "Add these options again if they are needed to reach the hosts: %s", strings.Join(options, ", "))
 	}
 }

@@ -26,7 +26,9 @@ type undoOptions struct {
 	Check              bool     `short:"C" help:"Preview the undo without making changes."`
 	Diff               bool     `short:"D" help:"Show the differences in restored files."`
 	Yes                bool     `short:"y" help:"Do not ask for confirmation in a terminal."`
-	Exact              bool     `help:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects."`
+	Override           bool     `help:"Undo hosts that would be left alone. What it overwrites is saved first."`
+	Keep               []string `sep:"none" placeholder:"PATH" help:"Leave this file, directory, package, unit or account as it is. Can be repeated."`
+	Exact              bool     `help:"Leave mixed hosts alone: the effects of a command would stay, or a used port may close."`
 	AllowMixed         []string `sep:"none" placeholder:"HOST" help:"With --exact: undo this host even if it is mixed. Can be repeated."`
 	RestoreCredentials bool     `help:"Also restore the passwords and SSH keys that the run revoked."`
 	RunHandlers        bool     `help:"Also repeat the run's handlers that are commands."`
@@ -40,6 +42,8 @@ type undoOptions struct {
 	healthOptions
 	hostOptions
 	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
+
+	again *repetition // nil on a server, whose pages have the commands
 }
 
 // meteredOptions are the options that name the metrics file and label its series.
@@ -79,6 +83,10 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := cli.Parse(p, &opt, "Reverse the changes of a recorded run.", args); err != nil {
 		return err
 	}
+	var err error
+	if opt.Keep, err = undo.CleanKept(opt.Keep); err != nil {
+		return cli.UsageError("--keep: %s", err)
+	}
 	switch {
 	case opt.Forks != nil && *opt.Forks < 1:
 		return cli.UsageError("--forks must be at least 1")
@@ -111,10 +119,8 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	plan.AddLaterCommands(records(j))
 	call := &undoCall{opt: &opt, plan: plan, observer: o, onServer: onServer}
 	if !onServer {
-		plan.AddDependents(records(j)) // a server has the records of other projects too
 		call.notes = choiceNotes(j, &opt, plan)
 	}
 	if err := call.noteDrained(j); err != nil {
@@ -130,9 +136,16 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.MetricsFile != "" {
 		opt.MetricsFile = j.Absolute(opt.MetricsFile)
 	}
+	if opt.Directory != "" {
+		opt.Directory = j.Absolute(opt.Directory)
+	}
 	missing, err := enter(j, plan, opt.Directory, &opt.hostOptions, &call.given)
 	if err != nil {
 		return err
+	}
+	if !onServer {
+		opt.again = opt.repetition(stableName(opt.Run, plan))
+		opt.again.reachWith(call.given)
 	}
 	if forks := recordedOptions(p.App, plan.Summary).forks; opt.Forks == nil && forks > 0 {
 		opt.Forks = &forks
@@ -152,6 +165,14 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	return err
 }
 
+// stableName returns a name of a run that still holds after its undo, as "last" does not.
+func stableName(given string, plan *undo.Plan) string {
+	if strings.ContainsRune(given, filepath.Separator) {
+		return given
+	}
+	return plan.ID
+}
+
 // resolveLimit makes the files of the limit independent of the working directory.
 func (o *undoOptions) resolveLimit(j *cli.Session) {
 	if o.Limit == nil || !strings.Contains(*o.Limit, "@") {
@@ -169,7 +190,7 @@ func (o *undoOptions) resolveLimit(j *cli.Session) {
 // recorded is the command line with the inherited options, so that the undo can itself be undone.
 func (o *undoOptions) recorded(id string) []string {
 	var args []string
-	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge, "--exact": o.Exact, "--skip-http-check": o.SkipHTTPCheck} {
+	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge, "--override": o.Override, "--exact": o.Exact, "--skip-http-check": o.SkipHTTPCheck} {
 		if on {
 			args = append(args, name)
 		}
@@ -182,6 +203,9 @@ func (o *undoOptions) recorded(id string) []string {
 	}
 	for _, host := range o.AllowMixed {
 		args = append(args, "--allow-mixed="+host)
+	}
+	for _, name := range o.Keep {
+		args = append(args, "--keep="+name)
 	}
 	slices.Sort(args)
 	return slices.Concat([]string{id}, args, o.playbookArgs(), o.args())

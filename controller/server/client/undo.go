@@ -21,6 +21,9 @@ type Undo struct {
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty"`
 	NoVerify      bool `json:"no_verify,omitempty"`
 	NoDrain       bool `json:"no_drain,omitempty"`
+
+	Override bool     `json:"override,omitempty"`
+	Keep     []string `json:"keep,omitempty"`
 }
 
 // ChangingRunsSince returns the IDs of the latest finished runs since a time that may have changed a host, the latest first.

@@ -150,7 +150,7 @@ func User(name string) []resource.Change {
 }
 
 // HomeRemoval precedes the path in the name of the change that removes a home directory.
-const HomeRemoval = "removal of the home directory "
+const HomeRemoval = wire.HomeRemoval
 
 // RemovedUser describes userdel, which may also remove the user's own group. A removed home directory is only reported.
 func RemovedUser(name string, removeHome bool) []resource.Change {
