@@ -44,7 +44,7 @@ func TestTasksOfAKilledRun(t *testing.T) {
 }
 
 func TestRecordWithLostLines(t *testing.T) {
-	u := &hostUndo{hostPlan: &hostPlan{lost: "a part of the record is missing"}, stores: []*store{{}}}
+	u := &hostUndo{hostPlan: &hostPlan{lost: "a part of the record is missing"}, attempt: attempt{stores: []*store{{}}}}
 	if got := u.result(nil); got.State != record.HostPartlyUndone || got.Reason != u.lost {
 		t.Errorf("expected the host to be partly undone, got %+v", got)
 	}
