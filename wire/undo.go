@@ -83,7 +83,7 @@ const (
 	UndoRestore UndoOp = 2 // Run, Host, Keys, From, To, Credentials: Items
 	UndoFinish  UndoOp = 3 // Run, Host, Keys, Handlers: Items of the repeated restarts, reloads and handlers
 	UndoBlame   UndoOp = 4 // Path, Keys: Blame, and without Keys those that would make ChangedSince exact
-	UndoPlan    UndoOp = 5 // as UndoRestore with Finish, but it restores nothing: Items and Needs
+	UndoPlan    UndoOp = 5 // as UndoRestore with Finish, but it restores nothing: Items, LeftAlone and Unhealthy
 )
 
 // Operations that end the undo of several stores, after each has finished. A single store does all
@@ -101,10 +101,7 @@ const UndoSites UndoOp = 10
 
 // UndoReopen prepares UndoPutBack after a Provisional undo has ended. It fails if the run's state
 // cannot come back. Without Planned, it only tests that.
-const UndoReopen UndoOp = 11
-
-// MaxRemoved bounds UndoRequest.Removed.
-const MaxRemoved = 32
+const UndoReopen UndoOp = 11 // 12 is reserved
 
 // UndoRequest is the argument of UndoModule.
 type UndoRequest struct {
@@ -129,7 +126,7 @@ type UndoRequest struct {
 	// Planned says that the stores have agreed on a plan. Until then, a store assumes that all
 	// restarts are due.
 	Planned bool `cbor:"13,keyasint,omitempty"`
-	// Keep has up to MaxChanges changes that stay in the host's other stores, and the UndoReply.Needs of those stores.
+	// Keep has up to MaxChanges changes that stay in the host's other stores, or that those find as before the run.
 	Keep []UndoItem `cbor:"14,keyasint,omitempty"`
 	// Logins are the accounts through which the host is managed. Their access keeps working.
 	Logins []string `cbor:"15,keyasint,omitempty"`
@@ -148,9 +145,8 @@ type UndoRequest struct {
 	Killed bool `cbor:"21,keyasint,omitempty"`
 	// UnknownEffects says that the run has a command or module whose effects are unknown.
 	UnknownEffects bool `cbor:"22,keyasint,omitempty"`
-	// Removed are up to MaxRemoved names that such tasks removed or renamed, such as those of
-	// database users and columns.
-	Removed []string `cbor:"23,keyasint,omitempty"`
+	// Keys 23 and 28 are reserved.
+
 	// AskSites has the check include the host's web sites, as it always does with Lockout.
 	AskSites bool `cbor:"24,keyasint,omitempty"`
 	// OthersPending says that hosts with other changes have yet to be undone. A site may depend on
@@ -160,8 +156,6 @@ type UndoRequest struct {
 	Provisional bool `cbor:"26,keyasint,omitempty"`
 	// LoginChanged says that Logins lacks the account through which the run first reached the host.
 	LoginChanged bool `cbor:"27,keyasint,omitempty"`
-	// Values are those that all stores have reported to UndoCompare.
-	Values *UndoValues `cbor:"28,keyasint,omitempty"`
 	// Override goes ahead despite the items that have a Cause.
 	Override bool `cbor:"29,keyasint,omitempty"`
 	// Kept names up to MaxKept items that stay as they are: absolute paths, which include what is
@@ -208,9 +202,9 @@ type UndoReply struct {
 	Incomplete string `cbor:"7,keyasint,omitempty"`
 	// Store is the store's directory. A user who has an agent and is also a become user has two.
 	Store string `cbor:"8,keyasint,omitempty"`
-	// Needs are those of UndoRequest.Previewed that must stay, because something that stays in this store needs them.
-	Needs []UndoItem `cbor:"9,keyasint,omitempty"`
-	// Broken says that the undo broke a service, so all stores have to put the run's state back.
+	// Keys 9 and 14 are reserved.
+
+	// Broken says that an action failed or the undo broke a service, so all stores have to put the run's state back.
 	Broken bool `cbor:"10,keyasint,omitempty"`
 	// Aborted says that the run's state was put back. Items replaces the store's earlier items.
 	Aborted bool `cbor:"11,keyasint,omitempty"`
@@ -218,8 +212,6 @@ type UndoReply struct {
 	Ports []UndoPort `cbor:"12,keyasint,omitempty"`
 	// Addresses are the host's name and IP addresses, in the reply to UndoList.
 	Addresses []string `cbor:"13,keyasint,omitempty"`
-	// Values answer UndoCompare.
-	Values *UndoValues `cbor:"14,keyasint,omitempty"`
 	// LeftAlone says that nothing was changed, because some Items have a Cause that the request
 	// does not lift. The Items are those of a preview with Override.
 	LeftAlone bool `cbor:"15,keyasint,omitempty"`
@@ -256,7 +248,7 @@ type UndoStatus string
 const (
 	UndoRestored    UndoStatus = "restored"     // or repeated, for a restart, a reload or a handler
 	UndoUnchanged   UndoStatus = "unchanged"    // it is already as it was before the run
-	UndoConflict    UndoStatus = "conflict"     // it changed after the run, and stays
+	UndoConflict    UndoStatus = "conflict"     // only in records of 0.5.0 and older: it changed after the run, and stays
 	UndoNotReversed UndoStatus = "not_reversed" // it cannot be reversed, or only on request
 	UndoFailed      UndoStatus = "failed"
 )

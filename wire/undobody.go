@@ -158,12 +158,15 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Bool(20, r.Stop)
 	f.Bool(21, r.Killed)
 	f.Bool(22, r.UnknownEffects)
-	f.Texts(23, r.Removed)
 	f.Bool(24, r.AskSites)
 	f.Bool(25, r.OthersPending)
 	f.Bool(26, r.Provisional)
 	f.Bool(27, r.LoginChanged)
-	f.undoValues(28, r.Values)
+	f.Bool(29, r.Override)
+	f.Texts(30, r.Kept)
+	f.Bool(31, r.Unhealthy)
+	f.Bool(32, r.Irreversible)
+	f.Bool(33, r.LeftAlone)
 	return f.B, nil
 }
 
@@ -231,8 +234,6 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Killed)
 		case 22:
 			return p.Bool(&r.UnknownEffects)
-		case 23:
-			return p.texts(&r.Removed)
 		case 24:
 			return p.Bool(&r.AskSites)
 		case 25:
@@ -241,8 +242,16 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Provisional)
 		case 27:
 			return p.Bool(&r.LoginChanged)
-		case 28:
-			return parseUndoValues(p, &r.Values)
+		case 29:
+			return p.Bool(&r.Override)
+		case 30:
+			return listOf(p, &r.Kept, MaxKept, func(name *string, p *Parser) error { return p.Text(name) })
+		case 31:
+			return p.Bool(&r.Unhealthy)
+		case 32:
+			return p.Bool(&r.Irreversible)
+		case 33:
+			return p.Bool(&r.LeftAlone)
 		}
 		return p.Skip()
 	})
@@ -269,9 +278,6 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 	}
 	f.Text(7, r.Incomplete)
 	f.Text(8, r.Store)
-	if err := f.undoItems(9, r.Needs); err != nil {
-		return nil, err
-	}
 	f.Bool(10, r.Broken)
 	f.Bool(11, r.Aborted)
 	if len(r.Ports) > 0 {
@@ -282,7 +288,8 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 		}
 	}
 	f.Texts(13, r.Addresses)
-	f.undoValues(14, r.Values)
+	f.Bool(15, r.LeftAlone)
+	f.Bool(16, r.Unhealthy)
 	return f.B, nil
 }
 
@@ -309,8 +316,6 @@ func (r *UndoReply) parse(p *Parser) error {
 			return shortText(p, &r.Incomplete)
 		case 8:
 			return shortText(p, &r.Store)
-		case 9:
-			return listOf(p, &r.Needs, MaxChanges, (*UndoItem).parse)
 		case 10:
 			return p.Bool(&r.Broken)
 		case 11:
@@ -319,8 +324,10 @@ func (r *UndoReply) parse(p *Parser) error {
 			return listOf(p, &r.Ports, MaxUndoPorts, (*UndoPort).parse)
 		case 13:
 			return parseAddresses(p, &r.Addresses)
-		case 14:
-			return parseUndoValues(p, &r.Values)
+		case 15:
+			return p.Bool(&r.LeftAlone)
+		case 16:
+			return p.Bool(&r.Unhealthy)
 		}
 		return p.Skip()
 	})
@@ -342,6 +349,7 @@ func (i *UndoItem) append(b []byte) ([]byte, error) {
 	f.Bool(7, i.Private)
 	f.Text(8, string(i.Action))
 	f.Bool(9, i.Harmless)
+	f.Text(10, string(i.Cause))
 	return f.B, nil
 }
 
@@ -366,6 +374,8 @@ func (i *UndoItem) parse(p *Parser) error {
 			return shortText(p, &i.Action)
 		case 9:
 			return p.Bool(&i.Harmless)
+		case 10:
+			return shortText(p, &i.Cause)
 		}
 		return p.Skip()
 	})

@@ -37,7 +37,6 @@ func (w packageWait) restoreAccess(ctx context.Context, before *live, known bool
 		defer unlock()
 	}
 
-	g.applications = g.readApplications(ctx)
 	items := g.restorePermissions(false)
 	for _, s := range g.stores() {
 		s.accessOnly = true

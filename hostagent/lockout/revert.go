@@ -55,7 +55,6 @@ func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
 	if err == nil {
 		defer unlock()
 	}
-	g.applications = g.readApplications(ctx)
 	var undone, reloaded []wire.UndoItem
 	stores, changed := g.stores(), g.marked()
 	for pass := 0; pass < 2 && len(stores) > 0; pass++ { // a store that failed may need the network, or was killed

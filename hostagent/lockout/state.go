@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"volant/hostagent/lockout/gate"
-	"volant/hostagent/undo"
 	"volant/hostagent/undo/system"
 )
 
@@ -76,7 +75,6 @@ type guard struct {
 	omitted  int      // items that the stores have left out of their replies
 	warnings []string // for the reply to arming
 
-	applications *undo.Applications // as the revert found them
 }
 
 // file returns the path of a file in the guard's directory.

@@ -34,8 +34,7 @@ type storeCall struct {
 	Since   int64            `cbor:"3,keyasint,omitempty"` // see undo.Options
 	Scope   *wire.UndoScope  `cbor:"4,keyasint,omitempty"`
 
-	Applications *undo.Applications `cbor:"5,keyasint,omitempty"`
-	AccessOnly   bool               `cbor:"6,keyasint,omitempty"`
+	AccessOnly bool `cbor:"6,keyasint,omitempty"`
 }
 
 // ServeStore serves one request of a guard, as the owner of an undo store.
@@ -51,7 +50,7 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 	s := undo.Open(call.Dir)
 	defer s.Close()
 
-	opt := undo.Options{Since: call.Since, Scope: call.Scope, Applications: call.Applications, AccessOnly: call.AccessOnly}
+	opt := undo.Options{Since: call.Since, Scope: call.Scope, AccessOnly: call.AccessOnly}
 	var processes []wire.UndoItem
 	if call.Request.Stop {
 		if processes, err = s.StopRun(ctx, &call.Request, opt); err != nil {
@@ -76,7 +75,7 @@ func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.Un
 	// UnknownEffects stays unset, since its rules may keep the cause of a lockout.
 	r.Host, r.Keys, r.Credentials, r.Lockout = g.Host, s.keys, true, true
 	request, err := frame.Marshal(&storeCall{
-		Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), Applications: g.applications, AccessOnly: s.accessOnly,
+		Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), AccessOnly: s.accessOnly,
 	})
 	if err != nil {
 		return nil, err

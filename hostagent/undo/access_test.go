@@ -20,15 +20,14 @@ func TestRevokedKeysNeedCredentials(t *testing.T) {
 		steps         []string // the keys after each task, starting from a, b and c
 		byHand        string
 		without, with string // the keys after each undo
-		status        wire.UndoStatus
 	}{
-		"exclusive":         {[]string{"b new"}, "", "b new", "a b c", wire.UndoNotReversed},
-		"all keys replaced": {[]string{"new"}, "", "new", "a b c", wire.UndoNotReversed},
-		"rotation":          {[]string{"a b c new", "b c new", "c new", "c new more"}, "", "c new more", "a b c", wire.UndoNotReversed},
-		"revoked first":     {[]string{"b c", "b c new", "c new"}, "", "c new", "a b c", wire.UndoNotReversed},
-		"the run's own key": {[]string{"a b c new", "a b c other"}, "", "a b c", "a b c", wire.UndoRestored},
-		"removed by hand":   {[]string{"b c new"}, "c new", "c new", "c new", wire.UndoConflict},
-		"undone by 0.3.0":   {[]string{"b new"}, "b", "b", "a b c", wire.UndoNotReversed},
+		"exclusive":         {[]string{"b new"}, "", "b new", "a b c"},
+		"all keys replaced": {[]string{"new"}, "", "new", "a b c"},
+		"rotation":          {[]string{"a b c new", "b c new", "c new", "c new more"}, "", "c new more", "a b c"},
+		"revoked first":     {[]string{"b c", "b c new", "c new"}, "", "c new", "a b c"},
+		"the run's own key": {[]string{"a b c new", "a b c other"}, "", "a b c", "a b c"},
+		"removed by hand":   {[]string{"b c new"}, "c new", "c new", "c new"},
+		"undone by 0.3.0":   {[]string{"b new"}, "b", "b", "a b c"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			h := newHost(t)
@@ -40,25 +39,38 @@ func TestRevokedKeysNeedCredentials(t *testing.T) {
 			if c.byHand != "" {
 				h.put(name, text(c.byHand))
 			}
-			req := h.request("run")
-			undo := func(opt Options, want string) string {
-				got := h.summary(h.serve(req, opt))
-				if keys := string(must(os.ReadFile(h.path(name)))); !opt.Check && keys != text(want) {
+			undo := func(option func(*wire.UndoRequest), want string) {
+				req := h.request("run")
+				option(&req)
+				got := h.summary(h.serve(req, Options{}))
+				if keys := string(must(os.ReadFile(h.path(name)))); keys != text(want) {
 					t.Errorf("got %q after %s, want the keys %s", keys, got, want)
 				}
-				return got
 			}
-			for i, opt := range []Options{{Check: true}, {}, {}} {
-				got := undo(opt, c.without)
-				if !strings.Contains(got, string(c.status)) && (i < 2 || c.status != wire.UndoRestored) ||
-					c.status != wire.UndoConflict && strings.Contains(got, "conflict") {
-					t.Errorf("undo %d: got %s, want %s", i, got, c.status)
-				}
-			}
-			req.Credentials = true
-			if got := undo(Options{}, c.with); c.byHand == "" && (strings.Contains(got, "conflict") || strings.Contains(got, "not_reversed")) {
-				t.Errorf("got %s with credentials, want success", got)
-			}
+			undo(func(*wire.UndoRequest) {}, c.without)
+			undo(override, c.without)
+			undo(credentials, c.with)
 		})
 	}
+}
+
+func TestRotatedKeyStays(t *testing.T) {
+	for option, want := range map[string]string{
+		"APP_KEY=base64:": alone + "env credential stays", "secret_key = ": alone + "env credential stays", "API_TOKEN=": alone + "env credential stays",
+		"SORT_KEY=": "env restored", "signing_key = /etc/": "env restored",
+	} {
+		h := newHost(t)
+		h.put("env", option+"b2xk")
+		h.write("env", option+"bmV3")
+		h.undo("run", want)
+	}
+}
+
+func TestUserRemovedFromAPasswordFileStaysRemoved(t *testing.T) {
+	h := newHost(t)
+	h.put("added.htpasswd", "ann:x\n")
+	h.put("removed.htpasswd", "ann:x\nbob:y\n")
+	h.write("added.htpasswd", "ann:x\nbob:y\n")
+	h.write("removed.htpasswd", "ann:x\n")
+	h.undo("run", "removed.htpasswd credential stays, added.htpasswd restored", override)
 }

@@ -150,8 +150,8 @@ func (p *plan) addUnproven() {
 		if !ok || !slices.ContainsFunc(chain, func(e *entry) bool { return e.Unproven }) {
 			continue
 		}
-		if it := &p.host.Items[i]; !it.Done && it.Obstacle == nil {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: unproven}
+		if it := &p.host.Items[i]; !it.Done {
+			it.Add(decide.Finding{Reason: unproven, Stays: true})
 		}
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"volant/wire"
 )
 
-// keepBusyUsers keeps the new users who have a process that the undo does not end. Their removal
+// addBusyUsers finds the new users who have a process that the undo does not end. Their removal
 // would fail only after that of their homes.
-func (s *services) keepBusyUsers(ctx context.Context, begun []serviceAction) {
+func (s *services) addBusyUsers(ctx context.Context, begun []serviceAction) {
 	p := s.plan
-	for i := 0; i < len(p.host.Items) && !p.host.Lockout; i++ {
+	for i := range p.host.Items {
 		it := &p.host.Items[i]
 		if it.Kind != wire.ChangeUser || !removesAccount(it) || it.Packaged || p.decided.Items[i].Verb != decide.Restore {
 			continue
@@ -34,8 +34,7 @@ func (s *services) keepBusyUsers(ctx context.Context, begun []serviceAction) {
 			})
 		}
 		if pid := system.LastingProcess(ctx, it.Name, user, ends); pid != 0 {
-			obstruct(p, i, conflict(fmt.Sprintf("process %d runs as this user", pid)))
-			p.decide(ctx)
+			it.Add(staying(dependency(fmt.Sprintf("process %d runs as this user", pid))))
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"volant/wire"
 )
 
-// Bounds of a cache that is removed with its directory. A larger one is a conflict.
+// Bounds of a cache that is removed with its directory. A larger one stays.
 const (
 	maxCacheEntries = 5000
 	maxCacheBytes   = 32 << 20

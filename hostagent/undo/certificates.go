@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"time"
@@ -11,11 +12,10 @@ import (
 	"volant/wire"
 )
 
-// addRenewedCertificates keeps a certificate that replaced one that has expired. A server loads
+// addRenewedCertificates finds a certificate that replaced one that has expired. A server loads
 // either, so the check would not notice that its clients refuse the old one.
 func addRenewedCertificates(p *plan) {
-	mayBeCause := p.host.Lockout && !p.sim.opt.Applications.haveOtherCause(p.host.Items)
-	if mayBeCause || p.sim.h.isUndo() {
+	if p.sim.h.isUndo() {
 		return
 	}
 
@@ -30,8 +30,8 @@ func addRenewedCertificates(p *plan) {
 		}
 
 		if old := leafCertificate(contentBeforeRun(p, chain)); old != nil && time.Now().After(old.NotAfter) {
-			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "the certificate that it replaced has expired"}
-			keepKeyOf(p, present)
+			it.Add(decide.Finding{Cause: wire.CauseCredential, Reason: "the certificate that it replaced has expired"})
+			addKeyOf(p, present)
 		}
 	}
 }
@@ -72,11 +72,16 @@ func leafCertificate(content []byte) *x509.Certificate {
 	return cert
 }
 
-// keepKeyOf keeps the private key that the run wrote for a certificate that stays.
-func keepKeyOf(p *plan, certificate []byte) {
+// addKeyOf finds the private key that the run wrote for such a certificate.
+func addKeyOf(p *plan, certificate []byte) {
 	for it := range p.undecided(wire.ChangeFile) {
 		if !it.Dir && isKeyPair(certificate, readThroughLinks(it.Name)) {
-			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "its certificate stays"}
+			it.Add(decide.Finding{Cause: wire.CauseCredential, Reason: "the certificate of its old key has expired"})
 		}
 	}
+}
+
+func isKeyPair(certificate, key []byte) bool {
+	_, err := tls.X509KeyPair(certificate, key)
+	return err == nil
 }

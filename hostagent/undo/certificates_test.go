@@ -11,7 +11,7 @@ import (
 )
 
 func TestExpiredCertificateIsNotRestored(t *testing.T) {
-	for left, want := range map[time.Duration]string{time.Hour: "site.crt restored", -time.Hour: "site.crt conflict"} {
+	for left, want := range map[time.Duration]string{time.Hour: "site.crt restored", -time.Hour: alone + "site.crt credential stays"} {
 		h := newHost(t)
 		validFor := func(d time.Duration) string {
 			key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))

@@ -11,6 +11,7 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -218,3 +219,27 @@ func (t *transaction) reportFailure(name, reason string) {
 }
 
 func isAccessService(name string) bool { return resource.DecidesAccess(wire.ChangeUnit, name) }
+
+// lostBothServices reports whether a service that the run stopped has failed to start, while the
+// undo has stopped a new one that worked in its place.
+func (j *journal) lostBothServices() bool {
+	failedToReturn := func(f baseline.Failure) bool {
+		return !isAccessService(f.Name) && slices.Contains(j.Actions, serviceAction{Name: f.Name, Verb: verbStart})
+	}
+	stoppedByUndo := func(s baseline.Expected) bool {
+		mayReplace := s.Worked && !isAccessService(s.Name) && serves(&s.ServiceStatus)
+		return mayReplace && hasAction(j.Actions, s.Name, verbStop, verbRemove)
+	}
+	return slices.ContainsFunc(j.Failures, failedToReturn) && slices.ContainsFunc(j.Expected, stoppedByUndo)
+}
+
+// serves reports whether a unit is a service or a socket, rather than a timer or a path unit.
+func serves(v *system.ServiceStatus) bool { return !system.IsTrigger(v.Name) || isSocket(v) }
+
+// hasProcessOf reports whether a service has a process of one of users. Its workers may have
+// another user than its unit.
+func hasProcessOf(p *plan, service string, users []string) bool {
+	return len(users) > 0 && slices.ContainsFunc(p.processes(), func(process usage.Process) bool {
+		return process.Unit == system.UnitFileName(service) && slices.Contains(users, p.accounts.UserNames[process.UID])
+	})
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"path/filepath"
 
-	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
 	"volant/wire"
 )
@@ -29,15 +28,9 @@ func (r *Recorder) inCheckout(path string) bool {
 	return false
 }
 
-// keepClone keeps the files of a working copy that the run cloned and a later run updated.
-func (p *plan) keepClone(dir, later string) {
-	clone := p.sim.chains[subject{wire.ChangeFile, dir + "/.git"}]
-	if len(clone) == 0 || clone[0].Before.Exists() {
-		return
-	}
-	for _, e := range clone[0].step.entries {
-		if i, ok := p.index[e.subject()]; ok && within(e.Name, dir) {
-			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "the later run " + later + " updated the working copy"}
-		}
+// addUpdatedClone finds a working copy that the run cloned and a later run updated.
+func (p *plan) addUpdatedClone(dir, later string) {
+	if i, ok := p.index[subject{wire.ChangeFile, dir + "/.git"}]; ok && p.host.Items[i].New {
+		p.host.Items[i].Add(changedSince("the later run " + later + " updated the working copy"))
 	}
 }

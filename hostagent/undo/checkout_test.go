@@ -63,7 +63,7 @@ func TestGitUpdateIsUndoneAndRedone(t *testing.T) {
 	}
 }
 
-func TestLaterWorkInAWorkingCopyIsAConflict(t *testing.T) {
+func TestLaterWorkInAWorkingCopyStopsTheHost(t *testing.T) {
 	for later, reason := range map[string]string{
 		"echo 3 > a":                    "local modifications",
 		"git add untracked":             "local modifications",
@@ -76,7 +76,11 @@ func TestLaterWorkInAWorkingCopyIsAConflict(t *testing.T) {
 		h, _ := updatedCheckout(t, "", "git checkout v2")
 		h.shell("cd app; " + later)
 		before := h.snapshot()
-		if got := h.undo("run", "app conflict").Items[0].Reason; !strings.Contains(got, reason) {
+		want := alone + "app changed_since stays"
+		if strings.Contains(later, "commit") {
+			want = alone + "app changed_since"
+		}
+		if got := h.undo("run", want).Items[0].Reason; !strings.Contains(got, reason) {
 			t.Errorf("%s: expected %q, got %q", later, reason, got)
 		}
 		h.expect(before)
@@ -85,7 +89,7 @@ func TestLaterWorkInAWorkingCopyIsAConflict(t *testing.T) {
 
 func TestUpdateOfASubmoduleStays(t *testing.T) {
 	h, _ := updatedCheckout(t, "", "git submodule add $PWD/../origin lib; git commit -m lib")
-	h.undo("run", "app not_reversed")
+	h.undo("run", alone+"app irreversible stays")
 }
 
 func TestGitRunsAsTheOwnerAndWithoutHooks(t *testing.T) {
@@ -102,5 +106,5 @@ func TestGitRunsAsTheOwnerAndWithoutHooks(t *testing.T) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 	h.shell("chown root app")
-	h.undo("undo of run", "app not_reversed")
+	h.undo("undo of run", alone+"app irreversible stays")
 }

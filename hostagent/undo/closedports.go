@@ -3,7 +3,9 @@ package undo
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 
@@ -15,6 +17,13 @@ import (
 
 // containerTool matches the programs that start containers or hold their published ports.
 var containerTool = lazyregexp.New(`\b(conmon|containerd|dockerd?|nerdctl|podman|rootlessport)\b`)
+
+// portSurvey relates the ports of a host to its services.
+type portSurvey struct {
+	*services
+	listening []system.ServiceStatus // the services with their ports
+	local     []string               // see decide.IsLocal
+}
 
 // newPort is a listener that the host did not have before the run.
 type newPort struct {
@@ -57,7 +66,7 @@ func readNewPorts(t *transaction) (ports []newPort) {
 		return nil
 	}
 	survey := portSurvey{services: s, local: localNames()}
-	survey.listening, survey.open = system.AddPorts(slices.Clone(s.list))
+	survey.listening, _ = system.AddPorts(slices.Clone(s.list))
 	before := survey.withoutNewPackages()
 	now, _ := system.ReadListeners()
 	added := addedListeners(before, now)
@@ -150,4 +159,36 @@ func closedPorts(t *transaction) (closed []wire.UndoPort) {
 		closed = append(closed, wire.UndoPort{Address: p.Listener.String(), Clients: p.Clients, WasLocal: p.WasLocal})
 	}
 	return closed
+}
+
+// addedPorts returns the ports of a service that the host did not have before the run.
+func (s portSurvey) addedPorts(v *system.ServiceStatus) (numbers []uint16) {
+	for _, port := range v.Ports {
+		ofNewPackage := s.plan.addsService(decide.UnitName(v.Name)) && !s.servedByAnother(v, port)
+		if ofNewPackage || !slices.Contains(s.beforeRun.Ports, port) {
+			numbers = append(numbers, port.Number)
+		}
+	}
+	return numbers
+}
+
+// servedByAnother reports whether another service had a port before the run. Those of the run's
+// first package may have started before its first change was recorded.
+func (s *services) servedByAnother(v *system.ServiceStatus, port system.Port) bool {
+	before := s.beforeRun
+	return before != nil && slices.Contains(before.Ports, port) && !slices.ContainsFunc(before.Services, v.Is)
+}
+
+// localNames returns the name and the addresses of this host, as far as they can be read.
+func localNames() (names []string) {
+	if name, err := os.Hostname(); err == nil {
+		names = append(names, name)
+	}
+	addresses, _ := net.InterfaceAddrs()
+	for _, address := range addresses {
+		if network, ok := address.(*net.IPNet); ok {
+			names = append(names, network.IP.String())
+		}
+	}
+	return names
 }

@@ -33,7 +33,7 @@ func (p copySurvey) addOnlyCopies(ctx context.Context) {
 	lost := p.lostTrees()
 	for it, chain := range p.undecided(wire.ChangeFile) {
 		for _, e := range chain {
-			if it.Absent || it.Obstacle != nil || !isRegular(e.After) || files.Size(e.After) == 0 {
+			if it.Absent || it.Stays() || !isRegular(e.After) || files.Size(e.After) == 0 {
 				continue
 			}
 
@@ -55,6 +55,26 @@ func (p copySurvey) addOnlyCopies(ctx context.Context) {
 	}
 }
 
+// addBackups finds the new files with the old content of a file that cannot be restored.
+func (p copySurvey) addBackups() {
+	unsaved := map[int64][]*decide.Item{} // by the size of that content
+	for i := range p.host.Items {
+		if it := &p.host.Items[i]; it.OldContent.Size > 0 && it.Has(wire.CauseIrreversible) {
+			unsaved[it.OldContent.Size] = append(unsaved[it.OldContent.Size], it)
+		}
+	}
+
+	for it := range p.undecided(wire.ChangeFile) {
+		copies := func(original *decide.Item) bool {
+			old := original.OldContent.Digest
+			return old == "" || it.Content.Digest == "" || old == it.Content.Digest // without a digest, the size has to suffice
+		}
+		if it.New && slices.ContainsFunc(unsaved[it.Content.Size], copies) {
+			keepOnlyCopy(it, "it has the old content of a file that cannot be restored")
+		}
+	}
+}
+
 // isGeneratedKey reports whether a program wrote a new file that has the name of a secret key.
 func isGeneratedKey(it *decide.Item, e *entry) bool {
 	written := it.New && e.Observed && !it.Packaged && !e.Moved && !preservesTime(e)
@@ -62,7 +82,11 @@ func isGeneratedKey(it *decide.Item, e *entry) bool {
 }
 
 func keepOnlyCopy(it *decide.Item, why string) {
-	it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: why}
+	if it.New {
+		it.Add(decide.Note(why))
+	} else { // the old content does not come back
+		it.Add(decide.Irreversible(why))
+	}
 }
 
 // knownContent returns the digests of what the run removed, and of what it wrote itself.
@@ -99,11 +123,11 @@ func (p copySurvey) sourceRemains(ctx context.Context, e *entry, known map[strin
 	}
 
 	it := &p.host.Items[i]
-	if it.Obstacle != nil && hasContentOf(ctx, e.CopyOf, e) {
+	if it.Stays() && hasContentOf(ctx, e.CopyOf, e) {
 		return true
 	}
 	if !it.New {
-		return it.Obstacle == nil
+		return !it.Stays()
 	}
 
 	// The source was only a stop on the way.

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"volant/hostagent/undo/resource"
+	"volant/wire"
 )
 
-// inBothModes runs a test with an undo and with a lockout revert, which must have the same result.
+// inBothModes runs a test with an undo and with a lockout revert, which must have the same
+// items. Only newer data stops a revert.
 func inBothModes(t *testing.T, prepare func(*host), want string) {
 	t.Helper()
 	h := newHost(t)
@@ -20,6 +22,9 @@ func inBothModes(t *testing.T, prepare func(*host), want string) {
 	prepare(h)
 	req := h.request("run")
 	req.Lockout = true
+	if !strings.Contains(want, string(wire.CauseNewerData)) {
+		want = strings.TrimPrefix(want, alone)
+	}
 	if got := h.summary(h.serve(req, Options{})); got != want {
 		t.Errorf("got the lockout revert %q, want %q", got, want)
 	}
@@ -64,37 +69,37 @@ func TestOnlyCopiesStay(t *testing.T) {
 		"the source has changed": {func(h *host) {
 			h.duplicate("src/key", "copy")
 			h.put("src/key", "public")
-		}, "copy not_reversed"},
+		}, "copy note"},
 		"the first source is gone": {func(h *host) {
 			h.duplicate("src/key", "staged")
 			h.duplicate("staged", "copy")
 			h.check(os.Remove(h.path("staged")))
 			h.check(os.Remove(h.path("src/key")))
-		}, "copy not_reversed, staged unchanged"},
+		}, "copy note, staged unchanged"},
 		"an unsaved file, without a recorded source": {func(h *host) {
 			h.scope.MaxBytes = 1 << 20
 			h.put("src/key", large)
 			h.write("copy", large)
 			h.remove("src/key")
-		}, "src/key not_reversed, copy not_reversed"},
+		}, alone + "src/key irreversible stays, copy note"},
 		"an unsaved tree, without a recorded source": {func(h *host) {
 			h.scope.MaxBytes = 1 << 20
 			h.put("src/large", large)
 			h.write("copy", h.root)
 			h.remove("src")
-		}, "src not_reversed, copy not_reversed"},
+		}, alone + "src irreversible stays, copy note"},
 		"the last hard link": {func(h *host) {
 			h.task(resource.File(h.path("copy")), func() { h.check(os.Link(h.path("src/key"), h.path("copy"))) })
 			h.check(os.Remove(h.path("src/key")))
-		}, "copy not_reversed"},
+		}, "copy note"},
 		"a moved tree": {func(h *host) {
 			h.put("src/empty", "")
 			h.inEtc(func() { h.check(os.Rename(h.path("src"), h.path("etc/app"))) })
-		}, "etc/app/key not_reversed, etc/app/empty not_reversed, etc/app not_reversed"},
+		}, "etc/app/key note, etc/app/empty note, etc/app note"},
 		"a move across file systems": {func(h *host) {
 			h.inEtc(func() { copyWithTime(h) })
 			h.check(os.Remove(h.path("src/key")))
-		}, "etc/key not_reversed"},
+		}, "etc/key note"},
 		"a copy with its times": {func(h *host) { h.inEtc(func() { copyWithTime(h) }) }, "etc/key restored"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -104,4 +109,15 @@ func TestOnlyCopiesStay(t *testing.T) {
 			}, c.want)
 		})
 	}
+}
+
+func TestGeneratedKeyStays(t *testing.T) {
+	h := newHost(t)
+	h.scope.Tracked = []string{h.root}
+	h.write("installed.key", "from the project")
+	h.task(resource.Program("openssl"), func() {
+		h.put("backup.key", "generated")
+		h.put("backup.key.pub", "public")
+	})
+	h.undo("run", "backup.key.pub restored, backup.key note, installed.key restored")
 }

@@ -30,37 +30,13 @@ func (u *undoer) finish(ctx context.Context, p *plan) {
 			switch {
 			case e.Kind == wire.ChangeProgram && !commands[command]:
 				commands[command] = true
-				u.finishHandler(ctx, p, e)
+				u.recorded(ctx, e.Private, func() { u.report(e, outcome{err: u.runHandler(ctx, e)}) })
 			case e.Kind == wire.ChangeProgram, u.chains[e.subject()][0] != e:
 			case e.repeated() || e.stopsService():
 				u.finishService(ctx, p, e)
 			}
 		}
 	}
-}
-
-func (u *undoer) finishHandler(ctx context.Context, p *plan, e *entry) {
-	if u.req.Handlers && keepsEverything(p) {
-		u.report(e, outcome{err: notReversed("nothing is restored, so the handler does not run again")})
-		return
-	}
-	u.recorded(ctx, e.Private, func() { u.report(e, outcome{err: u.runHandler(ctx, e)}) })
-}
-
-// keepsEverything reports whether the run has changes and all of them stay. What an earlier undo
-// has restored may still need the handlers.
-func keepsEverything(p *plan) bool {
-	kept := false
-	for i, it := range p.host.Items {
-		switch {
-		case it.Origin == decide.LaterRun, it.Kind == wire.ChangeProgram:
-		case p.decided.Items[i].Verb != decide.Keep:
-			return false
-		default:
-			kept = true
-		}
-	}
-	return kept
 }
 
 func (u *undoer) finishService(ctx context.Context, p *plan, first *entry) {

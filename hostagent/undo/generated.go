@@ -19,7 +19,7 @@ import (
 
 // generatedSet is the part of a plan that keeps generated files in step with their sources. Outputs
 // whose change the run recorded are restored with the sources, and others are generated again. If
-// neither is possible, the whole set stays.
+// neither is possible, the change cannot be reversed.
 type generatedSet struct {
 	*plan
 	*generated.Set
@@ -46,7 +46,6 @@ func addGenerated(ctx context.Context, p *plan) {
 			sets[set.Name] = &generatedSet{plan: p, Set: set, members: map[generated.Role][]*decide.Item{}}
 		}
 		sets[set.Name].members[role] = append(sets[set.Name].members[role], it)
-		it.Generated = set.Name
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
@@ -59,11 +58,11 @@ func (s *generatedSet) changes(it *decide.Item) []*entry {
 	return s.sim.chains[subject{it.Kind, it.Name}]
 }
 
-// hold lets an item stay, unless a lockout revert must restore it.
-func (s *generatedSet) hold(it *decide.Item, status wire.UndoStatus, reason string) {
+// hold finds an item irreversible, unless a lockout revert must restore it.
+func (s *generatedSet) hold(it *decide.Item, reason string) {
 	mayCauseLockout := s.host.Lockout && it.Access && s.Origin == ""
-	if !it.Done && it.Obstacle == nil && !mayCauseLockout {
-		it.Obstacle = &decide.Action{Status: status, Reason: reason}
+	if !it.Done && !mayCauseLockout {
+		it.Add(decide.Irreversible(reason))
 	}
 }
 
@@ -71,7 +70,7 @@ func (s *generatedSet) hold(it *decide.Item, status wire.UndoStatus, reason stri
 func (s *generatedSet) keepWithoutSource(ctx context.Context) {
 	for _, it := range slices.Concat(s.members[generated.Source], s.members[generated.Output]) {
 		if slices.ContainsFunc(s.changes(it), func(e *entry) bool { return e.LacksState }) {
-			s.hold(it, wire.UndoNotReversed, "it belongs to "+s.Name+", of which the task also changed files that were not saved")
+			s.hold(it, "it belongs to "+s.Name+", of which the task also changed files that were not saved")
 		}
 	}
 
@@ -88,7 +87,7 @@ func (s *generatedSet) keepWithoutSource(ctx context.Context) {
 			continue
 		}
 		if s.Origin != "" {
-			s.hold(it, wire.UndoNotReversed, "it is generated from "+s.Origin+", whose earlier state was not saved")
+			s.hold(it, "it is generated from "+s.Origin+", whose earlier state was not saved")
 			if s.Name == generated.SELinux && filepath.Base(filepath.Dir(it.Name)) == "policy" {
 				it.Firewall = generated.SELinux // it may no longer allow the earlier port of sshd
 			}
@@ -100,7 +99,7 @@ func (s *generatedSet) keepWithoutSource(ctx context.Context) {
 			newer := isRegular(chain[at].Before) && modifiedAt(source).After(old) && !changeTime(source).After(written)
 			linked := it.New && files.Target(chain[at].After) == source
 			if newer || linked {
-				s.hold(it, wire.UndoNotReversed, "it is generated from "+source+", which stays")
+				s.hold(it, "it is generated from "+source+", which stays")
 			}
 		}
 	}
@@ -125,6 +124,9 @@ func modifiedAt(file string) time.Time {
 
 // endOfRun returns when the run recorded its last change.
 func endOfRun(p *plan) time.Time {
+	if len(p.sim.h.steps) == 0 {
+		return time.Time{}
+	}
 	if info, err := p.sim.h.file.Stat(); err == nil {
 		return info.ModTime()
 	}
@@ -154,12 +156,12 @@ func (s *generatedSet) staleOutputs(ctx context.Context) (stale []string) {
 	for _, it := range s.members[generated.Output] {
 		recorded[it.Name] = true
 		unsaved := slices.ContainsFunc(s.changes(it), func(e *entry) bool { return e.Reversal == wire.ReversalNone && !e.Packaged })
-		if it.Obstacle != nil && (unsaved || s.host.Lockout) {
+		if it.Stays() && (unsaved || s.host.Lockout) {
 			stale = append(stale, it.Name)
 		}
 	}
 
-	first, ended := s.firstChange(), endOfRun(s.plan)
+	first, ended := s.firstChange(), s.ended()
 	for _, file := range s.Files(ctx, generated.Output) {
 		written := modifiedAt(file)
 		// An observed program has rewritten such a file with the same content.
@@ -171,14 +173,8 @@ func (s *generatedSet) staleOutputs(ctx context.Context) (stale []string) {
 	return stale
 }
 
-// obstacle returns why some outputs cannot be generated from the restored sources, or "".
-func (s *generatedSet) obstacle(ctx context.Context, stale []string) string {
-	for _, it := range s.members[generated.Source] {
-		if it.New && s.Needs(it.Name) {
-			return stale[0] + " is generated from it, and stays"
-		}
-	}
-
+// pendingEdit returns a source that was edited after the run and that some outputs lack, or "".
+func (s *generatedSet) pendingEdit(ctx context.Context, stale []string) string {
 	var newest time.Time
 	for _, file := range stale {
 		if written := modifiedAt(file); written.After(newest) {
@@ -187,8 +183,8 @@ func (s *generatedSet) obstacle(ctx context.Context, stale []string) string {
 	}
 	for _, file := range s.Files(ctx, generated.Source) {
 		edited := modifiedAt(file)
-		if !s.host.Lockout && !s.changedByRun(file) && edited.After(newest) && edited.After(endOfRun(s.plan)) {
-			return "generating " + s.Name + " again would also apply the later edit of " + file
+		if !s.host.Lockout && !s.changedByRun(file) && edited.After(newest) && edited.After(s.ended()) {
+			return file
 		}
 	}
 	return ""
@@ -206,20 +202,22 @@ func (s *generatedSet) regenerate(ctx context.Context) {
 	}
 
 	commands := s.CommandsFor(stale, system.HasProgram)
-	why := s.obstacle(ctx, stale)
-	if commands == nil {
-		why = stale[0] + " is generated from it, and stays"
-	}
-	if why != "" {
+	needed := slices.ContainsFunc(sources, func(it *decide.Item) bool { return it.New && s.Needs(it.Name) })
+	if commands == nil || needed {
 		for _, it := range sources {
-			s.hold(it, wire.UndoConflict, why)
+			s.hold(it, stale[0]+" is generated from it, and cannot be generated again")
 		}
 		return
+	}
+	if file := s.pendingEdit(ctx, stale); file != "" && !s.keeps(decide.Key{Kind: wire.ChangeFile, Name: file}) {
+		for _, it := range sources {
+			it.Add(changedSince("generating " + s.Name + " again would also apply the later edit of " + file))
+		}
 	}
 
 	for _, it := range s.members[generated.Output] {
 		if slices.Contains(stale, it.Name) {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it is generated again if its sources are restored", Harmless: true}
+			it.Findings = []decide.Finding{decide.Note("it is generated again if its sources are restored")}
 		}
 	}
 	r := restart{entry: reloadOf(s.Name), added: true}

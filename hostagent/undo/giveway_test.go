@@ -184,7 +184,7 @@ func TestLargeDeletionsDoNotEvictSmallChanges(t *testing.T) {
 	}
 	h.next("last")
 	h.undo("run", "bundle restored, conf restored")
-	h.undo("first", "first not_reversed, first.conf restored")
+	h.undo("first", "first irreversible stays, first.conf restored", override)
 	h.undo("third", "third restored, third.conf restored")
 }
 

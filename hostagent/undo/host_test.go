@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 	"github.com/fxamacker/cbor/v2"
@@ -16,6 +17,7 @@ import (
 	"volant/hostagent/baseline/sites"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/internal/fileid"
 	"volant/wire"
 )
 
@@ -130,30 +132,65 @@ func (h *host) request(run string) wire.UndoRequest {
 	return wire.UndoRequest{Op: wire.UndoRestore, Run: run, Keys: keys, Finish: true, Planned: true, Stores: 1}
 }
 
+// alone begins the summary of a host that is left alone.
+const alone = "left alone: "
+
+// summary lists the items, each with its cause if it has one, and otherwise with its status.
 func (h *host) summary(reply *wire.UndoReply) string {
 	var items []string
 	for _, it := range reply.Items {
-		items = append(items, strings.TrimPrefix(it.Change.Name, h.root+"/")+" "+string(it.Status))
+		result := string(it.Status)
+		switch {
+		case it.Action == wire.UndoKept:
+			result = "kept"
+		case it.Harmless:
+			result = "note"
+		case it.Cause != "" && it.Status == wire.UndoRestored:
+			result = string(it.Cause)
+		case it.Cause != "":
+			result = string(it.Cause) + " stays"
+		}
+		items = append(items, strings.TrimPrefix(it.Change.Name, h.root+"/")+" "+result)
+	}
+	if reply.LeftAlone {
+		return alone + strings.Join(items, ", ")
 	}
 	return strings.Join(items, ", ")
 }
 
-// undo undoes a run, after a preview that must change nothing and predict the same.
-func (h *host) undo(run, want string) *wire.UndoReply {
+// undo undoes a run, after a preview that must change nothing and predict the same. A host that is
+// left alone must stay as it is.
+func (h *host) undo(run, want string, options ...func(*wire.UndoRequest)) *wire.UndoReply {
 	h.Helper()
 	req, before := h.request(run), h.snapshot()
+	for _, option := range options {
+		option(&req)
+	}
 	if got := h.summary(h.serve(req, Options{Check: true})); got != want {
 		h.Errorf("got the preview %q, want %q", got, want)
 	}
 	h.expect(before)
-	scope := h.scope
-	scope.Run = "undo of " + run
-	reply := h.serve(req, Options{Scope: &scope})
+	reply := h.serve(req, Options{})
 	if got := h.summary(reply); got != want {
 		h.Errorf("got %q, want %q: %+v", got, want, reply.Items)
 	}
+	if reply.LeftAlone {
+		h.expect(before)
+	}
 	return reply
 }
+
+func override(req *wire.UndoRequest)    { req.Override = true }
+func credentials(req *wire.UndoRequest) { req.Credentials = true }
+func unhealthy(req *wire.UndoRequest)   { req.Unhealthy = true }
+func lockedOut(req *wire.UndoRequest)   { req.Lockout = true }
+
+func (h *host) keep(name string) func(*wire.UndoRequest) {
+	return func(req *wire.UndoRequest) { req.Kept = append(req.Kept, h.path(name)) }
+}
+
+// settle waits until a change gets a later time than those so far, since the times of files are coarse.
+func settle() { time.Sleep(2 * fileid.Tick) }
 
 func (h *host) snapshot() map[string]string {
 	all := map[string]string{}

@@ -49,8 +49,13 @@ type journal struct {
 	EndedBy string `cbor:"14,keyasint,omitempty"`
 	// NewPorts are those that the undo may close, as the first attempt found them.
 	NewPorts []newPort `cbor:"15,keyasint,omitempty"`
-	// FailingFiles have a replaced password, and users that failed at the first attempt.
-	FailingFiles []string `cbor:"16,keyasint,omitempty"`
+	// Key 16 is reserved.
+
+	// Override and Kept are those of the requests so far, which another attempt continues.
+	Override bool     `cbor:"17,keyasint,omitempty"`
+	Kept     []string `cbor:"18,keyasint,omitempty"`
+	// Halted is the action at which the present attempt has stopped.
+	Halted *failedAction `cbor:"19,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.

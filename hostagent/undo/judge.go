@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
@@ -40,6 +41,9 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	if now, err = u.current(ctx, e); err != nil {
 		return now, err
 	}
+	if u.acceptContent(e, now) {
+		return now, errUnchanged
+	}
 	left := e.settled && now.Equal(e.After) || !e.settled && files.HasContent(now, e.Expected)
 	// A service or mount that the run took down for a time has to be down while its files are restored.
 	stepwise := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeMount
@@ -58,11 +62,17 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, errUnchanged
 	case u.restoredByLink(e, now), sameLink(e, now, earlier[len(earlier)-1]):
 		return now, errUnchanged
-	case u.overwritesEdit(e, now), isRegular(now) && slices.Contains(u.savedAtStop, e):
+	case e.Kind == wire.ChangeFile && files.Resolve(e.Name) != e.Name: // an override would change another file
+		return now, conflict("it changed after the task; a link leads to " + files.Resolve(e.Name))
+	case u.mayOverwrite(e) && e.Metadata && isRegular(e.Before):
+		// It has no content, so it is of no use unless an earlier change has that.
+		if chain := u.chains[e.subject()]; rewrites(chain[:slices.Index(chain, e)]) {
+			return now, errUnchanged
+		}
+		return now, conflict("it is now " + cmp.Or(now.Summary, "absent") + ", and only its attributes were saved")
+	case u.mayOverwrite(e):
 	case !e.settled:
 		return now, errUnknown
-	case e.Kind == wire.ChangeFile && now.Summary == e.After.Summary && files.Resolve(e.Name) != e.Name:
-		return now, conflict("it changed after the task; a link leads to " + files.Resolve(e.Name))
 	default:
 		return now, fmt.Errorf("%w; it is now %s", errEdited, cmp.Or(now.Summary, "absent"))
 	}
@@ -105,14 +115,10 @@ func sameLink(e *entry, a, b resource.State) bool {
 	return absolute(a) != "" && absolute(a) == absolute(b) && files.Owner(a) == files.Owner(b)
 }
 
-// overwritesEdit reports whether a lockout revert restores a file although it has changed since the
-// run. A conflict would leave the host locked out for good, whereas the edit is saved.
-func (u *undoer) overwritesEdit(e *entry, now resource.State) bool {
-	if !u.req.Lockout || e.Kind != wire.ChangeFile || system.Owns(e.Name) || !e.decidesAccess() {
-		return false
-	}
-	edited := e.settled && !now.Equal(e.After)
-	return edited && isRegular(e.After) && isRegular(now) && files.Size(now) <= maxConfigSize
+// mayOverwrite reports whether a resource is restored although it has changed since the run.
+func (u *undoer) mayOverwrite(e *entry) bool {
+	_, listed := u.overwrites[e.subject()]
+	return listed || u.overwritesAll
 }
 
 // changedByPackages reports whether only the packages that the run installed next have changed a file since e.
@@ -178,4 +184,21 @@ func sharesRestoredMetadata(e *entry, now resource.State) bool {
 		sameFile := other.Kind == e.Kind && other.Metadata && files.SameInode(other.After, e.After)
 		return sameFile && other.Before.Equal(now)
 	})
+}
+
+// acceptContent gives the states of an entry the present content of its file, if the run changed only
+// the attributes. Those of a data file then come back although its service has written it since.
+// It reports whether such a file is gone, so that there is nothing to restore.
+func (u *undoer) acceptContent(e *entry, now resource.State) (gone bool) {
+	if e.Kind != wire.ChangeFile || !e.settled || !isRegular(e.Before) || !isRegular(e.After) || rewrites(u.chains[e.subject()]) {
+		return false
+	}
+	isData := !decide.IsConfig(e.Name) && !files.ListsKeys(e.After)
+	if isRegular(now) && !now.Equal(e.After) && !now.Equal(e.Before) && (isData || u.mayOverwrite(e)) {
+		e.Before, e.After = files.WithContentOf(e.Before, now), files.WithContentOf(e.After, now)
+		if u.mayOverwrite(e) && !now.Equal(e.Before) {
+			e.After = now
+		}
+	}
+	return isData && !now.Exists() && len(u.preview.others[e.subject()]) == 0
 }

@@ -10,15 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/system"
 	"volant/internal/fileid"
 	"volant/internal/mounts"
 	"volant/wire"
 )
-
-// maxLaterItems bounds the changes of later runs whose needs are kept.
-const maxLaterItems = 20000
 
 // laterChange is the last change of a resource by a later run.
 type laterChange struct {
@@ -84,53 +79,41 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64, 
 	return changes
 }
 
-// addLaterRuns names the later runs that cause conflicts, and adds their other changes, whose needs stay.
+// addLaterRuns finds the items that later runs have changed or filled, and names those runs.
 // Changes that have been undone or overwritten since do not count.
 func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	if len(p.sim.h.steps) == 0 {
 		return
 	}
 	p.runs = runSummaries{}
-	changes := readLater(ctx, d, log, p.sim.req.Run, p.sim.h.steps[0].time, p.runs)
-	keepRewritten(p)
-	maps.DeleteFunc(changes, func(s subject, c laterChange) bool {
+	later := readLater(ctx, d, log, p.sim.req.Run, p.sim.h.steps[0].time, p.runs)
+	addRewritten(p)
+	maps.DeleteFunc(later, func(s subject, c laterChange) bool {
 		return c.undo || s.kind == wire.ChangeFile && (mounts.Current().Holds(s.name) || !stands(s.name, c.stamp))
 	})
-	for s, c := range changes {
-		if s.kind == wire.ChangeFile && !c.incidental {
-			p.runs[c.run].standing = true
-			if c.overrides { // even if it went back to the state that this run left
-				keepForLater(p, s, c.run)
-			}
+
+	byName := func(a, b subject) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind)) }
+	for _, s := range slices.SortedFunc(maps.Keys(later), byName) {
+		c := later[s]
+		p.blameLater(s, c.run)
+		if s.kind == wire.ChangeCheckout {
+			p.addUpdatedClone(s.name, c.run)
 		}
-	}
-	rank := func(s subject) int { // services and configuration come first, since only so many are examined
-		if s.kind != wire.ChangeFile || strings.HasPrefix(s.name, "/etc/") {
-			return 0
+		if s.kind != wire.ChangeFile || c.incidental {
+			continue
 		}
-		return 1
-	}
-	subjects := slices.SortedFunc(maps.Keys(changes), func(a, b subject) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(changes[b].time, changes[a].time), cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind))
-	})
-	for _, s := range subjects[:min(len(subjects), maxLaterItems)] {
-		run := changes[s].run
-		p.blameLater(s, run, "the later run "+run+" changed it")
-		it := decide.Item{Key: decide.Key{Kind: s.kind, Name: s.name}, Origin: decide.LaterRun, Run: run}
-		_, own := p.index[s]
-		switch {
-		case s.kind == wire.ChangeFile:
-			for dir := filepath.Dir(s.name); len(dir) > 1; dir = filepath.Dir(dir) {
-				p.blameLater(subject{s.kind, dir}, run, "the later run "+run+" has files in it")
+
+		p.runs[c.run].standing = true
+		if c.overrides { // even if it went back to the state that this run left
+			addChangedByLater(p, s, c.run)
+		}
+		if p.changedByRun(s.name) {
+			continue
+		}
+		for dir := filepath.Dir(s.name); len(dir) > 1; dir = filepath.Dir(dir) {
+			if p.created(dir) {
+				p.host.Items[p.index[subject{s.kind, dir}]].Add(dependency("the later run " + c.run + " has files in it"))
 			}
-			if !own && !system.Owns(s.name) && !changes[s].incidental {
-				p.addForeignFacts(&it)
-				p.host.Items = append(p.host.Items, it)
-			}
-		case s.kind == wire.ChangeCheckout:
-			p.keepClone(s.name, run)
-		case p.runs[run].standing && (s.kind == wire.ChangeRestart || s.kind == wire.ChangeReload || s.kind == wire.ChangeUnit):
-			p.host.Items = append(p.host.Items, it)
 		}
 	}
 }
@@ -145,13 +128,15 @@ func stands(name string, stamp [3]int64) bool {
 	return now[0] == stamp[0] && unix.Lstat(name, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFDIR
 }
 
-// blameLater gives a conflict the reason that names a later run.
-func (p *plan) blameLater(s subject, run, reason string) {
+// blameLater names a later run as the evidence that a resource has changed since.
+func (p *plan) blameLater(s subject, run string) {
 	i, ok := p.index[s]
 	if !ok {
 		return
 	}
-	if it := &p.host.Items[i]; it.Obstacle != nil && it.Obstacle.Status == wire.UndoConflict && it.Run == "" {
-		it.Run, it.Obstacle.Reason = run, reason
+	for n, f := range p.host.Items[i].Findings {
+		if f.Cause == wire.CauseChangedSince {
+			p.host.Items[i].Findings[n].Reason = "the later run " + run + " changed it"
+		}
 	}
 }

@@ -22,9 +22,9 @@ func (p *plan) withholdLockout() {
 		it := &p.host.Items[i]
 		it.Revoked = false // nobody meant to revoke what the revert removed
 		switch {
-		case it.Origin != decide.ThisStore, it.Done, it.Obstacle != nil:
+		case it.Origin != decide.ThisStore, it.Done, it.Stays():
 		case p.mayLockOut(it):
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
+			it.Add(decide.Finding{Reason: reason, Stays: true})
 		case ofAccount(it.Kind):
 			it.Credential = false
 		}

@@ -2,7 +2,6 @@ package undo
 
 import (
 	"cmp"
-	"context"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -101,16 +100,13 @@ func (p *plan) laterRequirements(d *directory) map[require.Key]*requirements {
 	return latest
 }
 
-// addLaterNeeds keeps what later runs found in place, and the packages that newer scripts use.
-func (p *plan) addLaterNeeds(ctx context.Context, d *directory, log string) {
-	if p.host.Lockout { // any of it may be the cause
-		return
-	}
+// addLaterNeeds finds what later runs found in place, and the packages that somebody has asked for.
+func (p *plan) addLaterNeeds(d *directory) {
 
 	required := p.laterRequirements(d)
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
-		if len(required) == 0 || it.Origin != decide.ThisStore || it.Done || it.Obstacle != nil {
+		if len(required) == 0 || it.Origin != decide.ThisStore || it.Done || it.Stays() {
 			continue
 		}
 		for _, key := range p.brokenByUndo(it) {
@@ -118,21 +114,14 @@ func (p *plan) addLaterNeeds(ctx context.Context, d *directory, log string) {
 			if run == nil || run.Time < it.Time {
 				continue
 			}
-			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "the later run " + run.Run + " needs it as it is"}
-			if it.Kind == wire.ChangeUser { // it must not be locked
-				it.Run = run.Run
-			}
+			it.Add(dependency("the later run " + run.Run + " needs it as it is"))
 			break
 		}
 	}
 	addManualPackages(p, d, system.ReadDependencies)
-	p.addProgramUsers(ctx, d, log)
-	if logs := d.stat([]string{log + logSuffix}, logSuffix); len(logs) > 0 {
-		addUnitAccounts(p, systemUnitDir, logs[0].modified)
-	}
 }
 
-// addManualPackages keeps the dependencies that somebody has since marked as manually installed.
+// addManualPackages finds the dependencies that somebody has since marked as manually installed.
 // A task that names a package marks it too, so those that the run's playbook names do not count.
 func addManualPackages(p *plan, d *directory, readMarks func() system.Dependencies) {
 	marks := sync.OnceValue(readMarks)
@@ -142,11 +131,8 @@ func addManualPackages(p *plan, d *directory, readMarks func() system.Dependenci
 			continue
 		}
 
-		namedByRun := slices.ContainsFunc(namesInTasks(it.Key), func(name string) bool {
-			return slices.Contains(ownKeys(), require.KeyOf(require.Present, it.Kind, name))
-		})
-		if !namedByRun {
-			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "it came as a dependency, and has since been marked as manually installed"}
+		if !namedByTask(it.Key, ownKeys()) {
+			it.Add(dependency("it came as a dependency, and has since been marked as manually installed"))
 		}
 	}
 }

@@ -2,10 +2,8 @@ package undo
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
@@ -28,8 +26,8 @@ func (h *host) converged(task wire.Task, args ...any) {
 	h.store.Record("session", &task).End(h.Context())
 }
 
-func TestWhatALaterRunFoundInPlaceStays(t *testing.T) {
-	const undone, dirStays, fileStays = "conf restored, dir restored", "conf restored, dir conflict", "conf conflict, dir restored"
+func TestLaterRunDependsOnWhatItFoundInPlace(t *testing.T) {
+	const undone, dirStays, fileStays = "conf restored, dir restored", alone + "conf restored, dir dependency", alone + "conf dependency, dir restored"
 	file, line := wire.Task{Module: "ansible.builtin.file"}, wire.Task{Module: "lineinfile"}
 	needDir := func(h *host) { h.converged(file, "path", h.path("dir")+"/", "state", "directory") }
 	undoLater := func(h *host) {
@@ -81,7 +79,7 @@ func TestWhatALaterRunFoundInPlaceStays(t *testing.T) {
 				t.Errorf("expected a lockout revert to restore everything, got %q", got)
 			}
 			for _, it := range h.undo("first", c.want).Items {
-				if it.Status == wire.UndoConflict && !strings.HasPrefix(it.Reason, "the later run ") {
+				if it.Cause != "" && !strings.HasPrefix(it.Reason, "the later run ") {
 					t.Errorf("expected the later run to be named, got %q", it.Reason)
 				}
 			}
@@ -110,21 +108,6 @@ func TestRepeatedRunsStoreTheirRequirementsOnce(t *testing.T) {
 	}
 }
 
-func TestProgramsOfNewerUnitsAreFound(t *testing.T) {
-	h := newHost(t)
-	h.put("app.service", "[Unit]\nDescription=tree\n[Service]\nExecStart=-"+h.path("start")+"\n")
-	h.put("start", "#!/bin/sh\n# not tree\ncat x | jq .\n")
-	for age, want := range map[time.Duration]bool{-time.Hour: true, time.Hour: false} {
-		var words []string
-		s := starterScan{since: time.Now().Add(age), budget: maxMentionBytes, ofRun: func(string) bool { return false }}
-		s.found = func(_, word string) { words = append(words, word) }
-		s.scan(t.Context(), h.path("app.service"), 0, false)
-		if slices.Contains(words, "jq") != want || slices.Contains(words, "tree") {
-			t.Errorf("run at %v: expected jq to be found: %v, and never tree; got %q", age, want, words)
-		}
-	}
-}
-
 func TestDependencyMarkedManualStaysUnlessTheRunNamedIt(t *testing.T) {
 	h := newHost(t)
 	h.playbookRun("run", 1)
@@ -145,8 +128,8 @@ func TestDependencyMarkedManualStaysUnlessTheRunNamedIt(t *testing.T) {
 	defer d.close()
 	addManualPackages(p, d, func() system.Dependencies { return system.Dependencies{"automatic": true} })
 	for _, it := range p.host.Items {
-		if want := it.Name == "manual"; (it.Obstacle != nil) != want {
-			t.Errorf("%s: expected stays = %t, got %+v", it.Name, want, it.Obstacle)
+		if want := it.Name == "manual"; it.Has(wire.CauseDependency) != want {
+			t.Errorf("%s: expected a cause = %t, got %+v", it.Name, want, it.Findings)
 		}
 	}
 }

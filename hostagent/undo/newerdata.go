@@ -72,67 +72,31 @@ func anyWritesTo(processes []usage.Process, root string, isDataDir bool) bool {
 	return slices.ContainsFunc(processes, func(process usage.Process) bool { return writesTo(&process, root, isDataDir) })
 }
 
-// keepForData makes an item a conflict because restoring it would separate a service from its data.
-func keepForData(it *decide.Item, data, why string) {
-	it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: why}
-	it.Data = data
-	it.Binds = true
-}
-
-// addEnabledData keeps a file in which the run changed how a service stores the data that it is
-// writing. The option has the name of a database, as appendonly has in Redis, or is for encryption.
-// Or it loads a plugin, on which a task with unknown effects may have made that data depend.
-func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
-	if it.Obstacle != nil || !decide.IsConfig(it.Name) {
+// addStorageOption finds a file in which the run changed how a service stores its data, if that
+// service has been running with the change.
+func (p dataSurvey) addStorageOption(it *decide.Item, chain []*entry) {
+	if !decide.IsConfig(it.Name) {
+		return
+	}
+	old, _ := p.oldContent(chain)
+	option := decide.ChangedStorageOption(old, readStart(it.Name))
+	if option == "" {
 		return
 	}
 
-	old, _ := p.oldContent(chain)
-	options := decide.ChangedOptions(old, readStart(it.Name))
-	encrypts := slices.ContainsFunc(options, decide.IsEncryptionOption)
-	mayUsePlugin := p.sim.req.UnknownEffects && slices.ContainsFunc(options, decide.IsPluginOption)
-	affected := func(file string) bool {
-		stem, _, _ := strings.Cut(filepath.Base(file), ".")
-		chosen := usage.IsDatabase(file) && slices.Contains(options, stem)
-		return chosen || ((encrypts || mayUsePlugin) && mayHaveData(file) && !usage.IsRuntime(file))
+	hasData := func(process usage.Process) bool {
+		inDataDir := !usage.IsShared(process.Dir) && usage.IsDataDir(process.Dir)
+		return inDataDir || slices.ContainsFunc(process.Writes, usage.IsDatabase)
 	}
-	for _, process := range p.processes() {
-		at := slices.IndexFunc(process.Writes, affected)
-		runsIt := func(s *usage.Service) bool { return s.Name == decide.UnitName(process.Unit) }
-		if at >= 0 && slices.ContainsFunc(p.oldServicesOf(it.Name), runsIt) {
-			data := filepath.Dir(process.Writes[at])
-			keepForData(it, data, "its service has data in "+data+" that it may not read with the old settings")
+	for _, s := range p.oldServicesOf(it.Name) {
+		if slices.ContainsFunc(s.Processes, hasData) {
+			it.Add(newerData("the run changed its option " + option + ", and with the old value " + s.Name + " may not find its present data"))
 			return
 		}
 	}
 }
 
-// addNewerTables keeps a file in which the run changed how MariaDB maps the names of tables to
-// files, if a table was defined since.
-func (p dataSurvey) addNewerTables(ctx context.Context, it *decide.Item, chain []*entry) {
-	if it.Obstacle != nil || filepath.Ext(it.Name) != ".cnf" {
-		return
-	}
-
-	old, _ := p.oldContent(chain)
-	now := readStart(it.Name)
-	mapsNames := func(option string) bool { return strings.ReplaceAll(option, "-", "_") == "lower_case_table_names" }
-	if !slices.ContainsFunc(append(decide.ChangedOptions(old, now), decide.ChangedOptions(now, old)...), mapsNames) {
-		return
-	}
-
-	newer := func(path string, st *unix.Stat_t) bool {
-		return filepath.Ext(path) == ".frm" && st.Mtim.Nano() > it.Time
-	}
-	for _, dir := range dataDirs(p.oldServicesOf(it.Name)) {
-		if found := p.findData(ctx, dir, newer); found != "" {
-			keepForData(it, dir, "with the old settings, its service may not find the newer table in "+found)
-			return
-		}
-	}
-}
-
-// addHiddenFiles keeps a file system mounted or unmounted if reversing that would hide newer files.
+// addHiddenFiles finds a mount whose reversal would hide newer files.
 func (p dataSurvey) addHiddenFiles(ctx context.Context) {
 	for it, chain := range p.undecided(wire.ChangeMount) {
 		last := chain[len(chain)-1]
@@ -144,7 +108,7 @@ func (p dataSurvey) addHiddenFiles(ctx context.Context) {
 		// A file that was moved here has kept its modification time.
 		newer := func(_ string, st *unix.Stat_t) bool { return st.Ctim.Nano() > chain[0].step.time }
 		if p.inUseByOldService(point) || p.findData(ctx, point, newer) != "" {
-			keepForData(it, point, "reversing it would hide data that may have been written there since")
+			it.Add(newerData("reversing it would hide data that may have been written there since"))
 		}
 	}
 }
@@ -158,7 +122,7 @@ func (p dataSurvey) inUseByOldService(dir string) bool {
 	})
 }
 
-// addOwnedData keeps the new owner of a directory, and the new user of a service, if that user has
+// addOwnedData finds the new owner of a directory, and the new user of a service, if that user has
 // files there whose owner the undo does not restore.
 func (p dataSurvey) addOwnedData(ctx context.Context) {
 	searched := map[string]bool{}
@@ -169,7 +133,7 @@ func (p dataSurvey) addOwnedData(ctx context.Context) {
 
 		oldOwner := files.Owner(chain[0].Before)
 		owner := files.Owner(chain[len(chain)-1].After)
-		if !it.Dir || it.NewOwner == "" || oldOwner == 0 || owner == oldOwner || usage.IsShared(it.Name) {
+		if !it.Dir || it.New || oldOwner == 0 || owner == oldOwner || usage.IsShared(it.Name) {
 			continue
 		}
 		searched[it.Name] = true
@@ -177,16 +141,18 @@ func (p dataSurvey) addOwnedData(ctx context.Context) {
 			continue
 		}
 
-		written := func(_ string, st *unix.Stat_t) bool { return st.Uid == owner && st.Mtim.Nano() > it.Time }
+		written := func(path string, st *unix.Stat_t) bool {
+			return st.Uid == owner && st.Mtim.Nano() > it.Time && !p.changedByRun(path)
+		}
 		if found := p.findData(ctx, it.Name, written); found == it.Name {
-			keepForData(it, it.Name, "it has too many files to rule out that its new owner needs it")
+			it.Add(newerData("it has too many files to rule out that its new owner needs it"))
 		} else if found != "" {
-			keepForData(it, it.Name, found+" was written since the run, and stays with the new owner")
+			it.Add(newerData(found + " was written since the run, and stays with the new owner"))
 		}
 	}
 }
 
-// addServiceUser keeps a unit file that changed User= if the service's files stay with that user,
+// addServiceUser finds a unit file that changed User= if the service's files stay with that user,
 // as they do after a chown command.
 func (p dataSurvey) addServiceUser(it *decide.Item, chain []*entry) {
 	old, _ := p.oldContent(chain)
@@ -209,14 +175,14 @@ func (p dataSurvey) addServiceUser(it *decide.Item, chain []*entry) {
 			owned := st != nil && p.accounts.UserNames[st.Uid] == user && !usage.IsRuntime(path) && !usage.InRelease(path)
 			followsUser := p.asWritten(path) || (managed && within(path, "/var/lib"))
 			if owned && !followsUser {
-				keepForData(it, path, "the files of its service belong to its new user")
+				it.Add(newerData("the files of its service belong to its new user"))
 				return
 			}
 		}
 	}
 }
 
-// addJournaledData keeps a database whose newer rows are in its write-ahead log. SQLite leaves the
+// addJournaledData finds a database whose newer rows are in its write-ahead log. SQLite leaves the
 // file itself unchanged until a checkpoint.
 func (p dataSurvey) addJournaledData() {
 	for it, chain := range p.undecided(wire.ChangeFile) {
@@ -225,7 +191,11 @@ func (p dataSurvey) addJournaledData() {
 		}
 		log := it.Name + "-wal"
 		if st := usage.Stat(log); st != nil && st.Size > 0 && st.Mtim.Nano() > it.Time && !p.asWritten(log) {
-			keepForData(it, it.Name, "it has newer data in "+log)
+			finding := newerData("it has newer data in " + log)
+			if it.New {
+				finding = decide.Note(writtenByService)
+			}
+			it.Add(finding)
 		}
 	}
 }

@@ -52,25 +52,6 @@ func displaced(p *plan, file string) bool {
 	return len(chain) > 0 && chain[0].Packaged
 }
 
-// accountsOfPackage returns the accounts that a package is likely to run as. A task may have
-// created them before it.
-func accountsOfPackage(name string, pkg *system.Package) (keys []decide.Key) {
-	base := filepath.Base(name)
-	if pkg.RPM {
-		base = strings.TrimSuffix(base, filepath.Ext(base))
-	}
-	keys = []decide.Key{{Kind: wire.ChangeUser, Name: base}, {Kind: wire.ChangeGroup, Name: base}}
-	for _, path := range pkg.Paths {
-		if filepath.Ext(path) != ".service" {
-			continue
-		}
-		for _, account := range accountsOfUnit(readStart(path)) {
-			keys = append(keys, decide.Key{Kind: account.kind, Name: account.name})
-		}
-	}
-	return keys
-}
-
 // simulateRemoval notes the files that a package takes out of the directories that the run created.
 func (p *plan) simulateRemoval(name string) {
 	if p.packages[name] == nil {
@@ -85,7 +66,7 @@ func (p *plan) simulateRemoval(name string) {
 	}
 }
 
-// addPackageFacts adds what packages need, contain and have replaced, and which items came with them.
+// addPackageFacts adds what packages need and contain, and which items came with them.
 func (p *plan) addPackageFacts(ctx context.Context) {
 	listedBy := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(p.packages)) {
@@ -93,7 +74,6 @@ func (p *plan) addPackageFacts(ctx context.Context) {
 		for _, needed := range pkg.Depends {
 			it.Requires = append(it.Requires, decide.Key{Kind: wire.ChangePackage, Name: needed})
 		}
-		it.Requires = append(it.Requires, accountsOfPackage(name, pkg)...)
 		for _, path := range pkg.Paths {
 			listedBy[path] = append(listedBy[path], name)
 			if f, err := files.Find(path); err == nil && !f.Dir && filepath.Dir(path) != "/" { // /lib and /bin are links
@@ -101,14 +81,11 @@ func (p *plan) addPackageFacts(ctx context.Context) {
 			}
 		}
 	}
-	var removed []string
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
 		chain := p.sim.chains[subject{it.Kind, it.Name}]
 		switch {
 		case it.Origin != decide.ThisStore:
-		case it.Kind == wire.ChangePackage && it.Absent && system.Installed(chain[0].Before):
-			removed = append(removed, it.Name)
 		case chain[0].Packaged, it.Kind == wire.ChangeFile && slices.ContainsFunc(chain, isPackaged):
 			p.addPackaged(ctx, it, chain, listedBy)
 		case it.Kind == wire.ChangeFile && it.New && !it.Dir: // the package found it in place
@@ -116,9 +93,6 @@ func (p *plan) addPackageFacts(ctx context.Context) {
 		}
 	}
 	p.addLeftoverDirectories()
-	if len(p.packages) > 0 && len(removed) > 0 {
-		p.addReplacements(ctx, removed)
-	}
 }
 
 // aliasOf returns the other path of a file on a system whose /bin, /lib and /sbin are links into /usr.
@@ -155,12 +129,16 @@ func (p *plan) addPackaged(ctx context.Context, it *decide.Item, chain []*entry,
 	it.Packaged = chain[0].Packaged
 	it.Leftover = it.Packaged && it.New && !it.Absent && p.outlastsPackage(it, listedBy)
 	ofPackage := it.Kind == wire.ChangeFile && it.Packaged && (it.New || displaced(p, it.Name))
-	if !ofPackage || !last.Packaged || last.Unknown || !isRegular(last.After) || !it.Done {
+	if !ofPackage || !last.Packaged || last.Unknown || !isRegular(last.After) || !it.Done || !slices.ContainsFunc(it.Packages, p.installed) {
+		return
+	}
+	if !slices.Contains(listedBy[it.Name], it.Packages[0]) && !isIncluded(it.Name) { // its service or another package may write it
 		return
 	}
 	if now, err := p.sim.kinds.of(last).Read(ctx, it.Name, nil); err == nil && now.Exists() && !now.Equal(last.After) && !files.SameContent(now, last.After) {
-		status, reason := classify(fmt.Errorf("%w; it is now %s", errEdited, now.Summary))
-		it.Obstacle, it.Edited = &decide.Action{Status: status, Reason: reason}, true
+		_, reason := classify(fmt.Errorf("%w; it is now %s", errEdited, now.Summary))
+		it.Done = false
+		it.Add(staying(changedSince(reason)))
 	}
 }
 
@@ -192,27 +170,6 @@ func (p *plan) addLeftoverDirectories() {
 	}
 }
 
-// addReplacements keeps the packages that took the place of removed ones, which an undo cannot install again.
-func (p *plan) addReplacements(ctx context.Context, removed []string) {
-	found := system.Replacements(ctx, p.packages, removed)
-	for _, old := range removed {
-		names := found[old]
-		first := p.sim.chains[subject{wire.ChangePackage, old}][0]
-		if names == nil { // rpm does not say what a removed package provided
-			for _, e := range first.step.entries {
-				if e.installs() && p.packages[e.Name] != nil && p.packages[e.Name].RPM {
-					names = append(names, e.Name)
-				}
-			}
-		}
-		for _, name := range names {
-			if it := &p.host.Items[p.index[subject{wire.ChangePackage, name}]]; !it.Absent {
-				it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it replaced " + old + ", and removed packages are not installed again"}
-			}
-		}
-	}
-}
-
 // reportPackaged adds the item of an entry that changed together with packages, after those have been removed.
 func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 	it := &p.host.Items[p.index[e.subject()]]
@@ -220,7 +177,7 @@ func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 		i, ok := p.index[subject{wire.ChangePackage, name}]
 		return ok && p.decided.Items[i].Verb == decide.Keep
 	})
-	restored := u.opt.Check && it.Packaged && (it.New || displaced(p, it.Name)) && !it.Leftover && !stays && it.Obstacle == nil
+	restored := u.opt.Check && it.Packaged && (it.New || displaced(p, it.Name)) && !it.Leftover && !stays && !it.Stays()
 	if !it.Packaged && e.Kind == wire.ChangeFile && p.action(e).Verb == decide.Restore { // with the change of an earlier task
 		restored = true
 	}
@@ -231,8 +188,8 @@ func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 	switch {
 	case restored:
 		u.report(e, outcome{err: errUnchanged})
-	case p.action(e).Verb == decide.Keep && (it.Obstacle != nil || !it.Packaged):
-		u.reportKept(e, p.action(e))
+	case p.action(e).Verb == decide.Keep:
+		u.reportKept(p, e)
 	case !slices.ContainsFunc(e.step.entries, (*entry).installs) || e.Before.Exists() && !e.After.Exists() && !slices.ContainsFunc(e.step.entries, (*entry).reinstalls):
 		u.report(e, outcome{err: notReversed(e.Note)})
 	default:

@@ -9,7 +9,6 @@ import (
 
 	"volant/hostagent/baseline"
 	"volant/hostagent/undo/decide"
-	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
@@ -38,7 +37,8 @@ func (s *services) pendingEdits(ctx context.Context, v *system.ServiceStatus, re
 			reloaded = s.lastLoad(ctx, v)
 		}
 		pending := (onlyAtStart && restarts) || (!onlyAtStart && changed.After(reloaded))
-		if pending && !slices.Contains(edited, target) && len(edited) < maxPendingEdits {
+		kept := s.plan.keeps(decide.Key{Kind: wire.ChangeFile, Name: target})
+		if pending && !kept && !slices.Contains(edited, target) && len(edited) < maxPendingEdits {
 			edited = append(edited, target)
 		}
 	}
@@ -50,62 +50,50 @@ func isEnvironment(v *system.ServiceStatus, file string) bool {
 	return strings.Contains(v.Unit.Settings, file+" (ignore_errors")
 }
 
-// keepForPendingEdits keeps the files of a service whose restart would load edits of somebody else.
-// If those keep it from starting, no put-back helps. A reload only makes the host mixed, since a
-// service outlives one that fails.
-func (s *services) keepForPendingEdits(ctx context.Context) {
+// addPendingEdits finds the services whose restart or reload would load the edits of somebody else.
+// If those keep one from starting, no put-back helps.
+func (s *services) addPendingEdits(ctx context.Context) {
 	actions, _ := s.actions(ctx)
 	for _, a := range actions {
-		if a.Verb != verbRestart {
-			continue
-		}
 		v := baseline.Find(s.list, a.Name)
-		file := s.editLoadedByRestart(ctx, v)
-		mayCauseLockout := file != "" && s.plan.host.Lockout && !s.servers()[v.Name]
-		if file == "" || mayCauseLockout {
-			continue
+		var edited []string
+		if a.Verb == verbReload {
+			edited = s.pendingEdits(ctx, v, false)
 		}
-
-		s.keepInputs(ctx, v, "a restart of its service would load the later edit of "+file)
-		if left, _ := s.actions(ctx); hasAction(left, v.Name, verbRestart) {
-			s.withholdRestart(ctx, v, "a restart would load the later edit of "+file)
-		}
-	}
-	s.keepForLoadedEdits(ctx, actions)
-}
-
-// keepForLoadedEdits makes a lockout revert keep the files of a server whose other files were
-// edited after the run. The edit may need them, and a revert puts nothing back if the server fails.
-func (s *services) keepForLoadedEdits(ctx context.Context, actions []serviceAction) {
-	p := s.plan
-	if !p.host.Lockout || !p.sim.opt.Applications.haveOtherCause(p.host.Items) {
-		return
-	}
-
-	servers := s.servers()
-	for _, a := range actions {
-		v := baseline.Find(s.list, a.Name)
-		if !a.loads() || !servers[v.Name] || isAccessService(v.Name) {
-			continue
-		}
-		for _, file := range s.loadedFiles(v) {
-			if target, _ := usage.Follow(file); !s.editTime(file, target).IsZero() {
-				s.keepInputs(ctx, v, "the later edit of "+target+" may need it")
-				break
+		if a.Verb == verbRestart {
+			for _, other := range restartedWith(v, s.list) {
+				edited = append(edited, s.pendingEdits(ctx, other, true)...)
 			}
 		}
+		if len(edited) == 0 {
+			continue
+		}
+
+		name := a.Name
+		if s.plan.hidesService(name) {
+			name = "a service of a task with no_log"
+		}
+		for _, i := range s.reasonsToLoad(v) {
+			s.plan.host.Items[i].Add(changedSince("the " + a.Verb + " of " + name + " would also load the later edit of " + edited[0]))
+		}
 	}
 }
 
-// editLoadedByRestart returns a pending edit of a service, or of one that systemd restarts with it.
-// It returns "" if there is none.
-func (s *services) editLoadedByRestart(ctx context.Context, v *system.ServiceStatus) string {
-	for _, other := range restartedWith(v, s.list) {
-		if edited := s.pendingEdits(ctx, other, true); len(edited) > 0 {
-			return edited[0]
+// reasonsToLoad returns the restored files of a service. If none is known, any restored item may be
+// why the run restarted it, and the first one stands for all.
+func (s *services) reasonsToLoad(v *system.ServiceStatus) []int {
+	items := s.restoredInputs(v)
+	for i, action := range s.plan.decided.Items {
+		if len(items) == 0 && action.Verb == decide.Restore && s.plan.host.Items[i].Origin == decide.ThisStore {
+			items = []int{i}
 		}
 	}
-	return ""
+	return items
+}
+
+// hidesService reports whether a task with no_log changed a service.
+func (p *plan) hidesService(name string) bool {
+	return slices.ContainsFunc(serviceKinds, func(kind wire.ChangeKind) bool { return p.sim.private(&entry{Kind: kind, Name: name}) })
 }
 
 // restartedWith returns a service and those that systemd restarts with it.
@@ -123,31 +111,6 @@ func restartedWith(v *system.ServiceStatus, all []system.ServiceStatus) []*syste
 	return restarted
 }
 
-// withholdRestart has the undo report a service instead of restarting it. That is for files that
-// cannot be kept, such as those of access or of another store.
-func (s *services) withholdRestart(ctx context.Context, v *system.ServiceStatus, reason string) {
-	for i := range s.plan.host.Restarts {
-		if r := &s.plan.host.Restarts[i]; r.Kind != wire.ChangeReload && v.Is(r.Name) {
-			r.Due = false
-			r.Idle = reason
-		}
-	}
-	s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReport, Added: true, Reason: stillRuns + reason})
-	s.plan.decide(ctx)
-}
-
-// keepInputs makes conflicts of the files of a service, so that it is not restarted.
-func (s *services) keepInputs(ctx context.Context, v *system.ServiceStatus, reason string) {
-	for _, i := range s.restoredInputs(v) {
-		it := &s.plan.host.Items[i]
-		ofAccess := resource.DecidesAccess(it.Kind, it.Name) || (s.plan.host.Lockout && it.Access)
-		if it.Origin == decide.ThisStore && !ofAccess {
-			keepForData(it, "", reason)
-		}
-	}
-	s.plan.decide(ctx)
-}
-
 // editTime returns when a regular file or the link to it was written, if that was after the run and
 // the undo leaves both alone. Otherwise it returns the zero time.
 func (s *services) editTime(file, target string) time.Time {
@@ -157,8 +120,7 @@ func (s *services) editTime(file, target string) time.Time {
 	}
 
 	changed := time.Unix(0, max(link.Mtim.Nano(), st.Mtim.Nano()))
-	steps := s.plan.sim.h.steps
-	if changed.UnixNano() <= steps[len(steps)-1].time {
+	if !changed.After(s.ended) {
 		return time.Time{}
 	}
 	return changed
@@ -213,38 +175,4 @@ func isIncluded(file string) bool {
 		return false
 	}
 	return strings.HasSuffix(dir, "-enabled") || decide.IsConfig(filepath.Base(file))
-}
-
-// sideEffects returns what the undo's restarts and reloads do or leave besides loading the restored
-// files, and the tables that those may not fit. Each makes the host mixed.
-func (t *transaction) sideEffects(ctx context.Context) (list []*entry) {
-	if t.req.Lockout {
-		return nil
-	}
-
-	for _, a := range t.Actions {
-		superseded := a.Verb == verbReload && t.does(a.Name, verbRestart)
-		if (a.Verb != verbRestart && a.Verb != verbReload) || superseded {
-			continue
-		}
-
-		v := baseline.Find(t.services.list, a.Name)
-		add := func(name, note string) {
-			private := t.serviceEntry(a.kind(), a.Name).Private
-			if private {
-				note = "it concerns a service of a task with no_log"
-			}
-			list = append(list, &entry{Kind: wire.ChangeExternal, Name: name, Reversal: wire.ReversalNone, Private: private, Note: note})
-		}
-		for _, file := range t.services.pendingEdits(ctx, v, a.Verb == verbRestart) {
-			add("later edit of "+file, "the service "+a.Name+" had not loaded it, so the undo's "+a.Verb+" puts it into effect")
-		}
-		if a.Verb == verbRestart && hasRuntimeSettings(ctx, v) {
-			add("runtime settings of the service "+a.Name, "the restart discards what was set only with CONFIG SET")
-		}
-		if t.services.becameReplica(v) {
-			add("earlier data of the service "+a.Name, "the run made it a replica, so it has the data of that primary")
-		}
-	}
-	return append(list, changedSchemas(t.plan)...)
 }

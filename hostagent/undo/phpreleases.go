@@ -36,73 +36,39 @@ func runsPHP(service string) bool {
 	return isPHPFPM(service) || len(modules) > 0
 }
 
-// withCachingServices adds the services that keep their cached links to the needs of a store.
-func withCachingServices(needs []wire.UndoItem, actions []serviceAction) []wire.UndoItem {
-	for _, a := range actions {
-		if strings.HasPrefix(a.Reason, cachesLinks) {
-			change := wire.Change{Kind: wire.ChangeProgram, Name: a.Name}
-			needs = slices.Insert(needs, 0, wire.UndoItem{Change: change, Status: wire.UndoNotReversed, Reason: cachesLinks})
-		}
-	}
-	return needs[:min(len(needs), wire.MaxChanges)]
-}
-
-// keepCachedReleases keeps the new releases for a service that another store does not reload.
-func keepCachedReleases(ctx context.Context, s *services) {
-	p := s.plan
-	at := slices.IndexFunc(p.sim.req.Keep, func(it wire.UndoItem) bool { return it.Reason == cachesLinks })
-	if at < 0 {
-		return
-	}
-	for _, it := range p.host.Items {
-		if it.Kind == wire.ChangeFile && !it.New && linksToPHP(ctx, it.Name) {
-			keepReleaseBehind(ctx, s, it.Name, p.sim.req.Keep[at].Change.Name)
-		}
-	}
-}
-
-// keepReleaseBehind keeps this store's part of the release at which the run pointed a link.
-func keepReleaseBehind(ctx context.Context, s *services, link, service string) {
-	_, release, ok := switchedRelease(s.plan.sim.chains[subject{wire.ChangeFile, link}])
-	if !ok { // another store has the link, and may have restored it by now
-		target, _ := usage.Follow(link)
-		release = filepath.Dir(target)
-		ok = !usage.IsShared(release)
-	}
-	if ok && !s.plan.host.Lockout { // there, the release may be the cause
-		s.keepRelease(ctx, release, service)
-	}
-}
-
-// refreshPHPLinks reloads PHP if the plan restores a link to scripts. It caches the targets of
-// links, so it would go on serving the run's release, or fail once that is removed.
-func (s *services) refreshPHPLinks(ctx context.Context) {
-	keepCachedReleases(ctx, s)
+// refreshPHP reloads PHP if the plan restores scripts or a link to them. It caches both, so it would
+// go on serving the run's release, or fail once that is removed.
+func (s *services) refreshPHP(ctx context.Context) {
 	for i := range s.list {
 		v := &s.list[i]
-		if !v.Up() || !runsPHP(v.Name) {
+		if !v.Up() || !runsPHP(v.Name) || s.plan.keeps(decide.Key{Kind: wire.ChangeUnit, Name: v.Name}) {
 			continue
 		}
 		if actions, _ := s.actions(ctx); hasAction(actions, v.Name, verbStart, verbRestart, verbReload, verbStop, verbRemove) {
 			continue
 		}
-		if links := s.cachedLinks(ctx, v); len(links) > 0 {
-			s.reloadOrKeep(ctx, v.Name, links, s.riskOfRestart(ctx, v.Name)) // its reload starts its program anew
+
+		links, obstacle := s.cachedLinks(ctx, v), s.restartObstacle(v)
+		switch {
+		case obstacle == "" && (len(links) > 0 || s.plan.restoresPHP()):
+			s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReload, Added: true, Reason: "it caches scripts and the targets of links"})
+		case len(links) > 0:
+			s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReport, Added: true, Reason: cachesLinks + obstacle})
+			for _, link := range links {
+				s.leaveRelease(link, v.Name)
+			}
 		}
 	}
 }
 
-// reloadOrKeep reloads a service, or keeps the releases behind some links if that has a risk.
-func (s *services) reloadOrKeep(ctx context.Context, service string, links []string, risk string) {
-	if risk == "" {
-		s.added = append(s.added, serviceAction{Name: service, Verb: verbReload, Added: true, Reason: "it caches the targets of links"})
-		return
+// restoresPHP reports whether a script gets its old content back.
+func (p *plan) restoresPHP() bool {
+	for i, it := range p.host.Items {
+		if filepath.Ext(it.Name) == ".php" && !it.New && p.decided.Items[i].Verb == decide.Restore {
+			return true
+		}
 	}
-
-	s.added = append(s.added, serviceAction{Name: service, Verb: verbReport, Added: true, Reason: cachesLinks + risk})
-	for _, link := range links {
-		keepReleaseBehind(ctx, s, link, service)
-	}
+	return false
 }
 
 // dropReloaded forgets the cached links of the services that were reloaded since, or will be.

@@ -5,21 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
-// maxRevisions bounds how often a plan is decided again because an action failed.
-const maxRevisions = 32
-
 // plan is what an undo does with each entry and restart of a store. A preview prints it, and an undo carries it out.
 type plan struct {
-	sim      *undoer // has simulated the undo of everything
+	sim      *undoer // has simulated the undo of everything, with an override
 	foreseen map[*entry]outcome
 	host     decide.Host
 	index    map[subject]int // of host.Items
@@ -30,37 +30,31 @@ type plan struct {
 	packages map[string]*system.Package // that the run installed
 	remains  map[*step][]string         // what the packages of a step have created outside the tracked directories
 	records  []string                   // see system.PackageRecords
-	read     map[int]bool               // items whose mentions are known
-	budget   int64                      // bytes that may still be read for mentions
+	kept     []string                   // wire.UndoRequest.Kept, also with links resolved
 
-	configRead   int64                   // bytes of configuration that were read for mentions
 	caches       map[string]bool         // see adoptCaches
 	abandoned    []string                // new directories whose links are restored
-	neededLinks  []int                   // items; see keepLinkFor
 	locks        map[string]*system.Lock // of the new users, should they stay
 	serviceUsers []string                // new users that run services
-
-	namesFiltered bool // see dropKnownNames
 
 	// These examine the host at their first call.
 	processes    func() []usage.Process
 	services     func() []*usage.Service
 	surroundings func() *surroundings
-	newFiles     func() map[string][]string // see newFilesByName
+	ended        func() time.Time // see endOfRun
 
-	decided   decide.Plan
-	begun     map[int]bool // items of which an entry has been restored
-	revisions int
+	decided decide.Plan
 }
 
 // newPlan examines the host and decides. It changes nothing.
-func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
-	sim := &undoer{store: u.store, h: u.h, req: u.req, chains: u.chains, preview: newPreview(u.req.Previewed)}
-	sim.opt = Options{Check: true, Diff: u.opt.Diff, Applications: u.opt.Applications}
+func newPlan(ctx context.Context, u *undoer, d *directory, log string, opt decide.Options) *plan {
+	req := u.req
+	sim := &undoer{store: u.store, h: u.h, req: req, chains: u.chains}
+	sim.opt = Options{Check: true, Diff: u.opt.Diff}
 	p := &plan{
-		sim: sim, foreseen: map[*entry]outcome{}, index: map[subject]int{}, read: map[int]bool{}, begun: map[int]bool{},
-		caches: map[string]bool{}, budget: maxMentionBytes, due: readDue(d, log), accounts: system.ReadAccounts(),
-		host: decide.Host{Logins: u.req.Logins, LoginChanged: u.req.LoginChanged, Credentials: u.req.Credentials, Lockout: u.req.Lockout},
+		sim: sim, index: map[subject]int{}, caches: map[string]bool{}, due: readDue(d, log), accounts: system.ReadAccounts(),
+		host: decide.Host{Options: opt, Logins: req.Logins, LoginChanged: req.LoginChanged, Irreversible: req.Irreversible},
+		kept: withResolvedPaths(req.Kept),
 	}
 	if user := os.Getenv("SUDO_USER"); user != "" && len(p.host.Logins) == 0 { // the SSH configuration chose the login
 		p.host.Logins = []string{user}
@@ -68,37 +62,46 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.processes = sync.OnceValue(usage.Processes)
 	p.services = sync.OnceValue(func() []*usage.Service { return p.findServices(ctx) })
 	p.surroundings = sync.OnceValue(func() *surroundings { return p.search(ctx) })
-	p.newFiles = sync.OnceValue(func() map[string][]string { return newFilesByName(p) })
+	p.ended = sync.OnceValue(func() time.Time { return endOfRun(p) })
 
 	p.adoptCaches(ctx)
 	p.readPackages(ctx)
-	dataSurvey{p}.acceptGroupWrites(ctx)
 	p.simulate(ctx)
+	if sim.overwrites = p.changedSince(); len(sim.overwrites) > 0 {
+		p.simulate(ctx)
+	}
 	p.addItems(ctx)
 	p.addOtherStores()
-	p.addLaterRuns(ctx, d, log)
-	p.addOldMentions(ctx)
+	p.addLockoutCauses()
 	p.addPackageFacts(ctx)
-	addUninstalledServices(p)
-	addUsedWebModules(ctx, p)
-	addUsedPHPExtensions(ctx, p)
-	addLastSudoRules(p, "/etc/sudoers")
-	p.addEvidence(ctx)
-	p.addUnproven()
-	p.addLaterNeeds(ctx, d, log)
-	p.addRemainingFiles(ctx)
-	addRenumbered(ctx, p)
-	addGenerated(ctx, p)
-	addPolicyUsers(p)
+	p.addLaterRuns(ctx, d, log)
+	p.addEvidence(ctx, d)
 	p.addRestarts(ctx)
 	p.withholdLockout()
-	p.decide(ctx)
+	p.decide()
 	return p
+}
+
+// withResolvedPaths adds the names under which a log has the paths among some names.
+func withResolvedPaths(names []string) []string {
+	all := slices.Clone(names)
+	for _, name := range names {
+		if filepath.IsAbs(name) {
+			all = append(all, files.Resolve(filepath.Clean(name)))
+		}
+	}
+	return all
+}
+
+func (p *plan) keeps(key decide.Key) bool {
+	return wire.Keeps(p.kept, wire.Change{Kind: key.Kind, Name: key.Name})
 }
 
 // simulate foresees the result of each entry if all later ones are restored.
 func (p *plan) simulate(ctx context.Context) {
 	u := p.sim
+	u.preview, u.kinds, u.diffBytes = newPreview(u.req.Previewed), kinds{}, 0
+	p.foreseen = map[*entry]outcome{}
 	for _, s := range slices.Backward(u.h.steps) {
 		for batch := range u.batches(ctx, undoOrder(s.entries)) {
 			for e, result := range u.restoreEntries(ctx, batch) {
@@ -114,29 +117,13 @@ func (p *plan) simulate(ctx context.Context) {
 	}
 }
 
-// decide repeats the decision until it has had the mentions and services of everything that stays.
-func (p *plan) decide(ctx context.Context) {
-	for more := true; more; {
-		p.decided, more = decide.Decide(&p.host), false
-		for i, action := range p.decided.Items {
-			if action.Verb == decide.Keep && p.readMentions(ctx, i) {
-				addImports(p, &p.host.Items[i])
-				more = true
-			}
-			if action.Verb == decide.Keep && p.host.Items[i].Binds && p.addServices() {
-				more = true
-			}
-			if action.Verb == decide.Keep && len(p.host.Items[i].NewNames) > 0 && p.dropKnownNames() {
-				more = true
-			}
-		}
-	}
-}
+// decide applies the rule to the findings so far.
+func (p *plan) decide() { p.decided = decide.Decide(&p.host) }
 
-// action returns the decision for the resource of an entry. One that is partly restored is completed.
+// action returns the decision for the resource of an entry.
 func (p *plan) action(e *entry) decide.Action {
 	i, ok := p.index[e.subject()]
-	if !ok || p.begun[i] {
+	if !ok {
 		return decide.Action{Verb: decide.Restore}
 	}
 	return p.decided.Items[i]
@@ -160,35 +147,3 @@ func (p *plan) allows(e *entry) bool {
 var errSuperseded = fmt.Errorf("%w", errUnchanged)
 
 func (p *plan) superseded(e *entry) bool { return errors.Is(p.foreseen[e].err, errSuperseded) }
-
-// note takes the result of restoring an entry into account. What a failed one needs stays, as far as it is still there.
-func (p *plan) note(ctx context.Context, e *entry, err error) {
-	i := p.index[e.subject()]
-	if acted(err) {
-		p.begun[i] = true
-	}
-	if acted(err) || errors.Is(err, errUnchanged) || ctx.Err() != nil || p.revisions == maxRevisions {
-		return
-	}
-	p.revisions++
-	status, reason := classify(err)
-	p.host.Items[i].Obstacle = &decide.Action{Status: status, Reason: reason}
-	delete(p.begun, i)
-	for r, action := range p.decided.Restarts {
-		p.host.Restarts[r].Due = p.host.Restarts[r].Due || action.Verb == decide.Restore && len(p.begun) > 0
-	}
-	p.decide(ctx)
-}
-
-// needs returns the changes of other stores that must stay.
-func (p *plan) needs() (list []wire.UndoItem) {
-	for i, it := range p.host.Items {
-		action := p.decided.Items[i]
-		decidedHere := it.Obstacle == nil || slices.Contains(p.neededLinks, i)
-		if it.Origin == decide.OtherStore && decidedHere && action.Verb == decide.Keep && len(list) < wire.MaxChanges {
-			change := wire.Change{Kind: it.Kind, Name: it.Name}
-			list = append(list, wire.UndoItem{Change: change, Status: action.Status, Reason: clip(action.Reason), Harmless: action.Harmless})
-		}
-	}
-	return list
-}

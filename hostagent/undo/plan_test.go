@@ -25,14 +25,20 @@ func (h *host) otherUser() *host {
 
 // undoTogether undoes a run in several stores, and returns the summary of the results.
 func undoTogether(opt Options, hosts ...*host) string {
+	return undoTogetherWith(func(*wire.UndoRequest) {}, opt, hosts...)
+}
+
+func undoTogetherWith(option func(*wire.UndoRequest), opt Options, hosts ...*host) string {
 	var stores []multistore.Store
 	var all wire.UndoReply
 	for _, h := range hosts {
 		list := h.serve(wire.UndoRequest{Op: wire.UndoList, Run: "run"}, Options{})
 		stores = append(stores, multistore.Store{Times: list.Times, Send: func(_ context.Context, req wire.UndoRequest) (*wire.UndoReply, error) {
 			req.Run, req.Keys = "run", h.unwrap(list.Keys)
+			option(&req)
 			reply := h.serve(req, opt)
 			if req.Op != wire.UndoPlan {
+				all.LeftAlone = all.LeftAlone || reply.LeftAlone
 				all.Items = append(all.Items, reply.Items...)
 			}
 			return reply, nil
@@ -40,29 +46,6 @@ func undoTogether(opt Options, hosts ...*host) string {
 	}
 	hosts[0].check(multistore.Undo(hosts[0].Context(), stores))
 	return hosts[0].summary(&all)
-}
-
-func TestStoresAgreeOnWhatStays(t *testing.T) {
-	root := newHost(t)
-	app := root.otherUser()
-	root.put("shared", "a")
-	root.mkdir("dir")
-	app.write("dir/file", "x")
-	app.write("shared", "bb")
-	root.write("shared", "ccc")
-	root.write("key", "x")
-	app.write("cert", "key "+root.path("key"))
-	root.write("conf", "cert "+root.path("cert"))
-	root.put("conf", "edited, cert "+root.path("cert"))
-	want := "conf conflict, cert conflict, key conflict, shared restored, shared restored, dir/file restored, dir restored"
-	for _, opt := range []Options{{Check: true}, {}} {
-		if got := undoTogether(opt, root, app); got != want {
-			t.Errorf("with %+v, got %q, want %q", opt, got, want)
-		}
-	}
-	if got, want := undoTogether(Options{}, root, app), strings.ReplaceAll(want, "restored", "unchanged"); got != want {
-		t.Errorf("the second undo: got %q, want %q", got, want)
-	}
 }
 
 func TestRestartIsDueForTheFilesOfAnotherStore(t *testing.T) {
@@ -92,12 +75,13 @@ func TestRestartStaysDueAfterAnInterruption(t *testing.T) {
 
 func TestUndoneLaterRunKeepsNothing(t *testing.T) {
 	h := newHost(t)
-	h.put("conf", "uses "+h.path("cert"))
+	h.put("a.conf", "uses "+h.path("cert"))
 	h.write("cert", "x")
 	h.next("second")
-	h.write("conf", "also uses "+h.path("cert"))
-	h.undo("run", "cert conflict")
-	h.undo("second", "conf restored")
+	settle()
+	h.write("a.conf", "also uses "+h.path("cert"))
+	h.undo("run", alone+"cert dependency")
+	h.undo("second", "a.conf restored")
 	h.undo("run", "cert restored")
 }
 
@@ -116,13 +100,13 @@ func TestTrimmingKeepsAccountsProblemsAndDirectories(t *testing.T) {
 	}
 }
 
-func TestLogOfAServiceKeepsNothing(t *testing.T) {
+func TestLogOfAServiceIsANote(t *testing.T) {
 	h := newHost(t)
 	h.put("conf", "good")
 	h.write("output", "")
 	h.write("conf", "bad")
 	h.put("output", "error in "+h.path("conf"))
-	h.undo("run", "conf restored, output conflict")
+	h.undo("run", "conf restored, output note")
 }
 
 // link points a link at a target, as a task of the run.
@@ -146,29 +130,6 @@ func deploy(t *testing.T) *host {
 	return h
 }
 
-func TestLinkStaysIfItsOldTargetIsGone(t *testing.T) {
-	h := deploy(t)
-	h.check(os.RemoveAll(h.path("v1")))
-	h.undo("run", "current conflict, conf conflict, v2/app conflict, v2 conflict")
-}
-
-func TestEditInAnAbandonedReleaseKeepsNothingElse(t *testing.T) {
-	h := deploy(t)
-	h.put("v2/app", "fixed, reads "+h.path("conf"))
-	h.undo("run", "current restored, conf restored, v2/app conflict, v2 conflict")
-}
-
-func TestFileStaysIfALaterRunRemovedWhatItsOldContentNames(t *testing.T) {
-	h := newHost(t)
-	h.put("old.pem", "x")
-	h.put("conf", h.path("old.pem"))
-	h.write("new.pem", "y")
-	h.write("conf", h.path("new.pem"))
-	h.next("second")
-	h.remove("old.pem")
-	h.undo("run", "conf conflict, new.pem conflict")
-}
-
 func TestAttributesOfHardLinksAreRestoredThroughBothNames(t *testing.T) {
 	h := newHost(t)
 	h.put("a", "x")
@@ -190,7 +151,7 @@ func TestFileThatACommandMovedInStays(t *testing.T) {
 		h.check(os.Rename(h.path("srv/key"), h.path("etc/key")))
 		h.check(os.Rename(h.path("etc/own"), h.path("etc/renamed")))
 	})
-	h.undo("run", "etc/renamed restored, etc/key not_reversed, etc/own restored")
+	h.undo("run", "etc/renamed restored, etc/key note, etc/own restored")
 }
 
 func TestBackupOfAnUnsavedFileStays(t *testing.T) {
@@ -201,7 +162,7 @@ func TestBackupOfAnUnsavedFileStays(t *testing.T) {
 	h.put("backup/other", "x")
 	h.write("backup/db", large)
 	h.write("srv/db", "small")
-	h.undo("run", "srv/db not_reversed, backup/db not_reversed")
+	h.undo("run", "srv/db irreversible stays, backup/db note", override)
 }
 
 func TestStoresShareATreeThatNoRequestCanList(t *testing.T) {

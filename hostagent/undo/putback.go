@@ -122,6 +122,9 @@ func (t *transaction) abort(ctx context.Context) {
 	worked := slices.DeleteFunc(slices.Clone(t.Expected), func(s baseline.Expected) bool {
 		return !s.Worked || (isAccessService(s.Name) && t.does(s.Name, verbStop))
 	})
+	if t.Halted != nil && len(t.Adopted) == 0 { // no service has loaded a restored file yet
+		t.Actions = slices.DeleteFunc(t.Actions, serviceAction.loads)
+	}
 	down := t.restartAsBefore(ctx, worked)
 	retried := map[string]bool{}
 	for {
@@ -256,7 +259,7 @@ func (t *transaction) reportState(ctx context.Context) {
 	whole.From = 0
 	whole.To = 0
 	t.req = &whole
-	p := newPlan(ctx, t.undoer, t.dir, t.log)
+	p := newPlan(ctx, t.undoer, t.dir, t.log, t.options(true))
 
 	// Sudo rules waited only because the requests needed them.
 	t.items = nil
@@ -283,15 +286,21 @@ func (t *transaction) reportState(ctx context.Context) {
 }
 
 func (t *transaction) reportAfterPutBack(p *plan, e *entry, undone bool) {
+	why := "a service failed after the undo"
+	if t.Halted != nil {
+		why = "a part of the undo failed"
+	}
 	switch action := p.action(e); {
+	case t.Halted != nil && t.Halted.Of == named{e.Kind, e.Name}:
+		t.report(e, outcome{err: errors.New(t.Halted.Reason)})
 	case e.Packaged:
 		t.report(e, outcome{err: notReversed(leftoverReason(e, true, false, false))}).Harmless = true
 	case action.Verb == decide.Keep:
-		t.reportKept(e, action)
+		t.reportKept(p, e)
 	case action.Verb == decide.Restore && undone:
-		t.report(e, outcome{err: notReversed("a service failed after the undo, so it was applied again")}).Action = wire.UndoReapplied
+		t.report(e, outcome{err: notReversed(why + ", so it was applied again")}).Action = wire.UndoReapplied
 	case action.Verb == decide.Restore:
-		t.report(e, outcome{err: notReversed("it stays, because a service failed")})
+		t.report(e, outcome{err: notReversed("it stays, because " + why)})
 	case undone && e.decidesAccess():
 		t.report(e, outcome{}).Reason = "changes of access are never put back"
 	case undone && e.Kind != wire.ChangeUnit:

@@ -2,14 +2,12 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
@@ -34,8 +32,6 @@ var searchedDirs = map[string]int{
 type surroundings struct {
 	links, files []string
 	targets      usage.Links
-	// crowded are the directories with too many entries to search.
-	crowded []string
 }
 
 // search lists the usual directories, and those around the run's new files.
@@ -69,9 +65,7 @@ func (p *plan) search(ctx context.Context) *surroundings {
 	}
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
 		resolved, _ := usage.Follow(dir)
-		if !usage.Walk(ctx, resolved, dirs[dir], maxSearchEntries, visit) {
-			found.crowded = append(found.crowded, resolved)
-		}
+		usage.Walk(ctx, resolved, dirs[dir], maxSearchEntries, visit)
 	}
 	return found
 }
@@ -88,8 +82,12 @@ func (p *plan) asWritten(path string) bool {
 	if !own {
 		return p.changedByRun(path)
 	}
-	obstacle := p.host.Items[i].Obstacle
-	return obstacle == nil || obstacle.Status != wire.UndoConflict
+	it := &p.host.Items[i]
+	chain := p.sim.chains[subject{it.Kind, it.Name}]
+	if len(chain) > 0 && !rewrites(chain) && !it.Dir { // see acceptContent
+		return !modifiedAt(path).After(p.ended())
+	}
+	return !slices.ContainsFunc(chain, func(e *entry) bool { return errors.Is(p.foreseen[e].err, errEdited) }) && !it.Has(wire.CauseChangedSince)
 }
 
 // created reports whether a task of the run created a file that is still there.
@@ -108,52 +106,119 @@ func (p *plan) installed(name string) bool {
 	return ok && p.host.Items[i].New && !p.host.Items[i].Absent
 }
 
-// addReferences adds the links, mounts and newer configuration and scripts outside the run that
-// refer to files or packages which it added. Like the changes of a later run, they keep what they
-// need.
+// referenceSurvey finds what newer configuration, links and mounts refer to.
+type referenceSurvey struct {
+	*plan
+	packageOf map[string]int // the new packages by their files
+}
+
+// addReferences finds the new files, accounts and packages that something newer than the run uses.
 func (p *plan) addReferences() {
-	removes := func(it decide.Item) bool { return p.created(it.Name) || p.installed(it.Name) }
-	if len(p.sim.h.steps) == 0 || !slices.ContainsFunc(p.host.Items, removes) {
+	adds := func(it decide.Item) bool { return it.New && !it.Absent && it.Kind != wire.ChangeUnit }
+	if len(p.sim.h.steps) == 0 || !slices.ContainsFunc(p.host.Items, adds) {
 		return
 	}
 
-	found := p.surroundings()
-	packaged := map[string]bool{}
-	for _, it := range p.host.Items {
+	s := referenceSurvey{p, map[string]int{}}
+	for i, it := range p.host.Items {
 		for _, file := range it.Files {
-			packaged[file] = true
+			s.packageOf[file] = i
 		}
 	}
-	for _, link := range found.links {
-		if !packaged[link] {
-			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: link}, Link: true}, []string{link})
+
+	counts := func(user string) bool {
+		_, ofPackage := s.packageOf[user]
+		return !ofPackage && !slices.ContainsFunc(p.abandoned, func(dir string) bool { return within(user, dir) })
+	}
+	for _, link := range p.surroundings().links {
+		if writtenSince(p, link) && counts(link) {
+			s.addPath(link, link)
+			s.addPackageAround(link)
 		}
 	}
-	for _, file := range found.files {
-		if p.configuredSince(file) {
-			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: file}}, decide.Words(readStart(file)))
+	budget := maxMentionBytes
+	for _, file := range p.surroundings().files {
+		if budget > 0 && p.configuredSince(file) && counts(file) {
+			content := readStart(file)
+			budget -= max(len(content), minMentionCost)
+			s.addWords(file, decide.Words(content))
+			s.addPackageAround(file)
 		}
 	}
-	addScriptReferences(p)
 
 	sources := usage.MountSources()
 	for _, point := range slices.Sorted(maps.Keys(sources)) {
 		if _, own := p.index[subject{wire.ChangeMount, point}]; !own {
-			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeMount, Name: point}}, append(sources[point], point))
+			for _, path := range append(sources[point], point) {
+				s.addPath("the mount at "+point, path)
+			}
 		}
 	}
-	p.keepUnsearched(found.crowded)
 }
 
-// keepUnsearched keeps the new files in the directories that could not be searched completely.
-func (p *plan) keepUnsearched(crowded []string) {
-	for it := range p.undecided(wire.ChangeFile) {
-		at := slices.IndexFunc(crowded, func(dir string) bool { return dir != "/" && within(it.Name, dir) })
-		if at >= 0 && p.created(it.Name) && !it.Link && !it.Access {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: crowded[at] + " has too many files to rule out links to it"}
-			p.read[p.index[subject{it.Kind, it.Name}]] = true // it is not known to be in use
+// addWords finds what the words of newer configuration name.
+func (s referenceSurvey) addWords(file string, words []string) {
+	for _, word := range words {
+		if filepath.IsAbs(word) {
+			s.addPath(file, word)
+			continue
+		}
+
+		// A relative path may start at any directory above the file.
+		for dir := filepath.Dir(file); len(dir) > 1 && strings.ContainsAny(word, "/."); dir = filepath.Dir(dir) {
+			if path := filepath.Join(dir, word); s.created(path) && !within(file, path) {
+				s.addPath(file, path)
+			}
+		}
+		for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
+			if i, ok := s.index[subject{kind, word}]; ok && s.host.Items[i].New && decide.IsServiceFile(file) {
+				s.addUse(i, file)
+			}
 		}
 	}
+}
+
+// addPath finds the new files and packages on the way that a path takes.
+func (s referenceSurvey) addPath(user, path string) {
+	if !filepath.IsAbs(path) {
+		return
+	}
+
+	target, links := s.surroundings().targets.Follow(path)
+	hops := slices.Concat(links, []string{target})
+	for n, hop := range hops {
+		if i, ok := s.packageOf[hop]; ok {
+			s.addUse(i, user)
+		}
+		i, own := s.index[subject{wire.ChangeFile, hop}]
+		switch {
+		case !own:
+		case !s.created(hop):
+			if s.host.Items[i].Origin == decide.ThisStore && slices.ContainsFunc(hops[n:], s.created) && !missing(target) {
+				addNeededLink(s.plan, i, user, path)
+			}
+			return // the undo decides where this link leads
+		case !within(user, hop):
+			s.addUse(i, user)
+		}
+	}
+}
+
+// addPackageAround finds the new package whose service loads a newer file, such as another site.
+func (s referenceSurvey) addPackageAround(file string) {
+	i, ok := s.index[subject{wire.ChangeFile, filepath.Dir(file)}]
+	if !ok || !s.host.Items[i].New || !s.host.Items[i].Packaged || !isIncluded(file) {
+		return
+	}
+	for _, name := range s.host.Items[i].Packages {
+		if s.installed(name) {
+			s.addUse(s.index[subject{wire.ChangePackage, name}], file)
+		}
+	}
+}
+
+func (s referenceSurvey) addUse(item int, user string) {
+	s.host.Items[item].Add(dependency(user + " is newer than the run and uses it"))
 }
 
 // configuredSince reports whether a file is configuration that somebody wrote after the run.
@@ -172,98 +237,19 @@ func writtenSince(p *plan, file string) bool {
 		return false
 	}
 
-	steps := p.sim.h.steps
-	st := usage.Stat(file)
-	return st != nil && st.Mtim.Nano() > steps[len(steps)-1].time
+	return modifiedAt(file).After(p.ended())
 }
 
-// addReference adds an item from outside the run if any of its paths leads to a new file, or
-// if it is the configuration of an older service and names a new package.
-func (p *plan) addReference(it decide.Item, paths []string) {
-	for _, path := range paths {
-		if p.installed(path) && len(p.oldServicesOf(it.Name)) > 0 {
-			it.Mentions = append(it.Mentions, path)
-		}
-		if !filepath.IsAbs(path) {
-			continue
-		}
-
-		target, links := p.surroundings().targets.Follow(path)
-		hops := slices.Concat(links, []string{target})
-		for n, hop := range hops {
-			if i, own := p.index[subject{wire.ChangeFile, hop}]; own && !p.created(hop) {
-				if slices.ContainsFunc(hops[n:], p.created) && !missing(target) {
-					keepLinkFor(p, i, it.Name, path)
-				}
-				break // the undo decides where this link leads
-			}
-			if p.created(hop) && !p.internal(&it, hop) && !linkHadOldTarget(p, &it, hop) {
-				it.Mentions = append(it.Mentions, hop)
-				it.Binds = it.Binds || (it.Link && usage.IsDir(hop) && !slices.Contains(p.abandoned, hop))
-			}
-		}
-	}
-
-	if len(it.Mentions) > 0 {
-		it.Origin = decide.LaterRun
-		p.read[len(p.host.Items)] = true
-		p.host.Items = append(p.host.Items, it)
-	}
-}
-
-// linkHadOldTarget reports whether a link is older than the run, and what it led to before is
-// known: the run is itself an undo, or has removed the target before it created it again. After
-// another run, a command may have removed a target that cannot come back.
-func linkHadOldTarget(p *plan, it *decide.Item, target string) bool {
-	var st unix.Stat_t
-	if !it.Link || unix.Lstat(it.Name, &st) != nil || st.Ctim.Nano() >= p.sim.h.steps[0].time {
-		return false
-	}
-	if own := p.runs[p.sim.req.Run]; own != nil && own.reverses != "" {
-		return true
-	}
-
-	removedHere := slices.ContainsFunc(p.sim.chains[subject{wire.ChangeFile, target}], func(e *entry) bool {
-		return e.Before.Exists() && !e.After.Exists()
-	})
-	return removedHere || slices.ContainsFunc(p.sim.req.Previewed, func(c wire.Change) bool {
-		return c.Kind == wire.ChangeFile && c.Name == target && c.Before != "" && c.After == ""
-	})
-}
-
-// keepLinkFor keeps a link that the run pointed elsewhere, if a newer file uses a path through it
+// addNeededLink finds a link that the run pointed elsewhere, if a newer file uses a path through it
 // that its old target lacks.
-func keepLinkFor(p *plan, item int, user, path string) {
+func addNeededLink(p *plan, item int, user, path string) {
 	link := &p.host.Items[item]
-	old := oldTargetOf(p, link.Name)
-	goesOutOfUse := slices.ContainsFunc(p.abandoned, func(dir string) bool { return within(user, dir) })
-	mayCauseLockout := p.host.Lockout && link.Access
-	if old == "" || link.Obstacle != nil || goesOutOfUse || mayCauseLockout || !writtenSince(p, user) {
+	old := p.sim.chains[subject{link.Kind, link.Name}][0].oldTarget()
+	if old == "" {
 		return
 	}
 
 	if target, _ := (usage.Links{link.Name: old}).Follow(path); missing(target) && !p.changesPath(target) {
-		obstruct(p, item, conflict(user+" is newer than the run and uses "+path+", which the old target lacks"))
-		p.neededLinks = append(p.neededLinks, item)
+		link.Add(dependency(user + " is newer than the run and uses " + path + ", which the old target lacks"))
 	}
-}
-
-// oldTargetOf returns where a link of any store led before the run, or "".
-func oldTargetOf(p *plan, link string) (target string) {
-	key := subject{wire.ChangeFile, link}
-	if chain := p.sim.chains[key]; len(chain) > 0 {
-		return chain[0].oldTarget()
-	}
-	if states := p.sim.preview.others[key]; len(states) > 0 { // the earliest is the last
-		_, quoted, _ := strings.Cut(states[len(states)-1], ", link to ")
-		target, _ = strconv.Unquote(quoted) // then it was no link
-	}
-	return target
-}
-
-// internal reports whether a link is part of the new directory that it points to, or of a release
-// that goes out of use.
-func (p *plan) internal(it *decide.Item, target string) bool {
-	contains := func(dir string) bool { return within(it.Name, dir) }
-	return it.Link && (contains(target) || slices.ContainsFunc(p.abandoned, contains))
 }

@@ -2,10 +2,8 @@ package undo
 
 import (
 	"context"
-	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -36,33 +34,6 @@ func switchedRelease(chain []*entry) (old, next string, ok bool) {
 	return old, next, old != next && usage.IsDir(next) && usage.IsRelease(next)
 }
 
-// releaseLostName reports whether a file of the old release has a name more often than its
-// successor. The code of libraries does not count.
-func releaseLostName(ctx context.Context, old, next, name string) (lost bool) {
-	budget := maxMentionBytes
-	usage.Walk(ctx, old, maxDataDepth, maxDataEntries, func(path string, _ fs.DirEntry) bool {
-		if lost || budget <= 0 || !isOwnCode(path) {
-			return false
-		}
-
-		content := usage.Head(path, maxMentionFile)
-		budget -= len(content)
-		if count := decide.CountName(content, name); count > 0 {
-			successor := usage.Head(next+strings.TrimPrefix(path, old), maxMentionFile)
-			lost = count > decide.CountName(successor, name)
-		}
-		return true
-	})
-	return lost
-}
-
-// isOwnCode reports whether an entry of a release is neither a library, a cache nor a log.
-func isOwnCode(path string) bool {
-	name := filepath.Base(path)
-	isLibrary := slices.Contains([]string{".git", "node_modules", "site-packages", "vendor"}, name)
-	return !isLibrary && !usage.IsCache(name) && !isLog(path)
-}
-
 // markRestoredReleases makes each release that is current again the newest by its change time.
 // deploy_helper removes releases in that order, and the undo may have changed the others.
 func markRestoredReleases(p *plan) {
@@ -79,17 +50,13 @@ func markRestoredReleases(p *plan) {
 	}
 }
 
-// keepRunningReleases keeps a new release while a service runs from it that this user cannot
+// leaveRunningReleases leaves a new release while a service runs from it that this user cannot
 // restart. Its link is restored, so the next restart frees it.
-func (s *services) keepRunningReleases(ctx context.Context, mayRestart func(service string) bool) {
+func (s *services) leaveRunningReleases(ctx context.Context, mayRestart func(service string) bool) {
 	p := s.plan
-	if p.host.Lockout { // the release may be the cause
-		return
-	}
 
 	for _, link := range p.host.Items {
-		_, release, ok := switchedRelease(p.sim.chains[subject{link.Kind, link.Name}])
-		if !ok {
+		if _, _, ok := switchedRelease(p.sim.chains[subject{link.Kind, link.Name}]); !ok {
 			continue
 		}
 		at := slices.IndexFunc(s.list, func(v system.ServiceStatus) bool {
@@ -99,20 +66,22 @@ func (s *services) keepRunningReleases(ctx context.Context, mayRestart func(serv
 			return staysRunning && (startedWithIt || s.enteredRelease(ctx, &v, &link, system.LastReload))
 		})
 		if at >= 0 {
-			s.keepRelease(ctx, release, s.list[at].Name)
+			s.leaveRelease(link.Name, s.list[at].Name)
 		}
 	}
 }
 
-// keepRelease keeps the new files of a release from which a service runs.
-func (s *services) keepRelease(ctx context.Context, release, service string) {
-	reason := "the service " + service + " still runs from this release; restart it and undo again"
+// leaveRelease makes notes of the new files behind a link, from which a service goes on running.
+func (s *services) leaveRelease(link, service string) {
+	_, release, ok := switchedRelease(s.plan.sim.chains[subject{wire.ChangeFile, link}])
+	if !ok || s.plan.host.Lockout { // there, the release may be the cause
+		return
+	}
 	for it := range s.plan.undecided(wire.ChangeFile) {
 		if it.New && within(it.Name, release) {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
+			it.Add(decide.Note("the service " + service + " still runs from this release; restart it and undo again"))
 		}
 	}
-	s.plan.decide(ctx)
 }
 
 // releasesLeftBy returns the run's releases whose links were restored before a service started.

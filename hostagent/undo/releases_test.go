@@ -14,19 +14,6 @@ import (
 	"volant/wire"
 )
 
-func TestReleaseStaysIfItsPredecessorUsesARemovedName(t *testing.T) {
-	h := newHost(t)
-	h.put("v1/app.py", "select item, price")
-	h.put("v2/app.py", "select sku, price")
-	h.check(os.Symlink("v1", h.path("current")))
-	h.link("current", "v2")
-	for name, want := range map[string]string{"item": "current conflict", "price": "current restored", "sku": "current restored"} {
-		req := h.request("run")
-		req.Removed = []string{name}
-		h.wantItems(h.serve(req, Options{Check: true}), want)
-	}
-}
-
 // hostWithRelease returns a host whose run has created v2 and switched the link current to it.
 func hostWithRelease(t *testing.T) *host {
 	h := newHost(t)
@@ -44,10 +31,11 @@ func planOf(h *host, req wire.UndoRequest) *plan {
 	log := must(readHistory(d, logName("run", "web")))
 	h.Cleanup(func() { log.close() })
 	h.check(log.decrypt(req.Keys))
-	return newPlan(h.Context(), newUndoer(h.store, log, &req, Options{Check: true}), d, logName("run", "web"))
+	return newPlan(h.Context(), newUndoer(h.store, log, &req, Options{Check: true}), d, logName("run", "web"), decide.Options{Lockout: req.Lockout})
 }
 
 func keptBy(h *host, p *plan) string {
+	p.decide()
 	var names []string
 	for i, it := range p.host.Items {
 		if p.decided.Items[i].Verb == decide.Keep {
@@ -65,7 +53,7 @@ func TestReleaseStaysUntilItsServiceHasLeftIt(t *testing.T) {
 		app := system.ServiceStatus{Name: "volant-test-app", Condition: system.ServiceUp}
 		app.Unit = system.Unit{Resident: true, Started: started, Settings: h.path("current/app.py")}
 		s := &services{plan: planOf(h, req), list: []system.ServiceStatus{app}, inputs: map[string]*inputs.Files{}}
-		s.keepRunningReleases(t.Context(), func(string) bool { return mayRestart })
+		s.leaveRunningReleases(t.Context(), func(string) bool { return mayRestart })
 		if got := keptBy(h, s.plan); got != kept {
 			t.Errorf("%s: expected %q to stay, got %q", name, kept, got)
 		}
@@ -134,8 +122,8 @@ func TestReleaseStaysForNewerUploads(t *testing.T) {
 	for file, stays := range map[string]bool{"v2/public/uploads/a.pdf": true, "v2/var/views/a.php": false} {
 		h := hostWithRelease(t)
 		h.putLater(file, "x")
-		if got := keptBy(h, h.plan()); strings.HasPrefix(got, "current") != stays {
-			t.Errorf("%s: expected the link to stay: %t, got %q", file, stays, got)
+		if got := h.plan().decided; got.LeftAlone != stays {
+			t.Errorf("%s: expected the host to be left alone: %t, got %+v", file, stays, got)
 		}
 	}
 }
@@ -144,10 +132,10 @@ func TestOldReleaseWithoutItsDataIsNotRestored(t *testing.T) {
 	for name, want := range map[string]bool{"v1/uploads": true, "v1/__pycache__": false, "other/uploads": false} {
 		h := hostWithRelease(t)
 		p := h.plan()
-		moved := &decide.Action{Status: wire.UndoNotReversed}
-		p.host.Items = append(p.host.Items, decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: h.path(name)}, Absent: true, Obstacle: moved})
+		moved := []decide.Finding{{Stays: true}}
+		p.host.Items = append(p.host.Items, decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: h.path(name)}, Absent: true, Findings: moved})
 		dataSurvey{p}.addRelocations(t.Context())
-		if got := p.host.Items[p.index[subject{wire.ChangeFile, h.path("current")}]].Obstacle != nil; got != want {
+		if got := p.host.Items[p.index[subject{wire.ChangeFile, h.path("current")}]].Has(wire.CauseNewerData); got != want {
 			t.Errorf("without %s: expected the link to stay: %t, got %t", name, want, got)
 		}
 	}

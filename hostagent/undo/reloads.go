@@ -206,13 +206,6 @@ func (t *transaction) restartAfterReloads(ctx context.Context) error {
 // riskOfRestart returns why the undo does not restart a service in place of a reload, or "".
 func (s *services) riskOfRestart(ctx context.Context, name string) string {
 	v := baseline.Find(s.list, name)
-	upgraded := s.upgradedFiles(ctx)
-	if slices.ContainsFunc(s.inputsOf(v).Programs, func(program string) bool { return s.replaced(v, program, upgraded) }) {
-		return "a restart would start a program that is new or has been replaced"
-	}
-	if settings := redisSettingsOf(v, readStart); settings.onlyInMemory() {
-		return "a restart would lose its data"
-	}
 	if edited := s.pendingEdits(ctx, v, true); len(edited) > 0 {
 		return "a restart would also load the later edit of " + edited[0]
 	}
@@ -264,4 +257,16 @@ func (t *transaction) reportDifferences(ctx context.Context) {
 		e := &entry{Kind: wire.ChangeExternal, Name: what + " of the service " + r.Name, Reversal: wire.ReversalNone, Private: private}
 		t.report(e, outcome{err: notReversed(reason)})
 	}
+}
+
+// versions returns the content to which an item led before the run, and that to which it leads now.
+func (s *services) versions(item int) (old, now []byte) {
+	p := s.plan
+	name := p.host.Items[item].Name
+	chain := p.sim.chains[subject{wire.ChangeFile, name}]
+	old, _ = p.oldContent(chain)
+	if len(chain) > 0 && chain[0].oldTarget() != "" {
+		old = readTarget(chain[0].oldTarget())
+	}
+	return old, readTarget(name)
 }

@@ -29,7 +29,7 @@ type relocation struct {
 	release bool
 }
 
-// addRelocations keeps the links and settings that the run pointed at another place, if that place
+// addRelocations finds the links and settings that the run pointed at another place, if that place
 // has data which the earlier one lacks. A service would run well on the old data, so no later
 // check would notice the loss.
 func (p dataSurvey) addRelocations(ctx context.Context) {
@@ -42,10 +42,7 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 		case it.New && p.isBackup(chain):
 		case rewrites(chain) && (!it.New || decide.IsConfig(it.Name)):
 			p.addConfiguredData(ctx, it, chain)
-			p.addEnabledData(it, chain)
-			p.addUsedPlugins(ctx, it, chain)
-			p.addNewerTables(ctx, it, chain)
-			p.addNewerIncludes(it, chain)
+			p.addStorageOption(it, chain)
 		}
 	}
 }
@@ -102,14 +99,14 @@ func (p dataSurvey) addLinkedData(ctx context.Context, it *decide.Item, first *e
 
 	switch {
 	case it.New && p.replacesMovedData(ctx, it, r):
-		keepForData(it, target, "it leads to data that may have been moved from here to "+target)
+		it.Add(newerData("it leads to data that may have been moved from here to " + target))
 	case !it.New && p.losesData(ctx, it.Name, r):
-		keepForData(it, target, "it leads to "+target+", which may have newer data")
+		it.Add(newerData("it leads to " + target + ", which may have newer data"))
 	case first.oldTarget() != "":
 		if found := p.newerLinkedData(ctx, r, first.oldTarget()); found != "" {
-			keepForData(it, target, "its old target does not lead to the newer data in "+found)
+			it.Add(newerData("its old target does not lead to the newer data in " + found))
 		} else if p.hasLostPart(first.oldTarget()) {
-			keepForData(it, target, "the run took files out of its old target that cannot be restored")
+			it.Add(newerData("the run took files out of its old target that cannot be restored"))
 		}
 	}
 }
@@ -196,19 +193,19 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 			continue
 		}
 		target, _ := usage.Follow(path)
-		if !mayHaveData(target) && !p.isPendingSnapshot(target) {
+		if !mayHaveData(target) {
 			continue
 		}
 
 		from := predecessors(target, dropped)
 		if at := slices.IndexFunc(from, func(old string) bool { return p.removedSince(old, it.Time) }); at >= 0 {
-			keepForData(it, target, "its old content names "+shown(from[at])+", which does not exist now")
+			it.Add(newerData("its old content names " + shown(from[at]) + ", which does not exist now"))
 			return
 		}
 
 		r := relocation{to: target, from: from, since: p.effectiveSince(it.Time), release: usage.IsRelease(target)}
-		if p.losesData(ctx, it.Name, r) && (len(from) == 0 || !p.isEmptySnapshot(ctx, target)) {
-			keepForData(it, target, "it names "+shown(path)+", which may have data that the earlier location lacks")
+		if p.losesData(ctx, it.Name, r) {
+			it.Add(newerData("it names " + shown(path) + ", which may have data that the earlier location lacks"))
 			return
 		}
 	}
@@ -246,14 +243,14 @@ func (p dataSurvey) namedPaths(file string, content []byte) (paths []string) {
 // losesData reports whether the readers of a file would lose data if it no longer named a place.
 func (p dataSurvey) losesData(ctx context.Context, file string, r relocation) bool {
 	if len(r.from) > 0 {
-		return p.isPendingSnapshot(r.to) || p.movedData(ctx, r) || p.hasNewerData(ctx, r, p.processes(), nil)
+		return p.movedData(ctx, r) || p.hasNewerData(ctx, r, p.processes(), nil)
 	}
 
 	// The file may override a default, or merely name the data of another service, as for a backup.
 	if !usage.IsDir(r.to) && !usage.IsDatabase(r.to) {
 		return false
 	}
-	if decide.IsServiceFile(file) && p.expectedByOldService(r.to) { // its settings name it too
+	if p.expectedByOldService(r.to) { // it only repeats another setting
 		return false
 	}
 	return slices.ContainsFunc(p.oldServicesOf(file), func(s *usage.Service) bool {
@@ -275,7 +272,7 @@ func (p dataSurvey) vacated(path string) bool {
 		return false
 	}
 
-	refilled := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return within(it.Name, path) && it.Obstacle == nil })
+	refilled := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return within(it.Name, path) && !it.Stays() })
 	i, own := p.index[subject{wire.ChangeFile, path}]
 	lost := own && p.host.Items[i].Lost()
 	return lost || (!refilled && !p.changesPath(path))

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"slices"
 	"testing"
 	"time"
 
@@ -31,11 +32,11 @@ func TestSettingsAndLinksStayForNewerData(t *testing.T) {
 	}{
 		"nothing was written":    {func(*host) {}, "restored"},
 		"a log":                  {func(h *host) { h.putLater("new/error.log", "x") }, "restored"},
-		"newer rows":             {func(h *host) { h.putLater("new/rows", "1 2") }, "conflict"},
-		"an open file":           {func(h *host) { h.keepRunning(".", "new/rows") }, "conflict"},
-		"data in memory":         {func(h *host) { h.keepRunning("new", "") }, "conflict"},
-		"the old place is gone":  {func(h *host) { h.check(os.RemoveAll(h.path("data"))) }, "conflict"},
-		"the old place is empty": {func(h *host) { h.check(os.Remove(h.path("data/rows"))) }, "conflict"},
+		"newer rows":             {func(h *host) { h.putLater("new/rows", "1 2") }, "newer_data"},
+		"an open file":           {func(h *host) { h.keepRunning(".", "new/rows") }, "newer_data"},
+		"data in memory":         {func(h *host) { h.keepRunning("new", "") }, "newer_data"},
+		"the old place is gone":  {func(h *host) { h.check(os.RemoveAll(h.path("data"))) }, "newer_data"},
+		"the old place is empty": {func(h *host) { h.check(os.Remove(h.path("data/rows"))) }, "newer_data"},
 		"a program runs there": {func(h *host) {
 			h.put("new/serve", "#!/bin/sh")
 			h.putLater("new/started", "x")
@@ -51,7 +52,7 @@ func TestSettingsAndLinksStayForNewerData(t *testing.T) {
 				h.write("db.conf", "dir "+h.path("new"))
 				h.link("link", "new")
 				c.after(h)
-			}, "link "+c.want+", db.conf "+c.want)
+			}, map[string]string{"newer_data": alone}[c.want]+"link "+c.want+", db.conf "+c.want)
 		})
 	}
 }
@@ -65,7 +66,7 @@ func TestSettingStaysIfItsOldPlaceWasRemovedSince(t *testing.T) {
 		h.write("web.conf", "root "+h.path("v2"))
 		h.putLater("v1/public/index", "1")
 		h.check(os.RemoveAll(h.path("v1")))
-	}, "web.conf conflict, v2/index conflict, v2 conflict")
+	}, alone+"web.conf newer_data, v2/index restored, v2 restored")
 }
 
 func TestNamingTheDataOfAnotherServiceIsUndone(t *testing.T) {
@@ -85,7 +86,7 @@ func TestLinkStaysInPlaceOfAMovedDirectory(t *testing.T) {
 		h.check(os.Rename(h.path("lib/app"), h.path("srv/app")))
 		h.link("lib/app", h.path("srv/app"))
 		h.link("lib/docs", h.path("srv/docs"))
-	}, "lib/docs restored, lib/app conflict")
+	}, alone+"lib/docs restored, lib/app newer_data")
 }
 
 func TestCopiedDirectoryWithNewerRowsStaysWhole(t *testing.T) {
@@ -96,7 +97,7 @@ func TestCopiedDirectoryWithNewerRowsStaysWhole(t *testing.T) {
 		h.remove("data")
 		h.link("data", "new")
 		h.putLater("new/rows", "2")
-	}, "data conflict, data conflict, data/schema conflict, new/schema conflict, new conflict")
+	}, alone+"data newer_data, data newer_data, data/schema restored, new/schema restored, new note")
 }
 
 func TestBackupOfConfigurationPointsNowhereNew(t *testing.T) {
@@ -109,4 +110,14 @@ func TestBackupOfConfigurationPointsNowhereNew(t *testing.T) {
 	h.putLater("data/rows", "1")
 
 	h.undo("run", "db-backup.conf restored, db restored")
+}
+
+func TestDatabaseSucceedsOneOfItsOwnType(t *testing.T) {
+	dropped := []string{"/d/appendonly.aof", "/d/shop.rdb", "/old"}
+	if got := predecessors("/d/dump.rdb", dropped); !slices.Equal(got, dropped[1:]) {
+		t.Errorf("expected all but the append-only file, got %q", got)
+	}
+	if got := predecessors("/d/new.db", dropped); !slices.Equal(got, dropped) {
+		t.Errorf("expected all paths, got %q", got)
+	}
 }

@@ -74,7 +74,7 @@ func (p *plan) addRemainingFiles(ctx context.Context) {
 		if i, ok := p.index[subject{wire.ChangeFile, f.Path}]; ok {
 			it := &p.host.Items[i]
 			reported[f.Path] = it.New && it.Packaged
-			return it.Origin == decide.ThisStore || !it.New || it.Obstacle != nil
+			return it.Origin == decide.ThisStore || !it.New || it.Stays() || it.Kept
 		}
 		p.keepOwners(f)
 		reported[f.Path] = reported[f.Path] || reported[filepath.Dir(f.Path)]
@@ -95,7 +95,7 @@ func (p *plan) addRemainingFiles(ctx context.Context) {
 func (p *plan) keepNewAccounts() {
 	for i := range p.host.Items {
 		if it := &p.host.Items[i]; removesAccount(it) && !it.Packaged {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "the host has too many files to rule out that it owns some"}
+			it.Add(decide.Note("the host has too many files to rule out that it owns some"))
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (p *plan) selectsAccount() bool {
 
 // removesAccount reports whether an item is a user or group that the undo would remove.
 func removesAccount(it *decide.Item) bool {
-	return (it.Kind == wire.ChangeUser || it.Kind == wire.ChangeGroup) && it.Origin == decide.ThisStore && it.New && !it.Done && it.Obstacle == nil
+	return (it.Kind == wire.ChangeUser || it.Kind == wire.ChangeGroup) && it.Origin == decide.ThisStore && it.New && !it.Done && !it.Stays()
 }
 
 // keepOwners keeps the new user and group of a file, since the next account would get their IDs and so the file.
@@ -128,7 +128,7 @@ func (p *plan) keepOwners(f files.Found) {
 	for _, key := range p.owners(f.UID, f.GID) {
 		i, ok := p.index[subject{key.Kind, key.Name}]
 		if ok && removesAccount(&p.host.Items[i]) && !p.host.Items[i].Packaged {
-			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains"}
+			p.host.Items[i].Add(decide.Note("it owns " + f.Path + ", which remains"))
 		}
 	}
 }

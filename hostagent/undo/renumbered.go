@@ -13,7 +13,7 @@ import (
 	"volant/wire"
 )
 
-// addRenumbered marks the users and groups whose IDs the run changed. It keeps those that have a
+// addRenumbered finds the users and groups whose IDs the run changed, and that have a
 // file which would stay with the new ID.
 func addRenumbered(ctx context.Context, p *plan) {
 	accounts := map[decide.Key]*decide.Item{}
@@ -21,7 +21,7 @@ func addRenumbered(ctx context.Context, p *plan) {
 	for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
 		for it, chain := range p.undecided(kind) {
 			after := chain[len(chain)-1].After
-			if it.Renumbered = system.Renumbered(chain[0].Before, after); !it.Renumbered {
+			if !system.Renumbered(chain[0].Before, after) {
 				continue
 			}
 			accounts[it.Key] = it
@@ -45,7 +45,7 @@ func addRenumbered(ctx context.Context, p *plan) {
 		}
 		for _, key := range p.owners(f.UID, f.GID) {
 			if it := accounts[key]; it != nil {
-				keepForData(it, path, "it owns "+path+", which stays with the new ID")
+				it.Add(newerData("it owns " + path + ", which stays with the new ID"))
 				delete(accounts, key)
 			}
 		}
@@ -53,7 +53,7 @@ func addRenumbered(ctx context.Context, p *plan) {
 	})
 	if !complete {
 		for _, it := range accounts {
-			keepForData(it, "/", "the host has too many files to rule out that some have its new ID")
+			it.Add(newerData("the host has too many files to rule out that some have its new ID"))
 		}
 	}
 }

@@ -32,11 +32,11 @@ func classify(err error) (wire.UndoStatus, string) {
 func (u *undoer) report(e *entry, result outcome) *wire.UndoItem {
 	item := wire.UndoItem{Change: e.change(), Task: clip(e.Task), Private: e.Private}
 	item.Status, item.Reason = classify(result.err)
+	if item.Status == wire.UndoConflict { // no plan leaves such an item, so it is a surprise
+		item.Status = wire.UndoFailed
+	}
 	if result.err == nil {
 		item.Diff, item.Mode, item.Action = result.diff, result.mode, u.action(e)
-	}
-	if result.err == nil && result.overwritten {
-		item.Action = wire.UndoOverwritten
 	}
 	if result.err == nil && result.unsaved != nil {
 		item.Reason = clip("the run's state was not saved: " + result.unsaved.Error())
@@ -66,8 +66,8 @@ func (u *undoer) action(e *entry) wire.UndoAction {
 func (u *undoer) reportPlanned(p *plan, e *entry) {
 	action, result := p.action(e), p.foreseen[e]
 	switch {
-	case action.Verb == decide.Keep && (e.Reversal != wire.ReversalNone || result.err == nil || action.Harmless):
-		u.reportKept(e, action)
+	case action.Verb == decide.Keep:
+		u.reportKept(p, e)
 	case action.Verb == decide.Nothing && acted(result.err):
 		u.report(e, outcome{err: errUnchanged})
 	default:
@@ -75,9 +75,34 @@ func (u *undoer) reportPlanned(p *plan, e *entry) {
 	}
 }
 
-func (u *undoer) reportKept(e *entry, action decide.Action) {
-	item := u.report(e, outcome{err: errUnchanged})
-	item.Status, item.Reason, item.Harmless = action.Status, clip(action.Reason), action.Harmless
+// reportKept adds the item of an entry whose resource stays.
+func (u *undoer) reportKept(p *plan, e *entry) {
+	action, item := p.action(e), u.report(e, outcome{err: errUnchanged})
+	item.Status, item.Reason, item.Harmless = wire.UndoNotReversed, clip(action.Reason), action.Harmless
+	if p.host.Items[p.index[e.subject()]].Kept {
+		item.Action = wire.UndoKept
+	}
+}
+
+// reportCauses gives the items so far their causes, and the restored ones the evidence.
+func (u *undoer) reportCauses(p *plan) {
+	for n := range u.items {
+		item := &u.items[n]
+		i, ok := p.index[subject{item.Change.Kind, item.Change.Name}]
+		planned := item.Status == wire.UndoRestored || item.Status == wire.UndoNotReversed
+		if !ok || !planned || item.Harmless || item.Action == wire.UndoLocked || p.decided.Items[i].Cause == "" {
+			continue
+		}
+
+		item.Cause = p.decided.Items[i].Cause
+		if item.Status == wire.UndoRestored && item.Reason == "" {
+			item.Reason = clip(p.decided.Items[i].Reason)
+		}
+		_, overwritten := p.sim.overwrites[subject{item.Change.Kind, item.Change.Name}]
+		if overwritten && item.Status == wire.UndoRestored && item.Action == "" {
+			item.Action = wire.UndoOverwritten
+		}
+	}
 }
 
 // trimItems removes items beyond wire.MaxChanges and returns how many. Files go first: those without a problem
@@ -91,6 +116,9 @@ func trimItems(list *[]wire.UndoItem) int {
 	importance := func(it *wire.UndoItem) int {
 		const tier = 1 << 20
 		rank := -strings.Count(it.Change.Name, "/")
+		if it.Cause != "" {
+			rank += 4 * tier
+		}
 		if !succeeded(it.Status) && !it.Harmless {
 			rank += tier
 		}

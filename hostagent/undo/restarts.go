@@ -60,7 +60,7 @@ func (p *plan) addRestarts(ctx context.Context) {
 			if chain[0] != e || e.subject() == manager.subject() || e.Kind != wire.ChangeRestart && e.Kind != wire.ChangeReload && !cycled {
 				continue
 			}
-			facts := decide.Restart{Time: chain[len(chain)-1].step.time, Mentions: decide.Words(system.UnitText(ctx, e.Name))}
+			facts := decide.Restart{Time: chain[len(chain)-1].step.time}
 			if cycled {
 				now, _ := u.kinds.of(e).Read(ctx, e.Name, nil) // starting it reports the error
 				if !system.Runs(now) && !system.Failed(now) {
@@ -113,6 +113,7 @@ func skipped(err error) string {
 func (p *plan) addRestart(r restart, facts decide.Restart) {
 	facts.Key = decide.Key{Kind: r.Kind, Name: r.Name}
 	facts.Due = p.due.has(r.subject()) || !p.sim.req.Planned && !r.added && facts.Idle == ""
+	facts.Kept = !r.added && p.keeps(facts.Key)
 	r.interrupted = p.due.has(r.subject())
 	p.restarts, p.host.Restarts = append(p.restarts, r), append(p.host.Restarts, facts)
 }

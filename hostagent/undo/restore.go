@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
@@ -27,9 +28,14 @@ type undoer struct {
 	// enlist precedes each use of a recorder, see transaction.enlist.
 	enlist      func(*Recorder) error
 	puttingBack bool
-	// savedAtStop are the entries of files that a service writes again, with the same data, when
-	// the undo stops it. See judgeSnapshots.
-	savedAtStop []*entry
+	// overwrites has the resources that are restored although they have changed since the run, with
+	// the evidence. overwritesAll extends that to those that change during the undo.
+	overwrites    map[subject]string
+	overwritesAll bool
+	// haltsOnFailure says that the run's state can be put back, so nothing is restored after an action
+	// has failed. halted is that action.
+	haltsOnFailure bool
+	halted         *failedAction
 	// runtimeRules are journal.RuntimeRules.
 	runtimeRules []system.FirewalldRule
 
@@ -52,7 +58,7 @@ func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer
 // restore goes through the plan's actions for the selected steps, the latest first. It carries them out unless it is a preview.
 func (u *undoer) restore(ctx context.Context, p *plan, wanted func(*entry) bool) {
 	for _, s := range slices.Backward(u.h.steps) {
-		if u.selected(s) && slices.ContainsFunc(s.entries, wanted) && ctx.Err() == nil {
+		if u.selected(s) && slices.ContainsFunc(s.entries, wanted) && ctx.Err() == nil && u.halted == nil {
 			u.restoreStep(ctx, p, s, wanted)
 		}
 	}
@@ -69,9 +75,14 @@ func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step, wanted func(
 	known := len(u.changes.List)
 	u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() {
 		for batch := range u.batches(ctx, entries) {
-			u.carryOut(ctx, p, batch)
+			if u.halted == nil {
+				u.carryOut(ctx, p, batch)
+			}
 		}
 	})
+	if u.halted != nil {
+		return
+	}
 	if slices.ContainsFunc(entries, (*entry).installs) {
 		u.reportRemains(p, s, u.changes.List[known:])
 	}
@@ -104,15 +115,43 @@ func (u *undoer) carryOut(ctx context.Context, p *plan, batch []*entry) {
 	for _, e := range batch {
 		result, done := results[e]
 		switch {
-		case done:
+		case done && (acted(result.err) || errors.Is(result.err, errUnchanged) || ctx.Err() != nil):
 			result.diff, result.mode = p.foreseen[e].diff, p.foreseen[e].mode
 			u.report(e, result)
-			p.note(ctx, e, result.err)
+		case done:
+			u.fail(p, e, result.err)
 		case e.Packaged:
 			u.reportPackaged(ctx, p, e)
 		default:
 			u.reportPlanned(p, e)
 		}
+	}
+}
+
+// failedAction is the restoration after which an undo has stopped.
+type failedAction struct {
+	Of     named  `cbor:"1,keyasint"`
+	Reason string `cbor:"2,keyasint"`
+}
+
+// fail reports an entry that was not restored although the plan has it so.
+func (u *undoer) fail(p *plan, e *entry, err error) {
+	_, reason := classify(err)
+	// A service may write its data or its log when it stops, which no plan foresees.
+	filled := errors.Is(err, files.ErrNotEmpty) && !e.Before.Exists()
+	if filled || (errors.Is(err, resource.ErrConflict) && p.belongsToService(u.chains[e.subject()])) {
+		if !filled {
+			reason = writtenByService
+		}
+		p.host.Items[p.index[e.subject()]].Add(decide.Note(reason))
+		p.decide()
+		u.reportKept(p, e)
+		return
+	}
+
+	u.report(e, outcome{err: err}).Status = wire.UndoFailed
+	if u.haltsOnFailure && u.halted == nil {
+		u.halted = &failedAction{Of: named{e.Kind, e.Name}, Reason: reason}
 	}
 }
 
@@ -188,8 +227,8 @@ type outcome struct {
 	mode uint32 // see wire.UndoItem
 	// unsaved is why the state that was replaced is lost, if it is.
 	unsaved error
-	// overwritten says that a later edit was replaced. See undoer.overwritesEdit.
-	overwritten bool
+	// size is that of the content that it replaces.
+	size int64
 }
 
 // acted reports whether the resource was changed, or would be.
@@ -210,7 +249,7 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		if e.Kind == wire.ChangePackage {
 			r.Preexisted = func(path string) bool { return u.preexisted(e.step, path) }
 		}
-		if !e.settled {
+		if !e.settled || (u.mayOverwrite(e) && e.Kind != wire.ChangePackage && (ofAccount(e.Kind) || !now.Equal(e.After))) {
 			r.Left = now
 		}
 		if u.opt.Check {
@@ -222,7 +261,7 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		return results
 	}
 	first := due[0]
-	shown := outcome{overwritten: u.overwritesEdit(first, todo[0].From)}
+	shown := outcome{size: savedBytes(first, todo[0].From)}
 	if u.opt.Check {
 		shown.diff, shown.mode = u.diff(ctx, first, todo[0].From)
 	} else if shown.unsaved = u.save(ctx, first, todo[0].From); shown.unsaved != nil && u.mustSave(first, todo[0].From) {

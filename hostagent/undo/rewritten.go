@@ -65,25 +65,24 @@ func (all runSummaries) rewriters(own string) map[subject]string {
 	return runs
 }
 
-// keepRewritten keeps what a later run has changed since an earlier undo restored it. Its state may
+// addRewritten finds what a later run has changed since an earlier undo restored it. Its state may
 // equal the one that this run left, yet it is the later run's.
-func keepRewritten(p *plan) {
+func addRewritten(p *plan) {
 	for s, run := range p.runs.rewriters(p.sim.req.Run) {
-		keepForLater(p, s, run)
+		addChangedByLater(p, s, run)
 	}
 }
 
-// keepForLater makes a resource that could be restored a conflict with a later run.
-func keepForLater(p *plan, s subject, run string) {
+// addChangedByLater finds a resource changed by a later run, although it is as this run left it.
+func addChangedByLater(p *plan, s subject, run string) {
 	i, ok := p.index[s]
-	if !ok || p.host.Lockout {
+	if !ok {
 		return
 	}
 
 	it := &p.host.Items[i]
-	restorable := it.Origin == decide.ThisStore && !it.Done && it.Obstacle == nil
+	restorable := it.Origin == decide.ThisStore && !it.Done && !it.Stays()
 	if restorable && !it.Cycled && !it.Packaged {
-		obstruct(p, i, conflict("the later run "+run+" changed it"))
-		it.Run = run
+		it.Add(changedSince("the later run " + run + " changed it"))
 	}
 }

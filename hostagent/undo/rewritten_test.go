@@ -9,7 +9,7 @@ import (
 )
 
 func TestRepeatedUndoLeavesWhatALaterRunWroteAgain(t *testing.T) {
-	const restored, kept = "current restored, conf restored", "current conflict, conf conflict"
+	const restored, kept = "current restored, conf restored", alone + "current changed_since, conf changed_since"
 	deploy := func(h *host, run string) {
 		h.next(run)
 		h.write("conf", "new")
@@ -63,14 +63,14 @@ func TestUndoLeavesWhatLaterRunsChangedAndChangedBack(t *testing.T) {
 	}
 	h.next("")
 
-	h.undo("run", "conf conflict")
+	h.undo("run", alone+"conf changed_since")
 	for _, run := range []string{"third", "second", "run"} {
 		h.undo(run, "conf restored")
 	}
 }
 
 func TestRepetitionsKeepAFileOnlyIfTheyReplaceEachOther(t *testing.T) {
-	for second, want := range map[string]string{"one": "conf restored", "two": "conf conflict"} {
+	for second, want := range map[string]string{"one": "conf restored", "two": alone + "conf changed_since"} {
 		h := newHost(t)
 		for _, step := range [][2]string{{"run", "one"}, {"second", second}, {"third", "one"}} {
 			if second == "one" {

@@ -1,16 +1,12 @@
 package undo
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
-	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/hostagent/undo/space"
 	"volant/wire"
 )
 
@@ -95,72 +91,6 @@ func (r *Recorder) saveDurably(ctx context.Context, c resource.Change, to *inten
 		return errors.New(strings.TrimPrefix(e.Note, notSavedPrefix))
 	}
 	return r.out.log.sync()
-}
-
-// keepUnsaved lets what the undo would be unable to save stay, and so what that needs. The files of
-// one task stay together, since half of a release is of no use, and the largest tasks' do first.
-func (t *transaction) keepUnsaved(ctx context.Context) {
-	type task struct {
-		entries       []*entry
-		size, largest int64
-	}
-
-	p := t.plan
-	var tasks []task
-	for _, s := range t.h.steps {
-		var next task
-		for _, e := range s.entries {
-			if e.repeated() || p.action(e).Verb != decide.Restore || !acted(p.foreseen[e].err) || !t.mustSave(e, e.After) {
-				continue
-			}
-			size := savedBytes(e, e.After)
-			next.entries = append(next.entries, e)
-			next.size += size + entryCost
-			next.largest = max(next.largest, size)
-		}
-		tasks = append(tasks, next)
-	}
-	slices.SortStableFunc(tasks, func(a, b task) int { return cmp.Compare(a.size, b.size) })
-
-	limit := t.saveLimit()
-	room := t.dir.room(t.log, limit)
-	disk := space.Fstat(t.dir.fd)
-	revised := false
-	for _, task := range tasks {
-		var err error
-		switch {
-		case limit < 0:
-			err = errNoUndoData
-		case task.largest > 0 && task.size > room:
-			err = errTooLarge(limit)
-		case task.largest >= chunkSize && disk.Short(space.Demand(task.largest)):
-			err = errDiskFull
-		default:
-			room -= task.size
-			continue
-		}
-
-		for _, e := range task.entries {
-			if limit < 0 || !e.decidesAccess() {
-				obstruct(p, p.index[e.subject()], cannotSave(err))
-				revised = true
-			}
-		}
-	}
-	if revised {
-		p.decide(ctx)
-	}
-}
-
-// obstruct lets an item stay from the next decision on.
-func obstruct(p *plan, item int, err error) {
-	status, reason := classify(err)
-	p.host.Items[item].Obstacle = &decide.Action{Status: status, Reason: reason}
-
-	name := p.host.Items[item].Name
-	if slices.ContainsFunc(p.abandoned, func(dir string) bool { return within(name, dir) }) {
-		p.read[item] = true // a release that goes out of use needs nothing
-	}
 }
 
 // saveLimit returns the size limit of the undo's own data. It is negative if there is no such data.

@@ -20,7 +20,6 @@ func addPolicyUsers(p *plan) {
 			continue
 		}
 
-		it.Generated = generated.SELinux
 		it.Access = true
 		chain := p.sim.chains[subject{it.Kind, it.Name}]
 		before, after := chain[0].Before, chain[len(chain)-1].After
@@ -28,11 +27,11 @@ func addPolicyUsers(p *plan) {
 		if len(added)+len(system.LabeledPorts(after, before)) > 0 {
 			it.Firewall = generated.SELinux
 		}
-		if len(added) == 0 || it.Done || it.Obstacle != nil || p.host.Lockout {
+		if len(added) == 0 || it.Done || it.Stays() || p.host.Lockout {
 			continue
 		}
 		if file, port := listenerOn(p, added); file != "" {
-			obstruct(p, i, conflict(file+" stays, and may need the label of port "+strconv.Itoa(int(port))))
+			it.Add(dependency(file + " may need the label of port " + strconv.Itoa(int(port))))
 		}
 	}
 }

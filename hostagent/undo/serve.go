@@ -20,8 +20,6 @@ type Options struct {
 	Session string
 	// Since leaves out the changes until this time, which a lockout guard has confirmed.
 	Since int64
-	// Applications is set by a lockout guard if no login needs an application.
-	Applications *Applications
 	// AccessOnly restores only what may have caused a lockout, and leaves the undo unfinished.
 	AccessOnly bool
 	// Run runs a handler that is a command. Without it, none is repeated.
@@ -32,7 +30,7 @@ type Options struct {
 // means that the store cannot be used, or that ctx ended. changes are those recorded for Options.Scope.
 func (s *Store) Serve(ctx context.Context, req *wire.UndoRequest, opt Options) (reply *wire.UndoReply, changes *wire.Changes, err error) {
 	switch {
-	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoCompare:
+	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoReopen:
 		return nil, nil, errors.New("unknown undo operation")
 	case req.Op != wire.UndoBlame && (req.Run == "" || req.Host == ""):
 		return nil, nil, errors.New("the undo request names no run or host")

@@ -24,7 +24,7 @@ type services struct {
 	began, ended time.Time // the run's first and last change
 	later        func() map[subject]laterChange
 	inputs       map[string]*inputs.Files
-	added        []serviceAction // see withholdRestart and reloadOrKeep
+	added        []serviceAction // see refreshPHP
 }
 
 // readServices reads the services that this store checks. The result is usable after an error.
@@ -115,7 +115,8 @@ func (s *services) actions(ctx context.Context) (list []serviceAction, down []sy
 	list = append(s.planned(), s.added...)
 	for i := range s.list {
 		v := &s.list[i]
-		if v.Temporary || hasAction(list, v.Name, verbStop, verbRemove, verbStart, verbRestart, verbReport) {
+		kept := s.plan.keeps(decide.Key{Kind: wire.ChangeUnit, Name: v.Name})
+		if kept || v.Temporary || hasAction(list, v.Name, verbStop, verbRemove, verbStart, verbRestart, verbReport) {
 			continue
 		}
 
@@ -235,7 +236,7 @@ func (s *services) judgeDown(ctx context.Context, v *system.ServiceStatus) (expe
 		mayBeByRun := at.Before(s.ended.Add(lastCommands)) && !s.stoppedByUser(ctx, v)
 		return related || mayBeByRun, !at.After(s.ended)
 	}
-	if verb == verbStart && s.completedJob(ctx, v, at, system.ReadRunning().Ports) {
+	if verb == verbStart && s.completedJob(v, at, system.ReadRunning().Ports) {
 		return false, false
 	}
 	daemon := !v.Unit.Static && !v.Unit.Finished // see checkFinished for the others
@@ -257,7 +258,7 @@ func (s *services) stoppedByUser(ctx context.Context, v *system.ServiceStatus) b
 
 // completedJob reports whether a service began before the run and has exited with 0, so that
 // starting it would repeat its work. If a port is no longer open, it may have been a server.
-func (s *services) completedJob(ctx context.Context, v *system.ServiceStatus, started time.Time, open []system.Port) bool {
+func (s *services) completedJob(v *system.ServiceStatus, started time.Time, open []system.Port) bool {
 	if !v.Unit.Finished || !started.Before(s.began) || s.firstEntry(v) != nil {
 		return false
 	}
@@ -265,7 +266,7 @@ func (s *services) completedJob(ctx context.Context, v *system.ServiceStatus, st
 	return !slices.ContainsFunc(s.beforeRun.Ports, func(port system.Port) bool {
 		closed := !port.Ephemeral && !slices.Contains(open, port)
 		// In a lockout, the closed port may be that of sshd.
-		return closed && (!s.plan.host.Lockout || portSurvey{services: s}.hasPort(ctx, v, port.Number))
+		return closed && (!s.plan.host.Lockout || decide.MayListenOn([]byte(v.Unit.Settings), port.Number))
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/internal/mounts"
 	"volant/wire"
 )
@@ -29,45 +30,82 @@ func (p *plan) addItems(ctx context.Context) {
 		}
 	}
 	for i := range p.host.Items {
-		it := &p.host.Items[i]
-		if it.Kind == wire.ChangeFile && decide.IsServiceFile(it.Name) {
-			p.readMentions(ctx, i)
-		}
-		if !it.Done {
+		if it := &p.host.Items[i]; !it.Done {
 			p.addAccess(ctx, it)
 		}
 	}
 	p.addLinks()
 }
 
-// addEvidence finds the changes that could be reversed, but must stay because of how the host uses
-// them now.
-func (p *plan) addEvidence(ctx context.Context) {
-	p.addLockoutCauses()
-	p.addBindings()
+// addEvidence adds the findings that come from how the host uses the run's changes now.
+func (p *plan) addEvidence(ctx context.Context, d *directory) {
+	p.addFilledDirectories(ctx)
+	p.addUnproven()
+	p.addUpgradedDependencies(ctx, d)
+	addReadOnlyFiles(p, unix.Access)
+	copySurvey{p}.addOnlyCopies(ctx)
+	copySurvey{p}.addBackups()
 
 	data := dataSurvey{p}
 	data.addHiddenFiles(ctx)
 	data.addRelocations(ctx)
-	data.addMissingLogDirs()
 	data.addOwnedData(ctx)
-	data.addUnsavedData()
 	data.addUnlinkedData()
 	data.addJournaledData()
+	addRenumbered(ctx, p)
 
-	p.addKeyPairs(ctx)
-	addRenewedCertificates(p)
-	p.addChangedValues(ctx)
-	copySurvey{p}.addOnlyCopies(ctx)
-	p.addReferences()
-	addRenamed(ctx, p)
-	addUsedMemberships(p)
-	addReadOnlyFiles(p, unix.Access)
+	if !p.host.Lockout { // it lifts these causes
+		addReplacedPasswords(p)
+		addRenewedCertificates(p)
+		p.addReferences()
+		p.addLaterNeeds(d)
+	}
+	addPolicyUsers(p)
+	addGenerated(ctx, p)
 	p.findServiceUsers(ctx)
+	p.addRemainingFiles(ctx)
 }
 
-// addReadOnlyFiles keeps the files on read-only file systems. If restoring one failed only by its
-// turn, the files that have to match it might already be restored.
+// findServices describes the running services, and those that the run acted on.
+func (p *plan) findServices(ctx context.Context) []*usage.Service {
+	var units []string
+	for key := range p.sim.chains {
+		switch key.kind {
+		case wire.ChangeUnit, wire.ChangeRestart, wire.ChangeReload:
+			units = append(units, key.name)
+		case wire.ChangeFile:
+			if name := decide.ServiceOf(key.name); name != "" {
+				units = append(units, name)
+			}
+		default:
+		}
+	}
+	return usage.Services(ctx, p.processes(), units, p.accounts.UserNames)
+}
+
+// oldServicesOf returns the services that use a file and that the run did not add.
+func (p *plan) oldServicesOf(file string) (list []*usage.Service) {
+	for _, s := range p.services() {
+		if s.Uses(file) && !p.addsService(s.Name) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// addsService reports whether the run installed a service.
+func (p *plan) addsService(name string) bool {
+	defines := func(file string) bool { return decide.ServiceOf(file) == name && decide.UnitName(file) == name }
+	return slices.ContainsFunc(p.host.Items, func(it decide.Item) bool {
+		if !it.New || it.Link {
+			return false
+		}
+		overrides := func() bool { return usage.Stat("/lib/systemd/system/"+filepath.Base(it.Name)) != nil }
+		return slices.ContainsFunc(it.Files, defines) || (defines(it.Name) && !overrides())
+	})
+}
+
+// addReadOnlyFiles finds the files on read-only file systems, which the simulation does not notice.
 func addReadOnlyFiles(p *plan, access func(path string, mode uint32) error) {
 	mayRemount := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return it.Kind == wire.ChangeMount })
 	if mayRemount || p.host.Lockout {
@@ -80,18 +118,18 @@ func addReadOnlyFiles(p *plan, access func(path string, mode uint32) error) {
 			path = filepath.Dir(path)
 		}
 		if errors.Is(access(path, unix.W_OK), unix.EROFS) {
-			it.Obstacle = &decide.Action{Status: wire.UndoFailed, Reason: "it is on a read-only file system"}
+			it.Add(decide.Irreversible("it is on a read-only file system"))
 		}
 	}
 }
 
-// undecided yields this store's items of a kind that would be restored, with their changes. It
+// undecided yields this store's items of a kind that an override would restore, with their changes. It
 // leaves out what a lockout revert must restore in any case.
 func (p *plan) undecided(kind wire.ChangeKind) iter.Seq2[*decide.Item, []*entry] {
 	return func(yield func(*decide.Item, []*entry) bool) {
 		for i := range p.host.Items {
 			it := &p.host.Items[i]
-			restorable := it.Kind == kind && it.Origin == decide.ThisStore && !it.Done && it.Obstacle == nil
+			restorable := it.Kind == kind && it.Origin == decide.ThisStore && !it.Done && !it.Stays()
 			mayCauseLockout := p.host.Lockout && it.Access
 			if restorable && !mayCauseLockout && !yield(it, p.sim.chains[subject{kind, it.Name}]) {
 				return
@@ -105,21 +143,20 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 	first, last := chain[0], chain[len(chain)-1]
 	it := decide.Item{Key: decide.Key{Kind: first.Kind, Name: first.Name}, Time: first.step.time, Private: p.sim.private(first)}
 	it.New = !first.Before.Exists() && !first.Unknown
-	p.addObstacle(&it, chain)
+	it.Kept = p.keeps(it.Key)
+	p.addOutcome(&it, chain)
 	kind := p.sim.kinds.of(first)
 	switch {
 	case first.Kind == wire.ChangeFile:
 		it.Content, it.OldContent = contentOf(last.After), contentOf(first.Before)
-		it.FirstContent = contentOf(first.After)
 		p.addFileFacts(&it)
-		it.Cache = p.caches[it.Name]
 		it.New = it.New || it.Dir && !isDir(first.Before) && !first.Unknown
 	case kind == nil:
 	case first.Kind == wire.ChangeUnit:
 		now, _ := kind.Read(ctx, first.Name, nil) // restoring it reports the error
 		it.New, it.Absent = !system.Runs(first.Before), !system.Runs(now)
 		it.Cycled = !it.New && system.Runs(last.After)
-		if first.stopsService() && it.Obstacle == nil {
+		if first.stopsService() && !it.Stays() {
 			it.Done = !it.Absent && !it.Cycled
 		}
 	case first.Kind == wire.ChangePackage:
@@ -131,7 +168,6 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 		user := p.accounts.User(it.Name)
 		it.Absent = user == nil
 		if user != nil {
-			it.Requires, it.Mentions = []decide.Key{{Kind: wire.ChangeFile, Name: filepath.Clean(user.Home)}}, []string{user.Shell}
 			for _, group := range user.Groups {
 				it.Requires = append(it.Requires, decide.Key{Kind: wire.ChangeGroup, Name: group})
 			}
@@ -140,50 +176,11 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 		_, exists := p.accounts.Groups[it.Name]
 		it.Absent = !exists
 	}
-	it.Edited = it.Edited && !it.Absent && !it.Dir && !p.isData(it.Name)
 	return it
 }
 
 func contentOf(s resource.State) decide.Content {
 	return decide.Content{Size: files.Size(s), Digest: files.Digest(s)}
-}
-
-// addObstacle notes whether the simulation took a resource all the way back, apart from what its package did first.
-func (p *plan) addObstacle(it *decide.Item, chain []*entry) {
-	chain = slices.DeleteFunc(slices.Clone(chain), (*entry).stopsService)
-	for len(chain) > 0 && chain[0].Packaged {
-		chain = chain[1:]
-	}
-	failed := func(e *entry) bool { return !acted(p.foreseen[e].err) && !errors.Is(p.foreseen[e].err, errUnchanged) }
-	acts := slices.ContainsFunc(chain, func(e *entry) bool { return acted(p.foreseen[e].err) })
-	switch {
-	case len(chain) == 0 || !failed(chain[0]):
-		it.Done = !acts
-		for _, e := range chain {
-			if failed(e) && !e.Unknown && !e.Packaged {
-				p.foreseen[e] = outcome{err: errSuperseded}
-			}
-		}
-		return
-	case acts && p.host.Lockout: // the later changes may be the cause
-		return
-	}
-	at := len(chain) - 1
-	for !failed(chain[at]) || chain[at].Packaged {
-		at--
-	}
-	err := p.foreseen[chain[at]].err
-	it.Edited = errors.Is(err, errEdited)
-	status, reason := classify(err)
-	if it.Edited && slices.ContainsFunc(chain[at:], func(e *entry) bool { return acted(p.foreseen[e].err) }) {
-		reason = "something else changed it between two tasks of the run"
-	}
-	it.Obstacle = &decide.Action{Status: status, Reason: reason}
-
-	ofLogs := within(it.Name, "/var/log") || within(it.Name, "/var/cache")
-	if ofLogs && errors.Is(err, files.ErrNotEmpty) {
-		it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it has logs or cached files that were written since", Harmless: true}
-	}
 }
 
 // addFileFacts adds the present type and owner of a file.
@@ -216,12 +213,13 @@ func (p *plan) owners(uid, gid uint32) (keys []decide.Key) {
 	return keys
 }
 
-// addOtherStores adds what the run changed as other users, and what must stay for them.
+// addOtherStores adds what the run changed as other users, and what stays of that.
 func (p *plan) addOtherStores() {
 	add := func(c wire.Change) *decide.Item {
 		s := subject{c.Kind, c.Name}
 		if _, ok := p.index[s]; !ok {
 			it := decide.Item{Key: decide.Key{Kind: c.Kind, Name: c.Name}, Origin: decide.OtherStore}
+			it.Kept = p.keeps(it.Key)
 			p.addForeignFacts(&it)
 			p.index[s], p.host.Items = len(p.host.Items), append(p.host.Items, it)
 		}
@@ -238,15 +236,15 @@ func (p *plan) addOtherStores() {
 		it := add(kept.Change)
 		switch {
 		case kept.Status == wire.UndoUnchanged: // another store has found its first state
-			it.Obstacle, it.Edited, it.Done = nil, false, true
+			it.Findings, it.Done = nil, true
 			if it.Kind == wire.ChangeFile && !it.Absent { // so the run has only created it again
 				it.New = false
 			}
 			for _, e := range p.sim.chains[subject{it.Kind, it.Name}] {
 				p.foreseen[e] = outcome{err: errSuperseded}
 			}
-		case it.Obstacle == nil:
-			it.Obstacle = &decide.Action{Status: kept.Status, Reason: kept.Reason, Harmless: kept.Harmless}
+		case !it.Stays():
+			it.Add(decide.Finding{Reason: kept.Reason, Stays: true, Harmless: kept.Harmless})
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestReadOnlyFilesStay(t *testing.T) {
 		"lockout revert":                {readOnly: "/etc/app/env", lockout: true},
 	} {
 		file := decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: "/etc/app/env"}, Link: c.link}
-		p := &plan{sim: &undoer{}, host: decide.Host{Lockout: c.lockout, Items: []decide.Item{file}}}
+		p := &plan{sim: &undoer{}, host: decide.Host{Options: decide.Options{Lockout: c.lockout}, Items: []decide.Item{file}}}
 		if c.mount {
 			p.host.Items = append(p.host.Items, decide.Item{Key: decide.Key{Kind: wire.ChangeMount, Name: "/etc/app"}})
 		}
@@ -33,7 +33,7 @@ func TestReadOnlyFilesStay(t *testing.T) {
 			}
 			return nil
 		})
-		if stays := p.host.Items[0].Obstacle != nil; stays != c.stays {
+		if stays := p.host.Items[0].Has(wire.CauseIrreversible); stays != c.stays {
 			t.Errorf("%s: expected stays=%t, got %t", name, c.stays, stays)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"volant/hostagent/baseline"
+	"volant/hostagent/undo/decide"
 	"volant/wire"
 )
 
@@ -44,8 +45,6 @@ func (t *transaction) serve(ctx context.Context) error {
 	case wire.UndoSites:
 		t.surveySites(ctx)
 		return nil
-	case wire.UndoCompare:
-		return compareValues(ctx, t, open)
 	case wire.UndoCheck:
 		t.check(ctx)
 		_ = t.write() // without it, only the reasons are lost
@@ -62,9 +61,15 @@ func (t *transaction) serve(ctx context.Context) error {
 	if err := t.makePlan(ctx, open); err != nil {
 		return err
 	}
-	if req.Op == wire.UndoPlan && !req.Planned { // the stores have yet to agree
+	t.reply.LeftAlone = t.plan.decided.LeftAlone || req.LeftAlone
+	if t.reply.LeftAlone || (req.Op == wire.UndoPlan && !req.Planned) { // there, the stores have yet to agree
 		t.opt.Check = true
 	}
+	defer func() {
+		if !t.reply.Aborted {
+			t.reportCauses(t.plan)
+		}
+	}()
 	if whole || req.Op == wire.UndoPlan || t.opt.Check || !open {
 		if err := t.begin(ctx, open); err != nil {
 			return err
@@ -91,39 +96,48 @@ func (t *transaction) serve(ctx context.Context) error {
 	return nil
 }
 
-// isWhole reports whether the request is the whole undo of the host.
+// isWhole reports whether the request is the whole undo of the host, or the whole preview of a store.
 func (t *transaction) isWhole() bool {
-	return t.req.Op == wire.UndoRestore && t.req.Finish && t.req.Stores == 1
+	return t.req.Op == wire.UndoRestore && t.req.Finish && (t.req.Stores == 1 || t.req.LeftAlone)
+}
+
+// options returns what lifts the causes of this request. open says that an attempt has begun.
+func (t *transaction) options(open bool) decide.Options {
+	req := t.req
+	agreed := req.Planned && req.Stores > 1 && !req.LeftAlone
+	return decide.Options{
+		Override: req.Override || t.opt.AccessOnly, Credentials: req.Credentials || req.Lockout, Unhealthy: req.Unhealthy,
+		Lockout: req.Lockout, Begun: open || agreed,
+	}
 }
 
 func (t *transaction) makePlan(ctx context.Context, open bool) error {
-	t.plan = newPlan(ctx, t.undoer, t.dir, t.log)
-	t.keepUnsaved(ctx)
+	if open { // half an override would be a state that nobody asked for
+		continued := *t.req
+		continued.Override = continued.Override || t.Override
+		continued.Kept = slices.Compact(slices.Sorted(slices.Values(slices.Concat(continued.Kept, t.Kept))))
+		t.req = &continued
+	}
+	p := newPlan(ctx, t.undoer, t.dir, t.log, t.options(open))
+	t.plan = p
+	t.overwrites, t.overwritesAll = p.sim.overwrites, p.host.Override || p.host.Lockout
+	t.addUnsaved()
 
 	var err error
 	t.services, err = t.readServices(ctx)
 	if err != nil && !t.req.Lockout {
 		return fmt.Errorf("reading the state of the services: %w", err)
 	}
-	keepFirewalls(ctx, t.services)
-	keepSuccessors(ctx, t.services)
-	t.services.keepDataInMemory(ctx)
-	t.opt.Applications.keepForDatabases(ctx, t.plan)
-	t.opt.Applications.keepForOtherHosts(ctx, t.services)
-	surveyPasswords(ctx, t, open).keepReplacedPasswords(ctx)
-	t.services.keepUntested(ctx, t.Actions)
-	t.services.keepLivePasswords(ctx)
-	t.services.keepUnsavedKeys(ctx)
-	t.savedAtStop = t.services.judgeSnapshots(ctx)
-	t.services.keepForPendingEdits(ctx)
-	t.services.keepConnections(ctx)
-	t.services.keepListeners(ctx)
-	t.services.keepReplaced(ctx)
-	t.services.keepRunningReleases(ctx, mayControl)
-	t.services.refreshPHPLinks(ctx)
-	keepNewJobs(ctx, t.plan)
-	t.services.keepBusyUsers(ctx, t.Actions)
-	t.services.keepBusyGroups(ctx, t.Actions)
+	t.services.refreshPHP(ctx)
+	if !t.req.Lockout {
+		t.services.leaveRunningReleases(ctx, mayControl)
+		t.services.addPendingEdits(ctx)
+		t.services.addBusyUsers(ctx, t.Actions)
+	}
+	if t.healthMatters() && t.isUnhealthy(ctx) {
+		p.host.Unhealthy, t.reply.Unhealthy = true, true
+	}
+	p.decide()
 	return context.Cause(ctx)
 }
 
@@ -133,7 +147,8 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 		return nil
 	}
 
-	t.Failures = nil
+	t.Failures, t.Halted = nil, nil
+	t.Override, t.Kept = t.req.Override, t.req.Kept
 	actions, down := t.services.actions(ctx)
 	for _, a := range actions {
 		if !slices.Contains(t.Actions, a) {
@@ -173,7 +188,6 @@ func (t *transaction) apply(ctx context.Context) error {
 	}
 	if t.req.Op == wire.UndoPlan {
 		t.opt.Check = true
-		t.reply.Needs = withCachingServices(p.needs(), t.Actions)
 		t.restore(ctx, p, func(*entry) bool { return true })
 		t.finish(ctx, p)
 		return nil
@@ -181,10 +195,16 @@ func (t *transaction) apply(ctx context.Context) error {
 
 	t.runtimeRules = t.RuntimeRules
 	waits := t.waits()
-	discarded := t.services.restartedWithoutData(ctx, t.Actions)
-	effects := t.sideEffects(ctx)
 	t.stopPackagedServices(ctx)
+	t.haltsOnFailure = t.key != nil && !t.req.Lockout && !t.Committed
 	t.restore(ctx, p, func(e *entry) bool { return !waits(e) })
+	t.haltsOnFailure = false
+	if t.halted != nil {
+		t.Halted, t.halted = t.halted, nil
+		t.reply.Broken = true
+		_ = t.write() // without it, only the reason is lost
+		return nil
+	}
 	if t.req.Op == wire.UndoRestore && !t.req.Finish {
 		return nil
 	}
@@ -203,10 +223,6 @@ func (t *transaction) apply(ctx context.Context) error {
 	if err := t.restartAfterReloads(ctx); err != nil {
 		return err
 	}
-	t.reportDiscarded(discarded)
-	for _, e := range effects {
-		t.report(e, outcome{err: notReversed(e.Note)})
-	}
 	if t.noteFailedRestarts() && !t.isWhole() {
 		return t.write()
 	}
@@ -219,7 +235,9 @@ func (t *transaction) conclude(ctx context.Context) error {
 	lasting, cancel := outlast(ctx)
 	defer cancel()
 
-	t.check(lasting)
+	if t.Halted == nil {
+		t.check(lasting)
+	}
 	if !t.reply.Broken {
 		return t.commit(ctx)
 	}

@@ -130,17 +130,18 @@ func TestFileThatTheServiceCreatedAnewIsPutBack(t *testing.T) {
 	h.expect(want)
 }
 
-func TestRunThatWasPutBackKeepsWhatItNeeds(t *testing.T) {
+func TestRunThatWasPutBackStillCounts(t *testing.T) {
 	h := newHost(t)
 	d := newDaemon(h)
-	h.write("cert", "x")
+	h.mkdir("dir")
 	h.next("second")
-	h.write("conf", "two "+h.path("cert"))
+	h.write("dir/cert", "x")
+	h.write("conf", "two")
 	d.restart("two")
 	d.set("program", "two*")
 
 	attempt("second", "undo", h)
-	h.undo("run", "cert conflict")
+	h.undo("run", alone+"dir dependency stays")
 }
 
 func TestAccessIsNotPutBack(t *testing.T) {
@@ -174,7 +175,7 @@ func TestServiceIsOnlyReported(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeSavedStaysWithWhatItNeeds(t *testing.T) {
+func TestNewFileThatCannotBeSavedIsANote(t *testing.T) {
 	h := newHost(t)
 	h.scope.MaxBytes = 1 << 20
 	h.mkdir("dir")
@@ -183,7 +184,7 @@ func TestWhatCannotBeSavedStaysWithWhatItNeeds(t *testing.T) {
 	h.write("small", "z")
 	after := h.snapshot()
 
-	h.undo("run", "small restored, fits restored, dir/large not_reversed, dir not_reversed")
+	h.undo("run", "small restored, fits restored, dir/large note, dir note")
 	attempt("undo of run", "reversal", h)
 	h.expect(after)
 }
@@ -196,11 +197,11 @@ func TestUnforeseenFailureToSaveDestroysNothing(t *testing.T) {
 	h.check(os.Mkdir(h.log("undo of run"), 0o700))
 
 	req := h.request("run")
-	h.wantItems(h.serve(req, Options{}), "authorized_keys not_reversed, data not_reversed")
+	h.wantItems(h.serve(req, Options{}), "authorized_keys failed, data not_reversed")
 	h.expect(after)
 
 	req.Lockout = true
-	h.wantItems(h.serve(req, Options{}), "authorized_keys restored, data not_reversed")
+	h.wantItems(h.serve(req, Options{}), "authorized_keys restored, data failed")
 }
 
 func TestUndoWithoutUndoDataChangesNothing(t *testing.T) {
@@ -213,7 +214,7 @@ func TestUndoWithoutUndoDataChangesNothing(t *testing.T) {
 	for _, check := range []bool{true, false} {
 		reply, _, err := h.store.Serve(t.Context(), &req, Options{Check: check})
 		h.check(err)
-		h.wantItems(reply, "data not_reversed")
+		h.wantItems(reply, alone+"data irreversible stays")
 	}
 	h.expect(after)
 }

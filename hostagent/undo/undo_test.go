@@ -32,27 +32,6 @@ func TestUndoRepeatAndRedo(t *testing.T) {
 	h.expect(after)
 }
 
-func TestConflictsStay(t *testing.T) {
-	h := newHost(t)
-	for _, name := range []string{"edited", "between", "later"} {
-		h.put(name, "a")
-		h.write(name, "b")
-	}
-	h.mkdir("dir")
-	h.put("dir/foreign", "x")
-	h.put("edited", "by hand")
-	h.put("between", "by hand")
-	h.write("between", "c")
-	h.next("second")
-	h.write("later", "c")
-	want := h.snapshot()
-	reply := h.undo("run", "between conflict, dir conflict, later conflict, between conflict, edited conflict")
-	h.expect(want)
-	if got := reply.Items[2].Reason; got != "the later run second changed it" {
-		t.Errorf("expected the reason to name the later run, got %q", got)
-	}
-}
-
 func TestTemporaryDirectoryStaysRemoved(t *testing.T) {
 	h := newHost(t)
 	h.mkdir("tmp")
@@ -106,8 +85,8 @@ func TestPreviewOfStretches(t *testing.T) {
 	h.put("dir/others", "of another user's store")
 	req := h.request("run")
 	req.To = h.serve(wire.UndoRequest{Op: wire.UndoList, Run: "run"}, Options{}).Times[0]
-	if got := h.summary(h.serve(req, Options{Check: true})); got != "dir conflict" {
-		t.Errorf("got %q, want a conflict", got)
+	if got := h.summary(h.serve(req, Options{Check: true})); got != "dir note" {
+		t.Errorf("got %q, want the directory to stay", got)
 	}
 	req.Previewed = []wire.Change{{Kind: wire.ChangeFile, Name: h.path("dir/others"), After: "a file"}}
 	if got := h.summary(h.serve(req, Options{Check: true})); got != "dir restored" {
@@ -131,7 +110,7 @@ func TestTaskThatDidNotEnd(t *testing.T) {
 		t.Errorf("got %+v, want three irreversible changes", c)
 	}
 	r.End(t.Context())
-	h.undo("run", "untouched unchanged, unknown conflict, known restored")
+	h.undo("run", alone+"untouched unchanged, unknown changed_since, known restored")
 }
 
 func TestProgramChangesAreObserved(t *testing.T) {
@@ -201,7 +180,7 @@ func TestDirectorySwappedForLink(t *testing.T) {
 	h.check(os.Rename(h.path("dir"), h.path("other")))
 	h.check(os.Symlink("other", h.path("dir")))
 	before := h.snapshot()
-	if got := h.undo("run", "dir/conf conflict").Items[0].Reason; !strings.Contains(got, "a link leads to "+h.path("other/conf")) {
+	if got := h.undo("run", "dir/conf changed_since stays", override).Items[0].Reason; !strings.Contains(got, "a link leads to "+h.path("other/conf")) {
 		t.Errorf("expected the reason to name the link, got %q", got)
 	}
 	h.expect(before)

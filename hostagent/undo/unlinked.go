@@ -3,21 +3,19 @@ package undo
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
-// addUnlinkedData keeps a data file deleted or replaced while a process has the original open for
+// addUnlinkedData finds a data file that the run deleted or replaced while a process has the original open for
 // writing. A restored copy would look like a repair, but would get none of those writes.
 func (p dataSurvey) addUnlinkedData() {
 	const format = "process %d still has the original open, so the saved copy may lack its data and would get no further writes; " +
 		"export that data, stop the process, and undo again"
 
 	var writers map[string]*usage.Process
-	restarts := map[string]bool{} // by unit
 	for it, chain := range p.undecided(wire.ChangeFile) {
 		lostContent := isRegular(chain[0].Before) && rewrites(chain) && !it.Packaged
 		if !lostContent || decide.IsConfig(it.Name) || isLog(it.Name) || usage.IsRuntime(it.Name) {
@@ -31,12 +29,7 @@ func (p dataSurvey) addUnlinkedData() {
 		}
 
 		if writer := writers[resolveParents(it.Name)]; writer != nil {
-			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: fmt.Sprintf(format, writer.PID)}
-			// An export may need the service's other files, but a restart would discard the data.
-			if _, known := restarts[writer.Unit]; !known {
-				restarts[writer.Unit] = p.mayRestart(writer.Unit)
-			}
-			it.Binds = restarts[writer.Unit]
+			it.Add(newerData(fmt.Sprintf(format, writer.PID)))
 		}
 	}
 }
@@ -61,19 +54,4 @@ func resolveParents(path string) string {
 		dir, _ = usage.Follow(dir)
 	}
 	return filepath.Join(dir, filepath.Base(path))
-}
-
-// mayRestart reports whether the run started or restarted a unit, or changed its configuration.
-func (p dataSurvey) mayRestart(unit string) bool {
-	name := decide.UnitName(unit)
-	for changed := range p.sim.chains {
-		if ofService(changed.kind) && decide.UnitName(changed.name) == name {
-			return true
-		}
-		uses := func(s *usage.Service) bool { return s.Name == name && s.Uses(changed.name) }
-		if decide.IsConfig(changed.name) && slices.ContainsFunc(p.services(), uses) {
-			return true
-		}
-	}
-	return false
 }

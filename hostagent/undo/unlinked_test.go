@@ -32,8 +32,8 @@ func TestDeletedDataIsRestoredOnlyAfterItsWriterEnds(t *testing.T) {
 	h.remove("db")
 	h.remove("error.log")
 	h.remove("read")
-	h.undo("run", "read restored, error.log restored, db restored, db/rows conflict")
+	h.undo("run", alone+"read restored, error.log restored, db restored, db/rows newer_data")
 
 	stop()
-	h.undo("run", "read unchanged, error.log unchanged, db unchanged, db/rows restored")
+	h.undo("run", "read restored, error.log restored, db restored, db/rows restored")
 }

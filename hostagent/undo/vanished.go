@@ -15,6 +15,9 @@ import (
 // maxOperands bounds the paths of a command that are examined outside the tracked directories.
 const maxOperands = 16
 
+// vanishedOperand is the note of such a path that is gone after the command.
+const vanishedOperand = "a command moved or removed it"
+
 // commandLine returns the text of the task's command, or "".
 func (w *watch) commandLine() string {
 	if !w.hasArguments() {
@@ -46,7 +49,7 @@ func (r *Recorder) noteOperands(ctx context.Context) {
 			continue
 		}
 		e.Before, _ = r.kinds.of(e).Read(ctx, e.Name, nil) // what cannot be read is not reported
-		e.giveUp("a command moved or removed it")
+		e.giveUp(vanishedOperand)
 		w.operands = append(w.operands, e)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"volant/wire"
 )
 
-// maxRounds bounds the exchange. Each round but the last lets something stay that another store needs.
+// maxRounds bounds the exchange. In each round but the last, a store learns that something of
+// another stays, such as a file in its new directory.
 const maxRounds = 32
 
 type key struct {
@@ -29,9 +30,11 @@ type agreement struct {
 	changes  [][]wire.Change // that each store may restore
 	verdicts []verdict       // of resources that stay, or that need no restoring
 	decided  map[key]bool
+	// unhealthy is what the store that checks the services has found.
+	unhealthy bool
 }
 
-// agree asks the stores for their plans until none needs anything that another would restore.
+// agree asks the stores for their plans until each knows what the others restore and leave.
 func agree(ctx context.Context, stores []Store) (*group, error) {
 	primary := 0
 	a := &agreement{changes: make([][]wire.Change, len(stores)), decided: map[key]bool{}}
@@ -49,6 +52,7 @@ func agree(ctx context.Context, stores []Store) (*group, error) {
 	a.begin(plans)
 	for range maxRounds {
 		requests, known := make([]wire.UndoRequest, len(stores)), len(a.verdicts)
+		unhealthy, leftAlone := a.unhealthy, false
 		for i, s := range stores {
 			requests[i] = a.request(i)
 			requests[i].Stores = len(stores)
@@ -57,20 +61,24 @@ func agree(ctx context.Context, stores []Store) (*group, error) {
 			if err != nil {
 				return nil, err
 			}
-			for _, it := range slices.Concat(reply.Items, reply.Needs) {
-				if it.Status != wire.UndoRestored && it.Status != wire.UndoUnchanged && it.Change.Reversal != wire.ReversalNone {
+			leftAlone = leftAlone || reply.LeftAlone
+			a.unhealthy = a.unhealthy || reply.Unhealthy
+			for _, it := range reply.Items {
+				stays := it.Status != wire.UndoRestored && it.Status != wire.UndoUnchanged
+				if stays && (it.Change.Reversal != wire.ReversalNone || it.Cause != "") {
 					a.add(i, it)
 				}
 			}
 		}
-		if len(a.verdicts) == known {
-			return &group{stores: stores, requests: requests, primary: primary}, nil
+		if len(a.verdicts) == known && a.unhealthy == unhealthy {
+			return &group{stores: stores, requests: requests, primary: primary, leftAlone: leftAlone}, nil
 		}
 	}
 	return nil, errors.New("the undo stores of the host's users have no common plan")
 }
 
-// begin takes the plans that the stores made alone. Their conflicts may only be changes of another store.
+// begin takes the plans that the stores made alone. What has changed since may only have been
+// changed by another store.
 func (a *agreement) begin(plans [][]wire.UndoItem) {
 	pending := make([]map[key]bool, len(plans))
 	for i, items := range plans {
@@ -82,13 +90,13 @@ func (a *agreement) begin(plans [][]wire.UndoItem) {
 	}
 	for i, items := range plans {
 		for _, it := range items {
-			// A store does not know the earlier states that another has of a resource, so after an undo it finds a conflict.
+			// A store does not know the earlier states that another has of a resource, so after an undo it finds a later change.
 			done := slices.IndexFunc(pending, func(p map[key]bool) bool {
 				open, changed := p[keyOf(it.Change)]
 				return changed && !open
 			})
 			switch {
-			case it.Status == wire.UndoConflict && done >= 0:
+			case it.Cause == wire.CauseChangedSince && done >= 0:
 				a.add(done, wire.UndoItem{Change: it.Change, Status: wire.UndoUnchanged})
 			case it.Status != wire.UndoUnchanged && it.Change.Reversal != wire.ReversalNone:
 				a.changes[i] = append(a.changes[i], it.Change)
@@ -100,14 +108,14 @@ func (a *agreement) begin(plans [][]wire.UndoItem) {
 func (a *agreement) add(from int, it wire.UndoItem) {
 	if k := keyOf(it.Change); !a.decided[k] {
 		a.decided[k] = true
-		kept := wire.UndoItem{Change: wire.Change{Kind: k.kind, Name: k.name}, Status: it.Status, Reason: it.Reason, Harmless: it.Harmless}
+		kept := wire.UndoItem{Change: wire.Change{Kind: k.kind, Name: k.name}, Status: it.Status, Reason: it.Reason, Harmless: it.Harmless, Cause: it.Cause}
 		a.verdicts = append(a.verdicts, verdict{kept, from})
 	}
 }
 
 // request tells a store what the others restore and what they keep.
 func (a *agreement) request(store int) wire.UndoRequest {
-	req := wire.UndoRequest{Op: wire.UndoPlan}
+	req := wire.UndoRequest{Op: wire.UndoPlan, Unhealthy: a.unhealthy}
 	for i, changes := range a.changes {
 		for _, c := range changes {
 			if i != store && !a.decided[keyOf(c)] && len(req.Previewed) < wire.MaxChanges {

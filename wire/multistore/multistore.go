@@ -19,7 +19,8 @@ type Store struct {
 	Send func(ctx context.Context, req wire.UndoRequest) (*wire.UndoReply, error)
 }
 
-// Undo has the stores agree on what stays, restores their changes from the latest to the earliest,
+// Undo has the stores agree on a plan. If one has a cause, all reply with wire.UndoReply.LeftAlone.
+// Otherwise it restores their changes from the latest to the earliest,
 // and has each finish and check its services. Then all commit, or all put the run's state back.
 // After an error the undo stays open, and another one continues it.
 func Undo(ctx context.Context, stores []Store) error {
@@ -39,13 +40,21 @@ func Undo(ctx context.Context, stores []Store) error {
 		return err
 	}
 
+	if g.leftAlone {
+		return g.preview(ctx)
+	}
+
 	// A store notes its services and restarts before another restores their files.
 	if _, err := g.sendAll(ctx, wire.UndoPlan); err != nil {
 		return err
 	}
 	for _, s := range parts {
-		if _, err := g.send(ctx, wire.UndoRestore, s); err != nil {
+		reply, err := g.send(ctx, wire.UndoRestore, s)
+		if err != nil {
 			return err
+		}
+		if reply.Broken {
+			return g.putBack(ctx, parts)
 		}
 	}
 
@@ -89,6 +98,18 @@ type group struct {
 	stores   []Store
 	requests []wire.UndoRequest // what each knows of the others
 	primary  int                // root's store if there is one; it checks the system's services
+	// leftAlone says that a store has a cause that stops the host.
+	leftAlone bool
+}
+
+// preview has each store say what an override would do.
+func (g *group) preview(ctx context.Context) error {
+	for i := range g.requests {
+		g.requests[i].LeftAlone = true
+		g.requests[i].Finish = true
+	}
+	_, err := g.sendAll(ctx, wire.UndoRestore)
+	return err
 }
 
 func (g *group) send(ctx context.Context, op wire.UndoOp, s stretch) (*wire.UndoReply, error) {

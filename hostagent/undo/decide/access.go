@@ -12,20 +12,18 @@ func IsSudoFile(file string) bool {
 	return strings.HasPrefix(file, "/etc/sudoers") || strings.HasPrefix(file, "/etc/doas")
 }
 
-// keepRevokedAccess keeps the passwords and keys that the run replaced, and everything that it took from an
-// account whose login it ended.
-func (d *decision) keepRevokedAccess() {
-	if d.Credentials {
-		return
-	}
+// findRevokedAccess finds the passwords and keys that the run replaced, and everything that it took
+// from an account whose login it ended.
+func (d *decision) findRevokedAccess() {
+	withhold := func(i int, why string) { d.add(i, Finding{Cause: wire.CauseCredential, Reason: why}) }
 
 	revoked := map[string]string{} // the reason, by account
 	for i, it := range d.Items {
 		switch {
 		case it.Credential && it.Keys:
-			d.withhold(i, "the run removed or restricted SSH keys in it")
+			withhold(i, "the run removed or restricted SSH keys in it")
 		case it.Credential:
-			d.withhold(i, "the run revoked this password or login")
+			withhold(i, "the run revoked this password or login")
 		}
 		for _, account := range it.Accounts {
 			switch {
@@ -43,18 +41,24 @@ func (d *decision) keepRevokedAccess() {
 		// Removing a new item grants nothing, unless it is a file, which may deny access.
 		mayRestoreAccess := !it.New || it.Kind == wire.ChangeFile
 		if at >= 0 && mayRestoreAccess {
-			d.withhold(i, revoked[it.Accounts[at]])
+			withhold(i, revoked[it.Accounts[at]])
 		}
 	}
 }
 
-func (d *decision) withhold(i int, why string) {
-	d.keep(i, Action{Status: wire.UndoNotReversed, Reason: why + "; it is restored only with --restore-credentials"})
+// isLogin reports whether losing the access of an account may lock the controller out.
+func (d *decision) isLogin(account string) bool {
+	return account == "root" || slices.Contains(d.Logins, account)
 }
 
-// keepWorkingAccess keeps the access that the run granted if the earlier way to log in may not come back.
-func (d *decision) keepWorkingAccess() {
-	d.keepSSHPort()
+// onlyLogin returns the finding of an item without which nobody may be able to log in.
+func onlyLogin(why string) Finding {
+	return Finding{Cause: wire.CauseDependency, Reason: "it may be the only way to log in, because " + why, Stays: true}
+}
+
+// findOnlyLogin finds the access that the run granted, if the earlier way to log in may not come back.
+func (d *decision) findOnlyLogin() {
+	d.findOnlyPort()
 	why := d.riskToAccess()
 	if why == "" {
 		return
@@ -77,12 +81,11 @@ func (d *decision) keepWorkingAccess() {
 			continue
 		}
 
-		action := Action{Status: wire.UndoNotReversed, Reason: "it may be the only way to log in, because " + why}
-		d.keep(i, action)
+		d.add(i, onlyLogin(why))
 		if it.Keys { // sshd checks the owners and modes of their directories
 			for _, name := range ancestors(it.Name) {
 				if dir, ok := d.find(wire.ChangeFile, name); ok {
-					d.keep(dir, action)
+					d.add(dir, onlyLogin(why))
 				}
 			}
 		}
@@ -111,7 +114,7 @@ func (d *decision) waysIn() map[string]bool {
 	return granted
 }
 
-// decideLocks locks the new users who stay, unless a later run or the access to the host needs
+// decideLocks locks the new users who stay, unless they are kept or the access to the host needs
 // them.
 func (d *decision) decideLocks() {
 	var needed map[string]bool
@@ -121,7 +124,7 @@ func (d *decision) decideLocks() {
 
 	for i, it := range d.Items {
 		remains := it.Kind == wire.ChangeUser && it.New && !it.Absent && d.stays(i)
-		wanted := it.Run != "" || needed[it.Name] || d.isLogin(it.Name)
+		wanted := it.Kept || needed[it.Name] || d.isLogin(it.Name)
 		d.plan.Items[i].Lock = remains && !wanted
 	}
 }
@@ -169,40 +172,29 @@ func IsSSHConfig(file string) bool {
 	return isSocketUnit || strings.HasPrefix(file, "/etc/ssh/sshd_config")
 }
 
-// keepSSHPort keeps both the port of sshd and the firewall's rules if one of them stays.
-func (d *decision) keepSSHPort() {
+// findOnlyPort finds the port of sshd if the firewall's rules stay, and those rules if that port
+// stays. An old firewall may not admit the new port, nor a new firewall the old one.
+func (d *decision) findOnlyPort() {
 	if d.Lockout {
 		return
 	}
 
-	firewall := -1
+	firewall, port := -1, -1
 	for i, it := range d.Items {
 		if it.Firewall != "" && d.stays(i) && !d.plan.Items[i].Harmless {
 			firewall = i
 		}
-	}
-
-	for i, it := range d.Items {
-		if it.Listens && firewall >= 0 {
-			d.keepFor(i, firewall, "%s stays, and may not admit the earlier port")
-		}
 		if it.Listens && d.stays(i) {
-			d.keepFirewall("", i)
+			port = i
 		}
 	}
-}
-
-// keepFirewall keeps all files of a firewall, or of all if name is empty. Old and new rules together may admit nobody.
-func (d *decision) keepFirewall(name string, user int) {
-	if d.Lockout || d.firewalls[name] {
-		return
-	}
-
-	d.firewalls[name] = true
 	for i, it := range d.Items {
-		ofFirewall := it.Firewall != "" && (it.Firewall == name || name == "")
-		if ofFirewall && it.Origin != LaterRun {
-			d.keepFor(i, user, "%s stays, and the earlier firewall rules may not admit logins with it")
+		switch {
+		case d.stays(i):
+		case it.Listens && firewall >= 0:
+			d.add(i, onlyLogin(d.describe(firewall)+" stays and may not admit the earlier port"))
+		case it.Firewall != "" && port >= 0:
+			d.add(i, onlyLogin(d.describe(port)+" stays and has another port"))
 		}
 	}
 }

@@ -1,33 +1,44 @@
-// Package decide plans the undo of a run for a whole host. Decide is a pure function: it takes the run's
-// changes and the present state, and returns an action with its reason for each. It keeps these invariants:
+// Package decide has the rule of undo: a host gets all of a run restored, or is left alone.
 //
-//   - No data is lost that the run did not create.
-//   - An item is as before the run or as after it, never in a third state.
-//   - What stays keeps what it needs.
-//   - Revoked access stays revoked, and working access keeps working.
-//   - There is no more disruption than the run caused.
-//
-// Where they conflict, access takes precedence, and then data.
+// Decide is a pure function. It takes the run's changes with the findings about each, and returns
+// an action for each and a verdict for the host. A finding may stop the host, but it never makes
+// another item stay, except for one that cannot be removed without it: its new directory, its new
+// owner, or a new package that it depends on.
 package decide
 
-import "volant/wire"
+import (
+	"slices"
+
+	"volant/wire"
+)
 
 // Host is everything that a decision depends on.
 type Host struct {
+	Options
+
 	Items    []Item
 	Restarts []Restart
-	// Services matter only if an item stays that Binds them.
-	Services []Service
-	// Listeners are the services that the run added, by the ports that they opened.
-	Listeners map[string][]string
 	// Logins are the accounts through which the host is managed.
 	Logins []string
 	// LoginChanged says that the run began with another login, which may no longer work.
 	LoginChanged bool
-	// Credentials allows revoked access to be restored.
+	// Irreversible says that the run has a change that cannot be reversed and that is not an item.
+	Irreversible bool
+}
+
+// Options are what lifts causes.
+type Options struct {
+	// Override lifts every cause. A revoked credential stays revoked.
+	Override bool
+	// Credentials allows revoked credentials to return.
 	Credentials bool
-	// Lockout says that the host cannot be reached, so only what is certainly needed stays.
+	// Unhealthy says that the host does not work now, so a part of the undo is better than none.
+	Unhealthy bool
+	// Lockout says that the host cannot be reached. Only newer data stops it.
 	Lockout bool
+	// Begun says that the undo has already changed the host, so it is too late to leave it alone.
+	// An item with a cause that nothing lifts stays.
+	Begun bool
 }
 
 // Origin says who changed an Item.
@@ -37,13 +48,31 @@ type Origin int
 const (
 	ThisStore  Origin = iota
 	OtherStore        // the same run, as another user
-	LaterRun          // or anybody else: it stays, and matters only for what it needs
 )
 
 // Key identifies an Item.
 type Key struct {
 	Kind wire.ChangeKind
 	Name string
+}
+
+// Finding is evidence that restoring an item is not simply right.
+type Finding struct {
+	// Cause is empty for a finding that stops nothing.
+	Cause  wire.UndoCause
+	Reason string
+	// Stays says that not even an override restores the item.
+	Stays bool
+	// Harmless says that the host counts as undone although the item stays.
+	Harmless bool
+}
+
+// Note returns the finding of an item that stays and stops nothing.
+func Note(reason string) Finding { return Finding{Reason: reason, Stays: true, Harmless: true} }
+
+// Irreversible returns the finding of a change that cannot be reversed.
+func Irreversible(reason string) Finding {
+	return Finding{Cause: wire.CauseIrreversible, Reason: reason, Stays: true}
 }
 
 // Item is one resource, with all the changes that the run made to it.
@@ -62,46 +91,16 @@ type Item struct {
 	Link   bool
 	// Cycled says that the run stopped a service and started it again.
 	Cycled bool
-	// Renumbered says that the run changed the ID of a user or group.
-	Renumbered bool
 
-	// Obstacle, if set, is why the item cannot be restored.
-	Obstacle *Action
-	// Edited says that somebody changed the item after the run, which is the Obstacle. A service's own data does not count.
-	Edited bool
-	// Run is the later run that changed the item, if any.
-	Run string
+	Findings []Finding
+	// Kept says that the user wants the item to stay as it is.
+	Kept bool
 
-	// Binds says that if the item stays in conflict, so do the other changes of its services.
-	Binds bool
-	// NewOwner is the user to whom the run gave an existing file.
-	NewOwner string
-	// Data is the path of the newer data that is the Obstacle.
-	Data string
-	// NewValues are the passwords and addresses that the run wrote into the file. No reason may
-	// show them.
-	NewValues []string
-	// NewNames are the other distinctive words that it wrote there, and that were new to the host.
-	NewNames []string
-	// Provides are the host names that the run defined in the file.
-	Provides []string
-	// Cache says that a program wrote the file into a new directory, and can write it again.
-	Cache bool
-
-	// Mentions are the paths and words in the present content, or the target of a link. Only those of the
-	// items that stay and of unit files matter.
-	Mentions []string
-	// Unread says that a configuration file is too large to find all its Mentions.
-	Unread bool
-	// OldMentions are those of the content before the run. They matter only if a removed file cannot be restored.
-	OldMentions []string
-	// Requires are the owner and group of a file, the groups and home directory of a user, and the
-	// dependencies of a package.
+	// Requires are the owner and group of a file, the groups of a user, and the dependencies of a
+	// package.
 	Requires []Key
 	// Content and OldContent are those of a file after and before the run.
 	Content, OldContent Content
-	// FirstContent is that of a file after its first change.
-	FirstContent Content
 
 	// Packages are those whose installation created or changed the item.
 	Packages []string
@@ -129,8 +128,27 @@ type Item struct {
 	Admits, Listens bool
 	// Firewall is the firewall that loads its rules from the file.
 	Firewall string
-	// Generated names the set of sources and outputs that the item belongs to.
-	Generated string
+}
+
+// Add adds a finding, unless the item has one that differs only in its reason.
+func (it *Item) Add(f Finding) {
+	same := func(other Finding) bool {
+		other.Reason = f.Reason
+		return other == f
+	}
+	if !slices.ContainsFunc(it.Findings, same) {
+		it.Findings = append(it.Findings, f)
+	}
+}
+
+// Has reports whether the item has a finding with a cause.
+func (it *Item) Has(cause wire.UndoCause) bool {
+	return slices.ContainsFunc(it.Findings, func(f Finding) bool { return f.Cause == cause })
+}
+
+// Stays reports whether no option restores the item.
+func (it *Item) Stays() bool {
+	return slices.ContainsFunc(it.Findings, func(f Finding) bool { return f.Stays })
 }
 
 // Content identifies the content of a file. The digest is empty if the file was not read.
@@ -143,11 +161,7 @@ type Content struct {
 func (it *Item) IsPath() bool { return it.Kind == wire.ChangeFile || it.Kind == wire.ChangeCheckout }
 
 // Lost reports whether a file that was there before the run is gone and cannot be restored.
-func (it *Item) Lost() bool {
-	removed := it.Kind == wire.ChangeFile && it.Absent && !it.New
-	unrestorable := it.Obstacle != nil || it.Origin == LaterRun
-	return removed && unrestorable
-}
+func (it *Item) Lost() bool { return it.Kind == wire.ChangeFile && it.Absent && !it.New && it.Stays() }
 
 // Restart is a restart or reload of the run, or a reload that restored files need.
 type Restart struct {
@@ -156,12 +170,12 @@ type Restart struct {
 	Time int64
 	// Due says that an earlier undo restored its files and did not complete it.
 	Due bool
+	// Kept says that the user wants the service to stay as it is.
+	Kept bool
 	// Idle says why it would have no effect, as for a service that was stopped since the run.
 	Idle string
 	// Files, if set, are the prefixes of the only files that make it due.
 	Files []string
-	// Mentions are the paths and words in the service's unit files.
-	Mentions []string
 }
 
 // Verb is what to do with an Item or a Restart.
@@ -177,10 +191,9 @@ const (
 // Action is a decision with its reason.
 type Action struct {
 	Verb Verb
-	// Status is wire.UndoConflict, wire.UndoNotReversed or wire.UndoFailed for Keep.
-	Status wire.UndoStatus
-	Reason string
-	// Harmless is wire.UndoItem.Harmless.
+	// Cause and Harmless are those of wire.UndoItem.
+	Cause    wire.UndoCause
+	Reason   string
 	Harmless bool
 	// Lock says that a new user who stays loses its login and groups.
 	Lock bool
@@ -189,4 +202,6 @@ type Action struct {
 // Plan has an action for each item and each restart of a Host, in the same order.
 type Plan struct {
 	Items, Restarts []Action
+	// LeftAlone says that no action is to be carried out. They are those of an override.
+	LeftAlone bool
 }

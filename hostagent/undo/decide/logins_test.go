@@ -69,7 +69,8 @@ func TestNewUserWhoStaysIsLockedUnlessNeeded(t *testing.T) {
 		want bool
 	}{
 		"it stays":        {Host{Items: []Item{user}}, true},
-		"in a lockout":    {Host{Items: []Item{user}, Lockout: true}, true},
+		"in a lockout":    {Host{Items: []Item{user}, Options: Options{Lockout: true}}, true},
+		"it is kept":      {Host{Items: []Item{item("user ann new kept")}}, false},
 		"it is removed":   {Host{Items: []Item{item("user ann new")}}, false},
 		"it is not new":   {Host{Items: []Item{item("user ann blocked")}}, false},
 		"it is the login": {Host{Items: []Item{user}, Logins: []string{"ops", "ann"}}, false},
@@ -78,18 +79,5 @@ func TestNewUserWhoStaysIsLockedUnlessNeeded(t *testing.T) {
 		if got := Decide(&c.host).Items[0].Lock; got != c.want {
 			t.Errorf("%s: got Lock = %t, want %t", name, got, c.want)
 		}
-	}
-}
-
-func TestLockoutRevertRemovesItsCausesWhateverNamesThem(t *testing.T) {
-	h := &Host{Lockout: true, Items: []Item{
-		item("/srv/list edited", says("/etc/ssh/sshd_config.d/a.conf /home/ops/.bashrc /home/ops/data")),
-		item("/etc/ssh/sshd_config.d/a.conf new"), item("/home/ops/.bashrc new"), item("/home/ops/data new"),
-	}}
-	for i := range h.Items {
-		h.Items[i].Access = h.Items[i].AffectsAccess([]string{"/home/ops"})
-	}
-	if got, want := kept(h), "/home/ops/data"; got != want {
-		t.Errorf("kept %q, want %q", got, want)
 	}
 }

@@ -10,10 +10,15 @@ import (
 )
 
 var (
-	// serverSetting matches a line with the passwords that Redis asks of its clients.
-	serverSetting = lazyregexp.New(`(?m)^[ \t]*(?:requirepass[ \t]|user[ \t].*>|ExecStart=.*--requirepass).*`)
+	// passwordSetting matches an option that has a password, a key or a token, or a URL that has a password.
+	passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret|(?:api|app|encryption|master|secret|signing)[_-]?key(?:_base)?)|_PASS|_TOKEN)` +
+		`["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
 
-	passwordHash = lazyregexp.New(`\$(?:\d\w?|y|apr1|argon2\w+)\$\S{16,}|SCRAM-SHA-256\$\S+|\{S?SHA\d*\}\S+|md5[\da-f]{32}|#[\da-f]{64}`)
+	// passwordHints are in lower case. Each line with a password has one.
+	passwordHints = []string{"pass", "secret", "key", "_token", "://", "user "}
+
+	// switches are the values of options that only allow or require a password.
+	switches = []string{"false", "no", "off", "on", "true", "yes"}
 
 	// reference matches a variable or a file in the place of a password.
 	reference = lazyregexp.New(`^(?:\$\{|\$[A-Z_]+$|\{\{|%\(|/(?:etc|home|opt|run|srv|usr|var)/)`)
@@ -22,44 +27,74 @@ var (
 	sourceSuffixes = []string{".htm", ".html", ".js", ".md", ".php", ".pl", ".py", ".rb", ".ts"}
 )
 
-// ReplacedPasswords returns the old passwords of a file whose place others have taken.
-func ReplacedPasswords(file string, old, now []byte) []string {
-	lost, replaced := NewPasswords(now, old)
-	if !replaced {
-		return nil
+// ReplacesPassword reports whether another password has taken the place of one in a file.
+func ReplacesPassword(file string, old, now []byte) bool {
+	// Matching takes far longer than comparing, and most lines of a file stay.
+	lost := passwords(linesOnlyIn(old, now))
+	if len(lost) == 0 {
+		return false
 	}
-	return literals(file, old, lost)
+	gained := passwords(linesOnlyIn(now, old))
+	if len(gained) == 0 {
+		return false
+	}
+
+	before, after := passwords(old), passwords(now)
+	isNew := func(value string) bool { return !slices.Contains(before, value) }
+	isRevoked := func(value string) bool { return !slices.Contains(after, value) && isLiteral(file, old, value) }
+	return slices.ContainsFunc(gained, isNew) && slices.ContainsFunc(lost, isRevoked)
 }
 
-// ReplacedDatabases returns the databases that a file selected before it selected others.
-func ReplacedDatabases(file string, old, now []byte) []string {
-	isSwitch := func(name string) bool { return slices.Contains(switches, strings.ToLower(name)) }
-	named := literals(file, old, slices.DeleteFunc(SwitchedDatabases(now, old), isSwitch))
-	return append(named, switched(now, old, findRedisDatabases)...)
+// linesOnlyIn returns the lines of content that other lacks.
+func linesOnlyIn(content, other []byte) (only []byte) {
+	known := map[string]bool{}
+	for line := range strings.Lines(string(other)) {
+		known[line] = true
+	}
+	for line := range bytes.Lines(content) {
+		if !known[string(line)] {
+			only = append(only, line...)
+		}
+	}
+	return only
 }
 
-// literals removes the values that are references, code or prose.
-func literals(file string, content []byte, values []string) []string {
+// isLiteral reports whether a value is neither a reference, code nor prose.
+func isLiteral(file string, content []byte, value string) bool {
+	follows := func(mark string) bool { return bytes.Contains(content, []byte(mark+value)) }
 	isSource := slices.Contains(sourceSuffixes, path.Ext(file))
-	return slices.DeleteFunc(values, func(value string) bool {
-		follows := func(mark string) bool { return bytes.Contains(content, []byte(mark+value)) }
-		isLiteral := follows(`"`) || follows(`'`) || follows(":")
-		return reference.MatchString(value) || (isSource && !isLiteral)
-	})
+	return !reference.MatchString(value) && (!isSource || follows(`"`) || follows(`'`) || follows(":"))
 }
 
-// ServerPasswords returns the passwords that a file makes a server accept.
-func ServerPasswords(content []byte) (values []string) {
-	for _, match := range serverSetting.FindAllStringSubmatch(string(content), -1) {
-		values = append(values, passwords([]byte(match[0]))...)
+func passwords(content []byte) (values []string) {
+	const limit = 1000
+	for line := range strings.Lines(string(content)) {
+		lower := strings.ToLower(line)
+		hinted := slices.ContainsFunc(passwordHints, func(hint string) bool { return strings.Contains(lower, hint) })
+		if !hinted || isComment(strings.TrimSpace(line)) || len(values) >= limit {
+			continue
+		}
+		values = append(values, aclPasswords(line)...)
+		for _, match := range passwordSetting.FindAllStringSubmatch(line, limit) {
+			value := strings.Trim(match[1]+match[2], `"',;)`)
+			if len(value) > 1 && !slices.Contains(switches, strings.ToLower(value)) {
+				values = append(values, value)
+			}
+		}
 	}
 	return values
 }
 
-// ReplacesHash reports whether a file has lost the hash of a password.
-func ReplacesHash(old, now []byte) bool {
-	const limit = 1000
-	present := string(now)
-	isLost := func(match []string) bool { return !strings.Contains(present, match[0]) }
-	return slices.ContainsFunc(passwordHash.FindAllStringSubmatch(string(old), limit), isLost)
+// aclPasswords returns the passwords in a rule of Redis, such as "user shop on >secret".
+func aclPasswords(line string) (values []string) {
+	rules, isUser := strings.CutPrefix(strings.TrimSpace(line), "user ")
+	if !isUser {
+		return nil
+	}
+	for rule := range strings.FieldsSeq(rules) {
+		if value, ok := strings.CutPrefix(strings.Trim(rule, `"'`), ">"); ok && len(value) > 1 {
+			values = append(values, value)
+		}
+	}
+	return values
 }

@@ -1,22 +1,10 @@
 package decide
 
 import (
-	"maps"
 	"path"
 	"slices"
 	"strings"
-
-	"volant/wire"
 )
-
-// service is a service that the run installed, enabled or started.
-type service struct {
-	parts    []int    // its state, and its new unit files and links
-	mentions []string // of its unit files
-	created  bool     // its unit file is new
-	pkg      int      // the new package that has it, or -1
-	kept     bool
-}
 
 var unitSuffixes = []string{".service", ".socket", ".timer", ".path"}
 
@@ -52,7 +40,7 @@ func ServiceOf(file string) string {
 	return ""
 }
 
-// IsServiceFile reports whether a file defines, extends or enables a service, so that Decide needs its Mentions.
+// IsServiceFile reports whether a file defines, extends or enables a service.
 func IsServiceFile(file string) bool { return ServiceOf(file) != "" }
 
 // namedFor reports whether a path has an element such as NAME, NAME.conf or NAME_config.
@@ -66,72 +54,7 @@ func namedFor(file, name string) bool {
 	return false
 }
 
-// belongsTo reports whether a service is likely to read a file.
-func belongsTo(file, name string, mentions []string) bool {
-	if ServiceOf(file) == name || namedFor(file, name) {
-		return true
-	}
-	return slices.ContainsFunc(mentions, func(word string) bool { return word == file || strings.HasPrefix(word, file+"/") })
-}
-
-func (d *decision) findServices() {
-	d.services = map[string]*service{}
-	get := func(name string) *service {
-		if d.services[name] == nil {
-			d.services[name] = &service{pkg: -1}
-		}
-		return d.services[name]
-	}
-
-	for i, it := range d.Items {
-		if !it.New || it.Absent || it.Origin == LaterRun {
-			continue
-		}
-
-		if it.Kind == wire.ChangeUnit {
-			s := get(UnitName(it.Name))
-			s.parts = append(s.parts, i)
-		}
-		if name := ServiceOf(it.Name); it.Kind == wire.ChangeFile && name != "" && !isDropIn(it.Name) {
-			s := get(name)
-			s.parts = append(s.parts, i)
-			s.mentions = append(s.mentions, it.Mentions...)
-			writtenByTask := !it.Link && !it.Packaged
-			s.created = s.created || writtenByTask
-		}
-		for _, file := range it.Files {
-			if name := ServiceOf(file); name != "" && !isDropIn(file) {
-				get(name).pkg = i
-			}
-		}
-	}
-}
-
 func isDropIn(file string) bool { return isUnit(strings.TrimSuffix(path.Dir(file), ".d")) }
-
-// keepServicesOf keeps the services that a file which stays shows to be in use.
-func (d *decision) keepServicesOf(i int) {
-	if d.Lockout {
-		return
-	}
-
-	it := &d.Items[i]
-	if name := ServiceOf(it.Name); name != "" {
-		d.keepService(name, i)
-	}
-
-	// A service changes its own data, so of other files only configuration and deployments count.
-	configured := it.Edited && (it.Link || IsConfig(it.Name))
-	if !configured && it.Run == "" {
-		return
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(d.services)) {
-		if belongsTo(it.Name, name, d.services[name].mentions) {
-			d.keepService(name, i)
-		}
-	}
-}
 
 var configSuffixes = []string{".conf", ".cfg", ".cnf", ".env", ".ini", ".properties", ".toml", ".yaml", ".yml"}
 
@@ -140,41 +63,19 @@ func IsConfig(file string) bool {
 	return strings.Contains(file, "/etc/") || slices.Contains(configSuffixes, path.Ext(file))
 }
 
-// keepService keeps a service that the run added, as the run left it.
-func (d *decision) keepService(name string, user int) {
-	s := d.services[name]
-	if s == nil || s.kept {
-		return
-	}
+// Service is a service of the host.
+type Service struct {
+	Name string // see UnitName
+	// Users are those that it runs as.
+	Users []string
+	// Paths are the files, links and directories that it has open or that its configuration names.
+	Paths map[string]bool
+}
 
-	s.kept = true
-	reason := "the service " + strings.ReplaceAll(name, "%", "%%") + " stays in use with %s"
-	if slices.ContainsFunc(s.parts, func(i int) bool { return d.Items[i].Private }) {
-		reason = "its service stays in use with %s"
+// Uses reports whether a file is one of the service's.
+func (s *Service) Uses(file string) bool {
+	if s.Paths[file] || ServiceOf(file) == s.Name || namedFor(file, s.Name) {
+		return true
 	}
-	for _, i := range s.parts {
-		d.keepFor(i, user, reason)
-	}
-	if s.pkg >= 0 {
-		d.keepFor(s.pkg, user, reason)
-	}
-
-	// The package with the unit need not depend on the one with the program, as with nginx-common.
-	for i, it := range d.Items {
-		installedByRun := it.Kind == wire.ChangePackage && it.New && !it.Absent && it.Origin != LaterRun
-		withoutArchitecture, _, _ := strings.Cut(it.Name, ":")
-		if installedByRun && namedFor(withoutArchitecture, name) {
-			d.keepFor(i, user, reason)
-		}
-	}
-
-	if !s.created && s.pkg < 0 {
-		return
-	}
-	for i, it := range d.Items {
-		createdByRun := it.Kind == wire.ChangeFile && it.New && it.Origin != LaterRun
-		if createdByRun && belongsTo(it.Name, name, nil) {
-			d.keepFor(i, user, reason)
-		}
-	}
+	return slices.ContainsFunc(ancestors(file), func(dir string) bool { return s.Paths[dir] })
 }

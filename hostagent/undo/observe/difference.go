@@ -11,7 +11,8 @@ import (
 	"volant/wire"
 )
 
-const byOther = "changed by another process"
+// ByOther begins the resource.Observation.Unrestorable of a file that another process wrote.
+const ByOther = "changed by another process"
 
 func differ(a, b *entry) bool {
 	switch {
@@ -46,7 +47,7 @@ func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) [
 			o.Unrestorable = overlapped
 		}
 		if who, ok := foreign[path]; ok && who != inferred { // the inference does not cover this process's own writes
-			o.Foreign, o.Unrestorable = true, byOther+who
+			o.Foreign, o.Unrestorable = true, ByOther+who
 		}
 		o.Anonymous = t.anonymous(path)
 		if after != nil {
@@ -138,7 +139,7 @@ func (s *span) obstacle(path string, before, after *entry, foreign map[string]st
 	}
 	for at, below := path, ""; at != below; at, below = filepath.Dir(at), at {
 		if who, ok := foreign[at]; ok {
-			return byOther + who
+			return ByOther + who
 		}
 	}
 	if before != nil && before.unread != "" {
@@ -151,7 +152,7 @@ func (s *span) obstacle(path string, before, after *entry, foreign map[string]st
 		return ""
 	}
 	if user := s.tree.user; user != 0 && int64(after.uid) != user && (before == nil || before.id.Ino != after.id.Ino) {
-		return byOther + " (of another user)"
+		return ByOther + " (of another user)"
 	}
 	return after.unread
 }

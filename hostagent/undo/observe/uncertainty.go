@@ -24,7 +24,7 @@ func (t *tree) uncertainty(overlap string) *Uncertainty {
 	d.AccountsIdentified = within("/etc", t.root) && !slices.ContainsFunc(accountFiles, t.anonymous)
 	for path, who := range foreign {
 		if system.Owns(path) {
-			d.Accounts = "the account files were " + byOther + who
+			d.Accounts = "the account files were " + ByOther + who
 		}
 	}
 	return d

@@ -24,7 +24,7 @@ type Package struct {
 	// Depends are the packages that it needs, among those that were asked for.
 	Depends []string
 
-	provides, conflicts []string
+	provides []string
 }
 
 // Installed reports whether the state of a package is that of one with more than its configuration files.
@@ -58,7 +58,7 @@ func ReadPackages(ctx context.Context, names []string) map[string]*Package {
 		list, _ := readSmall(info + ".list")
 		p := &Package{
 			Paths: lines(string(list.Data)), Conffiles: map[string]bool{},
-			provides: append(relations(f["Provides"]), base), conflicts: relations(f["Conflicts"] + "," + f["Breaks"]),
+			provides: append(relations(f["Provides"]), base),
 		}
 		for _, suffix := range []string{".list", ".postinst", ".md5sums"} { // the last ones are created first
 			if found, err := files.Find(info + suffix); err == nil {
@@ -89,14 +89,14 @@ func lines(text string) []string {
 }
 
 func readRPMPackage(ctx context.Context, name string) (p *Package, requires []string) {
-	const format = `T %{INSTALLTIME}\n[F %{FILENAMES}\n][P %{PROVIDENAME}\n][R %{REQUIRENAME}\n][C %{CONFLICTNAME}\n][C %{OBSOLETENAME}\n]`
+	const format = `T %{INSTALLTIME}\n[F %{FILENAMES}\n][P %{PROVIDENAME}\n][R %{REQUIRENAME}\n]`
 	out, _ := query(ctx, "rpm", "-q", "--qf", format, "--", name) // it fails for a package that is gone
 	tagged := map[string][]string{}
 	for _, line := range lines(out) {
 		tag, text, _ := strings.Cut(line, " ")
 		tagged[tag] = append(tagged[tag], text)
 	}
-	p = &Package{RPM: true, Paths: tagged["F"], provides: slices.Concat(tagged["P"], tagged["F"]), conflicts: tagged["C"]}
+	p = &Package{RPM: true, Paths: tagged["F"], provides: slices.Concat(tagged["P"], tagged["F"])}
 	for _, text := range tagged["T"] {
 		if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
 			p.Since = time.Unix(seconds, 0)
@@ -128,35 +128,6 @@ func relations(field string) (names []string) {
 		}
 	}
 	return names
-}
-
-// Replacements returns, for each removed package, those of installed that cannot be on a host together with it.
-func Replacements(ctx context.Context, installed map[string]*Package, removed []string) map[string][]string {
-	status, _ := readSmall(dpkgStatus)
-	known, found := controlFields(string(status.Data)), map[string][]string{}
-	for _, name := range removed {
-		base, _, _ := strings.Cut(name, ":")
-		fields := known[base]
-		if fields == nil && status.Exists { // it was purged
-			out, _ := query(ctx, "apt-cache", "show", "--no-all-versions", "--", base)
-			fields = controlFields(out)[base]
-		}
-		provides := append(relations(fields["Provides"]), base)
-		conflicts := relations(fields["Conflicts"])
-		if i := strings.LastIndexByte(name, '.'); i > 0 && fields == nil { // NAME.ARCH of rpm
-			provides = append(provides, name[:i])
-		}
-		for _, other := range slices.Sorted(maps.Keys(installed)) {
-			if p := installed[other]; overlap(p.conflicts, provides) || overlap(p.provides, conflicts) {
-				found[name] = append(found[name], other)
-			}
-		}
-	}
-	return found
-}
-
-func overlap(a, b []string) bool {
-	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
 // PackageRecords returns the databases and logs of this host's package manager, and the caches that it and its triggers build.
