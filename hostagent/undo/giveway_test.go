@@ -73,7 +73,9 @@ func TestStoreGivesWayAndKeepsSmallChanges(t *testing.T) {
 			}
 			h.store.GiveWay(space.Unknown) // as the next poll does, with the disk nearly full
 			h.check(os.Remove(h.path("../written")))
-			reply, lost := h.serve(h.request("run"), Options{}), 0
+			req := h.request("run")
+			req.Override = true
+			reply, lost := h.serve(req, Options{}), 0
 			for _, it := range reply.Items {
 				if it.Status == wire.UndoNotReversed && strings.Contains(it.Reason, "free disk space") && !h.exists(it.Change.Name) {
 					lost++

@@ -48,8 +48,9 @@ func TestServiceThatNeedsAnotherToRestartFirstGetsASecondTry(t *testing.T) {
 	first.wantLoaded("one")
 }
 
-func TestLinkThatLeadsToItsOldTargetAgainIsNoConflict(t *testing.T) {
-	for target, want := range map[string]string{"r1": "unchanged", "./r1/": "unchanged", "r3": "conflict", "r2/../r1": "conflict"} {
+func TestLinkThatLeadsToItsOldTargetAgainHasNotChanged(t *testing.T) {
+	const same, other = "current unchanged", alone + "current changed_since"
+	for target, want := range map[string]string{"r1": same, "./r1/": same, "r3": other, "r2/../r1": other} {
 		h := newHost(t)
 		point := func(to string) {
 			h.check(os.RemoveAll(h.path("current")))
@@ -60,7 +61,7 @@ func TestLinkThatLeadsToItsOldTargetAgainIsNoConflict(t *testing.T) {
 		point(h.path("r1"))
 		h.task(resource.File(h.path("current")), func() { point(h.path("r2")) })
 		point(target)
-		h.undo("run", "current "+want)
+		h.undo("run", want)
 	}
 }
 

@@ -173,7 +173,7 @@ func TestUnsavedChangeIsNeverUndone(t *testing.T) {
 		}
 	}
 	h.write("small", "y")
-	h.undo("large", "small restored, tree not_reversed, medium not_reversed, big not_reversed")
+	h.undo("large", "small restored, tree irreversible stays, medium irreversible stays, big irreversible stays", override)
 	h.undo("run", "earlier restored")
 }
 
