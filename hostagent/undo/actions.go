@@ -63,8 +63,12 @@ func (t *transaction) does(name string, verbs ...string) bool {
 
 // serviceEntry stands for a service in a report.
 func (t *transaction) serviceEntry(kind wire.ChangeKind, name string) *entry {
-	private := slices.ContainsFunc(serviceKinds, func(k wire.ChangeKind) bool { return t.private(&entry{Kind: k, Name: name}) })
-	return &entry{Kind: kind, Name: name, Reversal: wire.ReversalCounter, Private: private}
+	return &entry{Kind: kind, Name: name, Reversal: wire.ReversalCounter, Private: t.hidesService(name)}
+}
+
+// hidesService reports whether a task with no_log changed a service.
+func (u *undoer) hidesService(name string) bool {
+	return slices.ContainsFunc(serviceKinds, func(kind wire.ChangeKind) bool { return u.private(&entry{Kind: kind, Name: name}) })
 }
 
 // act starts, restarts or reloads a service. One that is down is started in any case.

@@ -70,7 +70,7 @@ func (s *services) addPendingEdits(ctx context.Context) {
 		}
 
 		name := a.Name
-		if s.plan.hidesService(name) {
+		if s.plan.sim.hidesService(name) {
 			name = "a service of a task with no_log"
 		}
 		for _, i := range s.reasonsToLoad(v) {
@@ -82,18 +82,13 @@ func (s *services) addPendingEdits(ctx context.Context) {
 // reasonsToLoad returns the restored files of a service. If none is known, any restored item may be
 // why the run restarted it, and the first one stands for all.
 func (s *services) reasonsToLoad(v *system.ServiceStatus) []int {
-	items := s.restoredInputs(v)
+	items := slices.DeleteFunc(s.restoredInputs(v), func(i int) bool { return s.plan.host.Items[i].Origin != decide.ThisStore })
 	for i, action := range s.plan.decided.Items {
 		if len(items) == 0 && action.Verb == decide.Restore && s.plan.host.Items[i].Origin == decide.ThisStore {
 			items = []int{i}
 		}
 	}
 	return items
-}
-
-// hidesService reports whether a task with no_log changed a service.
-func (p *plan) hidesService(name string) bool {
-	return slices.ContainsFunc(serviceKinds, func(kind wire.ChangeKind) bool { return p.sim.private(&entry{Kind: kind, Name: name}) })
 }
 
 // restartedWith returns a service and those that systemd restarts with it.

@@ -175,8 +175,11 @@ func (p dataSurvey) expectedByOldService(path string) bool {
 
 func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chain []*entry) {
 	old, _ := p.oldContent(chain)
-	before := p.namedPaths(it.Name, old)
-	after := p.namedPaths(it.Name, readStart(it.Name))
+	now := readStart(it.Name)
+	if len(p.namedPaths(it.Name, decide.LinesOnlyIn(now, old))) == 0 {
+		return
+	}
+	before, after := p.namedPaths(it.Name, old), p.namedPaths(it.Name, now)
 	dropped := slices.DeleteFunc(slices.Clone(before), func(path string) bool {
 		_, kept := slices.BinarySearch(after, path)
 		return kept || usage.IsShared(path) || decide.IsConfig(path) || isLog(path) || usage.IsRuntime(path)

@@ -30,11 +30,11 @@ var (
 // ReplacesPassword reports whether another password has taken the place of one in a file.
 func ReplacesPassword(file string, old, now []byte) bool {
 	// Matching takes far longer than comparing, and most lines of a file stay.
-	lost := passwords(linesOnlyIn(old, now))
+	lost := passwords(LinesOnlyIn(old, now))
 	if len(lost) == 0 {
 		return false
 	}
-	gained := passwords(linesOnlyIn(now, old))
+	gained := passwords(LinesOnlyIn(now, old))
 	if len(gained) == 0 {
 		return false
 	}
@@ -45,8 +45,8 @@ func ReplacesPassword(file string, old, now []byte) bool {
 	return slices.ContainsFunc(gained, isNew) && slices.ContainsFunc(lost, isRevoked)
 }
 
-// linesOnlyIn returns the lines of content that other lacks.
-func linesOnlyIn(content, other []byte) (only []byte) {
+// LinesOnlyIn returns the lines of content that other lacks.
+func LinesOnlyIn(content, other []byte) (only []byte) {
 	known := map[string]bool{}
 	for line := range strings.Lines(string(other)) {
 		known[line] = true

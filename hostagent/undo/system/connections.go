@@ -7,67 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"volant/hostagent/proc"
 )
-
-// Connection is an established TCP connection to a listener of this host.
-type Connection struct {
-	Server, Client netip.AddrPort
-	// Local says that the client is on this host. Unit is then its service, if that is known.
-	Local bool
-	Unit  string
-}
-
-// ReadConnections returns the connections to the addresses and ports that wanted accepts.
-func ReadConnections(wanted func(netip.AddrPort) bool) (list []Connection) {
-	clients := map[Connection]string{} // their descriptors' targets in /proc
-	for _, table := range []string{"tcp", "tcp6"} {
-		readConnected(table, []string{established}, func(inode string, near, far netip.AddrPort) {
-			if wanted(near) && len(list) < maxRunning {
-				list = append(list, Connection{Server: near, Client: far})
-			}
-			if wanted(far) {
-				clients[Connection{Server: far, Client: near}] = "socket:[" + inode + "]"
-			}
-		})
-	}
-
-	local := map[string]*Connection{}
-	for i, c := range list {
-		if target, ok := clients[c]; ok {
-			list[i].Local = true
-			local[target] = &list[i]
-		}
-	}
-	if len(local) > 0 {
-		addUnits(local)
-	}
-	return list
-}
-
-// addUnits names the services that have the clients' sockets.
-func addUnits(bySocket map[string]*Connection) {
-	for pid := range proc.PIDs("/proc") {
-		dir := "/proc/" + strconv.Itoa(pid)
-		owner := ownerOfProcess(dir)
-		if owner.Name == "" || owner.Unmanaged {
-			continue
-		}
-		for _, target := range descriptorTargets(dir) {
-			if c := bySocket[target]; c != nil {
-				c.Unit = owner.Name
-			}
-		}
-	}
-}
 
 // ReadClients returns the sorted clients of each listener. It includes the connections that this
 // host has closed within the last minute, since those of a proxy are short.
 func ReadClients(listeners []Listener, wanted func(server netip.AddrPort, client netip.Addr) bool) map[Listener][]string {
 	clients := map[Listener][]string{}
 	for _, table := range []string{"tcp", "tcp6"} {
-		readConnected(table, []string{established, timeWait}, func(_ string, near, far netip.AddrPort) {
+		readConnected(table, []string{established, timeWait}, func(near, far netip.AddrPort) {
 			for _, l := range listeners {
 				if Accepts([]Listener{l}, near) && wanted(near, far.Addr()) {
 					clients[l] = append(clients[l], far.Addr().String())
@@ -85,7 +32,7 @@ func ReadClients(listeners []Listener, wanted func(server netip.AddrPort, client
 // States of a socket in /proc/net/tcp.
 const established, timeWait = "01", "06"
 
-func readConnected(table string, states []string, visit func(inode string, near, far netip.AddrPort)) {
+func readConnected(table string, states []string, visit func(near, far netip.AddrPort)) {
 	f, err := os.Open("/proc/net/" + table)
 	if err != nil {
 		return
@@ -98,7 +45,7 @@ func readConnected(table string, states []string, visit func(inode string, near,
 			return
 		}
 		if fields := strings.Fields(rows.Text()); len(fields) >= 10 && slices.Contains(states, fields[3]) {
-			visit(fields[9], parseEndpoint(fields[1]), parseEndpoint(fields[2]))
+			visit(parseEndpoint(fields[1]), parseEndpoint(fields[2]))
 		}
 	}
 }

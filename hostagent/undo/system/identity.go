@@ -46,15 +46,3 @@ func ServiceJoinedGroups(before, after resource.State) bool {
 	left := slices.ContainsFunc(old.Lists, func(l memberList) bool { return !slices.Contains(now.Lists, l) })
 	return (shell == "nologin" || shell == "false") && !left && len(now.Lists) > len(old.Lists)
 }
-
-// JoinedGroups returns the groups of which a user has become a member.
-func JoinedGroups(before, after resource.State) (groups []string) {
-	old, _ := decode[userState](before.Data)
-	now, _ := decode[userState](after.Data)
-	for _, l := range now.Lists {
-		if l.File == groupFile && !slices.Contains(old.Lists, l) {
-			groups = append(groups, l.Group)
-		}
-	}
-	return groups
-}

@@ -148,24 +148,6 @@ func AddPorts(services []ServiceStatus) (all []ServiceStatus, ports []Port) {
 	return services, ports
 }
 
-// ListenersOf returns the listeners that the processes of a service hold.
-func ListenersOf(service string) []Listener {
-	sockets, held := listeningSockets(), map[string]Listener{}
-	for pid := range proc.PIDs("/proc") {
-		dir := "/proc/" + strconv.Itoa(pid)
-		if ownerOfProcess(dir).Name != service {
-			continue
-		}
-		for _, target := range descriptorTargets(dir) {
-			if l, ok := sockets[target]; ok {
-				held[target] = l
-			}
-		}
-	}
-	list, _ := distinct(held)
-	return list
-}
-
 // ownerOfProcess names the unit or daemon of a process. Other processes have no name.
 func ownerOfProcess(dir string) ServiceStatus {
 	groups, _ := os.ReadFile(dir + "/cgroup") // the process may have ended

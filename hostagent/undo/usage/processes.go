@@ -6,7 +6,6 @@ package usage
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -23,8 +22,6 @@ const maxStatus = 16 << 10
 type Process struct {
 	PID int
 	UID uint32
-	// Groups are its group IDs, including the supplementary ones.
-	Groups []uint32
 	// Unit is its systemd service, such as "nginx.service", or "".
 	Unit string
 	// Session says that it belongs to a user's login session.
@@ -37,10 +34,6 @@ type Process struct {
 	Writes   []string // the files that it has open for writing
 	// Unlinked are the former names of deleted or replaced files that it has open for writing.
 	Unlinked []string
-	// Sockets are the inode numbers of its sockets.
-	Sockets []string
-	// Memory is the size of its own data in bytes, in RAM and in swap.
-	Memory uint64
 }
 
 // Processes returns the other processes, without those of containers.
@@ -65,8 +58,6 @@ func readProcess(pid int, args []string) Process {
 	realID, _, _ := strings.Cut(ids, "\t")
 	uid, _ := strconv.ParseUint(realID, 10, 32)
 	p.UID = uint32(uid)
-	p.Groups = append(idsIn(string(status), "Gid"), idsIn(string(status), "Groups")...)
-	p.Memory = sizeIn(string(status), "RssAnon") + sizeIn(string(status), "VmSwap")
 
 	cgroups := Head(dir+"/cgroup", maxStatus)
 	p.Unit = unitOf(string(cgroups))
@@ -79,9 +70,6 @@ func readProcess(pid int, args []string) Process {
 	for _, fd := range descriptors {
 		name := dir + "/fd/" + fd.Name()
 		file, _ := os.Readlink(name)
-		if inode, isSocket := strings.CutPrefix(file, "socket:"); isSocket {
-			p.Sockets = append(p.Sockets, strings.Trim(inode, "[]"))
-		}
 		if !filepath.IsAbs(file) {
 			continue
 		}
@@ -96,39 +84,6 @@ func readProcess(pid int, args []string) Process {
 		}
 	}
 	return p
-}
-
-// Serves reports whether a process of the service has the server's end of a Unix socket.
-func (s *Service) Serves(socket string) bool {
-	inodes := map[string]bool{}
-	for line := range strings.Lines(string(Head("/proc/net/unix", maxConfigBytes))) {
-		if fields := strings.Fields(line); len(fields) == 8 && fields[7] == socket {
-			inodes[fields[6]] = true
-		}
-	}
-	return slices.ContainsFunc(s.Processes, func(p Process) bool {
-		return slices.ContainsFunc(p.Sockets, func(inode string) bool { return inodes[inode] })
-	})
-}
-
-// idsIn returns the numbers in a field of /proc/PID/status.
-func idsIn(status, field string) (ids []uint32) {
-	_, rest, _ := strings.Cut(status, "\n"+field+":")
-	line, _, _ := strings.Cut(rest, "\n")
-	for word := range strings.FieldsSeq(line) {
-		if id, err := strconv.ParseUint(word, 10, 32); err == nil {
-			ids = append(ids, uint32(id))
-		}
-	}
-	return ids
-}
-
-// sizeIn returns the bytes of a field of /proc/PID/status, or 0 if the kernel lacks it.
-func sizeIn(status, field string) uint64 {
-	_, rest, _ := strings.Cut(status, "\n"+field+":")
-	number, _, _ := strings.Cut(rest, "kB")
-	kibibytes, _ := strconv.ParseUint(strings.TrimSpace(number), 10, 64)
-	return kibibytes << 10
 }
 
 // unitOf returns the innermost service in the text of /proc/PID/cgroup, other than a user's
