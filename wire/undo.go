@@ -126,7 +126,8 @@ type UndoRequest struct {
 	// Planned says that the stores have agreed on a plan. Until then, a store assumes that all
 	// restarts are due.
 	Planned bool `cbor:"13,keyasint,omitempty"`
-	// Keep has up to MaxChanges changes that stay in the host's other stores, or that those find as before the run.
+	// Keep has up to MaxChanges changes that stay in the host's other stores, or that those find as
+	// before the run.
 	Keep []UndoItem `cbor:"14,keyasint,omitempty"`
 	// Logins are the accounts through which the host is managed. Their access keeps working.
 	Logins []string `cbor:"15,keyasint,omitempty"`
@@ -167,7 +168,8 @@ type UndoRequest struct {
 	// Irreversible says that the controller knows of a change that cannot be reversed. It counts
 	// like an item with CauseIrreversible.
 	Irreversible bool `cbor:"32,keyasint,omitempty"`
-	// LeftAlone says that one of the host's stores has stopped the undo, so all only show a preview.
+	// LeftAlone says that one of the host's stores has stopped the undo, so all only show a
+	// preview.
 	LeftAlone bool `cbor:"33,keyasint,omitempty"`
 }
 
@@ -204,7 +206,8 @@ type UndoReply struct {
 	Store string `cbor:"8,keyasint,omitempty"`
 	// Keys 9 and 14 are reserved.
 
-	// Broken says that an action failed or the undo broke a service, so all stores have to put the run's state back.
+	// Broken says that an action failed or the undo broke a service, so all stores have to put the
+	// run's state back.
 	Broken bool `cbor:"10,keyasint,omitempty"`
 	// Aborted says that the run's state was put back. Items replaces the store's earlier items.
 	Aborted bool `cbor:"11,keyasint,omitempty"`

@@ -55,8 +55,8 @@ func (p *plan) failed(e *entry) bool {
 	return !acted(p.foreseen[e].err) && !errors.Is(p.foreseen[e].err, errUnchanged)
 }
 
-// obstacle returns the change at which the simulation stopped before it had taken a resource all the
-// way back, or nil.
+// obstacle returns the change at which the simulation stopped before it had taken a resource all
+// the way back, or nil.
 func (p *plan) obstacle(chain []*entry) *entry {
 	if len(chain) == 0 || !p.failed(chain[0]) {
 		return nil
@@ -81,7 +81,8 @@ func (p *plan) changedSince() map[subject]string {
 
 		err := p.foreseen[e].err
 		edited := errors.Is(err, errEdited)
-		// A directory with files, or a group with members, may only be waiting for another override.
+		// A directory with files, or a group with members, may only be waiting for another
+		// override.
 		occupied := errors.Is(err, files.ErrNotEmpty) || (e.Kind == wire.ChangeGroup && !edited)
 		if !errors.Is(err, resource.ErrConflict) || occupied || (edited && p.belongsToService(chain)) {
 			continue
@@ -94,8 +95,8 @@ func (p *plan) changedSince() map[subject]string {
 	return found
 }
 
-// belongsToService reports whether a file is expected to change: it is a log, the run created it for a
-// service to write, or a process writes it. Removing it would lose that data.
+// belongsToService reports whether a file is expected to change: it is a log, the run created it
+// for a service to write, or a process writes it. Removing it would lose that data.
 func (p *plan) belongsToService(chain []*entry) bool {
 	first := chain[0]
 	if st := usage.Stat(first.Name); first.Kind != wire.ChangeFile || st == nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
@@ -113,7 +114,8 @@ func (p *plan) isLiveData(file string) bool {
 	return !decide.IsConfig(file) && (usage.IsDatabase(file) || slices.ContainsFunc(p.processes(), writes))
 }
 
-// addOutcome notes how far the simulation took a resource back, apart from what its package did first.
+// addOutcome notes how far the simulation took a resource back, apart from what its package did
+// first.
 func (p *plan) addOutcome(it *decide.Item, chain []*entry) {
 	chain = ownChanges(chain)
 	evidence, overwritten := p.sim.overwrites[subject{it.Kind, it.Name}]
@@ -139,8 +141,9 @@ func (p *plan) addOutcome(it *decide.Item, chain []*entry) {
 	}
 }
 
-// changedAsExpected reports whether the change of a new file outside /etc is no evidence of somebody
-// else: it is a directory that stays with a service's data, or a command changed it during the run.
+// changedAsExpected reports whether the change of a new file outside /etc is no evidence of
+// somebody else: it is a directory that stays with a service's data, or a command changed it during
+// the run.
 func (p *plan) changedAsExpected(chain []*entry) bool {
 	first := chain[0]
 	if first.Kind != wire.ChangeFile || first.Before.Exists() || strings.Contains(first.Name, "/etc/") {

@@ -189,7 +189,8 @@ func (h *host) keep(name string) func(*wire.UndoRequest) {
 	return func(req *wire.UndoRequest) { req.Kept = append(req.Kept, h.path(name)) }
 }
 
-// settle waits until a change gets a later time than those so far, since the times of files are coarse.
+// settle waits until a change gets a later time than those so far, since the times of files are
+// coarse.
 func settle() { time.Sleep(2 * fileid.Tick) }
 
 func (h *host) snapshot() map[string]string {

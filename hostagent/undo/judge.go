@@ -186,9 +186,9 @@ func sharesRestoredMetadata(e *entry, now resource.State) bool {
 	})
 }
 
-// acceptContent gives the states of an entry the present content of its file, if the run changed only
-// the attributes. Those of a data file then come back although its service has written it since.
-// It reports whether such a file is gone, so that there is nothing to restore.
+// acceptContent gives the states of an entry the present content of its file, if the run changed
+// only the attributes. Those of a data file then come back although its service has written it
+// since. It reports whether such a file is gone, so that there is nothing to restore.
 func (u *undoer) acceptContent(e *entry, now resource.State) (gone bool) {
 	if e.Kind != wire.ChangeFile || !e.settled || !isRegular(e.Before) || !isRegular(e.After) || rewrites(u.chains[e.subject()]) {
 		return false

@@ -36,8 +36,8 @@ func runsPHP(service string) bool {
 	return isPHPFPM(service) || len(modules) > 0
 }
 
-// refreshPHP reloads PHP if the plan restores scripts or a link to them. It caches both, so it would
-// go on serving the run's release, or fail once that is removed.
+// refreshPHP reloads PHP if the plan restores scripts or a link to them. It caches both, so it
+// would go on serving the run's release, or fail once that is removed.
 func (s *services) refreshPHP(ctx context.Context) {
 	for i := range s.list {
 		v := &s.list[i]

@@ -32,8 +32,8 @@ type undoer struct {
 	// the evidence. overwritesAll extends that to those that change during the undo.
 	overwrites    map[subject]string
 	overwritesAll bool
-	// haltsOnFailure says that the run's state can be put back, so nothing is restored after an action
-	// has failed. halted is that action.
+	// haltsOnFailure says that the run's state can be put back, so nothing is restored after an
+	// action has failed. halted is that action.
 	haltsOnFailure bool
 	halted         *failedAction
 	// runtimeRules are journal.RuntimeRules.

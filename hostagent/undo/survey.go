@@ -123,8 +123,8 @@ func addReadOnlyFiles(p *plan, access func(path string, mode uint32) error) {
 	}
 }
 
-// undecided yields this store's items of a kind that an override would restore, with their changes. It
-// leaves out what a lockout revert must restore in any case.
+// undecided yields this store's items of a kind that an override would restore, with their changes.
+// It leaves out what a lockout revert must restore in any case.
 func (p *plan) undecided(kind wire.ChangeKind) iter.Seq2[*decide.Item, []*entry] {
 	return func(yield func(*decide.Item, []*entry) bool) {
 		for i := range p.host.Items {

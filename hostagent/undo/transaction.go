@@ -96,7 +96,8 @@ func (t *transaction) serve(ctx context.Context) error {
 	return nil
 }
 
-// isWhole reports whether the request is the whole undo of the host, or the whole preview of a store.
+// isWhole reports whether the request is the whole undo of the host, or the whole preview of a
+// store.
 func (t *transaction) isWhole() bool {
 	return t.req.Op == wire.UndoRestore && t.req.Finish && (t.req.Stores == 1 || t.req.LeftAlone)
 }

@@ -9,8 +9,9 @@ import (
 	"volant/wire"
 )
 
-// addUnlinkedData finds a data file that the run deleted or replaced while a process has the original open for
-// writing. A restored copy would look like a repair, but would get none of those writes.
+// addUnlinkedData finds a data file that the run deleted or replaced while a process has the
+// original open for writing. A restored copy would look like a repair, but would get none of those
+// writes.
 func (p dataSurvey) addUnlinkedData() {
 	const format = "process %d still has the original open, so the saved copy may lack its data and would get no further writes; " +
 		"export that data, stop the process, and undo again"

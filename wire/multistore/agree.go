@@ -90,7 +90,8 @@ func (a *agreement) begin(plans [][]wire.UndoItem) {
 	}
 	for i, items := range plans {
 		for _, it := range items {
-			// A store does not know the earlier states that another has of a resource, so after an undo it finds a later change.
+			// A store does not know the earlier states that another has of a resource, so after an
+			// undo it finds a later change.
 			done := slices.IndexFunc(pending, func(p map[key]bool) bool {
 				open, changed := p[keyOf(it.Change)]
 				return changed && !open

@@ -56,7 +56,8 @@ func onlyLogin(why string) Finding {
 	return Finding{Cause: wire.CauseDependency, Reason: "it may be the only way to log in, because " + why, Stays: true}
 }
 
-// findOnlyLogin finds the access that the run granted, if the earlier way to log in may not come back.
+// findOnlyLogin finds the access that the run granted, if the earlier way to log in may not come
+// back.
 func (d *decision) findOnlyLogin() {
 	d.findOnlyPort()
 	why := d.riskToAccess()

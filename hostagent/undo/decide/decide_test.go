@@ -41,7 +41,8 @@ func requires(kind wire.ChangeKind, name string) func(*Item) {
 func TestRule(t *testing.T) {
 	options := []Options{{}, {Override: true}, {Credentials: true}, {Unhealthy: true}, {Lockout: true}, {Begun: true}}
 	changed, revoked := Finding{Cause: wire.CauseChangedSince}, Finding{Cause: wire.CauseCredential}
-	// Each letter is for one of the options: the item is restored, it stays, or the host is left alone.
+	// Each letter is for one of the options: the item is restored, it stays, or the host is left
+	// alone.
 	for name, c := range map[string]struct {
 		findings []Finding
 		want     string

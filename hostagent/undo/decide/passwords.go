@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	// passwordSetting matches an option that has a password, a key or a token, or a URL that has a password.
+	// passwordSetting matches an option that has a password, a key or a token, or a URL that has a
+	// password.
 	passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret|(?:api|app|encryption|master|secret|signing)[_-]?key(?:_base)?)|_PASS|_TOKEN)` +
 		`["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
 

@@ -11,7 +11,8 @@ import (
 // maxWord is the length of the longest path.
 const maxWord = 4096
 
-// Words returns the distinct words and quoted paths of a file outside comments. Binary content has none.
+// Words returns the distinct words and quoted paths of a file outside comments. Binary content has
+// none.
 func Words(content []byte) []string {
 	if bytes.IndexByte(content, 0) >= 0 {
 		return nil
