@@ -56,6 +56,7 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 		switch {
 		case s.Unmanaged && !t.concernsDaemon(&s):
 		case system.IsTrigger(s.Name) && !isSocket(&s) && !t.services.ranBefore(&s): // it may end with the run's files
+		case isSocket(&s) && t.activatesRemoved(&s):
 		case s.Unit.Supervised && (t.services.ranBefore(&s) || s.Unit.Started.After(t.services.ended)): // not the run's own
 			add(s, true)
 		case s.Temporary && (len(s.Ports) == 0 || !t.does(s.Name, verbRestart, verbReload)):
@@ -73,6 +74,14 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 		}
 	}
 	return list
+}
+
+// activatesRemoved reports whether a socket starts a service whose package the undo removes. It
+// ends with that service even if it belongs to another package, as syslog.socket does.
+func (t *transaction) activatesRemoved(socket *system.ServiceStatus) bool {
+	return slices.ContainsFunc(t.services.list, func(v system.ServiceStatus) bool {
+		return t.does(v.Name, verbRemove) && slices.ContainsFunc(v.Unit.Follows, socket.Is)
+	})
 }
 
 // concernsDaemon reports whether the undo runs the init script of a process, or restores its files.
