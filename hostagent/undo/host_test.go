@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -209,3 +210,5 @@ func (h *host) expect(want map[string]string) {
 		h.Errorf("files differ (-want +got):\n%s", d)
 	}
 }
+
+var isChild = flag.Bool("child", false, "be the process that a test has started from its own program")

@@ -85,8 +85,7 @@ func killAt(steps int, hosts ...*host) bool {
 		job.Stores = append(job.Stores, h.store.path)
 	}
 
-	child := exec.CommandContext(h.Context(), os.Args[0], "-test.run=^TestKilledUndoEndsInOneOfTwoStates$")
-	child.Env = append(os.Environ(), "VOLANT_TEST_CHILD=1")
+	child := exec.CommandContext(h.Context(), os.Args[0], "-test.run=^TestKilledUndoEndsInOneOfTwoStates$", "-child")
 	child.Stdin = bytes.NewReader(must(json.Marshal(job)))
 	out, err := child.CombinedOutput()
 	if err != nil && err.Error() != "signal: killed" {
@@ -96,7 +95,7 @@ func killAt(steps int, hosts ...*host) bool {
 }
 
 func TestKilledUndoEndsInOneOfTwoStates(t *testing.T) {
-	if os.Getenv("VOLANT_TEST_CHILD") != "" {
+	if *isChild {
 		new(doomedUndo).run(t)
 		return
 	}

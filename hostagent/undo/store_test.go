@@ -179,9 +179,8 @@ func TestUnsavedChangeIsNeverUndone(t *testing.T) {
 
 func TestFailedWriteIsReported(t *testing.T) {
 	// The limit below applies to the whole process, including the log of a cached go test.
-	if os.Getenv("VOLANT_TEST_CHILD") == "" {
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-		child.Env = append(os.Environ(), "VOLANT_TEST_CHILD=1")
+	if !*isChild {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-child")
 		if out, err := child.CombinedOutput(); err != nil {
 			t.Fatalf("expected the test to pass in its own process: %v\n%s", err, out)
 		}
