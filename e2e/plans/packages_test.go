@@ -51,6 +51,14 @@ func TestPackageTasksAreApplied(t *testing.T) {
 	s.volant("plan site.yml --out site.plan", 0, "may remove more packages, including libjq1")
 	s.volant("apply site.plan", 0)
 
+	// Later tasks need what an autoremove takes away, as a dependency and by its name.
+	for _, later := range []string{"jq", "libjq1"} {
+		exec("apt-get install -y jq && apt-mark auto libjq1 && apt-get remove -y jq")
+		tasks(`apt: {autoremove: true}, apt: {name: ` + later + `}`)
+		s.volant("plan site.yml --out site.plan", 0, "follows an autoremove")
+		s.volant("apply site.plan", 0)
+	}
+
 	// A removal is work whatever changed_when says, and makes a plan without it stale.
 	tasks(`{apt: {autoremove: true}, changed_when: false}`)
 	exec("apt-mark auto hello")

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"volant/internal/lazyregexp"
+	"volant/internal/py"
 	"volant/internal/transaction"
 )
 
@@ -24,6 +25,12 @@ func (p *pending) followUnneeded(it *Item, t *Trial) {
 		}
 		t.Packages.unneeded = slices.DeleteFunc(slices.Clone(p.lists.unneeded), isListed)
 		t.Packages.follows = p.broad
+		p.lists.autoremoved = append(p.lists.autoremoved, t.Packages.unneeded...)
+		for _, c := range t.Packages.Changes {
+			if c.New == "" {
+				p.lists.autoremoved = append(p.lists.autoremoved, c.Name)
+			}
+		}
 	}
 	if !t.Changed || t.NoLog {
 		return
@@ -35,6 +42,23 @@ func (p *pending) followUnneeded(it *Item, t *Trial) {
 			p.lists.unneeded = append(p.lists.unneeded, name)
 		}
 	}
+}
+
+// mayNeedRemoved reports whether an item may install again what an earlier autoremove removes: as a
+// dependency of its new packages, or because it names it.
+func (l *packageLists) mayNeedRemoved(it *Item, t *Trial) bool {
+	args := transaction.Arguments{Dict: it.Args}
+	if len(l.autoremoved) == 0 || args.Removes() {
+		return false
+	}
+
+	installs := slices.ContainsFunc(t.Packages.Changes, func(c transaction.Change) bool { return c.New != "" })
+	return installs || slices.ContainsFunc(args.Names(), func(spec string) bool {
+		pattern, _, _ := strings.Cut(spec, "=")
+		return slices.ContainsFunc(l.autoremoved, func(name string) bool {
+			return py.Fnmatch(pattern, name) || py.Fnmatch(pattern+"[.:]*", name) // with its architecture
+		})
+	})
 }
 
 func unneededPackages(output string) []string {

@@ -22,6 +22,9 @@ const (
 // caveatSources is the value of Entry.Caveat after a change of repositories, pins or holds.
 const caveatSources = "follows a change of the package sources"
 
+// caveatAutoremove is the value of Entry.Caveat after an autoremove that is expected to have work.
+const caveatAutoremove = "follows an autoremove"
+
 // caveatSkipped is the value of Entry.Caveat for PackageTrial.SkippedRepository.
 const caveatSkipped = "may miss updates, because a repository is unavailable"
 
@@ -46,6 +49,9 @@ type PackageTrial struct {
 type packageLists struct {
 	refreshed, sourcesChanged bool
 	unneeded                  []string // what an autoremove would find
+	// autoremoved are the packages that an autoremove is expected to remove. Each task is simulated
+	// on the installed packages, so a later one does not show that it needs them back.
+	autoremoved []string
 }
 
 var (
@@ -109,6 +115,7 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 		return f
 	}
 
+	mayNeedRemoved := p.lists.mayNeedRemoved(it, t)
 	p.followUnneeded(it, t)
 	_, names := it.subjects(transaction.NameArguments...)
 	mayBeRemoved := p.removal && p.hasName(names, "")
@@ -119,6 +126,9 @@ func (p *pending) classifyVersions(it *Item, t *Trial, f finding) finding {
 	case p.lists.sourcesChanged && !args.Removes() && (t.Changed || args.DependsOnLists()):
 		trial.versions = VersionsAtApply
 		return finding{class: ClassAtApply, caveat: caveatSources, result: Uncertainty{Level: Unknown, Reason: caveatSources}}
+	case mayNeedRemoved:
+		trial.versions = VersionsAtApply
+		return finding{class: ClassAtApply, caveat: caveatAutoremove, result: Uncertainty{Level: Unknown, Reason: caveatAutoremove}}
 	case mayMissUpdates && !t.Changed:
 		trial.versions = VersionsAtApply
 		return finding{class: ClassAtApply, caveat: caveatSkipped, result: Uncertainty{Level: Unknown, Reason: caveatSkipped}}
