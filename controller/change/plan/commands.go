@@ -28,6 +28,12 @@ func commandLine(args *value.Dict) string {
 const (
 	sedText   = `(\\[^'"]|[^/\\'"\x60\n])*/`
 	sedScript = `((s/` + sedText + sedText + `[gpI\d]*|(\d+(,\d+)?|\$|/` + sedText + `)[pdq])(; ?)?)+`
+
+	listOptions = `( +(-[nvxw]+|-t +\w+|--(line-numbers|numeric|verbose|wait)))*`
+	// firewallQuery matches the commands that only list a firewall's rules or state.
+	firewallQuery = `ip6?tables` + listOptions + ` +(-[nvx]*[LS][nvx]*|--list(-rules)?)( +\w[\w-]*)?` + listOptions +
+		`|ip6?tables-save( -c| -t \w+)*|nft( -[ajns]+)* list( \w[\w-]*)+|ufw (status( verbose| numbered)?|app list|show \w+)` +
+		`|firewall-cmd( +--(state|permanent|(zone|policy)[= ][\w-]+|(list|get|query|info)-[\w-]+(=[\w./:-]+)?))+`
 )
 
 var (
@@ -45,7 +51,7 @@ var (
 		`uname|uptime|who|nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache (policy|show|madison)|` +
 		`lsb_release|getenforce|systemctl (is-\w+|status|show)|git (rev-parse|describe)|passwd -S|dpkg-divert --list)(\s.*)?` +
 		`|(sort|uniq)( -[cnruV]+)*|(awk( -F ?[^\s\x00]+)? |sed \x01)[^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
-		`|\S+ (--version|-V))$`)
+		`|\S+ (--version|-V))$|^((/usr)?/s?bin/)?(` + firewallQuery + `)$`)
 	// search matches find with only those options that change nothing.
 	search = lazyregexp.New(`^((/usr)?/bin/)?find( +([^-\s\x00$][^\s\x00$]*|-\d+|-[ugoa]+[+=][rwxst]+|-([LHPoa]|i?name|i?path|i?regex|x?type|perm|(no)?(user|group)|[ug]id|size|empty|` +
 		`[acm](time|min)|newer|(max|min)depth|xdev|mount|not|or|and|prune|print0?|executable|links)))*$`)
