@@ -19,8 +19,10 @@ const (
 	ChangePackage  ChangeKind = "package"  // the package
 	ChangeCheckout ChangeKind = "checkout" // the directory of a git working copy
 	ChangeSELinux  ChangeKind = "selinux"  // the policy store, such as "targeted", whose local settings and modules it is
-	ChangeProgram  ChangeKind = "program"  // a command or Python module whose effects are not all known
-	ChangeExternal ChangeKind = "external" // something that is never reversed, such as an HTTP request or a reboot
+	// ChangeFirewalld is an entry of a zone in the running firewalld, such as "public port 80/tcp".
+	ChangeFirewalld ChangeKind = "firewalld"
+	ChangeProgram   ChangeKind = "program"  // a command or Python module whose effects are not all known
+	ChangeExternal  ChangeKind = "external" // something that is never reversed, such as an HTTP request or a reboot
 )
 
 // Reversal says how a change is reversed.
@@ -54,6 +56,9 @@ func (c Change) Unnamed() Change {
 // MaxChanges bounds Changes.List.
 const MaxChanges = 2000
 
+// MaxChangeWarnings bounds Changes.Warnings.
+const MaxChangeWarnings = 16
+
 // Changes are what one sub-task changed.
 type Changes struct {
 	List []Change `cbor:"1,keyasint,omitempty"` // in order; beyond MaxChanges, reversible ones are left out first
@@ -61,6 +66,8 @@ type Changes struct {
 	Omitted int `cbor:"2,keyasint,omitempty"`
 	// StoreBytes is the size of this user's undo store after the sub-task; 0 if it did not use the store.
 	StoreBytes int64 `cbor:"3,keyasint,omitempty"`
+	// Warnings are about changes that the user would not expect. There are up to MaxChangeWarnings.
+	Warnings []string `cbor:"4,keyasint,omitempty"`
 }
 
 // HomeRemoval precedes the path in the name of the external change that removes a home directory.

@@ -59,6 +59,7 @@ func (c *Changes) append(b []byte) []byte {
 	f.changes(1, c.List)
 	f.Int(2, int64(c.Omitted))
 	f.Int(3, c.StoreBytes)
+	f.Texts(4, c.Warnings)
 	return f.B
 }
 
@@ -71,6 +72,8 @@ func (c *Changes) parse(p *Parser) error {
 			return p.int(&c.Omitted)
 		case 3:
 			return p.Int64(&c.StoreBytes)
+		case 4:
+			return listOf(p, &c.Warnings, MaxChangeWarnings, func(text *string, p *Parser) error { return shortText(p, text) })
 		}
 		return p.Skip()
 	})

@@ -47,6 +47,9 @@ type UndoScope struct {
 	// Rollout identifies the open rollout that may have to undo the run. The store keeps the run's data
 	// until that rollout is released, or for MaxRollout.
 	Rollout string `cbor:"16,keyasint,omitempty"`
+	// Planned says that the run applies a plan, which has shown what an undo would leave. As with
+	// Armed and Rollout, a sub-task then fails before a change whose old state cannot be saved.
+	Planned bool `cbor:"17,keyasint,omitempty"`
 	// Guard is LockoutRequest.Guard. The sub-task runs only while that guard is armed.
 	Guard string `cbor:"20,keyasint,omitempty"`
 	// PlaybookID is a digest of the run's job or of the location of its playbooks, and PlaybookSum

@@ -77,6 +77,7 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Bool(14, s.NoDiff)
 	f.Bool(15, s.Programs)
 	f.Text(16, s.Rollout)
+	f.Bool(17, s.Planned)
 	f.Text(20, s.Guard)
 	f.Int(22, s.PlaybookID)
 	f.Int(23, s.PlaybookSum)
@@ -119,6 +120,8 @@ func (s *UndoScope) parse(p *Parser) error {
 			return p.Bool(&s.Programs)
 		case 16:
 			return shortText(p, &s.Rollout)
+		case 17:
+			return p.Bool(&s.Planned)
 		case 20:
 			return p.Text(&s.Guard)
 		case 22:

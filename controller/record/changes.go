@@ -25,7 +25,7 @@ var changeKinds = map[wire.ChangeKind]bool{
 	wire.ChangeFile: true, wire.ChangeUnit: true, wire.ChangeRestart: true, wire.ChangeReload: true, wire.ChangeSysctl: true,
 	wire.ChangeMount: true, wire.ChangeHostname: true, wire.ChangeCrontab: true, wire.ChangeUser: true, wire.ChangeGroup: true,
 	wire.ChangePassword: true, wire.ChangePackage: true, wire.ChangeProgram: true, wire.ChangeExternal: true,
-	wire.ChangeCheckout: true, wire.ChangeSELinux: true,
+	wire.ChangeCheckout: true, wire.ChangeSELinux: true, wire.ChangeFirewalld: true,
 }
 
 // transparent are the actions that change nothing on a host, or whose changes the host's store has before they are made.

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"volant/actions"
 	"volant/bootstrap/enrol"
 	"volant/controller/change"
+	"volant/controller/change/plan"
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
@@ -142,6 +144,9 @@ func (h *managedHost) askForUndo(task *wire.Task) {
 		task.Undo = h.runner.opt.Changes.Scope(h.targetName(), h.trackedTask())
 		h.hideSecretPaths(task.Undo)
 	}
+	if task.Undo != nil {
+		task.Undo.Planned = h.runner.opt.Hold != nil
+	}
 }
 
 // noteChanges collects what became of a sub-task.
@@ -166,7 +171,13 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 		out.Fault = unanswered
 	}
 	if out.Changes != nil && !task.Check {
+		if h.onlyAsks(task) {
+			out.Changes.List = slices.DeleteFunc(out.Changes.List, func(c wire.Change) bool { return c.Kind == wire.ChangeProgram })
+		}
 		c.Add(h.becomeUser(ctx), out.Changes)
+		for _, text := range out.Changes.Warnings {
+			h.warn(events.Warning{Msg: h.targetName() + ": " + record.Printable(text)})
+		}
 		c.reported = c.reported || alwaysChanged[actions.Short(h.resolved)] || (out.Result.Dict != nil && IsChanged(out.Result.Dict))
 	}
 	fault := out.Fault
@@ -186,6 +197,15 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 	case fault != nil && out.Changes == nil:
 		c.Lost(h.becomeUser(ctx), actions.Short(task.Module))
 	}
+}
+
+// onlyAsks reports whether a sub-task is a command of an action plugin, such as id, that is known
+// to only read. The item's own arguments do not show that.
+func (h *managedHost) onlyAsks(task *wire.Task) bool {
+	if alwaysChanged[actions.Short(h.resolved)] || task.Args.Dict == nil || len(task.Files) > 0 {
+		return false
+	}
+	return plan.KnownReader(actions.Short(task.Module), task.Args.Dict, value.NewDict(0), true)
 }
 
 // unanswered stands for the fault of a sub-task without an outcome.

@@ -23,6 +23,13 @@ func TestUndoOfDnf(t *testing.T) {
 		t.Fatalf("expected the packages\n%s\ngot\n%s", before, after)
 	}
 
+	// Somebody has come to rely on the dependency.
+	run = applyAsRoot(l, "dnf: {name: lab-app}")
+	onSystemdHost(l, "dnf -y mark install lab-lib || dnf -y mark user lab-lib")
+	wantVolant(l, "undo "+run, 2, "left alone", "lab-lib", "manually")
+	onSystemdHost(l, "rpm -q lab-app lab-lib")
+	wantVolant(l, "undo --override "+run, 0)
+
 	// dnf still works, although rpm has removed the packages. An upgrade is not reversed.
 	run = applyAsRoot(l, "package: {name: [lab-app, lab-tool], state: latest}")
 	wantVolant(l, "undo "+run, 2, "partly undone: h1", "lab-tool")

@@ -28,7 +28,7 @@ func revertLosesNoData(g *guarded) {
 	g.sh("head -c 6000000 /dev/urandom > /opt/large; echo key > /opt/tls.key; mkdir /etc/app; echo old > /etc/app/conf")
 	sum := g.sh("sha256sum < /opt/large")
 	verdict := g.revert(`- copy: {src: /opt/large, dest: /srv/large, remote_src: true}
-- file: {path: /opt/large, state: absent}
+- command: rm /opt/large
 - command: mv /opt/tls.key /etc/app/
 - copy: {dest: /etc/app/conf, content: generated-once}
 - {copy: {dest: ~/own, content: own}, become: false}

@@ -68,7 +68,8 @@ type Env struct {
 	Output func(stream uint8, p []byte)
 	// Send sends a file to the controller.
 	Send func(ctx context.Context, path string) (size int64, err error)
-	// Abandoned, if set, reports whether the sub-task was given up while its module was blocked.
+	// Abandoned, if set, reports whether the sub-task was given up while its module was blocked,
+	// or was refused a change whose old state cannot be saved.
 	// The module must change nothing after that.
 	Abandoned func() bool
 	// Logged, if set, is called when a built-in module has left its line in the host's log.

@@ -149,6 +149,9 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 		stopYielding := x.undo.Yield(task)
 		out := x.execute(ctx, cancel, r, task, output)
 		stopYielding()
+		if err := r.recorder.Refusal(); err != nil {
+			out = refused(err)
+		}
 		if r.recorder != nil {
 			span := watch.Begin(stopwatch.Undo, "")
 			out.Changes = r.recorder.End(ctx)
@@ -253,7 +256,7 @@ func (x *Executor) run(ctx context.Context, t *taskHandle, task *wire.Task, dir 
 			defer stopwatch.Begin(ctx, stopwatch.Transfer, "Python code").End()
 			return x.store.Layout(ctx, m, t.fetch)
 		},
-		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.cut.Load,
+		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.stopped,
 	}
 	if t.recorder != nil {
 		processes := x.undo.Processes(task)

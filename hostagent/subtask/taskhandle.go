@@ -53,6 +53,9 @@ func (r *taskHandle) use(f func() error) error {
 	return f()
 }
 
+// stopped reports whether the module must make no further change.
+func (r *taskHandle) stopped() bool { return r.cut.Load() || r.recorder.Refusal() != nil }
+
 func (r *taskHandle) fetch(ctx context.Context, want []stage.Hash, each func(int, io.Reader) error) error {
 	return r.use(func() error { return r.t.fetch(ctx, want, each) })
 }

@@ -3,6 +3,7 @@ package subtask
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"volant/hostagent/undo"
 	"volant/hostagent/undo/resource"
@@ -30,6 +31,13 @@ func (x *Executor) serveUndo(ctx context.Context, env *Env, task *wire.Task) (*w
 	}
 	out.Changes = changes
 	return out, nil
+}
+
+// refused is the outcome of a sub-task that was stopped because it could not save an old state.
+// Outcome.Changes has all that it did until then.
+func refused(err error) *wire.Outcome {
+	const advice = "%w. Make room, raise undo_max_size, or give up undo with VOLANT_UNDO=off"
+	return Fault(wire.FaultInternal, false, fmt.Errorf(advice, err))
 }
 
 // ReleaseUndo forgets the undo keys of the session, which has ended.

@@ -62,6 +62,7 @@ func (t *transaction) adoptLog(ctx context.Context, log string) (complete bool) 
 			for _, e := range s.entries {
 				copies[e] = r.copyEntry(h, e)
 			}
+			r.copyTimes(s)
 		})
 
 		for e, copied := range copies {

@@ -58,6 +58,10 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	// They come first, so that they are undone last: disabling a unit also removes its links.
 	r.entries = append(r.observed(seen), r.entries...)
 	r.flush(false)
+	started := r.startedServices(ctx)
+	r.entries = append(r.entries, started...)
+	r.timeNotes.noteObserved(seen)
+	r.times = append(r.times, r.timeNotes.changes(r.entries, r.out.log != nil)...)
 	r.entries = slices.DeleteFunc(r.entries, (*entry).unchanged)
 	if !interrupted {
 		r.reported = slices.DeleteFunc(r.reported, r.isRefusedHomeRemoval)
@@ -69,17 +73,24 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	if len(r.entries) == 0 && r.out.log == nil {
 		return changesOf(r.reported, 0)
 	}
+	if len(r.entries) > 0 && r.begin() == nil {
+		r.noteLaterRules(ctx)
+	}
 	if err := r.commit(); err != nil && len(r.entries) > 0 {
 		r.out.log.incomplete()
 		for _, e := range r.entries {
-			e.giveUp(notSaved(err))
+			e.lose(err)
 		}
 	}
 	list := make([]wire.Change, 0, len(r.entries)+len(r.reported))
 	for _, e := range r.entries {
 		list = append(list, e.change())
 	}
-	return changesOf(append(list, r.reported...), r.out.log.storeBytes())
+	changes := changesOf(append(list, r.reported...), r.out.log.storeBytes())
+	if changes != nil {
+		changes.Warnings = append(r.unsavedWarnings(), startWarnings(started)...)
+	}
+	return changes
 }
 
 // isRefusedHomeRemoval reports whether c announced a userdel that left both the user and the home.
@@ -118,7 +129,7 @@ func (r *Recorder) commit() error {
 		return err
 	}
 	o, s := &r.out, r.scope
-	h := head{Kind: frameEnd, Key: o.key.id, Time: o.time, Empty: len(r.entries) == 0, Files: r.accounts.written(r.entries)}
+	h := head{Kind: frameEnd, Key: o.key.id, Time: o.time, Empty: len(r.entries)+len(r.times) == 0, Files: r.accounts.written(r.entries)}
 	for _, e := range r.entries {
 		if e.Kind == wire.ChangeFile {
 			_, replaced := files.Times(e.Before)
@@ -138,7 +149,7 @@ func (r *Recorder) commit() error {
 			h.Author.Playbook = playbookOf(s)
 		}
 	}
-	err := o.log.append(appendFrame(o.buf[:0], &h, o.key, encode(r.entries)), margin{})
+	err := o.log.append(appendFrame(o.buf[:0], &h, o.key, encode(r.withTimes())), margin{})
 	if err == nil && s.Armed {
 		err = o.log.sync()
 	}

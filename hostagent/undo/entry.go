@@ -55,9 +55,14 @@ type entry struct {
 	Unproven bool `cbor:"50,keyasint,omitempty"`
 	// LacksState says that files which belong with this one changed unsaved. See toolState.
 	LacksState bool `cbor:"51,keyasint,omitempty"`
+	// Rules is set once a run has started a firewall.
+	Rules *liveRules `cbor:"59,keyasint,omitempty"`
+	// Times is set in the entry of kindTimes.
+	Times []timeChange `cbor:"60,keyasint,omitempty"`
 
 	settled bool // After is known
 	inTree  bool
+	unsaved error  // why the old state was not saved
 	held    []byte // the content of a tentative change, which is not in the log yet
 	late    bool   // it was described after a program had started
 	step    *step  // when it was read from a log

@@ -36,6 +36,7 @@ type step struct {
 	empty    bool
 	content  map[[2]int]frame // by entry and part
 	entries  []*entry         // after decrypt
+	times    *entry           // likewise; nil if it has none. See kindTimes.
 }
 
 // history is the log of a run as it was when it was opened.
@@ -224,6 +225,7 @@ func (h *history) decrypt(keys [][]byte) error {
 			s.entries = append(observed, s.entries...)
 		}
 		s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool { return e == nil })
+		s.takeTimes()
 		for _, e := range s.entries {
 			e.step, e.settled = s, ended || e.Observed
 			if !ended && e.Intent != nil {

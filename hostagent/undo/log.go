@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -29,6 +30,8 @@ type runLog struct {
 	name    string
 	users   int
 	session string
+
+	startedFirewall atomic.Bool // see noteLaterRules
 
 	mu         sync.Mutex // guards what follows
 	dir        *directory

@@ -92,19 +92,17 @@ func (r *Recorder) flushFile(f *contentFile) {
 		return
 	}
 	for _, e := range f.entries {
-		e.giveUp(notSaved(f.err))
+		e.lose(f.err)
 	}
 	f.entries = nil
-	if r.scope.Armed {
-		o.log.incomplete() // see flush
-	}
+	r.markGap()
 }
 
 // buffer adds a frame of an entry.
 func (r *Recorder) buffer(e *entry, h head, secret []byte) {
 	o := &r.out
 	if err := r.begin(); err != nil {
-		e.giveUp(notSaved(err))
+		e.lose(err)
 		return
 	}
 	h.Key, h.Time = o.key.id, o.time
@@ -138,11 +136,11 @@ func (r *Recorder) flush(changeFollows bool) {
 	}
 	if err != nil {
 		for _, e := range o.waiting {
-			e.giveUp(notSaved(err))
+			e.lose(err)
 		}
 	}
-	if (err != nil || o.err != nil) && changeFollows && r.scope.Armed {
-		o.log.incomplete() // after a crash there is neither an end frame nor a controller to tell
+	if (err != nil || o.err != nil) && changeFollows {
+		r.markGap()
 	}
 	o.buf, o.waiting, o.content = o.buf[:0], o.waiting[:0], false
 }
@@ -194,7 +192,7 @@ func (w *contentWriter) start() {
 		return
 	}
 	if err := w.r.reserve(size, true); err != nil {
-		w.e.giveUp(notSaved(err))
+		w.e.lose(err)
 		w.file = nil
 	}
 	w.file.add(w.e)

@@ -58,14 +58,19 @@ func (t *transaction) putBack(ctx context.Context, from, to int64) {
 		}
 
 		for _, s := range slices.Backward(h.steps) {
-			u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() {
+			if s.times != nil && (s.times.PutBack || skipped(s.times)) {
+				continue
+			}
+
+			restore := func() {
 				for batch := range u.batches(ctx, slices.DeleteFunc(undoOrder(s.entries), skipped)) {
 					results := u.restoreEntries(ctx, batch)
 					if e := batch[0]; present && errors.Is(results[e].err, errEdited) {
 						u.replaceRewritten(ctx, e)
 					}
 				}
-			})
+			}
+			u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() { u.restoringTimes(ctx, s, restore) })
 		}
 		t.changes = u.changes
 	})

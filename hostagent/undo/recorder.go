@@ -38,23 +38,30 @@ type Recorder struct {
 	putBack     bool   // see entry.PutBack
 	undoes      string // see author.Undoes
 
+	// mustSave says that the sub-task is refused a change whose old state cannot be saved.
+	mustSave bool
+
 	abandoned, ending atomic.Bool
+	refusal           atomic.Pointer[error]
 
 	namesMu sync.Mutex // guards names; unlike mu, it is never held during I/O
 	names   []subject
 
-	mu       sync.Mutex // guards what follows
-	ended    bool
-	intent   *intent // of the next entry
-	entries  []*entry
-	latest   map[subject]*entry
-	saved    map[subject]*entry // observed entries whose content is in the log
-	trees    []string
-	reported []wire.Change // those that no log needs
-	accounts accountStamps
-	kinds    kinds
-	watch    watch
-	out      output
+	mu        sync.Mutex // guards what follows
+	mayRefuse bool       // mustSave, during a description
+	ended     bool
+	intent    *intent // of the next entry
+	entries   []*entry
+	latest    map[subject]*entry
+	saved     map[subject]*entry // observed entries whose content is in the log
+	trees     []string
+	reported  []wire.Change // those that no log needs
+	accounts  accountStamps
+	timeNotes timeNotes
+	times     []timeChange // at the end
+	kinds     kinds
+	watch     watch
+	out       output
 }
 
 // Record returns the recorder of a sub-task of a session, or nil if it needs none. s may be nil.
@@ -71,6 +78,7 @@ func (s *Store) Record(session string, task *wire.Task) *Recorder {
 	}
 	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths, demand: space.DemandOf(task)}
 	r.watch.task = task
+	r.mustSave = reliesOnUndo(task.Undo) && !task.NoChange // such a task has proved to be converged
 	if task.Undo.Handler {
 		r.keepCommand(task)
 	}
@@ -89,14 +97,15 @@ func (r *Recorder) keepCommand(task *wire.Task) {
 	}
 }
 
-// Describe saves the old state of what is about to change. If it cannot, the change is reported as irreversible.
+// Describe saves the old state of what is about to change. If it cannot, the change is reported
+// as irreversible, or Refusal forbids it.
 func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 	if c.Kind == "" {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.ended || r.abandoned.Load() {
+	if r.ended || r.abandoned.Load() || r.Refusal() != nil {
 		return
 	}
 	if c.Kind == wire.ChangeProgram && r.scope.Private {
@@ -110,7 +119,9 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 	if r.accounts == nil && (c.Kind == wire.ChangeProgram || ofAccount(c.Kind)) {
 		r.accounts = stampAccounts()
 	}
-	written := r.out.files
+	r.noteRunning(c)
+	written, known := r.out.files, len(r.entries)
+	r.mayRefuse = r.mustSave
 	switch {
 	case c.Kind == wire.ChangeProgram:
 		r.program(ctx, c)
@@ -121,7 +132,7 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 	case c.Kind == wire.ChangeCheckout:
 		r.saveCheckout(ctx, c)
 	case c.Kind != wire.ChangeFile:
-		r.save(ctx, c)
+		r.noteEarlierRules(ctx, r.save(ctx, c))
 	case c.Tree:
 		r.saveTree(ctx, c)
 	default:
@@ -129,12 +140,21 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 		r.save(ctx, c)
 	}
 	r.flush(true)
+	if r.mustSave {
+		r.refuseUnsaved(c, known)
+	}
+	r.mayRefuse = false
 	if r.out.files > written && r.demand == space.Unknown { // the sub-task has yet to write
 		r.store.GiveWay(r.demand)
 	}
 }
 
 func (r *Recorder) program(ctx context.Context, c resource.Change) {
+	if r.watch.window == nil {
+		for _, rule := range system.FirewallCommands(r.watch.commandLine()) {
+			r.save(ctx, rule)
+		}
+	}
 	r.observeProgram(ctx, c)
 	if c.Described {
 		return
@@ -207,6 +227,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 		r.put(e)
 		return e
 	}
+	defer r.timeNotes.noteDescribed(e)
 	if r.holds(c) {
 		var held bytes.Buffer
 		if e.Before, err = kind.Read(ctx, e.Name, &held); err == nil {
@@ -220,7 +241,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	if e.Before, err = kind.Read(ctx, e.Name, content); err == nil {
 		content.close()
 	} else {
-		e.giveUp(notSaved(err))
+		e.lose(err)
 		e.Metadata = e.Kind == wire.ChangeFile // enough to tell whether it changes
 		e.Before, err = r.kinds.of(e).Read(ctx, e.Name, nil)
 		e.Unknown = err != nil
@@ -233,7 +254,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 // holds reports whether the old state of a change stays in memory until the resource has changed,
 // so that a converged task writes nothing.
 func (r *Recorder) holds(c resource.Change) bool {
-	if !c.Tentative || r.scope.Armed {
+	if !c.Tentative || r.scope.Armed || r.mustSave {
 		return false
 	}
 	if c.Kind != wire.ChangeFile || c.Metadata {

@@ -39,10 +39,11 @@ type undoer struct {
 	// runtimeRules are journal.RuntimeRules.
 	runtimeRules []system.FirewalldRule
 
-	recorder  *Recorder // of the step that is being undone
-	diffBytes int
-	items     []wire.UndoItem
-	changes   wire.Changes
+	recorder      *Recorder // of the step that is being undone
+	diffBytes     int
+	restoredFiles int
+	items         []wire.UndoItem
+	changes       wire.Changes
 }
 
 func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer {
@@ -58,7 +59,8 @@ func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer
 // restore goes through the plan's actions for the selected steps, the latest first. It carries them out unless it is a preview.
 func (u *undoer) restore(ctx context.Context, p *plan, wanted func(*entry) bool) {
 	for _, s := range slices.Backward(u.h.steps) {
-		if u.selected(s) && slices.ContainsFunc(s.entries, wanted) && ctx.Err() == nil && u.halted == nil {
+		onlyTimes := len(s.entries) == 0 && s.times != nil && wanted(s.times)
+		if u.selected(s) && (onlyTimes || slices.ContainsFunc(s.entries, wanted)) && ctx.Err() == nil && u.halted == nil {
 			u.restoreStep(ctx, p, s, wanted)
 		}
 	}
@@ -74,11 +76,13 @@ func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step, wanted func(
 	u.stopFirewalls(ctx, p, s)
 	known := len(u.changes.List)
 	u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() {
-		for batch := range u.batches(ctx, entries) {
-			if u.halted == nil {
-				u.carryOut(ctx, p, batch)
+		u.restoringTimes(ctx, s, func() {
+			for batch := range u.batches(ctx, entries) {
+				if u.halted == nil {
+					u.carryOut(ctx, p, batch)
+				}
 			}
-		}
+		})
 	})
 	if u.halted != nil {
 		return
@@ -282,6 +286,7 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		if acted(errs[i]) {
 			u.preview.restored(e, todo[i].From)
 			if e.Kind == wire.ChangeFile && !u.opt.Check {
+				u.restoredFiles++
 				system.FileRestored(ctx, e.Name)
 			}
 		}

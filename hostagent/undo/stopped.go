@@ -24,6 +24,9 @@ func (r *Recorder) noteServices() {
 // by the time that the log is opened.
 func (r *Recorder) runningBefore() *system.Running {
 	running := system.ReadRunning()
+	if earlier := r.watch.running; earlier != nil {
+		running.Services = slices.Clone(earlier.Services)
+	}
 	for _, e := range r.entries {
 		if e.Kind == wire.ChangeUnit && !e.Unknown && !system.Runs(e.Before) {
 			running.Services = slices.DeleteFunc(running.Services, func(name string) bool { return name == e.Name })

@@ -133,6 +133,7 @@ func (t *transaction) makePlan(ctx context.Context, open bool) error {
 	if !t.req.Lockout {
 		t.services.leaveRunningReleases(ctx, mayControl)
 		t.services.addPendingEdits(ctx)
+		addFlushedRules(ctx, p)
 		t.services.addBusyUsers(ctx, t.Actions)
 	}
 	if t.healthMatters() && t.isUnhealthy(ctx) {

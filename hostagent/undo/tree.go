@@ -28,7 +28,7 @@ func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
 		err = r.reserveTree(paths, c.Metadata)
 	}
 	if err != nil {
-		r.opaque(ctx, root, notSaved(err))
+		r.opaque(ctx, root, notSaved(err)).unsaved = err
 		return
 	}
 	if len(paths) == 0 {
@@ -47,10 +47,11 @@ func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
 }
 
 // opaque adds the change of a tree whose entries are not known.
-func (r *Recorder) opaque(ctx context.Context, root, why string) {
+func (r *Recorder) opaque(ctx context.Context, root, why string) *entry {
 	e := r.add(&entry{Kind: wire.ChangeFile, Name: root, Metadata: true, Unknown: true, Reversal: wire.ReversalNone, Note: why})
 	e.Before, _ = r.kinds.of(e).Read(ctx, root, nil) // only for its summary
 	r.put(e)
+	return e
 }
 
 // reserveTree makes room for a tree. A large one gets a single content file, so that it is kept or given up as a whole.

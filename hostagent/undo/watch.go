@@ -30,6 +30,7 @@ type watch struct {
 	tools     []*generated.Set // that the task names, see toolState
 	toolFiles []*entry
 
+	running   *system.Running // see noteRunning
 	survey    func() []resource.Observation
 	window    *observe.Window
 	probe     func() bool // reports whether packages differ from the start of the survey
@@ -210,7 +211,7 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 			e.Reversal = kind.Reversal()
 			e.noteDangling()
 			if content, err := o.OldContent(); err != nil {
-				e.giveUp(notSaved(err))
+				e.lose(err)
 			} else {
 				r.saveContent(e, content)
 			}

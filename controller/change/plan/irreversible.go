@@ -24,7 +24,7 @@ type Irreversible struct {
 var (
 	packageManagers = []string{"apt", "dnf", "dnf5", "package", "yum"}
 	// fileModules are not built in, but agents save the files that they edit.
-	fileModules = []string{"acl", "get_url", "htpasswd", "ini_file", "pam_limits", "pamd", "sudoers", "xml"}
+	fileModules = []string{"acl", "firewalld", "get_url", "htpasswd", "ini_file", "pam_limits", "pamd", "sudoers", "ufw", "xml"}
 	// replacedPackages matches the lists of apt's output that name installed packages.
 	replacedPackages = lazyregexp.New(`The following packages will be (upgraded|REMOVED|DOWNGRADED):((?:\n +.*)*)`)
 	versionedName    = lazyregexp.New(`[=*]|-\d|\.rpm\b`)

@@ -13,6 +13,8 @@ type batch struct {
 	*rand.Rand
 	// commands is the percentage of the changes that a run makes with a command.
 	commands int
+	// armed says that the run refuses to remove what it cannot save.
+	armed bool
 
 	tasks, script []string
 	repeatable    []string // the tasks that a second run finds converged

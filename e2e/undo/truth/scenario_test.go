@@ -37,7 +37,7 @@ func newScenario(seed uint64) *scenario {
 
 	switch seed % 5 {
 	case 2:
-		s.lockout = true
+		s.lockout, s.run.armed = true, true
 	case 3:
 		s.kill = killSteps[seed/5%uint64(len(killSteps))]
 		s.planKill()

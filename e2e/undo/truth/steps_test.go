@@ -126,7 +126,7 @@ func (b *batch) rotateKey(a *app) {
 
 // moveArchive moves a file that is larger than the store.
 func (b *batch) moveArchive(a *app) {
-	if a.once("archive") {
+	if !b.armed && a.once("archive") {
 		b.count("move large file: " + b.move("/opt/"+a.name+"-archive", "/srv/"+a.name+"-archive"))
 	}
 }

@@ -108,6 +108,9 @@ func (f *file) hash(ctx context.Context, h *handle, in descriptor, content io.Wr
 	if unix.Fstat(h.fd, &now) == nil && (now.Size != h.st.Size || now.Mtim != h.st.Mtim) {
 		return errors.New("it changed while it was read")
 	}
+	if h.st.Blocks*512 < h.st.Size {
+		f.Holes = in.holes(f.Size)
+	}
 	return nil
 }
 

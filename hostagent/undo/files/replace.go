@@ -54,7 +54,10 @@ func (x *restorer) replace(ctx context.Context) error {
 			return err
 		}
 		defer saved.Close() //nolint:errcheck // synced
-		if err := x.fill(ctx, saved, x.content); err != nil {
+		if err := saved.Truncate(x.to.Size); err != nil {
+			return fmt.Errorf("writing the old content: %w", err)
+		}
+		if err := x.fill(ctx, &sparseWriter{file: saved, holes: x.to.Holes}, x.content); err != nil {
 			return err
 		}
 		if err := saved.Sync(); err != nil {
@@ -147,13 +150,24 @@ func (x *restorer) overwrite(ctx context.Context, content io.Reader) error {
 	if err := x.unchanged(); err != nil {
 		return err
 	}
-	if err = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, x.to.Size); !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
-		if _, err = f.Write(b.Bytes()); err == nil {
-			err = errors.Join(f.Truncate(x.to.Size), f.Sync())
-		}
-	}
-	if err != nil {
+	if err := x.writeInPlace(f, b.Bytes()); err != nil {
 		return fmt.Errorf("writing the old content: %w", err)
 	}
 	return x.finish(x.held)
+}
+
+func (x *restorer) writeInPlace(f *os.File, content []byte) error {
+	err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, x.to.Size)
+	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
+		return err
+	}
+	if x.to.Holes != nil { // ext4 frees no block past the end
+		if err := f.Truncate(x.to.Size); err != nil {
+			return err
+		}
+	}
+	if _, err := (&sparseWriter{file: f, holes: x.to.Holes}).Write(content); err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(x.to.Size), f.Sync())
 }

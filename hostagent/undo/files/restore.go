@@ -196,6 +196,9 @@ func (x *restorer) put(ctx context.Context) error {
 	case x.to.Unsaved && x.to.regular() && !x.from.sameContent(x.to):
 		return fmt.Errorf("%w: the content changed, and only the attributes were saved", resource.ErrNotReversed)
 	case x.from.sameContent(x.to) && (sameInode || x.to.Unsaved || x.to.kind() == unix.S_IFDIR):
+		if x.to.kind() == unix.S_IFDIR && x.from.Mtime != x.left.Mtime { // its entries have changed since
+			x.to.Mtime = x.from.Mtime
+		}
 		return x.finish(x.held)
 	case sameInode && x.from.regular() && x.to.regular() && x.from.Links > 1 && x.to.Links > 1:
 		return x.overwrite(ctx, x.content)

@@ -65,6 +65,7 @@ type extra struct {
 	Unsaved bool      `cbor:"6,keyasint,omitempty"`
 	Keys    bool      `cbor:"7,keyasint,omitempty"` // it lists authorized SSH keys
 	Lines   []keyLine `cbor:"8,keyasint,omitempty"` // of such a file
+	Holes   []hole    `cbor:"9,keyasint,omitempty"`
 }
 
 // file is a decoded state. The zero value is absent.

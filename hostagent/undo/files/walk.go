@@ -1,6 +1,7 @@
 package files
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,7 +52,11 @@ func Walk(path string, limit int) (paths []string, complete bool) {
 			return
 		}
 		paths = append(paths, path)
-		fd, err := unix.Openat(dir, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+		const flags = unix.O_RDONLY | unix.O_DIRECTORY | unix.O_NOFOLLOW | unix.O_CLOEXEC
+		fd, err := unix.Openat(dir, name, flags|unix.O_NOATIME, 0)
+		if errors.Is(err, unix.EPERM) { // it belongs to another user
+			fd, err = unix.Openat(dir, name, flags, 0)
+		}
 		if err != nil {
 			complete = complete && (absent(err) || err == unix.ELOOP) //nolint:errorlint // from the system call
 			return

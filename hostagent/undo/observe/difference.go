@@ -50,6 +50,7 @@ func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) [
 			o.Foreign, o.Unrestorable = true, ByOther+who
 		}
 		o.Anonymous = t.anonymous(path)
+		o.Directory = t.stateBefore(s, filepath.Dir(path))
 		if after != nil {
 			o.After = after.state()
 		}
@@ -80,6 +81,18 @@ func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) [
 	}
 	slices.Reverse(removed)
 	return t.withTruncated(s, append(removed, others...))
+}
+
+// stateBefore returns the state that a path had when a span began, if it was read.
+func (t *tree) stateBefore(s *span, path string) resource.State {
+	e, readAgain := s.before[path]
+	if !readAgain {
+		e = t.entries[path]
+	}
+	if e == nil || e.read == nil {
+		return resource.State{}
+	}
+	return e.read.state
 }
 
 // shared reports whether another user could have changed a file, and the kernel would not have told.

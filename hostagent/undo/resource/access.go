@@ -36,7 +36,7 @@ var accessParameters = []string{"net.ipv4.conf.", "net.ipv6.conf."}
 func DecidesAccess(kind wire.ChangeKind, name string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(name+"/", prefix) }
 	switch kind {
-	case wire.ChangeUser, wire.ChangePassword, wire.ChangeGroup:
+	case wire.ChangeUser, wire.ChangePassword, wire.ChangeGroup, wire.ChangeFirewalld:
 		return true
 	case wire.ChangeUnit, wire.ChangeRestart, wire.ChangeReload:
 		return isAccessService(path.Base(name))

@@ -146,6 +146,8 @@ type Observation struct {
 	Name          string
 	Before, After State
 	Content       []byte // of Before
+	// Directory is the state that the directory of a file had before, if it is known.
+	Directory State
 	// Load, if set, returns the content in place of Content, so that only one is in memory at a time.
 	Load func() ([]byte, error)
 	// Unrestorable says why the change is only reported. It is empty for one that can be reversed.

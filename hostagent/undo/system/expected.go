@@ -48,6 +48,10 @@ func Expected(module string, args *value.Dict) (changes []resource.Change, descr
 	case "ansible.posix.seboolean":
 		changes = SELinuxStores()
 		return changes, len(changes) > 0 && a.on("persistent")
+	case "ansible.posix.firewalld":
+		return a.firewalld()
+	case "community.general.ufw":
+		return a.ufw()
 	case "group":
 		return Group(a.text("name")), true
 	case "apt", "dnf", "dnf5", "dpkg_selections": // Survey finds their changes

@@ -64,6 +64,17 @@ func (f Firewall) Reload(ctx context.Context, check bool, runtime []FirewalldRul
 	return start(ctx, f.Name, "reload")
 }
 
+// ufw describes the module of that name. The kernel's rules follow these files.
+func (a arguments) ufw() (changes []resource.Change, described bool) {
+	for _, file := range []string{UFWConfig, "/etc/ufw/user.rules", "/etc/ufw/user6.rules", "/etc/default/ufw"} {
+		changes = append(changes, linkedFile(file)...)
+	}
+	if state := a.text("state"); state == "enabled" || state == "reloaded" {
+		changes = append(changes, SysctlFile("/etc/ufw/sysctl.conf")...)
+	}
+	return changes, true
+}
+
 // reloadUFW follows ufw.conf, because the command ufw turns the firewall on and off without its service.
 func reloadUFW(ctx context.Context, check bool) error {
 	if _, err := os.Stat(ufwInit); err != nil {

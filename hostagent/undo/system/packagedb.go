@@ -253,15 +253,10 @@ func comparePackages(before, after packageList, err error) (list []resource.Obse
 		}
 	}
 	delete(names, rpmKeys)
-	dependencies := sync.OnceValue(ReadDependencies)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		o := resource.Observation{Kind: wire.ChangePackage, Name: name, Before: before.state(name), After: after.state(name)}
 		if o.Unrestorable = irreversible(after[name], before[name]); o.Unrestorable == "" {
-			extra := after[name].digests()
-			if dependencies()[name] {
-				extra[dependencyKey] = "yes"
-			}
-			o.After.Extra = encode(extra)
+			o.After.Extra = encode(after[name].digests())
 		}
 		list = append(list, o)
 	}

@@ -46,16 +46,23 @@ func ReadRunning() *Running {
 		r.Ports = withPort(r.Ports, l.Port)
 	}
 	r.Listeners, _ = distinct(sockets)
+	r.Services = RunningServices()
+	return r
+}
+
+// RunningServices returns Running.Services.
+func RunningServices() []string {
 	if !systemdRuns() {
-		return r
+		return nil
 	}
 
+	var r Running
 	manager := fmt.Sprintf("/user.slice/user-%[1]d.slice/user@%[1]d.service", os.Geteuid())
 	for _, root := range []string{"/sys/fs/cgroup/systemd", "/sys/fs/cgroup"} {
 		r.addSlice(root, "system")
 		r.addSlice(root+manager, "user")
 	}
-	return r
+	return r.Services
 }
 
 func (r *Running) addSlice(dir, scope string) {

@@ -34,19 +34,20 @@ import (
 func Kinds() map[wire.ChangeKind]resource.Kind {
 	checked, passwords := map[string]bool{}, map[string]bool{}
 	return map[wire.ChangeKind]resource.Kind{
-		wire.ChangeUnit:     unitKind{},
-		wire.ChangeRestart:  repeatKind{verb: "restart"},
-		wire.ChangeReload:   repeatKind{verb: "reload"},
-		wire.ChangeSysctl:   sysctlKind{},
-		wire.ChangeMount:    mountKind{},
-		wire.ChangeHostname: hostnameKind{},
-		wire.ChangeCheckout: checkoutKind{},
-		wire.ChangeSELinux:  selinuxKind{},
-		wire.ChangeCrontab:  crontabKind{},
-		wire.ChangeUser:     userKind{checked: checked, passwords: passwords},
-		wire.ChangePassword: passwordKind{checked: passwords},
-		wire.ChangeGroup:    groupKind{users: checked, groups: map[string]bool{}},
-		wire.ChangePackage:  packageKind{checked: map[string]bool{}},
+		wire.ChangeUnit:      unitKind{},
+		wire.ChangeRestart:   repeatKind{verb: "restart"},
+		wire.ChangeReload:    repeatKind{verb: "reload"},
+		wire.ChangeSysctl:    sysctlKind{},
+		wire.ChangeMount:     mountKind{},
+		wire.ChangeHostname:  hostnameKind{},
+		wire.ChangeCheckout:  checkoutKind{},
+		wire.ChangeSELinux:   selinuxKind{},
+		wire.ChangeFirewalld: zoneEntryKind{},
+		wire.ChangeCrontab:   crontabKind{},
+		wire.ChangeUser:      userKind{checked: checked, passwords: passwords},
+		wire.ChangePassword:  passwordKind{checked: passwords},
+		wire.ChangeGroup:     groupKind{users: checked, groups: map[string]bool{}},
+		wire.ChangePackage:   packageKind{checked: map[string]bool{}},
 	}
 }
 
@@ -59,6 +60,7 @@ func Survey(ctx context.Context) (end func() []resource.Observation, packaged fu
 	return func() []resource.Observation {
 		defer release()
 		packages, accounts := changedPackages(), endAccounts()
+		markDependencies(packages)
 		for i := range accounts {
 			if len(packages) > 0 {
 				accounts[i].Unrestorable = "a package's scripts changed it"

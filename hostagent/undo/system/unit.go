@@ -122,6 +122,11 @@ func (unitKind) Read(ctx context.Context, name string, _ io.Writer) (resource.St
 	return resource.State{Data: []byte(stopped), Summary: state}, err
 }
 
+// StartOfService returns the states of a service before and after its start.
+func StartOfService() (before, after resource.State) {
+	return resource.State{Data: []byte(stopped), Summary: stopped}, resource.State{Data: []byte(running), Summary: running}
+}
+
 // Runs reports whether a state is that of a running service.
 func Runs(s resource.State) bool { return string(s.Data) == running }
 
