@@ -134,6 +134,12 @@ func readRuntimeRules(ctx context.Context, p *plan) []system.FirewalldRule {
 	for i, r := range p.restarts {
 		if r.firewall != nil && r.firewall.Name == system.FirewalldName && p.decided.Restarts[i].Verb == decide.Restore {
 			rules, _ := system.Firewalld(system.FirewallCmd).RuntimeOnly(ctx) // it may have rejected the run's files
+			// The reload would also drop the rules that the undo is about to add again.
+			for it, chain := range p.undecided(wire.ChangeFirewalld) {
+				if chain[0].Before.Exists() {
+					rules = append(rules, system.FirewalldRuleOf(it.Name))
+				}
+			}
 			return rules
 		}
 	}

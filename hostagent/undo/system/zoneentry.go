@@ -63,6 +63,12 @@ func zoneEntryOf(name string) (e ZoneEntry) {
 	return e
 }
 
+// FirewalldRuleOf returns the rule that a change of wire.ChangeFirewalld names.
+func FirewalldRuleOf(name string) FirewalldRule {
+	e := zoneEntryOf(name)
+	return FirewalldRule{"--zone=" + e.Zone, e}
+}
+
 // firewalld describes the module of that name. Its files are observed.
 func (a arguments) firewalld() (changes []resource.Change, described bool) {
 	if a.on("permanent") && !a.on("immediate") {
