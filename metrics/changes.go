@@ -17,7 +17,7 @@ type changeMetrics struct {
 func (m *changeMetrics) register(gauge func(name, help string, labels ...string) *prometheus.GaugeVec) {
 	m.changes = gauge("volant_run_changes", "Changes recorded on hosts, by reversal: exact, counter-action, none, unlisted.", "reversal")
 	m.undone = gauge("volant_run_undo_hosts", "Hosts of an undo, by result: undone, partly_undone, conflict, left_alone, departed, not_undoable, failed.", "state")
-	m.lockouts = gauge("volant_run_lockouts", "Lockout timers that were not disarmed, by state: unconfirmed, reverted.", "state")
+	m.lockouts = gauge("volant_run_lockouts", "Lockout timers that were not disarmed, by state: unconfirmed, reverted, access_restored.", "state")
 	m.store = gauge("volant_run_undo_store_bytes", "Size of the largest undo store that the run wrote to.")
 }
 

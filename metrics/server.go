@@ -270,8 +270,8 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	for _, is := range []string{"undone", "partly_undone", "conflict", "left_alone", "departed", "not_undoable", "failed"} {
 		undone.WithLabelValues(is).Set(float64(now.Undone[is]))
 	}
-	lockouts := gauge("volant_server_lockout_hosts", "Hosts of recorded runs whose lockout timer was left armed, was not confirmed, or reverted a run.", "state")
-	for _, is := range []string{"armed", "unconfirmed", "reverted"} {
+	lockouts := gauge("volant_server_lockout_hosts", "Hosts of recorded runs whose lockout timer was left armed, was not confirmed, or reverted a run or its access.", "state")
+	for _, is := range []string{"armed", "unconfirmed", "reverted", "access_restored"} {
 		lockouts.WithLabelValues(is).Set(float64(now.Lockouts[is]))
 	}
 	pipelines := gauge("volant_server_pipelines", "Stored rollouts, steps and slices by state.", "state")

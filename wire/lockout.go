@@ -9,8 +9,8 @@ const (
 )
 
 // LockoutModule serves the LockoutRequest in its argument "request", and answers with a LockoutReply in
-// "reply". Both are JSON. Except for LockoutCollect and LockoutSplit, the agent first opens a new
-// connection to its server.
+// "reply". Both are JSON. Except for LockoutCollect, the agent first opens a new connection to its
+// server.
 // Over SSH, `volant-agent lockout call` serves the same requests on its standard input and output.
 const LockoutModule = "volant.lockout"
 
@@ -34,7 +34,7 @@ const (
 	LockoutDisarm  LockoutOp = "disarm"
 	LockoutCollect LockoutOp = "collect" // returns and removes the verdicts of runs other than Run
 	LockoutKeep    LockoutOp = "keep"    // disarms the guards of Run, whose controller has died
-	LockoutSplit   LockoutOp = "split"   // tells Guard that other hosts keep the run
+	LockoutReach   LockoutOp = "reach"   // the login of another run; it ends the reverts that wait for one
 	LockoutRedial  LockoutOp = "redial"  // only opens the new connection to the server; needs no guard
 )
 
@@ -47,9 +47,14 @@ type LockoutRequest struct {
 	Host  string `json:"host,omitempty"`
 	// Within is the time from now to the new deadline.
 	Within time.Duration `json:"within,omitempty"`
+	// Wait is the time for which the host waits for a login once it has restored access. With 0,
+	// it undoes the rest of the run at once. Each renewal sets it again.
+	Wait   time.Duration `json:"wait,omitempty"`
 	Become *Become       `json:"become,omitempty"`
 	// Await has LockoutCollect first wait for the guards of runs other than Run to end.
 	Await bool `json:"await,omitempty"`
+	// CanLogIn has Await end with LockoutWaiting when a guard waits for a login.
+	CanLogIn bool `json:"can_log_in,omitempty"`
 	// UID is that of the login user, who gets the verdict, and Home the directory of its agent. The host sets them.
 	UID  int    `json:"uid,omitempty"`
 	Home string `json:"home,omitempty"`
@@ -72,9 +77,15 @@ type LockoutState string
 const (
 	LockoutArmed    LockoutState = "armed"
 	LockoutDisarmed LockoutState = "disarmed"
-	LockoutReverted LockoutState = "reverted" // the revert may still be in progress
+	LockoutReverted LockoutState = "reverted" // the revert has ended, or goes on without waiting for a login
 	LockoutUnknown  LockoutState = "unknown"  // the host has no such guard
 	LockoutBusy     LockoutState = "busy"     // LockoutArm is refused because another run has a guard; Error says so
+)
+
+// States of a guard that has a LockoutRequest.Wait, and whose deadline has passed.
+const (
+	LockoutReverting LockoutState = "reverting" // the login came during a stage, and does not count
+	LockoutWaiting   LockoutState = "waiting"   // see LockoutRequest.CanLogIn
 )
 
 // LockoutReply answers a LockoutRequest.
@@ -94,15 +105,22 @@ type LockoutReply struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Recipient, Tracked and Program answer LockoutArm. The first two are to be added to UndoScope.
 	// Program is the guard's copy of the agent, which every user can run.
-	Recipient string           `json:"recipient,omitempty"`
-	Tracked   []string         `json:"tracked,omitempty"`
-	Program   string           `json:"program,omitempty"`
-	Verdicts  []LockoutVerdict `json:"verdicts,omitempty"`
+	Recipient string   `json:"recipient,omitempty"`
+	Tracked   []string `json:"tracked,omitempty"`
+	Program   string   `json:"program,omitempty"`
+	// Verdicts answer LockoutCollect. With LockoutReverted, they have that of Guard if it is known.
+	Verdicts []LockoutVerdict `json:"verdicts,omitempty"`
 	// Ended answers Await with the state in which each guard ended. Error says why one has not.
 	Ended map[string]LockoutState `json:"ended,omitempty"`
 }
 
-// LockoutVerdict says that a host reverted a run.
+// RestOfRun returns the item that stands for what the first stage of a revert leaves.
+func RestOfRun() UndoItem {
+	change := Change{Kind: ChangeExternal, Name: "the rest of the run", Reversal: ReversalNone}
+	return UndoItem{Change: change, Status: UndoNotReversed, Action: UndoKept, Reason: "only access was restored"}
+}
+
+// LockoutVerdict says that a host reverted a run, or the part of it that decides access.
 type LockoutVerdict struct {
 	Run  string    `json:"run"`
 	Host string    `json:"host"`
@@ -122,4 +140,10 @@ type LockoutVerdict struct {
 	Saved bool `json:"saved,omitempty"`
 	// Server is LockoutRequest.Server.
 	Server string `json:"server,omitempty"`
+	// AccessOnly says that the host has restored access, and that the rest of the run stays. An item
+	// with the action UndoKept stands for that rest.
+	AccessOnly bool `json:"access_only,omitempty"`
+	// LeftAlone adds that no login succeeded, and that the items with CauseNewerData stopped the
+	// second stage.
+	LeftAlone bool `json:"left_alone,omitempty"`
 }

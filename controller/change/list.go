@@ -27,6 +27,8 @@ type Listing struct {
 	// Reversed has the hosts on which a run, by its ID, was reverted after a lockout, or undone so
 	// that no known change remains.
 	Reversed map[string][]string
+	// Remaining has the runs and hosts of the verdicts which say that a revert restored only access.
+	Remaining [][2]string
 	// Batches has the hosts of each batch of each play, in order.
 	Batches [][]string
 
@@ -209,6 +211,8 @@ func (l *lister) add(line record.Line) {
 	case *record.Lockout:
 		if line.State == record.LockoutUnconfirmed || line.State == record.LockoutReverted {
 			l.reversed(line.Run, line.Host)
+		} else if line.State == record.LockoutAccessRestored {
+			l.Remaining, l.weight = append(l.Remaining, [2]string{line.Run, line.Host}), l.weight+len(line.Run)+len(line.Host)
 		}
 	case *record.Logins:
 		l.Tracked = true

@@ -89,10 +89,3 @@ func onlyReloadsUnits(l *record.Changes) bool {
 	c := l.Changes[0]
 	return c.Kind == wire.ChangeReload && strings.TrimPrefix(c.Name, "user/") == "systemd"
 }
-
-// Changed reports whether the run has changed a host so far.
-func (t *Tracker) Changed(host string) bool {
-	t.silenced.mu.Lock()
-	defer t.silenced.mu.Unlock()
-	return t.silenced.changed[host]
-}

@@ -2,6 +2,12 @@ package record
 
 import "volant/wire"
 
+// Ended reports whether the host has reported the end of its revert.
+func (s LockoutState) Ended() bool { return s == LockoutReverted || s == LockoutAccessRestored }
+
+// LockedOut reports whether a run has missed the host's deadline.
+func (s LockoutState) LockedOut() bool { return s == LockoutUnconfirmed || s.Ended() }
+
 // Lockout sanitizes l in place and writes it. For an armed host it waits for the write, so that the
 // record of a killed run has the line.
 func (r *Recorder) Lockout(l *Lockout) {

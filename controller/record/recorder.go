@@ -132,7 +132,7 @@ func (r *Recorder) Line(l Line) {
 	case *Undone:
 		r.Metrics.HostUndone(string(l.State))
 	case *Lockout:
-		if l.State == LockoutUnconfirmed || l.State == LockoutReverted {
+		if l.State.LockedOut() {
 			r.Metrics.Lockout(string(l.State))
 		}
 	}

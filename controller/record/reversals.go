@@ -61,7 +61,7 @@ func (r *Report) Lockouts() []*Lockout {
 		disarmed := r.DisarmedLater()
 		list = slices.DeleteFunc(list, func(l *Lockout) bool {
 			_, found := slices.BinarySearch(disarmed, l.Host)
-			return found && l.Run == r.ID && l.State != LockoutReverted
+			return found && l.Run == r.ID && !l.State.Ended()
 		})
 	}
 	slices.SortFunc(list, func(a, b *Lockout) int { return cmp.Or(cmp.Compare(a.Run, b.Run), cmp.Compare(a.Host, b.Host)) })

@@ -33,6 +33,8 @@ const (
 	LockoutDisarmed    LockoutState = "disarmed"
 	LockoutUnconfirmed LockoutState = "unconfirmed" // no new login succeeded, so the host will revert
 	LockoutReverted    LockoutState = "reverted"    // the host has reported it
+	// LockoutAccessRestored says that the host has reverted only access, and keeps the rest of the run.
+	LockoutAccessRestored LockoutState = "access_restored"
 )
 
 type (

@@ -37,7 +37,6 @@ func (r *Prepared) keeper(f *fleet.Fleet) *lockout.Keeper {
 	opt.Server, _ = p.Getenv(jobenv.Server)
 	if t := r.request.Changes; t != nil {
 		opt.Run, opt.Record = t.Recorder().ID(), t.Recorder().Lockout
-		opt.Changed = t.Changed
 	}
 	return lockout.New(opt)
 }

@@ -31,7 +31,7 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 	keeper := h.runner.opt.Lockout
 	link, linked := h.transport.(fleet.Link)
 	if linked && h.sent == 1 && (!h.target.Local || !h.helpsRemoteHost(ctx)) {
-		if err := keeper.Before(ctx, h.targetName(), link); err != nil {
+		if err := keeper.Before(ctx, h.targetName(), link, h.rootLogin(ctx)); err != nil {
 			return err
 		}
 	}
@@ -46,12 +46,23 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 	case !linked || link.Info().Features&wire.FeatureLockout == 0:
 		return keeper.Refuse(h.targetName(), "it has no resident agent")
 	}
-	t, err := h.reached(ctx).RootTarget(ctx)
+	login, err := h.rootLogin(ctx)()
 	if err != nil {
 		return keeper.Refuse(h.targetName(), err.Error())
 	}
 	h.runner.loginKeywords.Store(h.targetName(), h.keywords.Keywords)
-	return keeper.Admit(ctx, link, &lockout.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
+	return keeper.Admit(ctx, link, login, task.Undo)
+}
+
+// rootLogin returns a function that says how to log in to the host and become root.
+func (h *managedHost) rootLogin(ctx context.Context) func() (*lockout.Login, error) {
+	return func() (*lockout.Login, error) {
+		t, err := h.reached(ctx).RootTarget(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return &lockout.Login{Target: t.Fleet, Become: t.Become}, nil
+	}
 }
 
 // checkGuards returns the error of a sub-task, which fails if another run's guard may have reverted what it relied on.
@@ -71,7 +82,7 @@ func (h *managedHost) checkGuards(ctx context.Context, ans *fleet.Answer, err er
 		}
 		return l, failure
 	}
-	return cmp.Or(h.runner.opt.Lockout.After(ctx, h.targetName(), link, out, err), err)
+	return cmp.Or(h.runner.opt.Lockout.After(ctx, h.targetName(), link, h.rootLogin(ctx), out, err), err)
 }
 
 // UpdateLogin tells --revert-on-lockout how to log in to the host with its present variables, which

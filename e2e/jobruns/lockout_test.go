@@ -10,8 +10,8 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestLockoutOfAJob lets a job break sudo. Its run fails, the next run on the host reports the
-// revert, and the job leaves the host out until its playbook changes.
+// TestLockoutOfAJob lets a job break sudo. Its run fails, the host restores access and keeps the
+// rest, and the job leaves the host out until its playbook changes.
 func TestLockoutOfAJob(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
@@ -50,21 +50,24 @@ func TestLockoutOfAJob(t *testing.T) {
 	f.says("/jobs/infra/harden", "caused a lockout", "Release")
 
 	next := f.until(launch("ping"), "1 host ok")
-	f.says("/runs/"+next+"/text", "h1 reverted run "+run, "All of its changes were undone.")
-	f.says("/api/v2/runs/"+run+"/reversals", `"result":"reverted"`, next)
+	f.says("/runs/"+next+"/text", "h1 restored access after run "+run, "the rest of the run stays")
+	f.says("/api/v2/runs/"+run+"/reversals", `"result":"access_restored"`, next)
 	f.says("/api/v2/runs/"+run, `"status":"failed"`)
 	f.says("/api/v2/hosts/h1", `"status":"failed"`)
 
-	// The revert is previewed on the page, and reversed with the printed command.
+	// The reversal is previewed on the page, and the rest is undone with the printed command.
 	undo := "/runs/" + run + "/undo"
-	f.says("/runs/"+next+"/text", "volant undo "+run+"-revert --limit h1 --on http")
+	f.says("/runs/"+next+"/text", "volant undo "+run+" --limit h1 --on http")
 	f.says("/runs/"+run, undo+"?revert=yes")
 	at, _ := f.post("ana", undo, url.Values{"what": {"check"}, "scope": {"all"}, "revert": {"yes"}})
 	preview := f.until(at, "may have caused the lockout")
 	f.says(undo+"?from="+preview, "This undoes the lockout revert")
-	out, _ := f.laptopOf("ana")("undo", run+"-revert", "--limit", "h1").CombinedOutput()
-	lab.Want(string(out), 0, 0, "partly undone: h1")
 	lab.Eventually("h1", "test ! -e /etc/sudoers.d/zz && cat /etc/wanted", "wanted")
+	out, err := f.laptopOf("ana")("undo", run, "--limit", "h1").CombinedOutput()
+	if err != nil {
+		t.Fatalf("expected the rest to be undone, got %v:\n%s", err, out)
+	}
+	lab.Eventually("h1", "test -e /etc/wanted || echo removed", "removed")
 
 	writeTree(t, f.project, map[string]string{"harden.yml": play + "copy: {dest: /etc/marker, content: changed}"})
 	f.until(launch("harden"), "1 host changed")

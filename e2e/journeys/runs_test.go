@@ -100,10 +100,10 @@ func lockOut(h *host) {
 
 	out, code := h.volant("playbook", "-i", h.inventory, playbook, "--revert-on-lockout", within.String(),
 		"-e", "login="+h.login(), "-e", "sshd_unit="+h.sshdUnit(), "-e", "controller="+h.controllerAddress())
-	const listChanges = "ls /etc/locked " + denyFile + " 2>/dev/null; ip route | grep prohibit; true"
+	const listCauses = "ls " + denyFile + " 2>/dev/null; ip route | grep prohibit; true"
 	if h.expected != works {
 		h.refused(out, code)
-		h.wantOutput(listChanges, "")
+		h.wantOutput("ls /etc/locked 2>/dev/null; "+listCauses, "")
 
 		return
 	}
@@ -113,11 +113,12 @@ func lockOut(h *host) {
 	}
 
 	const listGuards = "systemctl list-units --plain --no-legend --state=active,activating '*lockout*'"
-	h.Within(h.name, listChanges+"; "+listGuards, "", h.limit)
+	h.Within(h.name, listCauses+"; "+listGuards, "", h.limit)
 	if !h.outbound {
 		h.waitForSSH()
 	}
-	h.Want(out+h.wantManaged(), 0, 0, h.name+" reverted run ")
+	h.Want(out+h.wantManaged(), 0, 0, h.name+" restored access after run ")
+	h.wantOutput("cat /etc/locked && rm /etc/locked", "locked")
 }
 
 // watch runs a play as a server runs a job with watch, and listens as that server would.

@@ -22,9 +22,9 @@ func guardThatCannotWorkIsRefused(g *guarded) {
 // revertNeedsNoUsualPlace arms a host on which other users cannot reach /usr/local/sbin.
 func revertNeedsNoUsualPlace(g *guarded) {
 	g.sh("chmod 700 /usr/local/sbin; echo 'Defaults umask=0077' >/etc/sudoers.d/umask")
-	verdict := g.lockOut("- {copy: {dest: ~/new, content: new}, become: false}\n" + wrongUsers)
-	g.Want(verdict, 0, 0, "All of its changes were undone. It restarted: ssh.")
-	g.sh("chmod 755 /usr/local/sbin; rm /etc/sudoers.d/umask; test ! -e ~deploy/new")
+	verdict := g.lockOut("- {copy: {dest: ~/.ssh/new, content: new}, become: false}\n" + wrongUsers)
+	g.Want(verdict, 0, 0, "It restarted: ssh.", "/home/deploy/.ssh/new")
+	g.sh("chmod 755 /usr/local/sbin; rm /etc/sudoers.d/umask; test ! -e ~deploy/.ssh/new")
 }
 
 // revertOutlivesItsProgram reverts a run after which the guard cannot execute itself.

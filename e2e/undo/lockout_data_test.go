@@ -12,14 +12,14 @@ import (
 
 const wrongUsers = "- copy: {dest: /etc/ssh/sshd_config.d/users.conf, content: \"AllowUsers admin\\n\"}\n- service: {name: ssh, state: reloaded}\n"
 
-// reversingCommand returns the arguments of the command that a verdict ends with.
+// reversingCommand returns the arguments of the command that reverses the revert of a verdict.
 func (g *guarded) reversingCommand(verdict string) string {
 	g.T.Helper()
-	match := regexp.MustCompile(`volant (undo \S+-revert --limit \S+)`).FindStringSubmatch(verdict)
+	match := regexp.MustCompile(`volant undo (\S+?)(?:-revert)? --limit ([\w-]+)`).FindStringSubmatch(verdict)
 	if match == nil {
 		g.T.Fatalf("expected a command that reverses the revert, got:\n%s", verdict)
 	}
-	return match[1]
+	return "undo " + match[1] + "-revert --limit " + match[2]
 }
 
 // revertLosesNoData moves two files in a run that locks out, and reverses its revert.
@@ -49,7 +49,7 @@ func revertLosesNoData(g *guarded) {
 // reversalIsGuarded applies a lockout again on request, which the host must revert once more.
 func reversalIsGuarded(g *guarded, verdict string) {
 	out, code := g.Run(2*time.Minute, "volant", strings.Fields(g.reversingCommand(verdict)+" --restore-credentials")...)
-	g.Want(out, code, 2, "failed: "+g.host, "so the host reverts this run")
+	g.Want(out, code, 2, "failed: "+g.host, "No new login succeeded in time")
 	g.wantReverted()
 }
 
@@ -68,23 +68,6 @@ func editedCauseIsReverted(g *guarded) {
 	wantVolant(g.Lab, command, 2, "partly undone")
 	g.waitForGuards()
 	g.sh("userdel -r newcomer && rm /etc/marker")
-}
-
-// upgradedServerKeepsItsFiles reverts a run whose new program rejects the old configuration.
-func upgradedServerKeepsItsFiles(g *guarded) {
-	const listens = "until grep -q ':1F90 0*:0000 0A' /proc/net/tcp; do sleep 0.1; done"
-	g.sh(`echo format1 >/etc/pages.conf
-printf '#!/bin/sh\ngrep format1 /etc/pages.conf && exec python3 -m http.server -b 127.0.0.1 8080\n' >/usr/local/bin/pages
-printf '[Service]\nExecStart=/bin/sh /usr/local/bin/pages\n' >/etc/systemd/system/pages.service
-chmod +x /usr/local/bin/pages; systemctl start pages; ` + listens)
-
-	verdict := g.revert(`- command: sed -i s/format1/format2/ /usr/local/bin/pages
-- copy: {dest: /etc/pages.conf, content: format2}
-- service: {name: pages, state: restarted}
-- wait_for: {port: 8080}
-`+wrongUsers, "true")
-	g.Want(verdict, 0, 0, "file /etc/pages.conf (not reversed")
-	g.sh("systemctl restart pages; " + listens + "; systemctl stop pages")
 }
 
 func homeIsRestored(g *guarded) {

@@ -73,11 +73,24 @@ func TestFirewallLockouts(t *testing.T) {
 		{"ufw is enabled", func(g *guarded) {
 			g.wantRestored(listRules+" && ufw status", func() string { return g.revert("", "ufw --force enable") })
 		}},
+		{"only ufw is enabled", func(g *guarded) {
+			g.within = 10 * time.Second
+			g.wantRestored(listRules+" && ufw status", func() string {
+				out, code := g.play("- community.general.ufw: {state: enabled, policy: reject}\n")
+				g.Want(out, code, 2, "All of its changes were undone.")
+				return g.wantReverted()
+			})
+		}},
 		{"rule of ufw is deleted", func(g *guarded) {
 			g.sh("ufw allow 22/tcp && ufw --force enable && systemctl start ufw")
 			g.wantRestored(listRules+" && ufw status", func() string { return g.revert("", "ufw delete allow 22/tcp") })
 		}},
 	}, []lockoutCase{
+		{"firewalld that its package has enabled", func(g *guarded) {
+			g.install("nftables")
+			g.lockOut("- apt: {name: firewalld, install_recommends: false}\n- shell: systemctl start firewalld; firewall-cmd --remove-service=ssh\n")
+			g.wantOutput("systemctl is-enabled firewalld; systemctl is-active firewalld; true", "disabled\ninactive")
+		}},
 		{"firewalld", func(g *guarded) {
 			g.install("nftables firewalld")
 			g.Prioritize(g.host) // the guard's samples include firewall-cmd

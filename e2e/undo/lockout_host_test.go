@@ -21,6 +21,8 @@ const (
 		`systemctl list-units --plain --no-legend --state=active,activating,failed '*lockout*'`
 	markTask = "- copy: {dest: /etc/marker, content: changed}\n"
 	denySSH  = "- copy: {dest: /etc/ssh/sshd_config.d/00-deny.conf, content: \"DenyUsers *\\n\"}\n- command: systemctl reload ssh\n"
+
+	restOfRunStays = "A new login succeeded after that, so the rest of the run stays."
 )
 
 // guarded is one systemd host with a controller of its own.
@@ -122,18 +124,21 @@ func (g *guarded) waitForGuards() {
 	g.waitFor(`test -z "$(` + guardFiles + `)"`)
 }
 
-// lockOut runs tasks that lock the controller out, and expects a failed run and a revert at the deadline.
+// lockOut runs tasks that lock the controller out. It expects a failed run whose own login ends the
+// revert after its first stage, and returns the output.
 func (g *guarded) lockOut(tasks string) string {
 	g.T.Helper()
 	g.within = 10 * time.Second
 	out, code := g.play(markTask + tasks)
-	g.Want(out, code, 2, "Confirm access")
+	g.Want(out, code, 2, "Confirm access", "the host restores access at 2", restOfRunStays)
 	if recap := harness.Recap(out)[g.host]; recap == "" || strings.Contains(recap, "failed=0") {
 		g.T.Errorf("expected the host to fail in the recap:\n%s", out)
 	}
-	out, code = g.Run(time.Minute, "volant", "runs", "show", "last")
-	g.Want(out, code, 0, "Confirm access", "this run")
-	return g.wantReverted()
+	wantVolant(g.Lab, "runs show last", 0, "Confirm access", restOfRunStays)
+	g.waitForGuards()
+	g.Want(g.ping(), 0, 0, g.host+" restored access after run ")
+	g.wantOutput("cat /etc/marker; rm /etc/marker; ls /var/lib/volant-lockout/verdicts-*/* 2>/dev/null; true", "changed")
+	return out
 }
 
 func (g *guarded) wantKept(out string, code, wantCode int) {
@@ -215,11 +220,17 @@ func (g *guarded) kill(tasks, command string) {
 	run.end()
 }
 
-// setDeadline renews the host's timer, as a controller would.
+// setDeadline renews the host's timer, as a controller would. The host will not wait between the stages.
 func (g *guarded) setDeadline(left time.Duration) {
 	g.T.Helper()
-	const script = `p=$(ls /usr/local/sbin/volant-agent-lockout-*); echo '{"op": "renew", "guard": "'${p##*-}'", "within": %d}' | $p lockout serve`
-	g.Want(g.sh(fmt.Sprintf(script, max(left, 1))), 0, 0, `"state":"armed"`)
+	g.setTimes(left, 0)
+}
+
+func (g *guarded) setTimes(left, wait time.Duration) {
+	g.T.Helper()
+	const script = `p=$(ls /usr/local/sbin/volant-agent-lockout-*)
+		echo '{"op": "renew", "guard": "'${p##*-}'", "within": %d, "wait": %d}' | $p lockout serve`
+	g.Want(g.sh(fmt.Sprintf(script, max(left, 1), wait)), 0, 0, `"state":"armed"`)
 }
 
 // revert is kill, after which the deadline passes. It returns the warning of the next contact.

@@ -18,9 +18,8 @@ import (
 
 func TestLockouts(t *testing.T) {
 	onHosts(t, []lockoutCase{
-		{"sshd", func(g *guarded) {
-			g.Want(g.lockOut(denySSH), 0, 0, "only partly undone: program")
-		}},
+		{"sshd", firstStageLeavesApplications},
+		{"second stage", secondStageUndoesTheRest},
 		{"network configuration", func(g *guarded) {
 			g.revert("- replace: {path: /etc/systemd/network/10-host0.network, regexp: 'Address=.*', replace: Address=192.0.2.1/24}\n",
 				"networkctl reload; until ip address | grep -q 192.0.2.1; do sleep 0.1; done")
@@ -45,8 +44,8 @@ func TestLockouts(t *testing.T) {
 	}, []lockoutCase{
 		{"sudo", func(g *guarded) {
 			verdict := g.lockOut("- copy: {dest: /etc/sudoers.d/zz, content: \"deploy ALL=(ALL) !ALL\\n\", mode: '0440'}\n")
-			g.Want(verdict, 0, 0, "All of its changes were undone.")
-			if again := g.ping(); strings.Contains(again, "reverted") {
+			g.Want(verdict, 0, 0, "It removed: /etc/sudoers.d/zz.")
+			if again := g.ping(); strings.Contains(again, "restored access") {
 				g.T.Errorf("expected the verdict only once, got:\n%s", again)
 			}
 			reversalIsGuarded(g, verdict)
@@ -57,10 +56,8 @@ func TestLockouts(t *testing.T) {
 		}},
 		{"sshd that systemd has lost", lostSSHDIsReplaced},
 		{"sshd that has not loaded a denial", func(g *guarded) {
-			g.within = 10 * time.Second
-			out, code := g.play(markTask + "- copy: {dest: /etc/ssh/sshd_config.d/users.conf, content: \"AllowUsers admin\\n\"}\n")
-			g.Want(out, code, 2, "sshd would refuse the login after a restart", "AllowUsers")
-			g.wantReverted()
+			out := g.lockOut("- copy: {dest: /etc/ssh/sshd_config.d/users.conf, content: \"AllowUsers admin\\n\"}\n")
+			g.Want(out, 0, 0, "sshd would refuse the login after a restart", "AllowUsers")
 		}},
 		{"key", func(g *guarded) {
 			g.lockOut("- shell: echo > ~/.ssh/authorized_keys\n  become: false\n") // last, because the agent may refuse further tasks
@@ -69,7 +66,8 @@ func TestLockouts(t *testing.T) {
 	}, []lockoutCase{
 		{"data", revertLosesNoData},
 		{"the cause is edited", editedCauseIsReverted},
-		{"upgraded server", upgradedServerKeepsItsFiles},
+		{"newer data", newerDataStopsTheSecondStage},
+		{"old port", oldPortIsTriedAgain},
 		{"home directory", homeIsRestored},
 		{"directory of the agent", agentHomeIsRestored},
 		{"private program directory", revertNeedsNoUsualPlace},
@@ -109,6 +107,7 @@ func TestLockoutsWithFaults(t *testing.T) {
 			g.setDeadline(time.Second)
 			g.wantReverted()
 		}},
+		{"reboot and a later run between the stages", laterRunEndsTheWait},
 		{"crash during the revert, with undo data that looks expired", func(g *guarded) {
 			g.sh(`mkdir /etc/systemd/system/ssh.service.d; cd /etc/systemd/system/ssh.service.d
 				printf '[Service]\nExecStartPre=sh -c "touch /run/restarted; until [ -e /run/killed ]; do sleep 0.1; done"\n' > slow.conf`)
@@ -122,7 +121,7 @@ func TestLockoutsWithFaults(t *testing.T) {
 			}
 		}},
 	}, []lockoutCase{
-		{"confirmed batch, another user and a conflict", func(g *guarded) {
+		{"confirmed batch, another user and a later edit", func(g *guarded) {
 			g.sh("install -d -o nobody /srv/own")
 			args := g.args(markTask + "- {copy: {dest: /srv/own/a, content: a}, become_user: nobody}\n- copy: {dest: /etc/edited, content: run}\n" +
 				"- service: {name: ssh, state: stopped}\n" + waitTask("true"))
@@ -141,8 +140,8 @@ func TestLockoutsWithFaults(t *testing.T) {
 			run.end()
 			g.sh("systemctl kill -s KILL user-$(id -u deploy).slice; echo manual > /etc/edited")
 			g.setDeadline(0)
-			g.Want(g.wantReverted(), 0, 0, "file /etc/edited (conflict")
-			g.wantOutput("ls /srv/own; cat /etc/edited /etc/kept", "kept\nmanual\nkept")
+			g.Want(g.wantReverted(), 0, 0, "later edits of: /etc/edited")
+			g.wantOutput("ls /srv/own; test ! -e /etc/edited && cat /etc/kept", "kept\nkept")
 		}},
 		{"second login user", func(g *guarded) {
 			g.kill("- {copy: {dest: ~/own, content: a}, become: false, vars: {ansible_user: ops}}\n", "test -e ~ops/own || exit")
@@ -274,7 +273,7 @@ func TestLockoutStopsRollout(t *testing.T) {
       delegate_to: localhost
       become: false
 `, "--revert-on-lockout", "20s")
-	g.Want(out, code, 2, "fatal: [h3]", "h1,h2,h4")
+	g.Want(out, code, 2, "fatal: [h3]", "All of its changes were undone.")
 	for host, want := range map[string]string{"h1": "changed", "h2": "changed", "h4": "changed", "h5": ""} {
 		g.host = host
 		g.wantOutput("cat /etc/marker 2>/dev/null; "+guardFiles, want)

@@ -18,20 +18,20 @@ func TestLockoutUnderFapolicyd(t *testing.T) {
 - hosts: vm
   gather_facts: false
   tasks:
-    - copy: {dest: ~/own, content: own}
+    - copy: {dest: ~/.ssh/own, content: own}
     - {copy: {dest: /etc/ssh/sshd_config.d/deny.conf, content: "DenyUsers deploy\n"}, become: true}
     - {command: systemctl reload ssh, become: true}
 `)
 	run := func() (string, int) {
 		return l.Run(runLimit, "volant", "playbook", "-i", l.Inventory(), playbook, "--revert-on-lockout", "90s")
 	}
-	const changes = "ls ~deploy/own /etc/ssh/sshd_config.d/deny.conf /usr/local/sbin/volant-agent-lockout-* 2>/dev/null | wc -l"
+	const changes = "ls ~deploy/.ssh/own /etc/ssh/sshd_config.d/deny.conf /usr/local/sbin/volant-agent-lockout-* 2>/dev/null | wc -l"
 	wantReverted := func() {
 		out, code := run()
 		l.Want(out, code, 2, "changed=3", "Confirm access")
 		l.Within(harness.VM, changes, "0", 5*time.Minute)
 		out, code = l.Run(runLimit, "volant", "adhoc", "-i", l.Inventory(), harness.VM, "-m", "ping")
-		l.Want(out, code, 0, "reverted run", "It restarted: ssh.", "/home/deploy/own")
+		l.Want(out, code, 0, "restored access after run", "It restarted: ssh.", "/home/deploy/.ssh/own")
 	}
 
 	// The rule for the login is enough while systemd may start any program.

@@ -40,8 +40,7 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 		text, _ = task.Args.Str("request")
 	}
 	valid := task.Mode == wire.ModeRun && json.Unmarshal([]byte(text), &r) == nil
-	redials := r.Op != wire.LockoutCollect && r.Op != wire.LockoutSplit
-	if !valid || (redials && !a.resident()) {
+	if !valid || (r.Op != wire.LockoutCollect && !a.resident()) {
 		return subtask.Fault(wire.FaultModule, false, errors.New("invalid lockout request"))
 	}
 	if err := h.Started(); err != nil {
@@ -51,8 +50,6 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 	reply := new(wire.LockoutReply)
 	if r.Op == wire.LockoutCollect {
 		reply = collect(ctx, r)
-	} else if r.Op == wire.LockoutSplit {
-		reply = lockout.NoteSplit(r.Guard)
 	} else if err := a.redial(ctx); err != nil { // the open connection outlives a broken firewall or resolver
 		reply.Error = fmt.Sprintf("opening a new connection to the server: %v", err)
 	} else if r.Op != wire.LockoutRedial {
@@ -71,7 +68,11 @@ func collect(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
 	reply := new(wire.LockoutReply)
 	if r.Await {
 		var err error
-		if reply.Ended, err = lockout.Await(ctx, &wire.UndoScope{Run: r.Run}); err != nil {
+		reply.Ended, err = lockout.Await(ctx, &wire.UndoScope{Run: r.Run}, r.CanLogIn)
+		if errors.Is(err, lockout.ErrWaiting) {
+			return &wire.LockoutReply{State: wire.LockoutWaiting}
+		}
+		if err != nil {
 			return &wire.LockoutReply{Error: err.Error()}
 		}
 	}
@@ -88,7 +89,7 @@ func awaitOtherRuns(ctx context.Context, task *wire.Task) (refusal *wire.Outcome
 	if task.Mode != wire.ModeRun {
 		return subtask.Fault(wire.FaultArmed, false, errors.New("another run has armed the host")), false
 	}
-	_, err := lockout.Await(ctx, task.Undo)
+	_, err := lockout.Await(ctx, task.Undo, false)
 	switch {
 	case ctx.Err() != nil:
 		return notStarted(ctx), true

@@ -41,7 +41,7 @@ func (s *sampler) mark(g *guard) time.Time {
 	return st.ModTime()
 }
 
-// poll takes a sample regularly, when the run has ended a change, and before the revert.
+// poll takes a sample regularly, when the run has ended a change, and before each stage.
 func (s *sampler) poll(ctx context.Context, g *guard) {
 	mark := s.mark(g)
 	settled := mark.Equal(s.seenMark)
@@ -49,7 +49,7 @@ func (s *sampler) poll(ctx context.Context, g *guard) {
 
 	_, begin := g.clock.uptime()
 	due := settled && (begin >= s.due || !mark.Equal(s.lastMark))
-	if g.decided() {
+	if !g.stage().counts() {
 		due = s.last != nil && mark.Equal(s.lastMark)
 	}
 	if !due {

@@ -2,7 +2,8 @@
 //
 //	Call    becomes root again as the login user, and passes a request to Serve
 //	Serve   arms, renews or disarms a guard
-//	Guard   runs as a systemd service of root, waits for the deadline and reverts
+//	Guard   runs as a systemd service of root, waits for the deadline, restores access, waits for a
+//	        login, and without one undoes the rest
 //	Await   makes other runs wait until a guard has ended
 //	Collect gives the verdicts of reverts to the next controller
 //

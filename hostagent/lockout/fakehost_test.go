@@ -44,9 +44,12 @@ type fakeHost struct {
 	rules, addresses string
 	config           string // of sshd, which has loaded the value in serving
 	serving          string
-	started          bool // the guard's service
-	killed           int  // requests to restore that still fail
-	truncated        bool // the store omits its item
+	started          bool          // the guard's service
+	killed           int           // requests to restore that still fail
+	truncated        bool          // the store omits its item
+	wait             time.Duration // of the requests
+	deployed         bool          // the run has changed an application, and that is not undone
+	newerData        bool          // which stops the undo of the application
 	// remote is a store that only answers while eth0 has its address and sshd's configuration is restored.
 	remote        string
 	remoteChanged bool
@@ -201,12 +204,20 @@ func (f *fakeHost) serveStore(c command) ([]byte, error) {
 	case restores && f.killed > 0:
 		f.killed--
 		return nil, errors.New("signal: killed")
+	case restores && f.newerData && !call.AccessOnly:
+		data := result(wire.ChangeFile, "/etc/app.conf", nil)
+		data.Cause = wire.CauseNewerData
+		reply.Items, reply.LeftAlone = []wire.UndoItem{data, result(wire.ChangeFile, "/srv/app", nil)}, true
 	case restores:
 		f.config = "good"
 		f.must(os.WriteFile(f.path("/etc/ssh/sshd_config"), nil, 0o644))
 		reply.Items = []wire.UndoItem{result(wire.ChangeFile, "/etc/ssh/sshd_config", nil)}
 		if f.truncated {
 			reply.Items, reply.Omitted = nil, 1
+		}
+		f.deployed = f.deployed && call.AccessOnly
+		if f.deployed {
+			reply.Items = append(reply.Items, wire.RestOfRun())
 		}
 	}
 	return frame.Marshal(reply)
@@ -215,7 +226,7 @@ func (f *fakeHost) serveStore(c command) ([]byte, error) {
 func (f *fakeHost) request(op wire.LockoutOp, id, run string) *wire.LockoutReply {
 	f.t.Helper()
 	reply, err := f.serve(f.t.Context(), wire.LockoutRequest{
-		Op: op, Guard: id, Run: run, Host: "web1", Within: duration, UID: os.Getuid(), Home: "/home/ops/agent",
+		Op: op, Guard: id, Run: run, Host: "web1", Within: duration, Wait: f.wait, UID: os.Getuid(), Home: "/home/ops/agent",
 		LoginHome: "/home/ops", Connection: sshConnection,
 	})
 	f.must(err)

@@ -21,8 +21,8 @@ const (
 	maxAttempts = 20              // of a revert that keeps crashing
 )
 
-// Guard waits until the guard is disarmed or its deadline passes, and then reverts the run. After a
-// crash or a reboot it continues.
+// Guard waits until the guard is disarmed or its deadline passes, and then reverts the run in two
+// stages. After a crash or a reboot it continues.
 func Guard(ctx context.Context, id string, log *slog.Logger) error {
 	if gate.Dir(id) == "" {
 		return fmt.Errorf("invalid guard %q", id)
@@ -36,7 +36,7 @@ func Guard(ctx context.Context, id string, log *slog.Logger) error {
 }
 
 func (h *host) watch(ctx context.Context, id string, log *slog.Logger) error {
-	samplers := []*sampler{{class: gate.Firewall}, {class: gate.Network}}
+	samplers := newSamplers()
 	for {
 		g, err := h.check(id)
 		switch {
@@ -50,9 +50,12 @@ func (h *host) watch(ctx context.Context, id string, log *slog.Logger) error {
 		for _, s := range samplers {
 			s.poll(ctx, g)
 		}
-		if g.decided() {
-			log.Warn("No new login confirmed the run; reverting it", "run", g.Run)
-			return g.finish(ctx, log)
+		if !g.stage().counts() {
+			if g.advance(ctx, log) {
+				_ = os.Remove(g.verdictPath(pendingSuffix))
+				return g.remove()
+			}
+			samplers = newSamplers() // what the first stage changed is no addition by others
 		}
 		if err := h.clock.sleep(ctx, pollEvery); err != nil {
 			return err
@@ -60,8 +63,10 @@ func (h *host) watch(ctx context.Context, id string, log *slog.Logger) error {
 	}
 }
 
-// check decides to revert if the deadline has passed. It holds the lock that renewing and disarming
-// hold, so the host decides once.
+func newSamplers() []*sampler { return []*sampler{{class: gate.Firewall}, {class: gate.Network}} }
+
+// check begins the next stage if the timer has run out. It holds the lock that a login's request
+// holds, so the host decides once.
 func (h *host) check(id string) (*guard, error) {
 	unlock, err := filelock.Dir(h.guardDir(id), 0)
 	if err != nil {
@@ -69,7 +74,7 @@ func (h *host) check(id string) (*guard, error) {
 	}
 	defer unlock()
 	g, err := h.load(id)
-	if err != nil || g.decided() {
+	if err != nil || !g.stage().counts() {
 		return g, err
 	}
 	boot, now := h.clock.uptime()
@@ -78,30 +83,57 @@ func (h *host) check(id string) (*guard, error) {
 	if !expired && (rebooted || g.Left-left >= saveEvery) {
 		expired = g.setDeadline(left) != nil && rebooted // the time could never run out
 	}
-	if !expired {
+	switch {
+	case !expired:
 		return g, nil
+	case g.stage() == stageWaiting:
+		return g, g.move(waitingFile, missedFile)
 	}
-	err = h.disk.rename(g.file(gate.Open), g.file(gate.Closed))
-	_ = h.disk.sync(g.file("")) // a full or failing disk must not prevent the revert
-	return g, err
+	return g, g.move(gate.Open, gate.Closed)
 }
 
-// finish reverts the run, leaves the verdict and removes the guard.
-func (g *guard) finish(ctx context.Context, log *slog.Logger) error {
-	if !exists(g.verdictPath(verdictSuffix)) {
-		_ = g.deliver(pendingSuffix, nil) // it only makes the next run wait
-		g.Attempts++
-		_ = g.save() // the disk may be full
-		done := &outcome{items: []wire.UndoItem{result(wire.ChangeExternal, "revert", errors.New("it was interrupted repeatedly"))}}
-		if g.Attempts <= maxAttempts {
-			done = g.revert(ctx, log)
-		}
-		v := g.newVerdict(done)
-		g.logOutcome(log, done, v)
-		if err := g.deliver(verdictSuffix, v); err != nil {
-			log.Error("Cannot save the verdict", "err", err)
-		}
+// advance carries out the stage that is due. It reports whether the revert has ended, and has then
+// left the verdict.
+func (g *guard) advance(ctx context.Context, log *slog.Logger) (ended bool) {
+	if exists(g.verdictPath(verdictSuffix)) {
+		return true
 	}
-	_ = os.Remove(g.verdictPath(pendingSuffix))
-	return g.remove()
+	done := g.revert(ctx, log)
+	if done == nil {
+		return false
+	}
+
+	v := g.newVerdict(done)
+	g.logOutcome(log, done, v)
+	if err := g.deliver(verdictSuffix, v); err != nil {
+		log.Error("Cannot save the verdict", "err", err)
+	}
+	return true
+}
+
+// revert returns the outcome of the revert, or nil if the guard now waits for a login.
+func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
+	stage := g.stage()
+	if stage == stageReached {
+		return g.firstOutcome(reachedFile)
+	}
+
+	_ = g.deliver(pendingSuffix, nil) // it only makes the next run wait
+	g.Attempts++
+	_ = g.save() // the disk may be full
+	if g.Attempts > maxAttempts {
+		return &outcome{Items: []wire.UndoItem{result(wire.ChangeExternal, "revert", errors.New("it was interrupted repeatedly"))}}
+	}
+	if stage == stageRest {
+		log.Warn("No new login succeeded after access was restored; undoing the rest", "run", g.Run)
+		return g.undoRest(ctx, g.firstOutcome(missedFile))
+	}
+
+	log.Warn("No new login confirmed the run; restoring access", "run", g.Run)
+	first := g.restoreAccess(ctx, log)
+	if g.Wait > 0 && g.beginWait(ctx, first) {
+		log.Warn("Restored access; waiting for a new login", "run", g.Run, "wait", g.Wait)
+		return nil
+	}
+	return g.undoRest(ctx, first)
 }

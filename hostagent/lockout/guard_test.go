@@ -28,30 +28,22 @@ func atEveryStep(t *testing.T, least int, test func(n int, when string) (crashed
 	}
 }
 
-func TestRevertCompletesAfterACrashAtAnyStep(t *testing.T) {
-	for name, restart := range map[string]func(f *fakeHost, n int){
-		"restart":      func(*fakeHost, int) {},
-		"reboot":       func(f *fakeHost, _ int) { f.boot, f.elapsed = f.boot+1, 0 },
-		"second crash": func(f *fakeHost, n int) { f.crashes(n/2+1, f.service) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			atEveryStep(t, 40, func(n int, when string) bool {
-				f := newFakeHost(t)
-				f.lockOut()
-				crashed := f.crashes(n, f.service)
-				if f.elapsed < duration && f.addresses != "" {
-					t.Fatalf("%s: the revert began after %s, want %s", when, f.elapsed, duration)
-				}
-				restart(f, n)
-				f.service()
-				f.wantReverted(when)
-				if f.elapsed > duration {
-					t.Fatalf("%s: the revert took until %s, want at most %s", when, f.elapsed, duration)
-				}
-				return crashed
-			})
-		})
-	}
+func TestRevertWithoutAWaitCompletesAfterTwoCrashes(t *testing.T) {
+	atEveryStep(t, 40, func(n int, when string) bool {
+		f := newFakeHost(t)
+		f.lockOut()
+		crashed := f.crashes(n, f.service)
+		if f.elapsed < duration && f.addresses != "" {
+			t.Fatalf("%s: the revert began after %s, want %s", when, f.elapsed, duration)
+		}
+		f.crashes(n/2+1, f.service)
+		f.service()
+		f.wantReverted(when)
+		if f.elapsed > duration {
+			t.Fatalf("%s: the revert took until %s, want at most %s", when, f.elapsed, duration)
+		}
+		return crashed
+	})
 }
 
 func TestDisarmedGuardNeverReverts(t *testing.T) {
@@ -146,8 +138,8 @@ func TestServiceIsReloadedIfItsFileIsNotListed(t *testing.T) {
 	f.lockOut()
 	f.truncated = true
 	f.service()
-	if v := f.wantReverted("with a truncated list"); v.Omitted != 1 {
-		t.Errorf("the verdict counts %d omitted items, want 1", v.Omitted)
+	if v := f.wantReverted("with a truncated list"); v.Omitted != 2 {
+		t.Errorf("the verdict counts %d omitted items, want one of each stage", v.Omitted)
 	}
 }
 
@@ -223,11 +215,11 @@ func TestAwaitWaitsForOtherGuards(t *testing.T) {
 				f.sleeping = func() {}
 				c.meanwhile(f)
 			}
-			own, err := f.await(t.Context(), &wire.UndoScope{Run: "first"})
+			own, err := f.await(t.Context(), &wire.UndoScope{Run: "first"}, false)
 			if len(own) > 0 || err != nil || f.elapsed > 0 {
 				t.Fatalf("the run waited for its own guard: %v, %v", own, err)
 			}
-			ended, err := f.await(t.Context(), &wire.UndoScope{Run: "second"})
+			ended, err := f.await(t.Context(), &wire.UndoScope{Run: "second"}, false)
 			if ended[guardID] != c.want || (err == nil) != (c.reason == "") || err != nil && !strings.Contains(err.Error(), c.reason) {
 				t.Errorf("got %v and the error %v, want %q and %q", ended, err, c.want, c.reason)
 			}

@@ -19,6 +19,8 @@ import (
 type live struct {
 	*host  `json:"-"`
 	Active []string `json:"active"` // the units of services that run
+	// Disabled are those of selfStarting that did not start at boot.
+	Disabled []string `json:"disabled,omitempty"`
 	// Tables has the firewall's tables by tool and name. A tool that failed is missing; one that is
 	// not installed has no tables.
 	Tables map[string]map[string]string `json:"tables"`
@@ -40,6 +42,7 @@ type live struct {
 
 func (h *host) readLive(ctx context.Context) *live {
 	l := &live{host: h, Active: h.activeUnits(ctx), Tables: h.readFirewall(ctx)}
+	l.Disabled = slices.DeleteFunc(slices.Clone(selfStarting), h.startsAtBoot)
 	if slices.Contains(l.Active, firewalldUnit) {
 		l.Zones, _ = h.readZones(ctx) // without them, the revert reloads firewalld
 	}

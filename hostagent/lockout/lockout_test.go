@@ -42,7 +42,7 @@ func TestVerdictListsRemainingChangesFirst(t *testing.T) {
 	harmless.Harmless = true
 	items = append(items, result(wire.ChangePackage, "nginx", nil), harmless, result(wire.ChangeUnit, "ssh", errors.New("no")))
 	g := &guard{host: thisHost(), omitted: 10}
-	v := g.newVerdict(&outcome{items: append(items, irreversible(f)...)})
+	v := g.newVerdict(&outcome{Items: append(items, irreversible(f)...)})
 	var names []string
 	for _, it := range v.Items[:6] {
 		names = append(names, it.Change.Name)
@@ -63,7 +63,7 @@ func TestSuccessesDoNotDisplaceProblems(t *testing.T) {
 	}
 	items = append(items, result(wire.ChangeUser, "bob", errors.New("it is logged in")))
 	names := slices.Repeat([]string{strings.Repeat("<", 100)}, 1000)
-	v := (&guard{host: thisHost()}).newVerdict(&outcome{items: items, rules: names, down: names})
+	v := (&guard{host: thisHost()}).newVerdict(&outcome{Items: items, Rules: names, Down: names})
 	kinds := map[wire.ChangeKind]int{}
 	for _, it := range v.Items {
 		kinds[it.Change.Kind]++

@@ -3,6 +3,7 @@ package lockout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -78,13 +79,17 @@ func (h *host) peek(id string) *guard {
 	return g
 }
 
+// ErrWaiting means that a guard has restored access and waits for a login.
+var ErrWaiting = errors.New("the host waits for a new login")
+
 // Await waits until the host has no guards but those of the run of own, and returns how each ended. It
-// fails at once if a deadline is too far away, and otherwise after some minutes.
-func Await(ctx context.Context, own *wire.UndoScope) (map[string]wire.LockoutState, error) {
-	return thisHost().await(ctx, own)
+// fails at once if a deadline is too far away, and otherwise after some minutes. With canLogIn,
+// it may end with ErrWaiting.
+func Await(ctx context.Context, own *wire.UndoScope, canLogIn bool) (map[string]wire.LockoutState, error) {
+	return thisHost().await(ctx, own, canLogIn)
 }
 
-func (h *host) await(ctx context.Context, own *wire.UndoScope) (map[string]wire.LockoutState, error) {
+func (h *host) await(ctx context.Context, own *wire.UndoScope, canLogIn bool) (map[string]wire.LockoutState, error) {
 	gates := map[string]int{}
 	defer func() {
 		for _, fd := range gates {
@@ -98,6 +103,9 @@ func (h *host) await(ctx context.Context, own *wire.UndoScope) (map[string]wire.
 		}
 		for _, id := range ids {
 			g := h.peek(id)
+			if canLogIn && g.stage() == stageWaiting {
+				return nil, ErrWaiting
+			}
 			if err := g.worthWaiting(waited); err != nil {
 				return nil, err
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/unitfile"
 	"volant/wire"
 )
 
@@ -41,6 +42,12 @@ var services = append(slices.Clone(managers), []service{
 	{"ip6tables.service", gate.Firewall, []string{"/etc/sysconfig/ip6tables"}, (*reloader).ruleFiles},
 	{"sssd.service", "", []string{"/etc/sssd/"}, (*reloader).restartIfStale},
 }...)
+
+// selfStarting are the services that their packages enable, and that act without any file of the
+// run. The first stage leaves the package, so the next boot would lock the login out again.
+var selfStarting = []string{firewalldUnit, managerUnit}
+
+func (h *host) startsAtBoot(unit string) bool { return exists(h.path(unitfile.WantsDir, unit)) }
 
 // otherManagers are patterns of the units of network managers that a revert cannot reload.
 var otherManagers = []string{"connman.service", "dhcpcd.service", "dhcpcd@*.service", "netctl*.service"}
@@ -108,6 +115,9 @@ func (r *reloader) follow(ctx context.Context, s service, active, stale bool) {
 	switch {
 	case !wasActive && active && ofRun:
 		r.act(ctx, s.unit, wire.UndoStopped, "systemctl", "stop", s.unit)
+		if slices.Contains(r.Disabled, s.unit) && r.startsAtBoot(s.unit) {
+			r.act(ctx, s.unit, wire.UndoStopped, "systemctl", "disable", s.unit)
+		}
 	case !wasActive, !active && s.class == gate.Firewall && !ofRun:
 	case !active:
 		r.restart(ctx, s.unit)

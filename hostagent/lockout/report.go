@@ -15,12 +15,30 @@ import (
 // maxNameBytes bounds each list of names in a verdict. JSON may take six times as much.
 const maxNameBytes = 4 << 10
 
-// outcome is what a revert did.
+// outcome is what a revert did. That of the first stage is stored while the guard waits.
 type outcome struct {
-	items []wire.UndoItem // the changes of one resource are in reverse order
-	rules []string        // of the firewall that it removed, and records of failed logins
-	down  []string        // see wire.LockoutVerdict
-	saved bool
+	// Items has the changes of one resource in reverse order.
+	Items []wire.UndoItem `json:"items,omitempty"`
+	// Rules are those of the firewall that it removed, and records of failed logins.
+	Rules []string `json:"rules,omitempty"`
+	// Omitted is guard.omitted. For the other fields, see wire.LockoutVerdict.
+	Omitted    int      `json:"omitted,omitempty"`
+	Down       []string `json:"down,omitempty"`
+	Saved      bool     `json:"saved,omitempty"`
+	AccessOnly bool     `json:"access_only,omitempty"`
+	LeftAlone  bool     `json:"-"`
+}
+
+// after adds what an earlier step has restored. What failed there has been tried again.
+func (o *outcome) after(earlier *outcome) *outcome {
+	restored := slices.DeleteFunc(slices.Clone(earlier.Items), func(it wire.UndoItem) bool { return it.Status != wire.UndoRestored })
+	o.Items = append(restored, o.Items...)
+	for _, rule := range earlier.Rules {
+		if !slices.Contains(o.Rules, rule) {
+			o.Rules = append(o.Rules, rule)
+		}
+	}
+	return o
 }
 
 // removed names the files, accounts, packages and firewall rules that the revert removed. A
@@ -35,7 +53,7 @@ func (o *outcome) removed() (names []string) {
 	kinds := []wire.ChangeKind{wire.ChangeFile, wire.ChangeCrontab, wire.ChangeUser, wire.ChangeGroup, wire.ChangePackage}
 	all := map[key]*history{}
 	var keys []key
-	for _, it := range o.items {
+	for _, it := range o.Items {
 		k := key{it.Change.Kind, it.Change.Name}
 		if all[k] == nil {
 			all[k] = &history{left: it.Change.After != ""}
@@ -62,7 +80,7 @@ func (o *outcome) removed() (names []string) {
 			names = append(names, string(k.kind)+" "+k.name)
 		}
 	}
-	return append(names, o.rules...)
+	return append(names, o.Rules...)
 }
 
 // reportedItems returns the items of a verdict. A file that stays is there once for each reason,
@@ -70,7 +88,7 @@ func (o *outcome) removed() (names []string) {
 func (g *guard) reportedItems(o *outcome) (items []wire.UndoItem) {
 	type key struct{ name, reason string }
 	seen := map[key]bool{}
-	for _, it := range o.items {
+	for _, it := range o.Items {
 		if it.Change.Kind == wire.ChangeFile && it.Change.Name != "" && remains(it) {
 			k := key{it.Change.Name, it.Reason}
 			if seen[k] || (it.Status == wire.UndoConflict && g.isWorkingFile(k.name)) {
@@ -119,16 +137,23 @@ func public(it wire.UndoItem) wire.UndoItem {
 // logOutcome writes the verdict to the journal, with the names that it has no room for. The summary
 // is first, because the journal drops what exceeds its rate limit.
 func (g *guard) logOutcome(log *slog.Logger, o *outcome, v *wire.LockoutVerdict) {
-	log.Warn("Reverted the run", "run", g.Run, "remaining", v.Remaining)
-	if o.saved {
-		command := "volant undo " + g.Run + wire.RevertSuffix + " --limit " + shlex.Quote(g.Host)
-		if g.Server != "" {
-			command += " --on " + shlex.Quote(g.Server)
-		}
-		log.Warn("The revert can be reversed", "command", command)
+	options := " --limit " + shlex.Quote(g.Host)
+	if g.Server != "" {
+		options += " --on " + shlex.Quote(g.Server)
 	}
-	if len(o.down) > 0 {
-		log.Error("Services are down", "services", strings.Join(o.down, " "))
+	switch {
+	case o.LeftAlone:
+		log.Error("Restored only access; newer data stops the undo of the rest", "run", g.Run, "command", "volant undo "+g.Run+options+" --override")
+	case o.AccessOnly:
+		log.Warn("Restored only access, and a new login succeeded; the rest stays", "run", g.Run, "command", "volant undo "+g.Run+options)
+	default:
+		log.Warn("Reverted the run", "run", g.Run, "remaining", v.Remaining)
+	}
+	if o.Saved {
+		log.Warn("The revert can be reversed", "command", "volant undo "+g.Run+wire.RevertSuffix+options)
+	}
+	if len(o.Down) > 0 {
+		log.Error("Services are down", "services", strings.Join(o.Down, " "))
 	}
 
 	for _, it := range g.reportedItems(o) {

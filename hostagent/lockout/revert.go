@@ -20,81 +20,159 @@ const (
 	drainWithin  = 15 * time.Second
 )
 
-// revert undoes the run. Repeating it is harmless.
+// restoreAccess is the first stage of a revert. Repeating it is harmless.
 //
-// Live network state comes first: a sub-task or a store may wait for a file server, and the undo may remove the
-// programs that restore it. It also comes last, because the services that are reloaded change it.
-func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
-	var items []wire.UndoItem
-	before, unreadable := g.wantedLive()
-	if unreadable != nil {
-		items = append(items, result(wire.ChangeExternal, "live state", unreadable))
-	}
-	var settings []wire.UndoItem
+// Live network state comes first: a sub-task or a store may wait for a file server. It also comes
+// last, because the services that are reloaded change it.
+func (g *guard) restoreAccess(ctx context.Context, log *slog.Logger) *outcome {
 	_ = g.drain(ctx, drainBriefly) // reported below
-	before.left, before.profileCopies = g.readLeft(ctx, before), g.profileCopies()
-	found := &live{Tables: g.readFirewall(ctx)}
-	for _, rule := range found.rulesNotIn(before) { // no undo store keeps them
+	r := g.newRestoration(ctx, true)
+	for _, rule := range r.found.rulesNotIn(r.before) { // no undo store keeps them
 		log.Info("Firewall rule is new", "rule", rule)
 	}
-	if unreadable == nil {
-		settings = before.restore(ctx, g.marked())
+	if r.unreadable == nil {
+		r.settings = r.before.restore(ctx, g.marked())
 	}
-	var early []wire.UndoItem
-	var resets []string
+
+	// No login counts before the package manager has ended, since its packages may lock out again.
+	early := new(outcome)
 	if packages := (packageWait{g}); packages.busy(ctx) {
 		log.Info("A task is changing packages; restoring access and waiting for it")
-		early = packages.restoreAccess(ctx, before, unreadable == nil)
-		resets = g.resetFailedLogins(ctx, g.restored(ctx, early))
+		early = r.run(ctx)
 		packages.wait(ctx)
 	}
 	if err := g.drain(ctx, drainWithin); err != nil {
-		items = append(items, result(wire.ChangeExternal, "running task", err))
+		r.problems = append(r.problems, result(wire.ChangeExternal, "running task", err))
 	}
-	unlock, err := filelock.Dir(g.path(gate.Root), 0) // one revert at a time
-	if err == nil {
+
+	done := r.run(ctx).after(early)
+	hasRest := slices.ContainsFunc(done.Items, isRest) || len(g.irreversibleTasks()) > 0
+	done.Items = slices.DeleteFunc(done.Items, isRest)
+	if hasRest {
+		done.Items = append(done.Items, wire.RestOfRun())
+	}
+	return done
+}
+
+func isRest(it wire.UndoItem) bool { return it.Action == wire.UndoKept }
+
+// undoRest is the second stage of a revert, and first the outcome of the first. Repeating it is
+// harmless.
+func (g *guard) undoRest(ctx context.Context, first *outcome) *outcome {
+	r := g.newRestoration(ctx, false)
+	r.loaded = first.Items
+	done := r.run(ctx)
+	if done.LeftAlone {
+		done.Items = slices.Concat(done.Items, slices.DeleteFunc(first.Items, isCheck))
+		done.Rules, done.AccessOnly = first.Rules, true
+	} else {
+		done = done.after(first)
+		done.Items = append(done.Items, g.irreversibleTasks()...)
+	}
+
+	done.Saved = g.saved(ctx)
+	g.reportDown(ctx, done)
+	return done
+}
+
+func isCheck(it wire.UndoItem) bool { return it.Action == wire.UndoChecked }
+
+// restoration restores the stores, the services that logins need, and the live state for one stage.
+type restoration struct {
+	guard      *guard
+	accessOnly bool
+	before     *live // the wanted state, unless it is unreadable
+	unreadable error
+	found      *live           // the firewall at the beginning
+	loaded     []wire.UndoItem // of an earlier stage, which has reloaded their services
+	problems   []wire.UndoItem
+	settings   []wire.UndoItem // the results of restoring live state
+}
+
+func (g *guard) newRestoration(ctx context.Context, accessOnly bool) *restoration {
+	r := &restoration{guard: g, accessOnly: accessOnly, found: &live{Tables: g.readFirewall(ctx)}}
+	r.before, r.unreadable = g.wantedLive()
+	if r.unreadable != nil {
+		r.problems = append(r.problems, result(wire.ChangeExternal, "live state", r.unreadable))
+	}
+	r.before.left, r.before.profileCopies = g.readLeft(ctx, r.before), g.profileCopies()
+	return r
+}
+
+func (r *restoration) run(ctx context.Context) *outcome {
+	g := r.guard
+	if unlock, err := filelock.Dir(g.path(gate.Root), 0); err == nil { // one revert at a time
 		defer unlock()
 	}
-	var undone, reloaded []wire.UndoItem
+
+	var items, undone, reloaded []wire.UndoItem
 	stores, changed := g.stores(), g.marked()
 	for pass := 0; pass < 2 && len(stores) > 0; pass++ { // a store that failed may need the network, or was killed
 		for _, s := range stores {
-			s.failed, undone = false, slices.DeleteFunc(undone, func(it wire.UndoItem) bool { return it.Change.Name == s.name() })
+			s.failed, s.accessOnly = false, r.accessOnly
+			undone = slices.DeleteFunc(undone, func(it wire.UndoItem) bool { return it.Change.Name == s.name() })
 		}
 		items = append(items, g.restorePermissions(false)...) // a store in another's directory is refused
-		latest := g.undo(ctx, stores)
-		latest = append(latest, g.restorePermissions(true)...)
+		latest, newer := r.undo(ctx, stores)
+		if len(newer) > 0 && pass == 0 {
+			return &outcome{Items: append(newer, latest...), LeftAlone: true}
+		}
+
+		latest = slices.Concat(latest, newer, g.restorePermissions(true))
 		undone, stores = append(undone, latest...), slices.DeleteFunc(stores, func(s *store) bool { return !s.failed })
-		if unreadable == nil && (pass == 0 || slices.ContainsFunc(latest, succeeded)) {
-			reloaded = append(reloaded, before.reload(ctx, g.restored(ctx, latest), changed)...)
-			settings = finalResults(settings, before.restore(ctx, changed))
+		if r.unreadable == nil && (pass == 0 || slices.ContainsFunc(latest, succeeded)) {
+			reloaded = append(reloaded, r.before.reload(ctx, g.restored(ctx, r.notLoaded(latest)), changed)...)
+			r.settings = finalResults(r.settings, r.before.restore(ctx, changed))
 		}
 	}
 
-	undone = withoutRepaired(append(early, undone...), reloaded)
-	done := &outcome{items: slices.Concat(items, undone, g.irreversibleTasks(), reloaded, settings), saved: g.saved(ctx)}
-	done.rules = found.rulesNotIn(&live{Tables: g.readFirewall(ctx)})
-	done.rules = slices.Concat(done.rules, resets, g.resetFailedLogins(ctx, g.restored(ctx, undone)))
-	g.reportDown(ctx, done)
-	return done
+	undone = withoutRepaired(undone, reloaded)
+	rules := r.found.rulesNotIn(&live{Tables: g.readFirewall(ctx)})
+	return &outcome{
+		Items: slices.Concat(r.problems, items, undone, reloaded, r.settings),
+		Rules: append(rules, g.resetFailedLogins(ctx, g.restored(ctx, undone))...),
+	}
+}
+
+// undo is guard.undo. In the first stage no cause counts, so the stores need not agree.
+func (r *restoration) undo(ctx context.Context, stores []*store) (items, newer []wire.UndoItem) {
+	if !r.accessOnly {
+		return r.guard.undo(ctx, stores)
+	}
+	for _, s := range stores {
+		restored, _ := r.guard.undo(ctx, []*store{s})
+		items = append(items, restored...)
+	}
+	return items, nil
+}
+
+// notLoaded leaves out what an earlier stage has restored, so that no interface goes down twice.
+func (r *restoration) notLoaded(items []wire.UndoItem) []wire.UndoItem {
+	loaded := map[string]bool{}
+	for _, it := range r.loaded {
+		loaded[it.Change.Name] = succeeded(it)
+	}
+	return slices.DeleteFunc(slices.Clone(items), func(it wire.UndoItem) bool {
+		return it.Status == wire.UndoUnchanged && loaded[it.Change.Name]
+	})
 }
 
 // reportDown adds the services that ran before the run and are down, whether the run or the revert
 // has stopped them. They count as remaining items.
 func (g *guard) reportDown(ctx context.Context, o *outcome) {
 	var err error
-	if o.down, err = g.down(ctx, g.Services, g.Ports); err != nil {
-		o.items = append(o.items, result(wire.ChangeExternal, "check of the services", err))
+	if o.Down, err = g.down(ctx, g.Services, g.Ports); err != nil {
+		o.Items = append(o.Items, result(wire.ChangeExternal, "check of the services", err))
 	}
 
-	for _, name := range o.down {
-		reported := slices.ContainsFunc(o.items, func(it wire.UndoItem) bool {
+	for _, name := range o.Down {
+		reported := slices.ContainsFunc(o.Items, func(it wire.UndoItem) bool {
 			return it.Action == wire.UndoChecked && it.Change.Name == strings.TrimSuffix(name, ".service")
 		})
 		if !reported {
 			it := result(wire.ChangeUnit, name, errors.New("it ran before the run, and is down"))
 			it.Action = wire.UndoChecked
-			o.items = append(o.items, it)
+			o.Items = append(o.Items, it)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestVerdictNamesWhatWasRemoved(t *testing.T) {
 	kept.Status = wire.UndoNotReversed
 	private := file("/secret", "", "new")
 	private.Private = true
-	v := (&guard{host: thisHost()}).newVerdict(&outcome{items: []wire.UndoItem{
+	v := (&guard{host: thisHost()}).newVerdict(&outcome{Items: []wire.UndoItem{
 		file("/app/a", "", "new"), file("/app", "", "new"), file("/edited", "old", "new"), kept, private,
 		file("/temporary", "new", ""), file("/temporary", "", "new"),
 		file("/replaced", "", "new"), file("/replaced", "old", ""),

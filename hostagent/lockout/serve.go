@@ -54,18 +54,16 @@ func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 	if r.Op == wire.LockoutKeep {
 		return h.keep(ctx, r)
 	}
-	if r.Op == wire.LockoutDisarm {
-		return h.confirm(ctx, r)
+	if r.Op == wire.LockoutReach {
+		return h.reach(ctx, r)
 	}
-	return h.apply(ctx, r)
-}
-
-// confirm disarms a guard, unless saved settings would lock the login out.
-func (h *host) confirm(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
-	if refusal := h.refuseDisarm(ctx, r); refusal != nil {
+	if refusal := h.refuseLogin(ctx, r); refusal != nil {
 		return refusal, nil
 	}
-	return h.disarm(ctx, r)
+	if r.Op == wire.LockoutDisarm {
+		return h.disarm(ctx, r)
+	}
+	return h.apply(ctx, r)
 }
 
 // disarm disarms a guard, and warns of what the login has not tested.
@@ -79,14 +77,16 @@ func (h *host) disarm(ctx context.Context, r wire.LockoutRequest) (*wire.Lockout
 	return reply, err
 }
 
-// refuseDisarm returns the reply for a guard that must stay armed, or nil. It takes no lock, so
-// that a slow check cannot delay the revert.
-func (h *host) refuseDisarm(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
+// refuseLogin returns the reply to a login that would end a guard, but that saved settings would
+// lock out, or nil. It takes no lock, so that a slow check cannot delay the revert.
+func (h *host) refuseLogin(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
 	if h.guardDir(r.Guard) == "" {
 		return nil
 	}
 	g, err := h.load(r.Guard)
-	if err != nil || g.decided() {
+	stage := g.stage()
+	endsGuard := stage == stageWaiting || (stage == stageArmed && r.Op == wire.LockoutDisarm)
+	if err != nil || !endsGuard {
 		return nil //nolint:nilerr // apply reports both
 	}
 	if err := g.checkRestart(ctx); err != nil {
@@ -145,15 +145,11 @@ func (h *host) apply(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 			return nil, errors.Join(err, g.remove())
 		}
 	case absent:
-		found, _ := filepath.Glob(h.path(gate.Root, verdictPrefix+"*", r.Guard+verdictSuffix))
-		if len(found) > 0 {
-			return &wire.LockoutReply{State: wire.LockoutReverted}, nil
-		}
-		return &wire.LockoutReply{State: wire.LockoutUnknown}, nil
+		return h.endedReply(ctx, r.Guard), nil
 	case err != nil:
 		return nil, err
 	case g.decided():
-		return &wire.LockoutReply{State: wire.LockoutReverted}, nil
+		return g.lateLogin()
 	case r.Op == wire.LockoutDisarm:
 		err := g.remove()
 		if exists(g.file(stateFile)) {
@@ -161,6 +157,7 @@ func (h *host) apply(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 		}
 		return &wire.LockoutReply{State: wire.LockoutDisarmed}, nil
 	default:
+		g.Wait = min(r.Wait, wire.MaxLockout)
 		if err := g.setDeadline(r.Within); err != nil {
 			return nil, err
 		}
@@ -180,9 +177,27 @@ func (h *host) keep(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutRe
 		if err != nil {
 			return nil, err
 		}
-		if reply.State != wire.LockoutReverted {
+		if reply.State != wire.LockoutReverted && reply.State != wire.LockoutReverting {
 			reply = one
 		}
+	}
+	return reply, nil
+}
+
+// reach serves the login of another run, which does not know the guards that wait for one.
+func (h *host) reach(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
+	reply := &wire.LockoutReply{State: wire.LockoutUnknown}
+	for _, id := range h.guardUnits() {
+		if h.peek(id).stage() != stageWaiting { // it would renew an armed one
+			continue
+		}
+
+		r.Op, r.Guard, r.Within = wire.LockoutRenew, id, time.Second
+		one, err := h.serve(ctx, r)
+		if err != nil || one.Error != "" {
+			return one, err
+		}
+		reply.State = one.State
 	}
 	return reply, nil
 }
@@ -234,6 +249,8 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 		return err
 	}
 	g.Groups = g.groupsOf(ctx, g.UID)
+	g.Login = g.nameOf(ctx, g.UID)
+	g.Wait = min(r.Wait, wire.MaxLockout)
 	g.AuditUID = auditUID()
 	g.Server = shorten.Text(r.Server, maxText, "")
 	g.Connection = parseConnection(r.Connection)
@@ -244,11 +261,6 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 	g.Ports = g.ports()
 	paths := g.loginPaths(ctx, r.LoginHome)
 	g.Permissions, _ = inTime(func() []permission { return g.readPermissions(paths) })
-	if g.Connection.isDirect() {
-		inputs, _ := inTime(func() loginInputs { return g.readLoginInputs(ctx, r.LoginHome) })
-		g.LoginInputs = inputs.all
-		g.JobInputs = inputs.ofJobs
-	}
 
 	private := g.file(gate.Private(g.Recipient))
 	err = errors.Join(
@@ -259,8 +271,6 @@ func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 		g.disk.write(g.file(gate.Open), nil, 0o644),
 		g.disk.write(g.file(tasksFile), nil, 0o600),
 		os.Lchown(g.file(tasksFile), g.UID, -1),
-		g.disk.write(g.file(splitFile), nil, 0o600),
-		os.Lchown(g.file(splitFile), g.UID, -1),
 	)
 	if err == nil {
 		err = g.prove(ctx)

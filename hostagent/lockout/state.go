@@ -21,7 +21,7 @@ const (
 	identityFile = "identity"
 )
 
-// timer is the deadline of a run.
+// timer is the deadline of a run, and later that of the wait for a login.
 type timer struct {
 	Run string `json:"run"`
 	// Left is the time to the deadline, as of the time Since in the boot Boot.
@@ -61,20 +61,19 @@ type guard struct {
 	Connection  connection    `json:"connection,omitzero"`
 	// SSHD is from before the run. It is zero unless the host was armed through SSH.
 	SSHD sshdState `json:"sshd,omitzero"`
-	// LoginInputs is from before the run. It is empty if a login may depend on an application.
-	LoginInputs []string `json:"login_inputs,omitempty"`
-	// JobInputs are those of them that only cron jobs name.
-	JobInputs []string `json:"job_inputs,omitempty"`
+	// Login is the name of UID before the run. Guards up to 0.5.0 have none.
+	Login string `json:"login,omitempty"`
+	// Wait is wire.LockoutRequest.Wait.
+	Wait time.Duration `json:"wait,omitempty"`
 	// Server is wire.LockoutRequest.Server.
 	Server string `json:"server,omitempty"`
 	// AuditUID is the login's. See command.
 	AuditUID string `json:"audit_uid,omitempty"`
-	// Attempts counts the starts of the revert.
+	// Attempts counts the starts of the revert's stages.
 	Attempts int `json:"attempts,omitempty"`
 
 	omitted  int      // items that the stores have left out of their replies
 	warnings []string // for the reply to arming
-
 }
 
 // file returns the path of a file in the guard's directory.

@@ -35,6 +35,7 @@ type storeCall struct {
 	Scope   *wire.UndoScope  `cbor:"4,keyasint,omitempty"`
 
 	AccessOnly bool `cbor:"6,keyasint,omitempty"`
+	Outbound   bool `cbor:"7,keyasint,omitempty"`
 }
 
 // ServeStore serves one request of a guard, as the owner of an undo store.
@@ -50,7 +51,7 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 	s := undo.Open(call.Dir)
 	defer s.Close()
 
-	opt := undo.Options{Since: call.Since, Scope: call.Scope, AccessOnly: call.AccessOnly}
+	opt := undo.Options{Since: call.Since, Scope: call.Scope, AccessOnly: call.AccessOnly, Outbound: call.Outbound}
 	var processes []wire.UndoItem
 	if call.Request.Stop {
 		if processes, err = s.StopRun(ctx, &call.Request, opt); err != nil {
@@ -72,10 +73,12 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 // ask has a process of the store's owner serve a request, so that root never acts on what another user wrote.
 func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.UndoReply, error) {
 	r.Run = cmp.Or(r.Run, g.Run)
-	// UnknownEffects stays unset, since its rules may keep the cause of a lockout.
 	r.Host, r.Keys, r.Credentials, r.Lockout = g.Host, s.keys, true, true
+	if s.accessOnly && g.Login != "" {
+		r.Logins = []string{g.Login}
+	}
 	request, err := frame.Marshal(&storeCall{
-		Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), AccessOnly: s.accessOnly,
+		Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s), AccessOnly: s.accessOnly, Outbound: !g.Connection.Client.IsValid(),
 	})
 	if err != nil {
 		return nil, err
@@ -159,7 +162,8 @@ func (g *guard) confirmedUntil(ctx context.Context) (map[string]int64, error) {
 }
 
 // undo undoes the run in some stores, the latest change first. The failure of a store is an item with its name.
-func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoItem) {
+// If newer data stops the undo, newer has the items with that cause.
+func (g *guard) undo(ctx context.Context, stores []*store) (items, newer []wire.UndoItem) {
 	fail := func(s *store, err error) {
 		it := result(wire.ChangeExternal, s.name(), err)
 		if !slices.ContainsFunc(items, func(o wire.UndoItem) bool { return o.Change == it.Change && o.Reason == it.Reason }) {
@@ -195,7 +199,11 @@ func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoIte
 				fail(s, err)
 				return &wire.UndoReply{}, nil
 			}
-			if r.Op != wire.UndoPlan {
+			switch {
+			case r.Op == wire.UndoPlan:
+			case reply.LeftAlone:
+				newer = addNewerData(newer, reply.Items)
+			default:
 				items = append(items, reply.Items...)
 			}
 			if reply.Incomplete != "" {
@@ -204,12 +212,24 @@ func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoIte
 			return reply, nil
 		}})
 	}
-	if multistore.Undo(ctx, used) != nil { // the stores do not agree, but access comes first
+	if multistore.Undo(ctx, used) != nil && len(newer) == 0 { // the stores do not agree, but access comes first
 		for i := range used {
 			_ = multistore.Undo(ctx, used[i:i+1]) // Send returns no error
 		}
 	}
-	return items
+	return items, newer
+}
+
+// addNewerData adds the items of a preview whose cause is newer data, as items that stay.
+func addNewerData(list, previewed []wire.UndoItem) []wire.UndoItem {
+	for _, it := range previewed {
+		known := slices.ContainsFunc(list, func(other wire.UndoItem) bool { return other.Change == it.Change })
+		if it.Cause == wire.CauseNewerData && !known {
+			it.Status, it.Action, it.Harmless = wire.UndoNotReversed, "", false
+			list = append(list, it)
+		}
+	}
+	return list
 }
 
 // open returns the times of a store's changes since arming, and decrypts its keys. It may return

@@ -70,6 +70,10 @@ func (g *guard) irreversibleTasks() []wire.UndoItem {
 	return irreversible(f)
 }
 
+// firewallPrograms are the modules and commands that change only the firewall's files and live
+// rules. A revert restores both, so none of their effects remains.
+var firewallPrograms = []string{"ufw", "firewalld", "firewall-cmd", "iptables", "ip6tables", "nft"}
+
 // irreversible returns the steps of the run that cannot be undone.
 func irreversible(r io.Reader) (items []wire.UndoItem) {
 	var notes []taskNote
@@ -88,6 +92,9 @@ func irreversible(r io.Reader) (items []wire.UndoItem) {
 	}
 	for _, n := range notes {
 		for _, c := range n.Changes {
+			if c.Kind == wire.ChangeProgram && slices.Contains(firewallPrograms, c.Name[strings.LastIndexByte(c.Name, '.')+1:]) {
+				continue
+			}
 			items = append(items, wire.UndoItem{Change: c, Task: n.Task, Status: wire.UndoNotReversed, Reason: cmp.Or(c.Note, "it cannot be reversed")})
 		}
 	}

@@ -55,7 +55,7 @@ const (
 func rank(it wire.UndoItem) int {
 	numerous := it.Change.Kind == wire.ChangeFile || it.Change.Kind == wire.ChangeProgram
 	switch {
-	case remains(it) && numerous:
+	case remains(it) && numerous && it.Cause != wire.CauseNewerData:
 		return rankOtherProblem
 	case remains(it):
 		return rankProblem
@@ -66,11 +66,12 @@ func rank(it wire.UndoItem) int {
 }
 
 func (g *guard) newVerdict(o *outcome) *wire.LockoutVerdict {
-	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: g.clock.now().UTC(), Omitted: g.omitted, Saved: o.saved, Server: g.Server}
+	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: g.clock.now().UTC(), Omitted: g.omitted, Saved: o.Saved, Server: g.Server}
+	v.AccessOnly, v.LeftAlone = o.AccessOnly, o.LeftAlone
 	removed := o.removed()
 	v.Removed = fitting(removed)
 	v.MoreRemoved = len(removed) - len(v.Removed)
-	v.Down = fitting(o.down)
+	v.Down = fitting(o.Down)
 
 	items := g.reportedItems(o)
 	var size, files int
@@ -133,6 +134,32 @@ func verdictFiles() []string {
 	return files
 }
 
+func isRegular(path string) bool {
+	st, err := os.Lstat(path)
+	return err == nil && st.Mode().IsRegular()
+}
+
+func readVerdict(ctx context.Context, path string) (v wire.LockoutVerdict, valid bool) {
+	b, err := source.Read(ctx.Done(), path, wire.MaxLockoutMessage)
+	valid = err == nil && json.Unmarshal(b, &v) == nil
+	return v, valid
+}
+
+// endedReply answers a request for a guard that is gone. Its verdict stays for the next run, since
+// the reply may be lost.
+func (h *host) endedReply(ctx context.Context, id string) *wire.LockoutReply {
+	found, _ := filepath.Glob(h.path(gate.Root, verdictPrefix+"*", id+verdictSuffix)) // the pattern is valid
+	if len(found) == 0 || !isRegular(found[0]) {
+		return &wire.LockoutReply{State: wire.LockoutUnknown}
+	}
+
+	reply := &wire.LockoutReply{State: wire.LockoutReverted}
+	if v, valid := readVerdict(ctx, found[0]); valid {
+		reply.Verdicts = []wire.LockoutVerdict{v}
+	}
+	return reply
+}
+
 // HasVerdicts reports whether Collect may return something.
 func HasVerdicts() bool { return exists(gate.Root) && len(verdictFiles()) > 0 }
 
@@ -149,12 +176,10 @@ func Collect(ctx context.Context, run string) (list []wire.LockoutVerdict) {
 		if ctx.Err() != nil {
 			break
 		}
-		if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() || !strings.HasSuffix(path, verdictSuffix) || len(list) == maxVerdicts {
+		if !isRegular(path) || !strings.HasSuffix(path, verdictSuffix) || len(list) == maxVerdicts {
 			continue
 		}
-		var v wire.LockoutVerdict
-		b, err := source.Read(ctx.Done(), path, wire.MaxLockoutMessage)
-		valid := err == nil && json.Unmarshal(b, &v) == nil
+		v, valid := readVerdict(ctx, path)
 		if valid && v.Run == run {
 			continue
 		}

@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"context"
 	"slices"
 	"strings"
 
@@ -48,24 +47,5 @@ func (p *plan) mayLockOut(it *decide.Item) bool {
 		user := p.accounts.User(login)
 		isItsGroup := user != nil && it.Kind == wire.ChangeGroup && slices.Contains(user.Groups, it.Name)
 		return it.Name == login || isItsGroup
-	})
-}
-
-// restoreAccess restores what may have caused a lockout, without disturbing a package manager.
-func (t *transaction) restoreAccess(ctx context.Context) {
-	p := t.plan
-	p.due.record(p.dueRestarts())
-	t.runtimeRules = t.RuntimeRules
-	t.restore(ctx, p, func(e *entry) bool {
-		i, ok := p.index[e.subject()]
-		if !ok || e.Kind == wire.ChangePackage || e.Packaged {
-			return false
-		}
-
-		it := &p.host.Items[i]
-		if ofAccount(it.Kind) {
-			return !it.New // a package may need a new account
-		}
-		return it.Access || resource.DecidesAccess(it.Kind, it.Name)
 	})
 }

@@ -20,8 +20,10 @@ type Options struct {
 	Session string
 	// Since leaves out the changes until this time, which a lockout guard has confirmed.
 	Since int64
-	// AccessOnly restores only what may have caused a lockout, and leaves the undo unfinished.
+	// AccessOnly is the first stage of a lockout revert: it restores what decides logins, whatever the causes.
 	AccessOnly bool
+	// Outbound adds to AccessOnly that the agent connects to its server, and so resolves names.
+	Outbound bool
 	// Run runs a handler that is a command. Without it, none is repeated.
 	Run func(ctx context.Context, task *wire.Task, describe func(resource.Change)) (*wire.Outcome, error)
 }

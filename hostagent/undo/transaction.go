@@ -61,6 +61,10 @@ func (t *transaction) serve(ctx context.Context) error {
 	if err := t.makePlan(ctx, open); err != nil {
 		return err
 	}
+	if t.opt.AccessOnly {
+		t.restoreAccess(ctx)
+		return nil
+	}
 	t.reply.LeftAlone = t.plan.decided.LeftAlone || req.LeftAlone
 	if t.reply.LeftAlone || (req.Op == wire.UndoPlan && !req.Planned) { // there, the stores have yet to agree
 		t.opt.Check = true
@@ -74,10 +78,6 @@ func (t *transaction) serve(ctx context.Context) error {
 		if err := t.begin(ctx, open); err != nil {
 			return err
 		}
-	}
-	if t.opt.AccessOnly {
-		t.restoreAccess(ctx)
-		return nil
 	}
 	if req.Op == wire.UndoCommit {
 		return t.commit(ctx)

@@ -1,6 +1,7 @@
 // Package lockout implements the controller's side of --revert-on-lockout. A Keeper arms each host
 // before its first sub-task, renews the deadline while the run goes on, and disarms the host at the
-// end. All three go through a new login. In every run, it also waits for the guards of other runs, and
+// end. All three go through a new login. After a deadline it tries to log in, so that the host
+// restores only access. In every run, it also waits for the guards of other runs, and
 // reports their verdicts.
 package lockout
 
@@ -50,7 +51,6 @@ type Options struct {
 	Record  func(*record.Lockout)
 	Journal *journal.Writer // may be nil
 	Warn    func(text string)
-	Changed func(host string) bool // whether the run has changed a host; may be nil
 }
 
 // Login is how to log in to a host and become root.
@@ -68,17 +68,15 @@ type Keeper struct {
 	warned                     sync.Map // the warnings of hosts that were shown
 	blocked                    sync.Map // errors by the names of hosts that another run has armed
 
-	mu        sync.Mutex // guards what follows
-	hosts     map[string]*host
-	recent    map[string]*recentLogins // outlives Confirm
-	confirmed map[string]bool          // whether the last Confirm of each host succeeded
-	keeping   map[string]bool          // see noteKeeping
+	mu     sync.Mutex // guards what follows
+	hosts  map[string]*host
+	recent map[string]*recentLogins // outlives Confirm
 }
 
 // New returns a Keeper without armed hosts.
 func New(opt Options) *Keeper {
 	return &Keeper{
-		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{}, confirmed: map[string]bool{}, keeping: map[string]bool{},
+		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{},
 		arming: make(chan struct{}, maxArming), renewing: make(chan struct{}, maxRenewing), retrying: make(chan struct{}, maxRetrying),
 	}
 }
@@ -115,7 +113,6 @@ func (k *Keeper) Admit(ctx context.Context, link fleet.Link, login *Login, scope
 	h := k.host(scope.Host)
 	h.mu.Lock()
 	h.current, h.used = login, login
-	h.link = link
 	armed := h.stop != nil
 	h.mu.Unlock()
 	if !armed {
@@ -126,7 +123,7 @@ func (k *Keeper) Admit(ctx context.Context, link fleet.Link, login *Login, scope
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.reverted {
-		return errors.New("the host has reverted this run, because no new login succeeded in time (--revert-on-lockout)")
+		return errors.New("the host has reverted this run or its access, because no new login succeeded in time (--revert-on-lockout)")
 	}
 	scope.Armed, scope.Guard = true, h.id
 	scope.Recipients = slices.Concat(scope.Recipients, []string{h.reply.Recipient})
@@ -150,7 +147,7 @@ func (h *host) armWhenFree(ctx context.Context, link fleet.Link, login *Login) e
 		case err == nil:
 			return nil
 		case attempt < armAttempts && errors.Is(err, errBusy):
-			if _, err := h.k.await(ctx, h.name, link); err != nil {
+			if _, err := h.k.await(ctx, h.name, link, func() (*Login, error) { return login, nil }); err != nil {
 				return err
 			}
 		case attempt < armAttempts && unreachable && limited:
@@ -205,11 +202,8 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.reply, h.proven, h.refusal, h.deadline, h.stop = *reply, login, nil, start.Add(within), stop
+	h.arming = login
 	h.renewer.Go(func() { h.renew(renewing) }) // ends with stop
-
-	notifying, stopNotifier := context.WithCancel(context.WithoutCancel(ctx))
-	h.stopNotifier = stopNotifier
-	h.notifier.Go(func() { h.notifyBeforeDeadline(notifying) }) // ends with disarm
 	return nil
 }
 
@@ -253,7 +247,7 @@ type Failure struct {
 }
 
 // Confirm disarms all hosts, and returns the failures by name. It goes on after ctx has ended, until
-// each host's deadline. No task may run meanwhile; a later one arms its host again.
+// each host has stopped waiting for a login. No task may run meanwhile; a later one arms its host again.
 func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 	if k == nil {
 		return nil
@@ -270,8 +264,6 @@ func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 		}
 	}
 	all.Wait()
-	notifyUnconfirmed(ctx, hosts)
-	k.warnOfSplit(hosts)
 	for name, h := range hosts {
 		if h.failure != nil {
 			failures = append(failures, Failure{Host: name, Err: h.failure})

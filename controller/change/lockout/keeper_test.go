@@ -18,7 +18,10 @@ import (
 	"volant/wire"
 )
 
-const within = 90 * time.Second
+const (
+	within    = 90 * time.Second
+	restoring = 20 * time.Second // the time that a host takes to restore access
+)
 
 // timers stands for the guards of many hosts. Each login takes a second.
 type timers struct {
@@ -42,11 +45,16 @@ func (s *timers) Lockout(_ context.Context, _ fleet.Target, _, _ string, r *wire
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reply := &wire.LockoutReply{State: wire.LockoutArmed, Recipient: s.recipient}
-	switch deadline, armed := s.deadlines[r.Host]; {
+	deadline, armed := s.deadlines[r.Host]
+	late := time.Since(deadline)
+	switch {
 	case !armed && r.Op != wire.LockoutArm:
 		reply.State = wire.LockoutUnknown
-	case armed && time.Now().After(deadline):
+	case armed && late > 0 && late < restoring:
+		reply.State = wire.LockoutReverting
+	case armed && late > 0:
 		reply.State = wire.LockoutReverted
+		reply.Verdicts = []wire.LockoutVerdict{{AccessOnly: late < restoring+r.Wait}}
 	case r.Op == wire.LockoutDisarm:
 		delete(s.deadlines, r.Host)
 		reply.State = wire.LockoutDisarmed
@@ -109,18 +117,87 @@ func TestUnresponsiveHostsDoNotDelayOthers(t *testing.T) {
 	}
 }
 
-func TestRejectedLoginIsRepeatedOnce(t *testing.T) {
-	rejected := 0
+func TestRejectedLoginIsSeldomRepeated(t *testing.T) {
+	var deadline time.Time
+	early, late := 0, 0
 	states := runFor(t, 1, func(_ string, op wire.LockoutOp) (bool, error) {
-		if op == wire.LockoutArm {
+		switch {
+		case op == wire.LockoutArm:
+			deadline = time.Now().Add(within)
 			return false, nil
+		case time.Now().Before(deadline):
+			early++
+		default:
+			late++
 		}
-		rejected++
 		return false, &bootstrap.Error{Kind: bootstrap.KindAuth, Msg: "Permission denied"}
 	}, func(*Keeper) {})
-	if rejected != 2 || states["0"] != record.LockoutUnconfirmed {
-		t.Errorf("%d attempts and state %s, want 2 and unconfirmed", rejected, states["0"])
+	if early != 2 || late > 5 || states["0"] != record.LockoutUnconfirmed {
+		t.Errorf("%d attempts before the deadline, %d after it and state %s, want 2, at most 5 and unconfirmed", early, late, states["0"])
 	}
+}
+
+func TestLoginArrivesWhileTheHostWaits(t *testing.T) {
+	for name, failure := range map[string]error{"refused": errors.New("refused"), "rejected": &bootstrap.Error{Kind: bootstrap.KindAuth}} {
+		for _, within := range []time.Duration{wire.MinLockout, within, time.Hour} {
+			for _, task := range []time.Duration{0, within - time.Second, within + restoring, 2 * time.Hour} {
+				var back time.Time
+				limit := ufwLimit(new(int))
+				states := runWithin(t, within, 1, func(host string, op wire.LockoutOp) (bool, error) {
+					_, err := limit(host, op)
+					if op == wire.LockoutArm {
+						back = time.Now().Add(within + restoring)
+					} else if time.Now().Before(back) {
+						err = failure
+					}
+					return false, err
+				}, func(*Keeper) { time.Sleep(task) }) // the run
+				if states["0"] != record.LockoutAccessRestored {
+					t.Errorf("%s logins, a duration of %s and a run of %s: state = %s, want access_restored", name, within, task, states["0"])
+				}
+			}
+		}
+	}
+}
+
+// oldPort refuses all logins until the host has restored access, and then those to the new port.
+type oldPort struct {
+	timers
+	back time.Time
+}
+
+func (s *oldPort) Lockout(ctx context.Context, t fleet.Target, home, program string, r *wire.LockoutRequest) (*wire.LockoutReply, error) {
+	if r.Op != wire.LockoutArm && time.Now().After(s.back.Add(-within-restoring)) && (time.Now().Before(s.back) || t.SSH.Port != 22) {
+		return nil, errors.New("connection refused")
+	}
+	return s.timers.Lockout(ctx, t, home, program, r)
+}
+
+func TestLoginThatArmedTheHostIsTriedAfterTheDeadline(t *testing.T) {
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := &oldPort{back: time.Now().Add(time.Hour)}
+		s.recipient, s.deadlines = identity.Recipient().String(), map[string]time.Time{}
+		s.fail = func(string, wire.LockoutOp) (bool, error) { return false, nil }
+		k := New(Options{Within: within, Run: "20260102-030405-abcd", Logins: s, Warn: func(string) {}, Record: func(*record.Lockout) {}})
+		for _, port := range []int{22, 2222} {
+			login := new(Login)
+			login.Target.SSH.Port = port
+			if err := k.Admit(t.Context(), nil, login, &wire.UndoScope{Host: "web1"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Hour - within) // renewals prove the new port, until the run locks it out
+
+		failures := k.Confirm(t.Context())
+		const want = "To undo the rest: volant undo 20260102-030405-abcd --limit web1"
+		if len(failures) != 1 || !strings.HasSuffix(failures[0].Err.Error(), want) {
+			t.Errorf("expected a failure that ends with %q, got %v", want, failures)
+		}
+	})
 }
 
 func TestLostReplyToDisarm(t *testing.T) {
@@ -216,11 +293,12 @@ func TestRetriesOutlastARestartBehindUFWLimit(t *testing.T) {
 func TestRetryWarningNamesEachCauseOnce(t *testing.T) {
 	var got []string
 	warn := retryWarner(func(text string) { got = append(got, text) })
+	h := &host{k: New(Options{Within: within}), name: "web1", deadline: time.Unix(0, 0)}
 	for range 2 {
-		warn(cannotRestart{error: errors.New("invalid")})
-		warn(errors.New("timed out"))
+		warn(h, cannotRestart{error: errors.New("invalid")})
+		warn(h, errors.New("timed out"))
 	}
-	if len(got) != 2 || !strings.Contains(got[0], "restart of sshd") || !strings.Contains(got[1], "login has failed") {
+	if len(got) != 2 || !strings.Contains(got[0], "restart of sshd") || !strings.Contains(got[1], "restores access at 1970-01-01T00:00:00Z") {
 		t.Errorf("expected one warning about sshd and one about the login, got %q", got)
 	}
 }

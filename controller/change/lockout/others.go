@@ -16,8 +16,8 @@ const awaitWithin = 6 * time.Minute
 
 // Before precedes the first sub-task of each task on a host, in every run. It waits for the guards of other
 // runs that the agent has announced, and reports its verdicts. The sub-task must not be sent after an error.
-// k may be nil.
-func (k *Keeper) Before(ctx context.Context, name string, link fleet.Link) error {
+// login is only called if a guard waits for one. k may be nil.
+func (k *Keeper) Before(ctx context.Context, name string, link fleet.Link, login func() (*Login, error)) error {
 	if k == nil {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (k *Keeper) Before(ctx context.Context, name string, link fleet.Link) error
 		return nil
 	}
 	if len(k.others(hello.Guards)) > 0 {
-		_, err := k.await(ctx, name, link)
+		_, err := k.await(ctx, name, link, login)
 		return err
 	}
 	if hello.Verdicts {
@@ -43,8 +43,8 @@ func (k *Keeper) Before(ctx context.Context, name string, link fleet.Link) error
 
 // After follows a sub-task that gave out, which may be nil, or the fault err. If another run had armed the host
 // by then, it waits for the verdict, and fails unless that run is confirmed: the sub-task may have relied on
-// its changes. link is only called then. k may be nil.
-func (k *Keeper) After(ctx context.Context, name string, link func() (fleet.Link, error), out *wire.Outcome, err error) error {
+// its changes. link and login are only called then. k may be nil.
+func (k *Keeper) After(ctx context.Context, name string, link func() (fleet.Link, error), login func() (*Login, error), out *wire.Outcome, err error) error {
 	if k == nil {
 		return nil
 	}
@@ -65,7 +65,7 @@ func (k *Keeper) After(ctx context.Context, name string, link func() (fleet.Link
 		}
 		return nil
 	}
-	ended, err := k.await(ctx, name, l)
+	ended, err := k.await(ctx, name, l, login)
 	if err == nil && slices.ContainsFunc(others, func(id string) bool { return ended[id] != wire.LockoutDisarmed }) {
 		err = k.block(name, "another run armed the host during this task (--revert-on-lockout), and its revert may have changed the result")
 	}
@@ -80,12 +80,18 @@ func (k *Keeper) others(guards []string) []string {
 	})
 }
 
-// await waits for the guards of other runs, and reports their verdicts.
-func (k *Keeper) await(ctx context.Context, name string, link fleet.Link) (map[string]wire.LockoutState, error) {
+// await waits for the guards of other runs, and reports their verdicts. It logs in for those that
+// have restored access, which keeps them from undoing the rest of their run.
+func (k *Keeper) await(ctx context.Context, name string, link fleet.Link, login func() (*Login, error)) (map[string]wire.LockoutState, error) {
 	k.opt.Warn(name + " is armed for another run (--revert-on-lockout). Waiting until that run is confirmed or reverted.")
 	limited, cancel := context.WithTimeout(ctx, awaitWithin)
 	defer cancel()
-	reply, err := fleet.AskLockout(limited, link.Run, &wire.LockoutRequest{Op: wire.LockoutCollect, Run: k.opt.Run, Await: true})
+	request := &wire.LockoutRequest{Op: wire.LockoutCollect, Run: k.opt.Run, Await: true, CanLogIn: true}
+	reply, err := fleet.AskLockout(limited, link.Run, request)
+	for logins := 1; err == nil && reply.State == wire.LockoutWaiting && request.CanLogIn; logins++ {
+		request.CanLogIn = k.reach(limited, name, login) && logins < wire.MaxGuards
+		reply, err = fleet.AskLockout(limited, link.Run, request)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
@@ -96,6 +102,22 @@ func (k *Keeper) await(ctx context.Context, name string, link fleet.Link) (map[s
 	}
 	k.report(name, reply.Verdicts)
 	return reply.Ended, nil
+}
+
+// reach makes the new login that the guard of another run waits for, and reports whether it counted.
+func (k *Keeper) reach(ctx context.Context, name string, login func() (*Login, error)) bool {
+	l, err := login()
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, minLoginWait)
+		defer cancel()
+		h := &host{k: k, name: name, home: k.opt.Logins.AgentHome(ctx, l.Target)}
+		_, err = h.ask(ctx, l, wire.LockoutReach, 0)
+	}
+	if err != nil && ctx.Err() == nil {
+		const format = "%s has restored access, but a new login with become has failed, so it may undo the rest of that run: %s"
+		k.opt.Warn(fmt.Sprintf(format, name, err))
+	}
+	return err == nil
 }
 
 // block returns the error for all further tasks of a host. Confirm reports it again, in case they ignore errors.

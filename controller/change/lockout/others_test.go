@@ -3,6 +3,7 @@ package lockout
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
@@ -58,11 +59,11 @@ func TestGuardsOfOtherRuns(t *testing.T) {
 			k := New(Options{Warn: func(string) {}, Record: func(*record.Lockout) {}})
 			k.guards.Store("own", true)
 			link := &c.agent
-			err := k.Before(t.Context(), "web1", link)
+			err := k.Before(t.Context(), "web1", link, nil)
 			if err == nil {
-				err = k.After(t.Context(), "web1", func() (fleet.Link, error) { return link, nil }, &wire.Outcome{Guards: c.guards}, c.fault)
+				err = k.After(t.Context(), "web1", func() (fleet.Link, error) { return link, nil }, nil, &wire.Outcome{Guards: c.guards}, c.fault)
 			}
-			next := k.Before(t.Context(), "web1", link)
+			next := k.Before(t.Context(), "web1", link, nil)
 			failures := k.Confirm(t.Context())
 			if link.requests != c.requests {
 				t.Errorf("%d requests, want %d", link.requests, c.requests)
@@ -74,6 +75,42 @@ func TestGuardsOfOtherRuns(t *testing.T) {
 				t.Errorf("expected the task, the next one and the run to fail with %q, got %v, %v and %v", c.reason, err, next, failures)
 			}
 		})
+	}
+}
+
+// waitingAgent has a guard that waits for a login, and then ends.
+type waitingAgent struct {
+	agent
+	timers
+	loginError error
+	logins     int
+}
+
+func (a *waitingAgent) Run(ctx context.Context, r *fleet.Request) (*fleet.Answer, error) {
+	request, _ := r.Task.Args.Str("request")
+	a.reply = wire.LockoutReply{}
+	if strings.Contains(request, "can_log_in") && (a.logins == 0 || a.loginError != nil) {
+		a.reply.State = wire.LockoutWaiting
+	}
+	return a.agent.Run(ctx, r)
+}
+
+func (a *waitingAgent) Lockout(_ context.Context, _ fleet.Target, _, _ string, r *wire.LockoutRequest) (*wire.LockoutReply, error) {
+	if r.Op == wire.LockoutReach {
+		a.logins++
+	}
+	return &wire.LockoutReply{State: wire.LockoutReverted}, a.loginError
+}
+
+func TestLaterRunLogsInOnceForAWaitingGuard(t *testing.T) {
+	for _, loginError := range []error{nil, errors.New("refused")} {
+		a := &waitingAgent{agent: agent{hello: wire.Hello{Guards: []string{otherGuard}}}, loginError: loginError}
+		var warnings string
+		k := New(Options{Logins: a, Warn: func(text string) { warnings += text }})
+		err := k.Before(t.Context(), "web1", a, func() (*Login, error) { return &Login{}, nil })
+		if err != nil || a.logins != 1 || strings.Contains(warnings, "refused") != (loginError != nil) {
+			t.Errorf("with the login error %v: got %v, %d logins and the warnings %q", loginError, err, a.logins, warnings)
+		}
 	}
 }
 

@@ -51,3 +51,10 @@ func (h *host) startLogin() time.Duration {
 	defer h.mu.Unlock()
 	return max(within, h.recent.untilRenewal()+within*2/3) + max(time.Until(h.extended), 0)
 }
+
+// sinceLast returns the time since the last login began.
+func (r *recentLogins) sinceLast() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.times[limitLogins-1])
+}

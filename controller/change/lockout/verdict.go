@@ -46,18 +46,34 @@ func (k *Keeper) report(name string, verdicts []wire.LockoutVerdict) {
 	for _, v := range verdicts[:min(len(verdicts), maxVerdicts)] {
 		text := describe(name, &v, k.opt.Server)
 		k.opt.Warn(text)
-		k.opt.Record(&record.Lockout{Run: shown(v.Run), Host: name, State: record.LockoutReverted, Reason: text, Items: v.Items})
+		k.opt.Record(&record.Lockout{Run: shown(v.Run), Host: name, State: stateOf(&v), Reason: text, Items: v.Items})
 	}
 }
 
+// stateOf returns the state in which a verdict leaves its run.
+func stateOf(v *wire.LockoutVerdict) record.LockoutState {
+	if v.AccessOnly {
+		return record.LockoutAccessRestored
+	}
+	return record.LockoutReverted
+}
+
+func timeOf(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
 // describe returns the warning for a verdict. server is Options.Server.
 func describe(name string, v *wire.LockoutVerdict, server string) string {
-	text := fmt.Sprintf("%s reverted run %s at %s, because no new login confirmed it.", name, shown(v.Run), v.Time.UTC().Format(time.RFC3339))
+	did := "reverted"
+	if v.AccessOnly {
+		did = "restored access after"
+	}
+	text := fmt.Sprintf("%s %s run %s at %s, because no new login confirmed it.", name, did, shown(v.Run), timeOf(v.Time))
 	if len(v.Down) > 0 {
 		text += " Services that are down: " + listOf(v.Down, len(v.Down), ", ") + "."
 	}
 
 	switch {
+	case v.AccessOnly:
+		text += describeAccess(v)
 	case v.Remaining > 0 && v.Omitted == 0 && !slices.ContainsFunc(v.Items, record.Succeeded):
 		text += " Nothing was undone: " + remaining(v) + "."
 	case v.Remaining > 0:
@@ -81,24 +97,67 @@ func describe(name string, v *wire.LockoutVerdict, server string) string {
 		text += " It removed: " + listOf(v.Removed, len(v.Removed)+max(v.MoreRemoved, 0), ", ") + "."
 	}
 	if edited := restoredFiles(v, isOverwritten); len(edited) > 0 {
-		text += " To restore access, it saved and replaced later edits of: " + listOf(edited, len(edited), ", ") + "."
+		text += " It saved and replaced later edits of: " + listOf(edited, len(edited), ", ") + "."
 	}
 	if lost := restoredFiles(v, isUnsaved); len(lost) > 0 {
 		text += " To restore access, it reverted these without saving them: " + listOf(lost, len(lost), ", ") + "."
 	}
 
-	if !v.Saved || !record.IsID(v.Run) {
-		return text
-	}
-
-	text += " To reverse the revert, except what may lock you out: volant undo " + v.Run + wire.RevertSuffix + " --limit " + shlex.Quote(name)
+	options := " --limit " + shlex.Quote(name)
 	switch v.Server {
 	case "":
-		return text
 	case server:
-		return text + " --on " + shlex.Quote(server)
+		options += " --on " + shlex.Quote(server)
+	default:
+		options += " --on SERVER_URL" // a host must not choose where the user sends a token
 	}
-	return text + " --on SERVER_URL" // a host must not choose where the user sends a token
+	switch {
+	case !record.IsID(v.Run):
+	case v.LeftAlone:
+		text += " To undo the rest anyway: volant undo " + v.Run + options + " --override"
+	case v.AccessOnly:
+		text += " To undo the rest: volant undo " + v.Run + options
+	case v.Saved:
+		text += " To reverse the revert, except what may lock you out: volant undo " + v.Run + wire.RevertSuffix + options
+	}
+	return text
+}
+
+// describeAccess says why a revert ended after its first stage, and what that has restored.
+func describeAccess(v *wire.LockoutVerdict) string {
+	var newer, restored []string
+	problems := wire.LockoutVerdict{Remaining: v.Remaining}
+	for _, it := range v.Items[:min(len(v.Items), wire.MaxChanges)] {
+		name := cmp.Or(it.Change.Name, "of a task with no_log")
+		if it.Change.Name == "" || (it.Change.Kind != wire.ChangeFile && it.Change.Kind != wire.ChangeExternal) {
+			name = string(it.Change.Kind) + " " + name
+		}
+
+		isNamedElsewhere := it.Action != "" || it.Change.Kind == wire.ChangeReload || slices.Contains(v.Removed, name)
+		switch {
+		case it.Action == wire.UndoKept:
+			problems.Remaining--
+		case v.LeftAlone && it.Cause == wire.CauseNewerData:
+			problems.Remaining--
+			newer = append(newer, name+" ("+it.Reason+")")
+		case !record.Succeeded(it):
+			problems.Items = append(problems.Items, it)
+		case it.Status == wire.UndoRestored && !isNamedElsewhere && !slices.Contains(restored, name):
+			restored = append(restored, name)
+		}
+	}
+
+	text := " A new login succeeded after that, so the rest of the run stays."
+	if v.LeftAlone {
+		text = " No login arrived after that, but the rest of the run stays, because undoing it would hide newer data: " + listOf(newer, len(newer), "; ") + "."
+	}
+	if problems.Remaining > 0 {
+		text += " It could not restore: " + remaining(&problems) + "."
+	}
+	if len(restored) > 0 {
+		text += " It restored: " + listOf(restored, len(restored), ", ") + "."
+	}
+	return text
 }
 
 // remaining describes the changes that were not undone. Programs are last, since they are many and

@@ -26,6 +26,7 @@ func InEffect(dir record.Dir, after string) iter.Seq[Other] {
 		ids = slices.DeleteFunc(ids, func(id string) bool { return id <= after || !record.IsID(id) })
 		type runOnHost struct{ run, host string }
 		undone := map[runOnHost]bool{}
+		remains := map[runOnHost]bool{} // although the run's own record expects a revert
 		for _, id := range ids[:min(len(ids), maxOthers)] {
 			s, err := dir.Summary(id)
 			if err != nil || s.Hosts == nil || s.Check {
@@ -37,8 +38,12 @@ func InEffect(dir record.Dir, after string) iter.Seq[Other] {
 			}
 			for run, hosts := range list.Reversed {
 				for _, host := range hosts {
-					undone[runOnHost{run, host}] = undone[runOnHost{run, host}] || !undone[runOnHost{id, host}]
+					counts := !undone[runOnHost{id, host}] && !remains[runOnHost{run, host}]
+					undone[runOnHost{run, host}] = undone[runOnHost{run, host}] || counts
 				}
+			}
+			for _, r := range list.Remaining {
+				remains[runOnHost{r[0], r[1]}] = true
 			}
 			run := Other{Summary: s, OnlyRestarted: true}
 			for _, h := range list.Hosts {

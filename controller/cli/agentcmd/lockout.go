@@ -22,7 +22,9 @@ func (w *agentWork) disarm(t fleet.Target, s *agentState, ask func(*wire.Lockout
 		return err
 	case reply.Error != "":
 		return fmt.Errorf("%.1000s", record.Cell(reply.Error))
-	case reply.State == wire.LockoutReverted:
+	case len(reply.Verdicts) > 0 && reply.Verdicts[0].AccessOnly:
+		return fmt.Errorf("the deadline of run %s had passed, so the host has restored access; the rest of the run stays", w.opt.Run)
+	case reply.State == wire.LockoutReverted, reply.State == wire.LockoutReverting:
 		return fmt.Errorf("the host is already reverting run %s", w.opt.Run)
 	case reply.State != wire.LockoutDisarmed:
 		return fmt.Errorf("the host is not armed for run %s, and may have reverted it", w.opt.Run)

@@ -73,6 +73,6 @@ type (
 		Profile     profileForm `help:"Print a timing breakdown to standard error, as a table or with --profile=json."`
 		Unsupported string      `enum:"refuse,warn," default:"" help:"How to handle unsupported features: refuse or warn."`
 
-		RevertOnLockout lockoutDuration `placeholder:"DURATION" help:"Make each host undo the run if no new login with become succeeds for this long, such as 90s."`
+		RevertOnLockout lockoutDuration `placeholder:"DURATION" help:"Make each host restore access if no new login with become succeeds for this long, such as 90s, and undo the rest of the run if that does not help."`
 	}
 )

@@ -74,7 +74,7 @@ type Reversal struct {
 	Run      string       `json:"run_id" doc:"The run that was reversed"`
 	Reporter string       `json:"reported_by_run_id,omitempty" doc:"The undo, or the run that learned the result of the timer"`
 	Kind     string       `json:"kind" enum:"undo,lockout"`
-	Result   string       `json:"result" enum:"undone,partly_undone,conflict,not_undoable,left_alone,departed,failed,armed,disarmed,unconfirmed,reverted"`
+	Result   string       `json:"result" enum:"undone,partly_undone,conflict,not_undoable,left_alone,departed,failed,armed,disarmed,unconfirmed,reverted,access_restored"`
 	Check    bool         `json:"check" doc:"It is only a preview"`
 	Hosts    List[string] `json:"hosts"`
 

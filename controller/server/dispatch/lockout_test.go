@@ -17,7 +17,7 @@ func TestLockoutHoldsTheJob(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e := lockedOut(t)
 		steps(t, e)
-		e.expectHeld(t, "after the lockout", "a", "b")
+		e.expectHeld(t, "after the lockout", "a", "b", "e")
 		e.edit(t, "site.yml", "- hosts: web\n")
 		e.expectHeld(t, "after a correction")
 	})
@@ -28,7 +28,7 @@ func TestLockoutHoldsTheJobWithoutItsRecord(t *testing.T) {
 		e := lockedOut(t)
 		must(t, os.RemoveAll(string(e.History.Records())))
 		steps(t, e)
-		e.expectHeld(t, "after the lockout", "a", "b")
+		e.expectHeld(t, "after the lockout", "a", "b", "e")
 	})
 }
 
@@ -38,11 +38,11 @@ func TestLockoutHoldsAJobThatCannotBeRead(t *testing.T) {
 		e.edit(t, "volant.yml", "jobs: [\n")
 		steps(t, e)
 		e.edit(t, "volant.yml", guardedJob)
-		e.expectHeld(t, "after the job is back", "a", "b")
+		e.expectHeld(t, "after the job is back", "a", "b", "e")
 	})
 }
 
-// lockedOut returns an executor with a running request, whose record says that it locked out the hosts a and b.
+// lockedOut returns an executor with a running request, whose record says that it locked out the hosts a, b and e.
 func lockedOut(t *testing.T) *Services {
 	t.Helper()
 	e, ana, _ := inDirectory(t, guardedJob)
@@ -50,10 +50,11 @@ func lockedOut(t *testing.T) *Services {
 	steps(t, e)
 	e.expect(t, q.ID, model.RequestRunning, "")
 	states := map[string]record.LockoutState{
-		"a": record.LockoutUnconfirmed, "b": record.LockoutReverted, "c": record.LockoutDisarmed, "d": record.LockoutArmed,
+		"a": record.LockoutUnconfirmed, "b": record.LockoutReverted, "e": record.LockoutAccessRestored,
+		"c": record.LockoutDisarmed, "d": record.LockoutArmed,
 	}
 	run := sample.Run{
-		ID: "20200101-000000-abcd", Begun: time.Now(), Job: "infra/site", Request: q.ID, Hosts: []string{"a", "b", "c", "d"}, Tasks: []sample.Task{{Name: "Write"}},
+		ID: "20200101-000000-abcd", Begun: time.Now(), Job: "infra/site", Request: q.ID, Hosts: []string{"a", "b", "c", "d", "e"}, Tasks: []sample.Task{{Name: "Write"}},
 		Lines: []record.Line{&record.Lockout{Run: "an-earlier-run", Host: "c", State: record.LockoutReverted}},
 	}
 	for host, state := range states {

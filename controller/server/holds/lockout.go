@@ -51,7 +51,7 @@ func (hs *Service) HoldAtCommit(ctx context.Context, q *model.Request, h *model.
 // lockedOutHosts returns the sorted hosts that did not confirm a run, from its record or else from the index.
 func (hs *Service) lockedOutHosts(ctx context.Context, run string) (hosts []string, err error) {
 	add := func(target string, state record.LockoutState, names ...string) {
-		if target == run && (state == record.LockoutUnconfirmed || state == record.LockoutReverted) {
+		if target == run && state.LockedOut() {
 			hosts = append(hosts, names...)
 		}
 	}

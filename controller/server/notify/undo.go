@@ -35,6 +35,8 @@ func (n *Notifier) undoEvents(ctx context.Context, o store.RequestResult) (event
 		title := "%s: hosts will revert a run because no new login succeeded"
 		if v.State == string(record.LockoutReverted) {
 			title = "%s: hosts reverted a run after a lockout"
+		} else if v.State == string(record.LockoutAccessRestored) {
+			title = "%s: hosts restored access after a lockout, and keep the rest of the run"
 		}
 		out := &Notification{
 			Title: fmt.Sprintf(title, v.Owner), Text: "Hosts: " + some(v.Hosts), Project: project, Job: string(v.Owner), Outcome: settings.OnUndo,

@@ -30,6 +30,8 @@ var reversalEffects = map[string]struct {
 	string(record.LockoutUnconfirmed): {model.HostFailed, "was not confirmed by a new login"},
 	string(record.LockoutReverted):    {model.HostFailed, "was reverted after a lockout"},
 	string(record.LockoutDisarmed):    {},
+
+	string(record.LockoutAccessRestored): {model.HostFailed, "was reverted only as far as access after a lockout"},
 }
 
 // ReversalsOf groups what a report says about undo and lockout timers by run and state.
@@ -51,7 +53,9 @@ func ReversalsOf(r *record.Report) (list []model.Reversal) {
 		}
 		list[places[k]].Hosts = append(list[places[k]].Hosts, host)
 	}
+	undone := map[[2]string]bool{}
 	for _, u := range r.Undone {
+		undone[[2]string{u.Run, u.Host}] = u.State == record.HostUndone && !r.Check
 		k := key{u.Run, string(u.State), false}
 		add(k, u.Host)
 		if i, known := places[k]; known {
@@ -59,7 +63,10 @@ func ReversalsOf(r *record.Report) (list []model.Reversal) {
 		}
 	}
 	for _, l := range r.Lockouts() {
-		add(key{l.Run, string(l.State), true}, l.Host)
+		// The undo of the rest is often the first run to get the verdict, which it then outdates.
+		if l.State != record.LockoutAccessRestored || !undone[[2]string{l.Run, l.Host}] {
+			add(key{l.Run, string(l.State), true}, l.Host)
+		}
 	}
 	for _, v := range list {
 		for _, hosts := range [][]string{v.Hosts, v.ChangesRemain, v.UnknownEffects, v.NotReached} {

@@ -84,6 +84,22 @@ func TestLockoutIsNoSuccessAndItsVerdictReachesTheEarlierRun(t *testing.T) {
 	}
 }
 
+func TestRestoredAccessFailsTheHostUntilTheRestIsUndone(t *testing.T) {
+	f := newFixture(t)
+	locked := site(four, nil)
+	locked.Job, locked.ID = "infra/site", "20200101-000000-abcd"
+	verdict := &record.Lockout{Run: locked.ID, Host: "web1", State: record.LockoutAccessRestored}
+	locked.Lines = []record.Line{verdict}
+	f.run(locked)
+	f.states("after the run", model.States{Hosts: 4, InSync: 3, Failed: 1})
+
+	undo := site([]string{"web1"}, nil)
+	undo.Job, undo.Command = locked.Job, "undo"
+	undo.Lines = []record.Line{verdict, &record.Undone{Run: locked.ID, Host: "web1", State: record.HostUndone}}
+	f.run(undo)
+	f.states("after an undo that also got the verdict", model.States{Hosts: 4, InSync: 3, Pending: 1})
+}
+
 func TestChangesOfManyHostsAreGrouped(t *testing.T) {
 	f := newFixture(t)
 	run := sample.Run{Begun: f.next, Hosts: sample.Names("web", 10_000)}

@@ -93,7 +93,7 @@ func (r *revisionReader) noteRedone(v model.Reversal) {
 func (r *revisionReader) hasReversal(run, host string) bool {
 	byUndo := func(earlier string) bool {
 		state := r.reversed[earlier][host]
-		return state != "" && state != string(record.LockoutReverted)
+		return state != "" && !record.LockoutState(state).Ended()
 	}
 	return r.reversed[run][host] != "" || slices.ContainsFunc(r.repeats[run], byUndo)
 }

@@ -28,7 +28,8 @@ func (r Reader) ReversalsBy(ctx context.Context, run string) ([]model.Reversal, 
 
 // UndoneHosts returns, by host name, the last run before another that reported a reversal of a run of a job.
 func (r Reader) UndoneHosts(ctx context.Context, job int64, before string) (map[string]string, error) {
-	list, err := r.selectReversals(ctx, "t.job = $1 AND v.run <= $2 AND NOT v.checked AND v.state IN ('undone', 'partly_undone', 'conflict', 'reverted')", job, before)
+	const states = "('undone', 'partly_undone', 'conflict', 'reverted', 'access_restored')"
+	list, err := r.selectReversals(ctx, "t.job = $1 AND v.run <= $2 AND NOT v.checked AND v.state IN "+states, job, before)
 	last := map[string]string{}
 	for _, v := range list {
 		for _, host := range v.Hosts {

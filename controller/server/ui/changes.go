@@ -39,6 +39,8 @@ var changeLabels = map[string]statusLabel{
 	string(record.LockoutUnconfirmed): {"failed", "Not confirmed"},
 	string(record.LockoutReverted):    {"failed", "Reverted"},
 	string(record.LockoutDisarmed):    {"ok", "Not reverted"},
+
+	string(record.LockoutAccessRestored): {"failed", "Access restored"},
 }
 
 // changeLabel returns one of changeLabels. check is whether an undo is only a preview.
