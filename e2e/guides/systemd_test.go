@@ -77,8 +77,7 @@ func TestUndoGuide(t *testing.T) {
 	runID := regexp.MustCompile(`\d{8}-\d{6}-\w{4}`)
 	run := runID.FindString(p.through("volant runs changes", 0))
 	s.asRoot("h2", "sed -i 's/workers = 2/workers = 16/' /etc/shop.conf")
-	p.through("volant undo last", 2, "mixed ones? [y/N]", "y\n", "existed? [y/N]", "n\n")
-	s.asRoot("h2", "sed -i 's/workers = 16/workers = 2/' /etc/shop.conf")
+	p.through("volant undo last", 2, "on 1 host? [y/N]", "y\n")
 	s.alias(runID.FindString(p.text), run)
 	p.rest()
 }

@@ -45,7 +45,7 @@ func TestBecomeUsers(t *testing.T) {
 	if err := os.Rename(l.Home+"/users.yml", l.Home+"/moved.yml"); err != nil {
 		t.Fatal(err)
 	}
-	wantVolant(l, "undo last", 2, "failed: h1", "-K")
+	wantVolant(l, "undo last", 2, "left alone: h1", "cannot be reversed: undo data", "-K")
 	onHost("cat /srv/app/conf /home/ops/login", "one\ntwo\none")
 	wantVolant(l, "undo last -e @moved.yml", 0, run, "undone: h1")
 	onHost("ls -d /srv/app /home/ops/login 2>/dev/null", "")
@@ -60,9 +60,9 @@ func TestBecomeUsers(t *testing.T) {
     - copy: {dest: /home/app/conf, content: "one\n"}
       become_user: app
 `)
-	wantVolant(l, "undo last", 0)
+	out := wantVolant(l, "undo last", 0)
 	onHost("getent passwd app; ls /home/app 2>/dev/null", "")
-	wantVolant(l, "undo last", 0)
+	wantVolant(l, printed(l, out, "To reverse this undo"), 0)
 	onHost("id -un app; cat /home/app/conf", "app\none")
 
 	// The undo needs no password only until it has removed this file.

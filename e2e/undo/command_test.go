@@ -54,12 +54,12 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	wantFile(t, root+"/h2/new", "new\n")
 
 	results := undoResults(l, 2, "last") // continues the limited undo
-	if results["h1"].State != record.HostUndone || results["h2"].State != record.HostConflict {
-		t.Errorf("expected h1 to stay undone and h2 to have a conflict, got %+v", results)
+	if results["h1"].State != record.HostUndone || results["h2"].State != record.HostLeftAlone {
+		t.Errorf("expected h1 to stay undone and h2 to be left alone, got %+v", results)
 	}
 	wantFile(t, root+"/h2/conf", "port 3\n")
-	wantFile(t, root+"/h2/new", absent)
-	wantVolant(l, "undo last --check", 2, run, "conflict: h2") // and the partial one
+	wantFile(t, root+"/h2/new", "new\n")
+	wantVolant(l, "undo last --check", 2, run, "left alone: h2") // and the incomplete one
 
 	if out := wantVolant(l, "runs changes "+undo, 0, root+"/h1/conf"); strings.Contains(out, "<adhoc") {
 		t.Errorf("expected no file for the task of an undo:\n%s", out)

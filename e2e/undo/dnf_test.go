@@ -32,6 +32,8 @@ func TestUndoOfDnf(t *testing.T) {
 
 	// dnf still works, although rpm has removed the packages. An upgrade is not reversed.
 	run = applyAsRoot(l, "package: {name: [lab-app, lab-tool], state: latest}")
-	wantVolant(l, "undo "+run, 2, "partly undone: h1", "lab-tool")
+	out := wantVolant(l, "undo "+run, 2, "left alone: h1", "cannot be reversed: package lab-tool")
+	onSystemdHost(l, "rpm -q lab-app lab-lib")
+	wantVolant(l, printed(l, out, "To override"), 2, "partly undone: h1", "lab-tool")
 	onSystemdHost(l, "rpm -q lab-tool-2.0 && ! rpm -q lab-app && ! rpm -q lab-lib")
 }

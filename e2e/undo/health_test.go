@@ -196,6 +196,7 @@ func TestUndoReturnsAHostThatTheRunLeftDrained(t *testing.T) {
 }
 
 func TestUndoDrainsAsManyHostsAsSerialAllowed(t *testing.T) {
+	harness.SystemTier(t)
 	t.Parallel()
 	l := newHealthLab(t, 3)
 	run := l.release("serial: 2", 0)

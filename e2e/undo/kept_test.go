@@ -7,11 +7,12 @@ import (
 
 	"volant/controller/record"
 	"volant/e2e/harness"
+	"volant/wire"
 )
 
-// TestUndoKeepsWhatIsInUse has cases in which every service would keep running after a harmful
+// TestUndoStopsForWhatIsInUse has cases in which every service would keep running after a harmful
 // undo.
-func TestUndoKeepsWhatIsInUse(t *testing.T) {
+func TestUndoStopsForWhatIsInUse(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.Env = append(l.Env, "ANSIBLE_COLLECTIONS_PATH="+os.Getenv("VOLANT_TEST_COLLECTIONS"))
 	for _, c := range []struct {
@@ -39,17 +40,19 @@ func undoMounts(l *harness.Lab) {
 
 	run := applyPlay(l, asRoot(mount))
 	onSystemdHost(l, "echo new >/srv/uploads/new")
-	wantResult(l, run, record.HostConflict)
+	wantLeftAlone(l, run, wire.CauseNewerData)
 	onSystemdHost(l, "test -f /srv/uploads/new && grep uploads /etc/fstab")
 
 	run = applyPlay(l, asRoot("\n  - ansible.posix.mount: {path: /srv/uploads, state: unmounted}"))
 	onSystemdHost(l, "echo below >/srv/uploads/below")
-	wantResult(l, run, record.HostConflict)
+	wantLeftAlone(l, run, wire.CauseNewerData)
 	onSystemdHost(l, "test -f /srv/uploads/below")
+	wantResult(l, run, record.HostUndone, "--override")
+	onSystemdHost(l, "test -f /srv/uploads/new && umount /srv/uploads && test -f /srv/uploads/below")
 
 	run = applyPlay(l, asRoot("\n  - copy: {dest: /srv/pages/, src: /etc/hosts}"))
 	onSystemdHost(l, "mount --bind /srv/pages /srv/uploads")
-	wantResult(l, run, record.HostConflict)
+	wantLeftAlone(l, run, wire.CauseDependency)
 	onSystemdHost(l, "test -f /srv/uploads/hosts")
 }
 
@@ -68,12 +71,15 @@ systemctl start shop`)
 
 	run := deploy("2", "file: {path: /srv/store/current, src: releases/2, state: link}")
 	onSystemdHost(l, "echo DEBUG=1 >>/etc/web.env")
-	wantResult(l, run, record.HostConflict)
+	wantLeftAlone(l, run, wire.CauseChangedSince)
 	onSystemdHost(l, "test $(readlink /srv/store/current) = releases/2")
+	wantResult(l, run, record.HostUndone, "--override")
+	onSystemdHost(l, "test $(readlink /srv/store/current) = releases/1 && test $(cat /etc/web.env) = V=1")
 
+	// The link is an effect of a command, and needs the new release.
 	run = deploy("3", "shell: cd /srv/store && ln -sfn releases/3 current")
-	wantResult(l, run, record.HostConflict)
-	onSystemdHost(l, "test -f /srv/store/current/index && grep V=3 /etc/web.env && systemctl is-active shop")
+	wantLeftAlone(l, run, wire.CauseDependency)
+	onSystemdHost(l, "test -f /srv/store/current/index && systemctl is-active shop")
 }
 
 func undoChangedOwner(l *harness.Lab) {
@@ -86,16 +92,15 @@ printf '[Service]\nUser=daemon\nExecStart=/bin/sleep 1d\n' >/etc/systemd/system/
   - systemd: {name: ledger, state: restarted, daemon_reload: true}`))
 	onSystemdHost(l, "echo 2 >>/srv/books/rows")
 
-	wantResult(l, run, record.HostConflict)
-	onSystemdHost(l, `test $(systemctl show -P User ledger) = clerk && su clerk -c 'touch /srv/books/rows /srv/books/more' &&
-test "$(id -Gn clerk)" = 'clerk adm' && grep '^clerk:!' /etc/shadow`)
+	wantLeftAlone(l, run, wire.CauseChangedSince)
+	onSystemdHost(l, "test $(systemctl show -P User ledger) = clerk && su clerk -c 'touch /srv/books/rows'")
 }
 
 func undoUserWhoStays(l *harness.Lab) {
 	run := applyPlay(l, asRoot("\n  - user: {name: guest, groups: 'adm,sudo', password: $6$salt$hash}"))
 	onSystemdHost(l, "runuser -u guest touch /home/guest/.bash_history")
 
-	if actions := wantResult(l, run, record.HostConflict); !strings.Contains(actions, "user guest: restored locked") {
+	if actions := wantResult(l, run, record.HostUndone); !strings.Contains(actions, "user guest: restored locked") {
 		l.T.Errorf("expected the user to be locked, got:\n%s", actions)
 	}
 	onSystemdHost(l, `test "$(id -Gn guest)" = guest && grep '^guest:!.*:1:$' /etc/shadow`)
@@ -113,6 +118,7 @@ printf 'PasswordAuthentication no\nPermitRootLogin prohibit-password\n' >/etc/ss
   - copy: {dest: /etc/ssh/sshd_config.d/00-login.conf, content: "PasswordAuthentication yes\nPermitRootLogin yes\n"}
   - file: {path: /root/.ssh/authorized_keys, state: absent}`))
 
-	wantResult(l, run, record.HostPartlyUndone)
+	wantLeftAlone(l, run, wire.CauseCredential)
+	wantResult(l, run, record.HostPartlyUndone, "--override")
 	onSystemdHost(l, "test $(grep -c yes /etc/ssh/sshd_config.d/00-login.conf) = 2 && grep '^root:.6.salt' /etc/shadow")
 }

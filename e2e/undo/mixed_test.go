@@ -54,7 +54,7 @@ func TestMixedHostsNeedConsent(t *testing.T) {
 	}
 	wantVolant(l, "runs --json", 0, `"outcome": "some failed"`, `"undo_result": "partly_undone"`)
 
-	_, reverse, _ := strings.Cut(out, "To reverse this undo: volant ")
+	reverse := printed(l, out, "To reverse this undo")
 	wantVolant(l, reverse+" --json", 0, `"reverse_command": "volant undo `, `"exact": true`)
 	wantPorts("2", "2")
 	wantVolant(l, "undo "+applyPlay(l, play), 0, "changed nothing")
@@ -67,6 +67,7 @@ func TestMixedHostsNeedConsent(t *testing.T) {
 	}
 	wantPorts("3", "2")
 
+	// No answer overrides the edit on h1.
 	typed(l, "exec volant undo "+run, 1, mixedQuestion, "\n")
 	wantPorts("3", "2")
 	typed(l, "exec volant undo "+run, 2, mixedQuestion, "y\n")

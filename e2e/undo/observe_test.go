@@ -194,7 +194,7 @@ func TestChangeOfAnotherProcessStays(t *testing.T) {
 	sh(`cd /root; mkdir -p p/DEBIAN; for name in byhand shared; do
 		printf "Package: $name\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n" > p/DEBIAN/control; dpkg-deb -b p $name.deb; done`)
 	wantOthersToOutlastABusyCommand(t, l)
-	wantLaterRunToKeepItsNeeds(t, l)
+	wantLaterRunToStopTheUndo(t, l)
 }
 
 const playAsRoot = "- hosts: all\n  become: true\n  gather_facts: false\n  tasks:\n"
@@ -221,7 +221,7 @@ func wantOthersToOutlastABusyCommand(t *testing.T, l *harness.Lab) {
 	}
 }
 
-func wantLaterRunToKeepItsNeeds(t *testing.T, l *harness.Lab) {
+func wantLaterRunToStopTheUndo(t *testing.T, l *harness.Lab) {
 	const shared = `
     - apt: {name: shared}
     - {user: {name: both}, no_log: true}
@@ -242,9 +242,9 @@ func wantLaterRunToKeepItsNeeds(t *testing.T, l *harness.Lab) {
 	const more = shared + "    - file: {path: /srv/second, state: directory}\n"
 	for range 2 { // the second run is read ahead
 		second := apply("second.yml", more)
-		out := wantVolant(l, "undo "+first, 2)
+		out := wantVolant(l, "undo "+first, 2, "left alone: h1")
 		for _, name := range []string{"package shared", "user both", "/srv/both", "both.service"} {
-			wantLine(t, out, name, second)
+			wantLine(t, out, "something newer depends on it", name, second)
 		}
 		onSystemdHost(l, "dpkg -s shared && id both && test -d /srv/both && systemctl is-active both && systemctl is-enabled both")
 		wantVolant(l, "undo "+second, 0)

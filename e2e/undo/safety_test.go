@@ -70,9 +70,9 @@ func TestUndoKeepsAHostWorking(t *testing.T) {
 		name string
 		run  func(*harness.Lab)
 	}{
-		{"a package that replaced another stays", undoPackageSwap},
+		{"a package that replaced another", undoPackageSwap},
 		{"the kernel's rules follow the files of ufw", undoUFW},
-		{"a conflicting file keeps its certificate", undoWithConflict},
+		{"an edited file", undoEditedSite},
 		{"a failed restart stays due", undoFailedRestart},
 		{"a rotated key keeps working", undoKeyRotation}, // last, since it changes the login
 	} {
@@ -88,7 +88,8 @@ func undoPackageSwap(l *harness.Lab) {
 	run := applyPlay(l, asRoot(`
   - apt: {name: [chrony, tree]}
   - lineinfile: {path: /etc/chrony/chrony.conf, line: maxdistance 9}`))
-	wantResult(l, run, record.HostPartlyUndone)
+	wantLeftAlone(l, run, wire.CauseIrreversible)
+	wantResult(l, run, record.HostPartlyUndone, "--keep", "chrony", "--keep", "/etc/chrony", "--override")
 	onSystemdHost(l, "test -x /usr/sbin/chronyd && grep -q 'maxdistance 9' /etc/chrony/chrony.conf && ! test -e /usr/bin/tree")
 }
 
@@ -119,15 +120,20 @@ const sitePlay = `
 
 const siteInvocation = "systemctl is-active site && systemctl show -P InvocationID site"
 
-func undoWithConflict(l *harness.Lab) {
+func undoEditedSite(l *harness.Lab) {
 	onSystemdHost(l, siteUnit)
 	run := applyPlay(l, asRoot(fmt.Sprintf(sitePlay, "shop")))
 	started := onSystemdHost(l, "echo /etc/passwd >>/etc/site.conf; "+siteInvocation)
-	actions := wantResult(l, run, record.HostConflict)
-	if onSystemdHost(l, siteInvocation) != started || !strings.Contains(actions, "not restarted") {
-		l.T.Errorf("expected the service not to be restarted, got:\n%s", actions)
+	wantLeftAlone(l, run, wire.CauseChangedSince)
+	if onSystemdHost(l, siteInvocation) != started {
+		l.T.Error("expected the service not to be restarted")
 	}
-	onSystemdHost(l, "! test -e /etc/shop.note && systemctl restart site")
+
+	wantResult(l, run, record.HostUndone, "--override")
+	if onSystemdHost(l, siteInvocation) == started {
+		l.T.Error("expected the override to restart the service")
+	}
+	onSystemdHost(l, "! test -e /etc/ssl/shop.pem && test $(cat /etc/site.conf) = /etc/hosts")
 }
 
 func undoFailedRestart(l *harness.Lab) {
@@ -155,7 +161,8 @@ func undoKeyRotation(l *harness.Lab) {
 	run := applyPlay(l, asRoot(`
   - ansible.posix.authorized_key: {user: deploy, key: "{{ lookup('file', 'new-key.pub') }}", exclusive: true}`))
 	rotated, newKey := onSystemdHost(l, keys), "--extra-vars=ansible_ssh_private_key_file="+key
-	wantResult(l, run, record.HostPartlyUndone, newKey)
+	wantLeftAlone(l, run, wire.CauseCredential, newKey)
+	wantResult(l, run, record.HostPartlyUndone, newKey, "--override")
 	if got := onSystemdHost(l, keys); got != rotated {
 		l.T.Errorf("expected the new key to stay, got %q", got)
 	}

@@ -79,7 +79,8 @@ func testDeletingFreesSpace(t *testing.T, l *harness.Lab) {
 			wantVolant(l, "undo --check "+run, 0, "/data/big")
 			applyPlay(l, playOf(write))
 		}
-		wantLine(t, wantVolant(l, "undo "+run, 2), "/data/big", "free disk space")
+		wantLine(t, wantVolant(l, "undo "+run, 2, "left alone: h1"), "cannot be reversed", "/data/big", "free disk space")
+		wantVolant(l, "undo --override "+run, 2, "partly undone: h1")
 		if got := onSystemdHost(l, "cat /data/conf"); got != "old\n" {
 			t.Errorf("expected the small change to be undone, got %q", got)
 		}

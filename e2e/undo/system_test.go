@@ -71,7 +71,7 @@ func wantOnlyReported(l *harness.Lab, before string, code int, args ...string) {
 		// os_hardening creates this directory, and the next login puts a file into it.
 		l.T.Log(text)
 		if item.Status != wire.UndoNotReversed && item.Change.Name != "/run/faillock" {
-			l.T.Errorf("expected no conflict or failure, got %s", text)
+			l.T.Errorf("expected no failure, got %s", text)
 		}
 		named[item.Change.Name] = true
 		for _, file := range accountFiles[item.Change.Kind] {
@@ -225,7 +225,7 @@ func TestInstallUndoInstall(t *testing.T) {
 }
 
 // Debian's nginx-common has the unit and the configuration, and nginx has the program.
-func TestUndoOfAnInstallationKeepsTheProgramsInUse(t *testing.T) {
+func TestUndoOfAnInstallationStopsForANewerSite(t *testing.T) {
 	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	installation := applyPlay(l, `
@@ -233,7 +233,7 @@ func TestUndoOfAnInstallationKeepsTheProgramsInUse(t *testing.T) {
   gather_facts: false
   become: true
   tasks:
-    - apt: {name: [nginx, jq, bc, tree], update_cache: true}
+    - apt: {name: nginx, update_cache: true}
     - service: {name: nginx, state: started, enabled: true}
 `)
 	site := l.File("later.yml", `
@@ -243,21 +243,15 @@ func TestUndoOfAnInstallationKeepsTheProgramsInUse(t *testing.T) {
   tasks:
     - copy: {dest: /etc/nginx/conf.d/lab.conf, content: "server { listen 127.0.0.1:8080; return 200 served; }"}
     - service: {name: nginx, state: restarted}
-    - copy: {dest: /opt/report, mode: "755", content: "#!/bin/sh\njq -n 1\n"}
 `)
-	wantVolant(l, "playbook -i "+l.Inventory()+" "+site, 0, "changed=3")
-	onSystemdHost(l, `printf '#!/bin/sh\necho 1+1 | bc\n' >/usr/local/sbin/sum`)
+	wantVolant(l, "playbook -i "+l.Inventory()+" "+site, 0, "changed=2")
 
-	out, _ := volant(l, "undo", installation, "--yes")
-	if strings.Contains(out, "failed") || !strings.Contains(out, "conflict") {
-		t.Errorf("expected only conflicts, got:\n%s", out)
-	}
-	got := onSystemdHost(l, "/opt/report; sh /usr/local/sbin/sum; command -v tree || echo removed")
-	if !slices.Equal(strings.Fields(got), []string{"1", "2", "removed"}) {
-		t.Errorf("expected only tree to be removed, got %q after:\n%s", got, out)
-	}
+	wantLeftAlone(l, installation, wire.CauseDependency)
 	onSystemdHost(l, "systemctl restart nginx")
 	l.Eventually("h1", `python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8080").read().decode())'`, "served")
+
+	wantVolant(l, "undo --override "+installation, 0)
+	onSystemdHost(l, "! test -e /usr/sbin/nginx && test -e /etc/nginx/conf.d/lab.conf")
 }
 
 var devsecPath = flag.String("devsec", "", "a collections path with devsec.hardening and community.crypto, for TestHardeningRoles")
@@ -284,7 +278,7 @@ func TestHardeningRoles(t *testing.T) {
 	if changed := changedSince(l, before); !slices.Contains(changed, "/etc/ssh/sshd_config") || !slices.Contains(changed, "/etc/login.defs") {
 		t.Fatalf("expected the roles to configure sshd and logins, got changes of %q", changed)
 	}
-	wantOnlyReported(l, before, 2, run)
+	wantOnlyReported(l, before, 2, run, "--override")
 	onSystemdHost(l, "! grep -r passwdqc /etc/pam.d") // the module is removed
 	out, code := l.Run(time.Minute, filepath.Join(harness.Reference(t), "bin/ansible"), "all", "-i", l.Inventory(), "-b", "-m", "ping",
 		"--ssh-extra-args=-o ControlPath=none")

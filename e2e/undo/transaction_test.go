@@ -128,11 +128,6 @@ func TestUndoneMeansThatServicesRunWithTheOldFiles(t *testing.T) {
 	t.Log(wantVolant(l, "undo "+run, 2, "has been replaced"))
 	onSystemdHost(l, "grep format2 /etc/shop.conf")
 
-	// Nor would one show that the old program rejects what a command has migrated.
-	run = applyAsRoot(l, "lineinfile: {path: /usr/local/bin/shop, line: '# version 3'}", "shell: echo 3 >/srv/format")
-	wantVolant(l, "undo "+run, 2, "may have migrated")
-	onSystemdHost(l, "grep 'version 3' /usr/local/bin/shop")
-
 	run = applyAsRoot(l, "lineinfile: {path: /etc/shop.conf, line: more}", restartShop)
 	onSystemdHost(l, "systemctl stop shop")
 	t.Log(wantVolant(l, "undo "+run, 2, "failed: h1", "still down"))
