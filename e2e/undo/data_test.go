@@ -18,8 +18,9 @@ func TestUndoStopsForDataAndCredentials(t *testing.T) {
 		{"settings that choose the data", undoStorageSettings},
 		{"a password that a command changed too", undoDatabasePassword},
 		{"users who have left", undoOffboarding},
-		{"a backend that has come into use", undoChangedBackend},
+		{"a file that has come into use", undoUsedFile},
 		{"a new user who has a process", undoBusyUser},
+		{"a file that its old owner has written", undoOwnerOfWrittenFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			own := *l

@@ -90,9 +90,9 @@ printf '[Service]\nUser=daemon\nExecStart=/bin/sleep 1d\n' >/etc/systemd/system/
   - file: {path: /srv/books, owner: clerk, recurse: true}
   - lineinfile: {path: /etc/systemd/system/ledger.service, regexp: ^User=, line: User=clerk}
   - systemd: {name: ledger, state: restarted, daemon_reload: true}`))
-	onSystemdHost(l, "echo 2 >>/srv/books/rows")
+	onSystemdHost(l, "su clerk -c 'echo 2 >/srv/books/more'")
 
-	wantLeftAlone(l, run, wire.CauseChangedSince)
+	wantLeftAlone(l, run, wire.CauseNewerData)
 	onSystemdHost(l, "test $(systemctl show -P User ledger) = clerk && su clerk -c 'touch /srv/books/rows'")
 }
 

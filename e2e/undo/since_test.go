@@ -6,13 +6,12 @@ import (
 	"volant/wire"
 )
 
-func undoChangedBackend(l *harness.Lab) {
-	onSystemdHost(l, `printf '[Service]\nExecStart=/usr/bin/python3 -m http.server -b 127.0.0.1 8082\n' >/etc/systemd/system/green.service`)
-	run := applyAsRoot(l, "systemd: {name: green, state: started}")
-	onSystemdHost(l, "echo 'upstream localhost:8082' >/etc/by-hand.conf; until grep -q ':1F92 0*:0000 0A' /proc/net/tcp; do sleep 0.1; done")
+func undoUsedFile(l *harness.Lab) {
+	run := applyAsRoot(l, "copy: {dest: /etc/ssl/partner.pem, content: certificate}")
+	onSystemdHost(l, "sleep 0.1; echo 'trust /etc/ssl/partner.pem' >/etc/by-hand.conf")
 	wantLeftAlone(l, run, wire.CauseDependency)
 	wantResult(l, run, record.HostUndone, "--override")
-	onSystemdHost(l, "! systemctl is-active green")
+	onSystemdHost(l, "! test -e /etc/ssl/partner.pem")
 }
 
 func undoBusyUser(l *harness.Lab) {
@@ -20,4 +19,12 @@ func undoBusyUser(l *harness.Lab) {
 	onSystemdHost(l, "systemd-run --service-type=exec --uid busy sleep 1d")
 	wantLeftAlone(l, run, wire.CauseDependency)
 	onSystemdHost(l, "test -d /home/busy")
+}
+
+func undoOwnerOfWrittenFile(l *harness.Lab) {
+	onSystemdHost(l, "mkdir /var/lib/rows && echo 1 >/var/lib/rows/all && chown -R daemon /var/lib/rows")
+	run := applyAsRoot(l, "file: {path: /var/lib/rows, owner: root, group: daemon, mode: g+w, recurse: true}")
+	onSystemdHost(l, "echo 2 >>/var/lib/rows/all")
+	wantResult(l, run, record.HostUndone)
+	onSystemdHost(l, `test "$(stat -c '%U:%G %a %s' /var/lib/rows/all)" = 'daemon:root 644 4'`)
 }
