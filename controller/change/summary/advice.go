@@ -114,8 +114,11 @@ func ReverseCommand(id string, results []*record.Undone) string {
 		return ""
 	}
 
-	// Any file may have had a password. The option brings back only what the host had before the undo.
-	command := "volant undo " + id + " --restore-credentials"
+	command := "volant undo " + id
+	unlisted := slices.ContainsFunc(results, func(u *record.Undone) bool { return u.Omitted > 0 && Acts(u) })
+	if unlisted || anyDone(results, mayRevoke) {
+		command += " --restore-credentials"
+	}
 	if anyDone(results, stopsReversal) {
 		command += " --override"
 	}
@@ -126,6 +129,18 @@ func ReverseCommand(id string, results []*record.Undone) string {
 		command += " --no-verify" // or the state that failed would be replaced again
 	}
 	return command
+}
+
+// mayRevoke reports whether undoing a change may have revoked a login. In doubt it has: the option
+// brings back only what the host had before the undo. Passwords in other files do not stop the
+// reversal of an undo.
+func mayRevoke(it wire.UndoItem) bool {
+	c := it.Change
+	inName := func(part string) bool { return strings.Contains(c.Name, part) }
+	mayListLogins := c.Name == "" || slices.ContainsFunc([]string{"ssh", "key", "htpasswd", record.Hidden}, inName)
+	account := c.Kind == wire.ChangeUser || c.Kind == wire.ChangePassword
+	isCredential := account || it.Cause == wire.CauseCredential || (c.Kind == wire.ChangeFile && mayListLogins)
+	return it.Status == wire.UndoRestored && isCredential
 }
 
 // stopsReversal reports whether the reversal of an undo may find a cause in an item although nothing

@@ -69,6 +69,8 @@ func stoppingItems(u *record.Undone, cause wire.UndoCause) (items []wire.UndoIte
 	return items
 }
 
+func isRestored(it wire.UndoItem) bool { return it.Status == wire.UndoRestored }
+
 // Refused returns the sorted names of the hosts that an undo left alone for a cause.
 func Refused(results []*record.Undone) []string { return hostsWith(results, (*record.Undone).Refused) }
 

@@ -74,10 +74,11 @@ func TestManyFilesWithOneCauseAreSummarized(t *testing.T) {
 func TestOverridesFitTheirHosts(t *testing.T) {
 	key := because(wire.CauseCredential, item(wire.UndoNotReversed, wire.ChangePassword, "ann", "set", "locked"))
 	kept := with(item(wire.UndoNotReversed, wire.ChangeFile, "/etc/hosts", "a", "b"), wire.UndoKept, "")
+	other := item(wire.UndoRestored, wire.ChangeFile, "/etc/other", "a", "b")
 	private := edited("/etc/secret-name")
 	private.Private = true
 	results := []*record.Undone{
-		refused("h1", edited("/etc/my app"), kept), refused("h2", key), refused("h3", private),
+		refused("h1", edited("/etc/my app"), kept, other), refused("h2", key), refused("h3", private, other),
 		{Host: "h4", State: record.HostLeftAlone}, {Host: "h5", State: record.HostUndone},
 	}
 

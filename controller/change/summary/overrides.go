@@ -81,11 +81,13 @@ func keepCommands(r Request, results []*record.Undone) (list []Suggestion) {
 }
 
 // namesToKeep returns the values of --keep that lift all causes of a host. It returns nil if there
-// are none, or if the override leaves the same items.
+// are none, if the override leaves the same items, or if nothing else would be reversed.
 func namesToKeep(u *record.Undone) (names []string) {
-	differs := false
+	var differs, hasRest bool
 	for _, it := range u.Items {
 		if !u.Stops(it) {
+			repeats := it.Change.Kind == wire.ChangeRestart || it.Change.Kind == wire.ChangeReload
+			hasRest = hasRest || (isRestored(it) && !repeats)
 			continue
 		}
 
@@ -99,7 +101,7 @@ func namesToKeep(u *record.Undone) (names []string) {
 			names = append(names, name)
 		}
 	}
-	if !differs || len(names) > maxKeptNames {
+	if !differs || !hasRest || len(names) > maxKeptNames {
 		return nil
 	}
 	slices.Sort(names)

@@ -48,12 +48,13 @@ Add -v to list every file.
 
 func TestReverseCommandHasTheOptionsThatItNeeds(t *testing.T) {
 	const id = "20260101-000000-abcd"
-	const command = "volant undo " + id + " --restore-credentials"
+	const command = "volant undo " + id
 	for want, it := range map[string]wire.UndoItem{
-		"":                          with(item(wire.UndoNotReversed, wire.ChangeFile, "/etc/motd", "a", "b"), wire.UndoReapplied, ""),
-		command:                     item(wire.UndoRestored, wire.ChangeFile, "/etc/motd", "a", "b"),
-		command + " --override":     item(wire.UndoRestored, wire.ChangePackage, "nginx", "", "1"),
-		command + " --run-handlers": item(wire.UndoRestored, wire.ChangeProgram, "sh", "", ""),
+		"":                                 with(item(wire.UndoNotReversed, wire.ChangeFile, "/etc/motd", "a", "b"), wire.UndoReapplied, ""),
+		command:                            item(wire.UndoRestored, wire.ChangeFile, "/etc/motd", "a", "b"),
+		command + " --restore-credentials": item(wire.UndoRestored, wire.ChangeFile, "/etc/app.htpasswd", "a", "b"),
+		command + " --override":            item(wire.UndoRestored, wire.ChangePackage, "nginx", "", "1"),
+		command + " --run-handlers":        item(wire.UndoRestored, wire.ChangeProgram, "sh", "", ""),
 	} {
 		if got := ReverseCommand(id, []*record.Undone{{Items: []wire.UndoItem{it}}}); got != want {
 			t.Errorf("expected %q, got %q", want, got)

@@ -61,7 +61,11 @@ func Text(u *record.Undone, s Style) string {
 		if AwaitsVerify(u) && s.Check {
 			line("", "If the host fails the verify playbook at its turn, the undo goes ahead.")
 		}
-		line("", "An override would do this:")
+		if u.Omitted > 0 || slices.ContainsFunc(u.Items, isRestored) {
+			line("", "An override would do this:")
+		} else {
+			line("", "An override would reverse nothing:")
+		}
 		s.Check = true
 		s.Indent += "  "
 	}
