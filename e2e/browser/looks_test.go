@@ -72,6 +72,7 @@ func checkEveryPage(t *testing.T, exhaustive bool) {
 
 	s.Open("/runs/" + s.addUndo(fleet.Failed, true))
 	s.says("Would restart or reload on top of that")
+	s.says("With an override")
 	check("/runs/undo-preview")
 
 	s.addHolds(fleet.Failed)
@@ -127,17 +128,16 @@ func (s *Site) addPlan() string {
 func (s *Site) addUndo(run string, check bool) string {
 	s.t.Helper()
 	item := wire.UndoItem{Task: "Write nginx.conf", Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/nginx/nginx.conf"}, Status: wire.UndoRestored}
-	conflict := item
-	conflict.Status, conflict.Reason = wire.UndoConflict, "it changed after the run"
 	restart := wire.UndoItem{Task: "Restart nginx", Change: wire.Change{Kind: wire.ChangeRestart, Name: "nginx"}, Status: wire.UndoRestored}
 	migration := wire.UndoItem{Task: "Migrate", Change: wire.Change{Kind: wire.ChangeProgram, Name: "migrate"}, Status: wire.UndoNotReversed}
 	commands := []record.UndoneCommand{{Task: "Migrate", Program: "migrate", Text: "/srv/shop/bin/migrate --to 42"}}
 	id, err := sample.Write(s.Records, sample.Run{
-		Begun: time.Now(), Command: "undo", Check: check, Job: "infra/site", Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{{Name: "Undo run " + run, On: func(host string) sample.Outcome {
-			return map[string]sample.Outcome{"web1": {Is: record.Failed}, "web2": {Is: record.Changed}}[host]
+		Begun: time.Now(), Command: "undo", Check: check, Job: "infra/site", Hosts: []string{"web1", "web2", "web3"}, Tasks: []sample.Task{{Name: "Undo run " + run, On: func(host string) sample.Outcome {
+			return map[string]sample.Outcome{"web1": {Is: record.Failed}, "web2": {Is: record.Changed}, "web3": {Is: record.Failed}}[host]
 		}}},
 		Lines: []record.Line{
-			&record.Undone{Run: run, Host: "web1", State: record.HostConflict, Items: []wire.UndoItem{conflict, migration, restart}, Commands: commands},
+			&record.Undone{Run: run, Host: "web1", State: record.HostPartlyUndone, UnknownEffects: true, Items: []wire.UndoItem{item, migration, restart}, Commands: commands},
+			sample.LeftAlone(run, "web3"),
 			&record.Undone{Run: run, Host: "web2", State: record.HostUndone, Items: []wire.UndoItem{item, restart}},
 		},
 	})

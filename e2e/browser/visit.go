@@ -33,3 +33,16 @@ func (s *Site) Expect(path, link string, texts ...string) {
 		s.t.Errorf("expected a visible link to %s on %s (%v)", link, path, err)
 	}
 }
+
+// Follow clicks the link or the button with a label, and waits until the page shows a text.
+func (s *Site) Follow(label, text string) {
+	s.t.Helper()
+	s.click(label)
+	s.says(text)
+}
+
+// Choose selects a radio button.
+func (s *Site) Choose(name, value string) {
+	s.t.Helper()
+	s.do(chromedp.Click(fmt.Sprintf("input[name=%s][value=%s]", name, value)))
+}

@@ -37,8 +37,8 @@ func TestUndoFromTheCommandLine(t *testing.T) {
 	}
 }
 
-// TestHostThatBecomesMixedIsLeftAlone edits a file between the preview and the undo.
-func TestHostThatBecomesMixedIsLeftAlone(t *testing.T) {
+// TestHostThatChangesAfterThePreviewIsLeftAlone edits a file between the preview and the undo.
+func TestHostThatChangesAfterThePreviewIsLeftAlone(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
 	s := newUndoSite(t, "", "diff: true")
@@ -57,17 +57,26 @@ func TestHostThatBecomesMixedIsLeftAlone(t *testing.T) {
 	s.says("/api/v2/holds", `"hosts":["h1"]`)
 	s.says("/api/v2/hosts/h2", `"status":"pending_changes"`, "The host runs a rejected revision")
 	s.says("/api/v2/runs/"+first, `"status":"failed"`, `"undo_result":"partly_undone"`)
-	s.says("/runs", "Partly undone", "1 mixed")
+	s.says("/runs", "Partly undone", "1 not exact")
 
-	s.says(undo+"?from="+first, `name="mixed" value="1">`, "Stays:")
-	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}, "mixed": {"1"}})
-	s.until(at, "Conflict: 1 host")
-	s.says("/api/v2"+at, `"exact":true,"allow_mixed":["h2"]`)
+	s.says("/runs/"+first, "Changed since", "With an override", "/undo?override=yes&amp;from="+first)
+	s.says("/api/v2/runs/"+first+"/undo-items", `"result":"not_reversed","action":"left alone"`, `"cause":"changed_since"`)
+
+	at, _ = s.post("ana", undo, url.Values{"what": {"check"}, "scope": {"all"}, "keep": {filepath.Join(s.root, "h2") + "\r\n"}})
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {s.until(at, "Partly undone: some changes stay")}})
+	s.until(at, "Partly undone: 1 host")
 	s.says("/api/v2/queue", `"items":[]`)
+	s.expectFiles("after an undo that keeps the file", "old edited")
 
 	// A host that is left alone keeps the hold of an earlier undo.
-	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}, "mixed": {"no"}})
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}})
 	s.until(at, "Left alone: 1 host")
 	s.says("/api/v2/queue", `"items":[]`)
 	s.says("/api/v2/holds", `"hosts":["h1"]`, `"hosts":["h2"]`)
+
+	s.says(undo+"?override=yes&from="+first, "Override and undo")
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}, "override": {"yes"}})
+	s.until(at, "Undone: 2 hosts")
+	s.says("/api/v2"+at, `"override":true`)
+	s.expectFiles("after the override", "old old")
 }

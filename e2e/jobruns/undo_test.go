@@ -186,13 +186,13 @@ func TestUndoOnAnotherServer(t *testing.T) {
 	}
 
 	writeTree(t, s.root, map[string]string{"h2": "edited\n"})
-	undo, second := request("/runs/"+run+"/undo", "{}", "Conflict: 1 host")
+	undo, second := request("/runs/"+run+"/undo", "{}", "Left alone: 1 host")
 	s.expectFiles("after the undo", "old edited")
 	if first == second {
 		t.Errorf("expected another server than %s to undo the run", first)
 	}
 	s.says("/api/v2/runs/"+undo, `"status":"failed"`, `"undo":true`)
-	s.says("/api/v2/runs/"+run+"/reversals", `"result":"conflict"`, `"result":"undone"`, undo)
+	s.says("/api/v2/runs/"+run+"/reversals", `"result":"left_alone"`, `"result":"undone"`, undo)
 	s.says("/api/v2/runs/"+undo+"/undo-items", `"result":"restored"`)
 
 	writeTree(t, s.root, map[string]string{"h2": "bad\n"})

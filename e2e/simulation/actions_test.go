@@ -305,9 +305,9 @@ func (w *world) requestUndo(s *Server) bool {
 			return false
 		}
 	}
-	o := model.Options{Undo: &model.Undo{Run: runs[len(runs)-1].record.ID()}, Hosts: w.someHosts()}
+	o := model.Options{Undo: &model.Undo{Run: runs[len(runs)-1].record.ID(), Override: w.chance(30)}, Hosts: w.someHosts()}
 	_, err := s.Requests.Undo(w.as("ana"), o, "")
-	w.did(err, "ana requests an undo of %s on %v", o.Undo.Run, o.Hosts)
+	w.did(err, "ana requests an undo of %s on %v, override %t", o.Undo.Run, o.Hosts, o.Undo.Override)
 	return true
 }
 

@@ -56,7 +56,8 @@ func (h *host) revision(name string) int {
 
 type hold struct {
 	hosts []string
-	gate  int64 // the rollout whose gate has failed, or 0 after an undo
+	gate  int64    // the rollout whose gate has failed, or 0 after an undo
+	undo  *process // whose end decides which hosts stay held
 }
 
 type rollout struct {
@@ -173,8 +174,10 @@ func (w *world) started(p *process) {
 			approved = w.approvedUndo[origin] || automatic && w.rules.undoOnFailure
 		}
 		w.require(approved || !w.rules.approve, "an approval of the undo %d", p.id)
-		w.release(p.hosts, func(*hold) bool { return true }) // its hold replaces others
-		w.holds = append(w.holds, &hold{hosts: p.hosts})
+		if q.Options.Parent != nil { // it holds all its hosts, and replaces other holds at once
+			w.release(p.hosts, func(*hold) bool { return true })
+		}
+		w.holds = append(w.holds, &hold{hosts: p.hosts, undo: p})
 		w.saw("undo", true)
 		w.saw("automatic undo", automatic)
 		return
@@ -220,6 +223,8 @@ func (w *world) finished(p *process, failing string) {
 		}
 		h.clean = p.check && h.files == files{true, p.version} && !slices.Contains(w.held(true), name)
 		switch {
+		case p.command == "undo" && p.automatic() && !w.recorded(p.target).undone[name]:
+			h.status, h.unclear = failed, true
 		case p.command == "undo":
 			h.status, h.unclear = nil, true
 		case p.check:
@@ -251,7 +256,10 @@ func (w *world) finished(p *process, failing string) {
 		w.plans[o.PlanFor], w.contents[p.request.Content] = p, p.version
 	case p.command == "undo":
 		run := w.recorded(p.target)
-		if len(run.undone) == len(run.before) && isWhole(run.request) {
+		restored := slices.DeleteFunc(slices.Clone(p.hosts), func(name string) bool { return !run.undone[name] })
+		w.confirmHold(p, restored)
+		asWhole := len(run.undone) == len(run.before) || (o.Hosts == nil && len(restored) > 0)
+		if asWhole && isWhole(run.request) {
 			earlier := slices.DeleteFunc(slices.Clone(w.releases), func(r *process) bool { return r.record.ID() >= p.target })
 			if len(earlier) == 0 || earlier[len(earlier)-1].version != run.version { // otherwise it has only repeated the release
 				w.reject(run.version, run.id, false)
@@ -268,6 +276,21 @@ func (w *world) finished(p *process, failing string) {
 			w.releaseVersion(p)
 		}
 	}
+}
+
+// confirmHold ends the hold of a user's undo on the hosts that it has left alone. On the others, it
+// replaces the earlier holds.
+func (w *world) confirmHold(p *process, changed []string) {
+	if p.request.Options.Parent != nil {
+		return
+	}
+	own := slices.IndexFunc(w.holds, func(h *hold) bool { return h.undo == p })
+	if own < 0 {
+		return
+	}
+	confirmed := slices.DeleteFunc(slices.Clone(w.holds[own].hosts), func(name string) bool { return !slices.Contains(changed, name) })
+	w.holds[own].hosts = confirmed
+	w.release(confirmed, func(h *hold) bool { return slices.Index(w.holds, h) < own })
 }
 
 // killedUndo makes those hosts of a killed undo Unknown that were in sync.

@@ -26,21 +26,26 @@ type files struct {
 
 // process is a simulated run. What it does follows from its command line and the project's files.
 type process struct {
-	id      int64 // of its request
-	command string
-	check   bool
-	target  string // the run that it undoes
-	hosts   []string
-	version int
-	exited  chan struct{}
+	id       int64 // of its request
+	command  string
+	check    bool
+	target   string // the run that it undoes
+	override bool
+	hosts    []string
+	version  int
+	exited   chan struct{}
 
 	request       *model.Request
 	record        *sample.ActiveRun
 	lines         []record.Line
 	outcomes      map[string][2]byte // of both tasks, by host
 	before, after map[string]files   // of the hosts that it has changed
-	undone        map[string]bool    // by each host that an undo has reached; false after a conflict
+	undone        map[string]bool    // the hosts that an undo has restored
 	killed        bool
+}
+
+func (p *process) automatic() bool {
+	return p.request.Options.Parent != nil && p.request.Options.Parent.Automatic
 }
 
 func (p *process) applies() bool { return !p.check && p.command != "undo" }
@@ -120,6 +125,7 @@ func (s system) parse(cmd *exec.Cmd, passed *osuser.Files) (p *process, err erro
 	switch p.command {
 	case "undo":
 		p.target = cmd.Args[2]
+		p.override = slices.Contains(cmd.Args, "--override")
 	case "apply":
 		planned, err := plan.Decode([]byte(passed.Texts[0]))
 		if err != nil {
@@ -223,6 +229,7 @@ func (w *world) kill(p *process) {
 	p.killed = true
 	if p.command == "undo" && !p.check {
 		w.killedUndo(p)
+		w.confirmHold(p, p.hosts)
 	}
 	Must(w.t, p.record.Break(string(w.index.Records())))
 	close(p.exited)
@@ -239,7 +246,7 @@ func (w *world) finish(p *process, failing string) {
 	for _, name := range p.hosts {
 		h := w.hosts[name]
 		if p.command == "undo" {
-			p.lines = append(p.lines, &record.Undone{Run: p.target, Host: name, State: w.undo(w.recorded(p.target), name)})
+			p.lines = append(p.lines, w.undo(p, name))
 			continue
 		}
 		var outcome [2]byte
@@ -280,17 +287,20 @@ func (w *world) finish(p *process, failing string) {
 	w.indexRecord(p.record.ID())
 }
 
-// undo restores what a run has changed on a host, unless that has changed again.
-func (w *world) undo(run *process, name string) record.UndoState {
-	h := w.hosts[name]
-	if !run.undone[name] && h.files != run.after[name] {
-		run.undone[name] = false
-		return record.HostConflict
+// undo restores what a run has changed on a host. Without an override, it leaves the host alone if
+// that has changed again.
+func (w *world) undo(p *process, name string) *record.Undone {
+	h, run := w.hosts[name], w.recorded(p.target)
+	hasChanged := !run.undone[name] && h.files != run.after[name]
+	w.saw("host left alone", hasChanged && !p.override)
+	w.saw("override", hasChanged && p.override)
+	if hasChanged && !p.override {
+		return sample.LeftAlone(p.target, name)
 	}
 	if !run.undone[name] {
 		h.files, run.undone[name] = run.before[name], true
 		i := slices.Index(h.reached, run) + 1 // later runs of that version have only found its changes
 		h.reached = append(h.reached[:i], slices.DeleteFunc(h.reached[i:], func(p *process) bool { return p.version == run.version })...)
 	}
-	return record.HostUndone
+	return &record.Undone{Run: p.target, Host: name, State: record.HostUndone}
 }

@@ -16,7 +16,7 @@ const enoughHistories = 200
 
 // situations must each occur in some history.
 var situations = []string{
-	"several servers", "approved run", "repair", "catch-up", "retry", "undo", "automatic undo", "run beside a hold", "failed gate",
+	"several servers", "approved run", "repair", "catch-up", "retry", "undo", "automatic undo", "host left alone", "run beside a hold", "failed gate",
 	"drift after a failed gate", "check after a failed gate", "crash during a run", "crash before a start", "crash after a start",
 	"push", "rejected request", "canceled request", "released revision", "passed gate", "skipped gate", "long clock jump", "required repair",
 	"drift on a rejected revision", "catch-up of a rejected revision", "failure after its hold",

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	mixedQuestion = "Undo all hosts, even mixed ones, on which a change stays, a used port may close, or a command had unknown effects?"
-	exactQuestion = "Undo only the exact hosts, although mixed ones may need the run's changes on those?"
+	mixedQuestion = "Undo all hosts, even mixed ones, on which the effects of commands stay or a used port may close?"
+	exactQuestion = "Undo only the other hosts, although mixed ones may need the run's changes on those?"
 )
 
 // askAboutMixed reports whether the user wants to leave mixed hosts alone. Both choices can leave a
@@ -33,8 +33,12 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		itemOptions
 		Stage *int `placeholder:"N" help:"Take the action only if the pipeline is at this stage."`
-		Exact bool `help:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects."`
+		Exact bool `help:"Leave mixed hosts alone: the effects of commands would stay, or a used port may close."`
 		Yes   bool `short:"y" help:"Do not ask about mixed hosts in a terminal."`
+
+		Override           bool     `help:"Go ahead on the hosts that the undo would leave alone."`
+		Keep               []string `placeholder:"PATH" sep:"none" help:"Leave this item as it is. Can be repeated."`
+		RestoreCredentials bool     `help:"Also restore the passwords and SSH keys that the waves revoked."`
 	}
 	if err := opt.parse(p, &opt, args); err != nil {
 		return err
@@ -63,7 +67,8 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 
 	if opt.Action != "show" {
-		if err := r.Act(ctx, opt.ID, opt.Action, valueOf(opt.Reason), valueOf(opt.Stage), opt.Exact); err != nil {
+		undo := client.PipelineUndo{Exact: opt.Exact, Override: opt.Override, Credentials: opt.RestoreCredentials, Keep: opt.Keep}
+		if err := r.Act(ctx, opt.ID, opt.Action, valueOf(opt.Reason), valueOf(opt.Stage), undo); err != nil {
 			return err
 		}
 	}
@@ -104,6 +109,11 @@ func (r *remote) showPipeline(ctx context.Context, id int64) error {
 		return r.PrintJSON(text)
 	}
 	lines := []string{p.Summary()}
+	if p.Undo != nil { // the message names only the first
+		for _, item := range p.Undo.Keep {
+			lines = append(lines, "  Keeps "+record.Cell(item))
+		}
+	}
 	for _, s := range p.Stages {
 		if s.Number == p.Stage && p.WaitingFor != "" {
 			s.Status, s.Message = "waiting", p.WaitingFor
@@ -122,6 +132,9 @@ func (r *remote) showPipeline(ctx context.Context, id int64) error {
 	}
 	if hosts := p.HostSummary(); hosts != "" {
 		lines = append(lines, hosts)
+	}
+	for _, command := range p.NextCommands {
+		lines = append(lines, record.Cell(command))
 	}
 	if len(p.Actions) > 0 {
 		lines = append(lines, "Available actions: "+strings.Join(p.Actions, ", ")+".")

@@ -109,6 +109,9 @@ func (p *runner) endPipeline(pipeline *client.Pipeline) error {
 		p.printStatus("%s", hosts)
 	}
 	p.printStatus("%s", pipeline.Summary())
+	for _, command := range pipeline.NextCommands {
+		p.printStatus("%s", record.Cell(command))
+	}
 	if pipeline.Status == model.PipelineHalted {
 		p.printStatus("Other runs of the job wait until it is resumed, canceled or undone: see volant pipeline --help.")
 		return errHalted

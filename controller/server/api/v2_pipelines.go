@@ -35,7 +35,7 @@ type Pipeline struct {
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
 	Check      bool               `json:"check,omitempty" doc:"It is in check mode"`
 
-	Substatus model.PipelineSubstatus `json:"substatus,omitempty" doc:"Shown in place of the status: hosts_left_out for succeeded, or rolling_back for undoing"`
+	Substatus model.PipelineSubstatus `json:"substatus,omitempty" doc:"Shown in place of the status: hosts_left_out for succeeded, rolling_back for undoing, or not_undone for partly_undone"`
 }
 
 // PipelineDetail is a pipeline with its stages.
@@ -53,6 +53,10 @@ type PipelineDetail struct {
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
 
 	UndoWarnings List[string] `json:"undo_warnings,omitempty" doc:"If undo is among the actions: what it would do besides reversing the waves"`
+
+	Undo         *PipelineUndoOptions `json:"undo,omitempty" doc:"The options of the undo that awaits approval or is running"`
+	LeftAlone    List[string]         `json:"left_alone_hosts,omitempty" doc:"The hosts that its undo has left alone for a cause, and that no run has changed since"`
+	NextCommands List[string]         `json:"next_commands,omitempty" doc:"With left_alone_hosts: a line of text for each command that deals with them"`
 }
 
 // PipelineStage is a wave, a slice, a step, an approval, an undo or a rollback.
@@ -96,7 +100,14 @@ type PipelineDecision struct {
 // PipelineUndo is the input of undo-pipeline.
 type PipelineUndo struct {
 	PipelineDecision
-	Exact bool `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects"`
+	PipelineUndoOptions
+}
+
+// PipelineUndoOptions are the options of the undo of a pipeline.
+type PipelineUndoOptions struct {
+	UndoOverride
+	Credentials bool `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the waves revoked"`
+	Exact       bool `json:"exact,omitempty" doc:"Leave mixed hosts alone: the effects of commands would stay, or a used port may close"`
 }
 
 func pipelineOf(p *model.Pipeline) Pipeline {
@@ -131,7 +142,8 @@ func (v *v2) pipelines() {
 	}
 	act(v, op("POST /pipelines/{id}/undo", "undo-pipeline", "Undo the runs of a pipeline"), func(ctx context.Context, in *IDBody[int64, *PipelineUndo]) error {
 		body := cmp.Or(in.Body, &PipelineUndo{})
-		return v.Services.Rollouts.Undo(ctx, in.ID, body.Reason, body.Stage, body.Exact)
+		choices := model.UndoChoices{Exact: body.Exact, Override: body.Override, Credentials: body.Credentials, Keep: body.Keep}
+		return v.Services.Rollouts.Undo(ctx, in.ID, body.Reason, body.Stage, choices)
 	})
 }
 
@@ -151,6 +163,11 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
 	out.Hosts.Changed = results.Changed
 	out.Drained = results.Drained
+	out.LeftAlone = pipeline.StoppedHosts(results.Stops)
+	out.NextCommands = pipeline.NextCommands(p, results.Stops)
+	if u := p.Undo; u != nil && !u.Rollback {
+		out.Undo = &PipelineUndoOptions{UndoOverride: UndoOverride{Override: u.Override, Keep: u.Keep}, Credentials: u.Credentials, Exact: u.Exact}
+	}
 	out.Progress = pipeline.ProgressOf(p)
 	if p.State == model.PipelineAwaitingApproval {
 		q, err := v.Services.Requests.Request(ctx, p.ID)

@@ -18,12 +18,20 @@ type Undo struct {
 	Handlers    bool `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
 	Purge       bool `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
 
-	Exact      bool         `json:"exact,omitempty" doc:"Leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects"`
+	Exact      bool         `json:"exact,omitempty" doc:"Leave mixed hosts alone: the effects of commands would stay, or a used port may close"`
 	AllowMixed List[string] `json:"allow_mixed,omitempty" maxItems:"100000" doc:"With exact: the hosts to undo even if they are mixed"`
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty" doc:"Do not check web sites for server errors"`
 	NoVerify      bool `json:"no_verify,omitempty" doc:"Do not run the verify playbook of the run"`
 	NoDrain       bool `json:"no_drain,omitempty" doc:"Do not run the drain and undrain playbooks of the run"`
+
+	UndoOverride
+}
+
+// UndoOverride are the options that let an undo go ahead on a host that it would leave alone.
+type UndoOverride struct {
+	Override bool         `json:"override,omitempty" doc:"Go ahead despite the causes that would leave a host alone. Credentials stay revoked without restore_credentials"`
+	Keep     List[string] `json:"keep,omitempty" maxItems:"256" doc:"The items to leave as they are: absolute paths, which include what is below them, or the names of other items"`
 }
 
 // ChosenUndo is the undo of a request.
@@ -41,6 +49,9 @@ type ChosenUndo struct {
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty"`
 	NoVerify      bool `json:"no_verify,omitempty"`
 	NoDrain       bool `json:"no_drain,omitempty"`
+
+	Override bool     `json:"override,omitempty"`
+	Keep     []string `json:"keep,omitempty"`
 }
 
 // RunChange is a change that a task made on some hosts.
@@ -60,6 +71,9 @@ type RunChange struct {
 	Note     string       `json:"note,omitempty"`
 	Hosts    List[string] `json:"hosts"`
 	Command  string       `json:"command,omitempty" doc:"In the items of an undo: the command lines of a program"`
+
+	Cause    string `json:"cause,omitempty" enum:"changed_since,irreversible,dependency,newer_data,credential" doc:"Why the item stops the undo of its hosts, or would without the options of the undo. note has the evidence"`
+	Override string `json:"override_action,omitempty" doc:"With the action 'left alone': what an override would do"`
 }
 
 // RunChanges is a page of the changes of a run.
@@ -101,7 +115,11 @@ type Release struct {
 }
 
 func runChangeOf(g *runindex.ChangeGroup) RunChange {
-	return RunChange{g.Task, g.Path, string(g.Kind), g.Name, g.Before, g.After, g.Varied, g.Observed, string(g.Reversal), string(g.Status), g.Did, g.Harmless, g.Note, g.Hosts, g.Command}
+	return RunChange{
+		Task: g.Task, Path: g.Path, Kind: string(g.Kind), Name: g.Name, Before: g.Before, After: g.After, Varied: g.Varied, Observed: g.Observed,
+		Reversal: string(g.Reversal), Result: string(g.Status), Action: g.Did, Harmless: g.Harmless, Note: g.Note, Hosts: g.Hosts, Command: g.Command,
+		Cause: string(g.Cause), Override: g.Override,
+	}
 }
 
 func reversalOf(v model.Reversal) Reversal {
@@ -118,6 +136,8 @@ func (v *v2) undo() {
 		o.Undo.SkipHTTPCheck = in.Body.SkipHTTPCheck
 		o.Undo.NoVerify = in.Body.NoVerify
 		o.Undo.NoDrain = in.Body.NoDrain
+		o.Undo.Override = in.Body.Override
+		o.Undo.Keep = in.Body.Keep
 		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)

@@ -36,6 +36,18 @@ type Pipeline struct {
 
 	UndoWarnings []string `json:"undo_warnings"`
 	Drained      []string `json:"drained_hosts"`
+
+	Undo         *PipelineUndo `json:"undo"` // while one awaits approval or runs
+	LeftAlone    []string      `json:"left_alone_hosts"`
+	NextCommands []string      `json:"next_commands"`
+}
+
+// PipelineUndo has the options of the undo of a pipeline.
+type PipelineUndo struct {
+	Exact       bool     `json:"exact,omitempty"`
+	Override    bool     `json:"override,omitempty"`
+	Credentials bool     `json:"restore_credentials,omitempty"`
+	Keep        []string `json:"keep,omitempty"`
 }
 
 // Progress counts each host of the waves or slices once.
@@ -44,6 +56,7 @@ type Progress struct {
 	RolledBack                                                int `json:"rolled_back"`
 	NotStarted                                                int `json:"not_started"`
 	PartlyUndone                                              int `json:"partly_undone"` // also in Failed
+	LeftAlone                                                 int `json:"left_alone"`    // also in Failed
 }
 
 // describe lists the counts that are not zero.
@@ -56,10 +69,11 @@ func (n Progress) describe() string {
 	}
 	add(n.Undone, "undone")
 	add(n.PartlyUndone, "partly undone")
+	add(n.LeftAlone, "left alone")
 	add(n.RolledBack, "rolled back")
 	add(n.Departed, "departed")
 	add(n.Succeeded, "not undone")
-	add(n.Failed-n.PartlyUndone, "failed")
+	add(n.Failed-n.PartlyUndone-n.LeftAlone, "failed")
 	add(n.Held, "held")
 	add(n.Pending, "pending")
 	add(n.NotStarted, "not started")
@@ -155,7 +169,7 @@ func (p *Pipeline) HostSummary() string {
 		text += fmt.Sprintf(", %d not run", c.NotRun)
 	}
 	text += "."
-	if n := p.Progress; n.Undone+n.PartlyUndone+n.RolledBack > 0 { // the counts above are still those of the waves
+	if n := p.Progress; n.Undone+n.PartlyUndone+n.LeftAlone+n.RolledBack > 0 { // the counts above are still those of the waves
 		text += " Now " + n.describe() + "."
 	} else if n.Succeeded < n.Total {
 		text += fmt.Sprintf(" %d of %d succeeded.", n.Succeeded, n.Total)
@@ -175,12 +189,13 @@ func (c *Client) Pipeline(ctx context.Context, id int64, out any) error {
 	return c.Get(ctx, fmt.Sprintf("pipelines/%d", id), out)
 }
 
-// Act takes an action on a pipeline. Unless stage is 0, the pipeline must be at that stage.
-func (c *Client) Act(ctx context.Context, id int64, action, reason string, stage int, exact bool) error {
+// Act takes an action on a pipeline. Unless stage is 0, the pipeline must be at that stage. undo
+// must be zero for other actions.
+func (c *Client) Act(ctx context.Context, id int64, action, reason string, stage int, undo PipelineUndo) error {
 	body := struct {
 		Reason string `json:"reason,omitempty"`
 		Stage  int    `json:"stage,omitempty"`
-		Exact  bool   `json:"exact,omitempty"`
-	}{reason, stage, exact}
+		PipelineUndo
+	}{reason, stage, undo}
 	return c.Do(ctx, http.MethodPost, fmt.Sprintf("pipelines/%d/%s", id, url.PathEscape(action)), body, nil)
 }

@@ -74,9 +74,15 @@ func (r *rig) dump() (text string) {
 // record ends the run of a request. It changes its hosts, except those that fail.
 func (r *rig) record(q *model.Request, hosts, failed []string, lines ...record.Line) string {
 	r.t.Helper()
+	return r.recordAs("", q, hosts, failed, lines...)
+}
+
+// recordAs is record for another command than the default.
+func (r *rig) recordAs(command string, q *model.Request, hosts, failed []string, lines ...record.Line) string {
+	r.t.Helper()
 	*r.now = r.now.Add(time.Second)
 	id, err := sample.Write(string(r.History.Records()), sample.Run{
-		Begun: *r.now, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: hosts, Limit: strings.Join(q.Options.Hosts, ","), Lines: lines,
+		Command: command, Begun: *r.now, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: hosts, Limit: strings.Join(q.Options.Hosts, ","), Lines: lines,
 		Tasks: []sample.Task{{Name: "Write", On: func(host string) sample.Outcome {
 			if slices.Contains(failed, host) {
 				return sample.Outcome{Is: record.Failed, Message: "No."}

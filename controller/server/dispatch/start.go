@@ -296,6 +296,7 @@ func (dq *Queue) pipelineStep(ctx context.Context, q *model.Request, spec model.
 		p.Bake = r.Bake
 		p.Gated = len(r.Gates) > 0 || checksPresence
 		p.UndoOnFailure = r.Undo
+		p.OverrideOnFailure = r.UndoOverride
 	}
 	return func(tx *store.Tx) error { return dq.Rollouts.StorePipeline(ctx, tx, nil, p) }
 }

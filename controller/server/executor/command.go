@@ -76,6 +76,9 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	env = append(env, jobenv.PublicVariables+"="+strings.Join(runspec.PublicVariables(&d), "\n"))
 	env = append(env, jobenv.Server+"="+e.Address)
+	if s.Options.Undo != nil && s.Options.Parent != nil {
+		env = append(env, jobenv.PartOfUndo+"=true")
+	}
 	if s.Options.LaterInventory != nil {
 		env = append(env, jobenv.CombinedCheckout+"=true")
 	}

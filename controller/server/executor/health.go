@@ -2,6 +2,7 @@ package executor
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os/exec"
 	"slices"
@@ -44,7 +45,23 @@ func (e *Executor) PassHealth(ctx context.Context, s model.RunSpec, cmd *exec.Cm
 	if isAutomatic && len(o.Hosts) > 0 && len(others) > 0 {
 		return model.Errorf("Still drained: %s. This run would drain a further host. Repair the drained hosts, and run the job on them.", model.HostList(others))
 	}
-	return err
+	if err != nil || len(drained) == 0 || o.Undo != nil || o.Converge != nil {
+		return err
+	}
+	return e.refuseBesideHeld(ctx, s, drained)
+}
+
+// refuseBesideHeld fails if a run would leave out a drained host because the job is held on it, as
+// after an undo that left it alone. The run would drain the other hosts while that one is out.
+func (e *Executor) refuseBesideHeld(ctx context.Context, s model.RunSpec, drained []string) error {
+	held, err := e.DB.HostsHeldFor(model.Unrestricted(ctx), s)
+	if err != nil {
+		return fmt.Errorf("reading the holds of the drained hosts: %w", err)
+	}
+	if hosts := model.Without(drained, model.Without(drained, held)); len(hosts) > 0 {
+		return model.Errorf("Drained and held: %s. This run would drain a further host. Roll the job back, complete the undo, or release the hold.", model.HostList(hosts))
+	}
+	return nil
 }
 
 // DrainedInPlan returns the sorted hosts of a plan that its run would undrain. They need that run

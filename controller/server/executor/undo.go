@@ -23,6 +23,12 @@ const maxUndoRecord = 1 << 30
 
 func undoArgs(u *model.Undo) []string {
 	args := []string{"undo", u.Target()}
+	if u.Override {
+		args = append(args, "--override")
+	}
+	for _, item := range u.Keep {
+		args = append(args, "--keep="+item)
+	}
 	if u.Credentials {
 		args = append(args, "--restore-credentials")
 	}

@@ -14,7 +14,7 @@ import (
 // holdsProvisionally reports whether only the end of an undo tells which hosts stay held. The undo
 // of a rollout holds all its hosts, because it rejects the revision.
 func holdsProvisionally(o model.Options) bool {
-	return o.Undo != nil && o.Undo.Exact && !o.Check && o.Parent == nil
+	return o.Undo != nil && !o.Check && o.Parent == nil
 }
 
 // FinishStep returns what the end of a request does about holds, or nil.
@@ -52,5 +52,5 @@ func confirmHold(ctx context.Context, tx *store.Tx, q *model.Request, leftAlone 
 	if len(released) == 0 || err != nil {
 		return err
 	}
-	return auth.Audit(ctx, tx, "hold released", q.FullName(), "the undo left mixed hosts alone: on "+model.HostList(released))
+	return auth.Audit(ctx, tx, "hold released", q.FullName(), "the undo left hosts alone: on "+model.HostList(released))
 }

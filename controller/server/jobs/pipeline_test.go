@@ -80,7 +80,8 @@ adhoc:
 	rollout := func(text string) string { return "playbook: p.yml, rollout: {" + text + "}" }
 	gate := func(text string) string { return rollout("waves: 100%, gates: [" + text + "]") }
 	for job, want := range map[string]string{
-		rollout(""):                                      "waves is required",
+		rollout(""): "waves is required",
+		rollout("waves: [100%], undo_override: true"):    "requires on_failure: undo",
 		rollout("waves: []"):                             "waves is required",
 		rollout("waves: [0, 100%]"):                      `"0" is not canary`,
 		rollout("waves: [0%, 100%]"):                     `"0%" is not canary`,

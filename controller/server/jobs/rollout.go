@@ -35,6 +35,7 @@ type Rollout struct {
 	Gates        []Gate              `yaml:"gates" doc:"Prometheus queries that every host of a wave must pass"`
 	OnFailure    Reaction            `yaml:"on_failure" doc:"halt, undo the waves so far, or rollback to give their hosts the released revision; default: halt"`
 	UndoHandlers bool                `yaml:"undo_handlers" doc:"An undo of the waves also repeats the handlers that are commands"`
+	UndoOverride bool                `yaml:"undo_override" doc:"With on_failure: undo, the undo goes ahead on the hosts that it would leave alone, as with --override"`
 
 	line, column int
 	scalar       *yaml.Node // false turns off the rollout of the defaults
@@ -133,7 +134,7 @@ func (r *Rollout) Model() *model.Rollout {
 	m := &model.Rollout{
 		By: r.By.Value, MaxPerDomain: r.MaxPerDomain.Value, MaxCanaries: r.MaxCanaries.Value,
 		Bake: time.Duration(r.Bake), MaxFailures: model.Amount(r.MaxFailures), Undo: r.OnFailure == "undo", UndoHandlers: r.UndoHandlers,
-		Rollback: r.OnFailure == "rollback",
+		Rollback: r.OnFailure == "rollback", UndoOverride: r.UndoOverride,
 	}
 	for _, w := range r.Waves {
 		m.Waves = append(m.Waves, model.WaveSize(w.Value))
@@ -171,6 +172,9 @@ func (j *Job) checkRollout(f *yamlfile.File) {
 	}
 	if time.Duration(r.Bake) > maxBake || r.MaxFailures.Hosts > maxCount {
 		wrong(r.line, r.column, fmt.Sprintf("bake can be at most 7d, and max_failures at most %d", maxCount))
+	}
+	if r.UndoOverride && r.OnFailure != "undo" {
+		wrong(r.line, r.column, "undo_override requires on_failure: undo")
 	}
 	if r.By.Line > 0 && !label(r.By.Value) {
 		wrong(r.By.Line, r.By.Column, "by must name a variable or a group")

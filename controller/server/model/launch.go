@@ -31,6 +31,10 @@ func (o Options) Launch() (parts []string) {
 	}
 	if u := o.Undo; u != nil {
 		add("undo of run", u.Target())
+		if u.Override {
+			parts = append(parts, "overrides the causes that would leave a host alone")
+		}
+		add("keeps", keptList(u.Keep))
 		if u.Credentials {
 			parts = append(parts, "restores revoked credentials")
 		}

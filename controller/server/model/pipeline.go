@@ -23,6 +23,8 @@ type Pipeline struct {
 	HaltedFor []string `json:",omitempty"`
 	// KeptUpgrades names the upgrades that a requested rollback has not reversed so far.
 	KeptUpgrades string `json:",omitempty"`
+	// NothingUndone says with PipelinePartlyUndone that hosts were left alone, and none is undone.
+	NothingUndone bool `json:",omitempty"`
 
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration
@@ -37,6 +39,7 @@ type Pipeline struct {
 	// Previous is the request of the release that the hosts had before the rollout, or 0.
 	Previous          int64 `json:",omitempty"`
 	RollbackOnFailure bool  `json:",omitempty"` // to Previous
+	OverrideOnFailure bool  `json:",omitempty"` // with UndoOnFailure
 
 	Canceling  string               // the message of a cancellation that waits for running stages
 	Undo       *PipelineUndoRequest // while an undo awaits approval or runs
@@ -48,10 +51,10 @@ type Pipeline struct {
 
 // PipelineUndoRequest is an undo of the waves of a rollout, or their rollback.
 type PipelineUndoRequest struct {
+	UndoChoices
 	User, Reason string // "" after a failure with on_failure: undo or rollback
 	Message      string
 	First        int  // the position of its first stage
-	Exact        bool `json:",omitempty"` // mixed hosts are left alone
 	Rollback     bool `json:",omitempty"` // it is for on_failure: rollback, and undoes nothing
 	// The undo of a release looks for the runs that have spread it: before its first stage to undo
 	// them, and after its last to verify that none is left. Each is set until that is done.
@@ -201,7 +204,20 @@ type Stage struct {
 	Finished  time.Time    `json:"finished,omitzero"`
 
 	StageHealth
+	StageLeftovers
 	Results // of a step
+}
+
+// StageLeftovers is what the stage of an undo has not reversed. The lists are sorted.
+type StageLeftovers struct {
+	// LeftAlone are the hosts that it has not changed, for a cause or because they are mixed.
+	LeftAlone []string `json:"left_alone,omitempty"`
+	// Stopped are those of LeftAlone that a cause has stopped, which an override lifts.
+	Stopped []string `json:"stopped,omitempty"`
+	// Revoked says that one of the causes is a revoked credential.
+	Revoked bool `json:"revoked,omitempty"`
+	// CommandsStay are the hosts that count as undone although the effects of commands stay.
+	CommandsStay []string `json:"commands_stay,omitempty"`
 }
 
 // Attempt is a request of a stage. If its job is a pipeline, Request is that pipeline's ID.

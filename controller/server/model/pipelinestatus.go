@@ -25,10 +25,11 @@ func (p *Pipeline) RollingBack() bool { return p.Undo != nil && p.Undo.Rollback 
 // PipelineSubstatus is shown to users in place of a PipelineState that would mislead them.
 type PipelineSubstatus string
 
-// The substatuses of PipelineSucceeded and PipelineUndoing.
+// The substatuses of PipelineSucceeded, PipelineUndoing and PipelinePartlyUndone.
 const (
 	PipelineHostsLeftOut PipelineSubstatus = "hosts_left_out"
 	PipelineRollingBack  PipelineSubstatus = "rolling_back"
+	PipelineNotUndone    PipelineSubstatus = "not_undone"
 )
 
 // Substatus returns "" if the state describes the pipeline.
@@ -38,6 +39,8 @@ func (p *Pipeline) Substatus() PipelineSubstatus {
 		return PipelineHostsLeftOut
 	case p.State == PipelineUndoing && p.RollingBack():
 		return PipelineRollingBack
+	case p.State == PipelinePartlyUndone && p.NothingUndone:
+		return PipelineNotUndone
 	}
 	return ""
 }

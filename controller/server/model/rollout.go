@@ -22,6 +22,9 @@ type Rollout struct {
 	Rollback bool `json:"rollback,omitempty"`
 	// UndoHandlers says that an undo of the waves repeats the handlers that are commands.
 	UndoHandlers bool `json:"undo_handlers,omitempty"`
+	// UndoOverride says that the undo after a failure goes ahead on the hosts that a cause would
+	// leave alone.
+	UndoOverride bool `json:"undo_override,omitempty"`
 }
 
 // OnFailure returns the value of the key on_failure.

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -17,12 +19,52 @@ type Undo struct {
 	Adhoc       bool   `json:"adhoc,omitempty"`               // the run is an ad hoc command
 	Revert      bool   `json:"lockout_revert,omitempty"`      // undo the lockout revert of the run, instead of the run
 
-	Exact      bool     `json:"exact,omitempty"`       // leave mixed hosts alone: a change would stay, a used port may close, or a command had unknown effects
+	Exact      bool     `json:"exact,omitempty"`       // leave mixed hosts alone: the effects of commands would stay, or a used port may close
 	AllowMixed []string `json:"allow_mixed,omitempty"` // with exact: the hosts to undo even if they are mixed
 
 	SkipHTTPCheck bool `json:"skip_http_check,omitempty"` // do not check web sites for server errors
 	NoVerify      bool `json:"no_verify,omitempty"`       // leave out the run's verify playbook
 	NoDrain       bool `json:"no_drain,omitempty"`        // leave out the run's drain and undrain playbooks
+
+	Override bool     `json:"override,omitempty"` // go ahead on the hosts that a cause would leave alone
+	Keep     []string `json:"keep,omitempty"`     // the items that stay as they are
+}
+
+// UndoChoices are the options of Undo that the undo of a pipeline passes to each of its stages.
+type UndoChoices struct {
+	Exact       bool     `json:",omitempty"`
+	Override    bool     `json:",omitempty"`
+	Credentials bool     `json:",omitempty"`
+	Keep        []string `json:",omitempty"`
+}
+
+// Equal reports whether two undos would do the same.
+func (c UndoChoices) Equal(other UndoChoices) bool {
+	sameSwitches := c.Exact == other.Exact && c.Override == other.Override && c.Credentials == other.Credentials
+	return sameSwitches && slices.Equal(c.Keep, other.Keep)
+}
+
+// Sentences describes the choices that go beyond a plain undo, each with a space before it.
+func (c UndoChoices) Sentences() (text string) {
+	if c.Override {
+		text += " It overrides the causes that would leave a host alone."
+	}
+	if c.Credentials {
+		text += " It restores revoked credentials."
+	}
+	if len(c.Keep) > 0 {
+		text += " It keeps " + keptList(c.Keep) + "."
+	}
+	return text
+}
+
+// keptList names the first of the items that an undo keeps.
+func keptList(items []string) string {
+	const shown = 5
+	if len(items) <= shown {
+		return strings.Join(items, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ", "), len(items)-shown)
 }
 
 // MixedHosts says what the undo does with mixed hosts.

@@ -53,12 +53,18 @@ func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p 
 	if p.RollingBack() {
 		event.title = "is being rolled back"
 	}
+	if p.Substatus() == model.PipelineNotUndone {
+		event.title = "was not undone"
+	}
 	drained, err := tx.DrainedHosts(ctx, p.Project, p.Job)
 	if err != nil {
 		return err
 	}
 	out := n.describePipeline(q, p, event.title)
 	out.addLine("Still drained: ", some(pipeline.StillDrained(p, drained)))
+	for _, command := range pipeline.NextCommands(p, pipeline.Stops(p)) {
+		out.addLine("", command)
+	}
 	for target, to := range n.targets(q.Project, q.Job) {
 		if p.State == model.PipelineSucceeded && slices.Contains(outer, target) {
 			continue

@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -12,8 +11,8 @@ import (
 type Action struct {
 	Action       model.PipelineAction
 	User, Reason string
-	Team         string // that must approve an undo, or ""
-	Exact        bool   // an undo leaves mixed hosts alone
+	Team         string            // that must approve an undo, or ""
+	Choices      model.UndoChoices // of an undo
 }
 
 // Allows reports whether the state of a pipeline allows an action.
@@ -46,7 +45,7 @@ func (e Action) apply(m *machine) bool {
 	if !Allows(&m.Pipeline, e.Action) {
 		return false
 	}
-	by := func(done string) string { return strings.TrimSpace(done + " by " + e.User + ". " + e.Reason) }
+	by := func(done string) string { return sentence(done + " by " + e.User + ". " + e.Reason) }
 	m.LastAction = model.PipelineAct{Action: e.Action, User: e.User, Time: m.now}
 	i := Current(&m.Pipeline)
 	switch e.Action {
@@ -73,10 +72,10 @@ func (e Action) apply(m *machine) bool {
 		m.Message = m.Canceling
 	case model.PipelineUndo:
 		message := by("Undo requested")
-		if e.Exact {
+		if e.Choices.Exact {
 			message = by("Undo without mixed hosts requested")
 		}
-		m.startUndo(model.PipelineUndoRequest{User: e.User, Reason: e.Reason, Message: message, Exact: e.Exact}, e.Team)
+		m.startUndo(model.PipelineUndoRequest{User: e.User, Reason: e.Reason, Message: message, UndoChoices: e.Choices}, e.Team)
 	case model.PipelineApprove:
 		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message, m.Stages[i].Finished = model.StageSucceeded, e.User, e.Reason, m.now
 		m.State, m.Message = model.PipelineRunning, ""

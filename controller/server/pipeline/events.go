@@ -82,16 +82,17 @@ type Ended struct {
 	Pending []string // sorted; as in model.Pipeline
 	Message string
 	Results model.Results // of a step
-	// UndoFailed says with HostsFailed that an undo failed on a host. Leftovers, conflicts and
-	// offline hosts do not count.
+	// UndoFailed says with HostsFailed that an undo failed on a host. Hosts that are partly
+	// undone, left alone or offline do not count, unless they stay drained.
 	UndoFailed bool
 	TaskFailed []string // sorted; those of Failed on which a task or the undo has failed
 	Aborted    bool     // with Failed: the failed hosts have ended the play for the others
 	Departed   Departures
 	Skipped    []string // hosts that an undo has itself found to have departed
 
-	PartlyUndone []string // those of Failed with that result of an undo
-	KeptUpgrades string   // as in model.Pipeline
+	PartlyUndone []string             // those of Failed with that result of an undo
+	KeptUpgrades string               // as in model.Pipeline
+	Leftovers    model.StageLeftovers // of an undo
 
 	Health    model.StageHealth // of this run alone
 	Completed []string          // with Aborted: the sorted hosts that a repetition leaves out
@@ -102,6 +103,11 @@ func (e Ended) apply(m *machine) bool {
 		return false
 	}
 	s := &m.Stages[e.Stage]
+	e.Message = sentence(e.Message)
+	if s.Kind == model.StageUndo && e.Outcome != NotRun {
+		e.keepLeftAlone(within(s.Hosts, LeftAlone(&m.Pipeline)))
+		s.StageLeftovers = e.Leftovers
+	}
 	if HasRequest(*s) {
 		e.keepFailures(failedTasks(s.Attempts[:len(s.Attempts)-1]))
 		m.closeAttempt(e)

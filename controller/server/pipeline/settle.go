@@ -31,6 +31,9 @@ func (m *machine) settle() {
 				s.State, s.Started = model.StageRunning, m.now
 			}
 			m.State, m.Message = model.PipelineAwaitingApproval, "Approval is required from a member of the team "+s.Team+"."
+			if m.Undo != nil { // the approver must see its options
+				m.Message += " " + m.Undo.Message
+			}
 		case s.State == model.StageBaking && !isGated(&m.Pipeline, i) && (!m.now.Before(s.BakeUntil) || i == len(m.Stages)-1):
 			s.State = model.StageSucceeded
 		default:
@@ -98,9 +101,10 @@ func (m *machine) exceptions() (text string) {
 
 // fail halts a rollout, undoes it or rolls it back.
 func (m *machine) fail(message string) {
-	m.State, m.Message = model.PipelineHalted, strings.TrimSpace(message)
+	m.State, m.Message = model.PipelineHalted, sentence(message)
 	if m.UndoOnFailure {
-		m.startUndo(model.PipelineUndoRequest{Message: m.Message + " The undo started automatically."}, "")
+		choices := model.UndoChoices{Override: m.OverrideOnFailure}
+		m.startUndo(model.PipelineUndoRequest{UndoChoices: choices, Message: m.Message + " The undo started automatically."}, "")
 	} else if m.RollbackOnFailure {
 		m.startRollback()
 	}
@@ -113,4 +117,13 @@ func (m *machine) end(state model.PipelineState, cause model.Cause, message stri
 			s.State = model.StageCanceled
 		}
 	}
+}
+
+// sentence ends a text of a user, a host or an error with a period, since another may follow it.
+func sentence(text string) string {
+	text = strings.TrimSpace(text)
+	if text == "" || strings.ContainsAny(text[len(text)-1:], ".!?") {
+		return text
+	}
+	return text + "."
 }

@@ -71,7 +71,7 @@ func undoStages(p *model.Pipeline) (stages []model.Stage) {
 		for n, a := range slices.Backward(s.Attempts) {
 			if s.Kind == model.StageWave && !a.NotRun && !undone[a.Request] && (len(s.Attempts) > 1 || len(Reached(p, s)) > 0) {
 				stages = append(stages, model.Stage{
-					Kind: model.StageUndo, Name: "Undo of " + s.Name, State: model.StageNotStarted, Job: s.Job, Undoes: a.Request, OfUndo: true,
+					Kind: model.StageUndo, Name: undoName(s, n), State: model.StageNotStarted, Job: s.Job, Undoes: a.Request, OfUndo: true,
 					Hosts: model.Without(Hosts(model.Stage{Hosts: s.Hosts, Attempts: s.Attempts[:n]}), leftOut),
 				})
 			}
@@ -80,9 +80,18 @@ func undoStages(p *model.Pipeline) (stages []model.Stage) {
 	return stages
 }
 
+// undoName names the stage that undoes an attempt of a wave.
+func undoName(wave model.Stage, attempt int) string {
+	if len(wave.Attempts) == 1 {
+		return "Undo of " + wave.Name
+	}
+	return fmt.Sprintf("Undo of %s, attempt %d", wave.Name, attempt+1)
+}
+
 // startUndo adds the stages of an undo, after an approval by team unless that is "".
 func (m *machine) startUndo(u model.PipelineUndoRequest, team string) {
 	u.First, u.Before, u.BeforeCause, u.BeforeMessage = len(m.Stages), m.State, m.Cause, m.Message
+	u.Message += u.Sentences()
 	u.FindRuns = NeedsSurvey(&m.Pipeline)
 	u.Verify = HasReleased(&m.Pipeline)
 	stages := undoStages(&m.Pipeline)
@@ -237,6 +246,16 @@ func (m *machine) finishUndo() {
 	}
 	notes.WriteString(departedSentence(union(departed...)))
 
+	allUndone := " All changes were undone."
+	if notes.Len() > 0 {
+		allUndone = " All changes on other hosts were undone."
+	}
+	if hosts := commandsStay(&m.Pipeline); len(hosts) > 0 {
+		allUndone = " The effects of commands stay on " + model.HostList(hosts) + ", where verify has passed. All other changes were undone."
+	}
+	n := ProgressOf(&m.Pipeline)
+	m.NothingUndone = n.LeftAlone > 0 && n.Undone+n.PartlyUndone+n.RolledBack == 0
+
 	switch problems := undoProblems(u, stages); {
 	case u.Rollback && problems != "":
 		m.end(model.PipelineFailed, model.CausePipelineFailed, u.Message+problems+notes.String())
@@ -244,10 +263,8 @@ func (m *machine) finishUndo() {
 		m.end(model.PipelineRolledBack, model.CausePipelineFailed, u.Message+notes.String()+healthUnknown)
 	case problems != "":
 		m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, u.Message+problems+notes.String())
-	case notes.Len() > 0:
-		m.end(model.PipelineUndone, model.CauseUndone, u.Message+notes.String()+" All changes on other hosts were undone.")
 	default:
-		m.end(model.PipelineUndone, model.CauseUndone, u.Message+" All changes were undone.")
+		m.end(model.PipelineUndone, model.CauseUndone, u.Message+notes.String()+allUndone)
 	}
 }
 

@@ -47,10 +47,11 @@ type HostProgress struct {
 	RolledBack int `json:"rolled_back,omitempty" doc:"Have got an earlier release"`
 
 	PartlyUndone int `json:"partly_undone,omitempty" doc:"They also count as failed"`
+	LeftAlone    int `json:"left_alone,omitempty" doc:"An undo has not changed them. They also count as failed"`
 }
 
-// OnlyFailed counts the failed hosts that are not partly undone.
-func (n HostProgress) OnlyFailed() int { return n.Failed - n.PartlyUndone }
+// OnlyFailed counts the failed hosts that are neither partly undone nor left alone.
+func (n HostProgress) OnlyFailed() int { return n.Failed - n.PartlyUndone - n.LeftAlone }
 
 // ProgressOf returns the progress of a pipeline. Steps have none.
 func ProgressOf(p *model.Pipeline) HostProgress {
@@ -59,7 +60,7 @@ func ProgressOf(p *model.Pipeline) HostProgress {
 	for _, counter := range counters {
 		*counter++
 	}
-	n.Failed += n.PartlyUndone
+	n.Failed += n.PartlyUndone + n.LeftAlone
 	n.Total = len(counters) + p.Unplanned
 	return n
 }
@@ -77,7 +78,7 @@ func ProgressByStage(p *model.Pipeline) []HostProgress {
 				*counter++
 			}
 		}
-		n.Failed += n.PartlyUndone
+		n.Failed += n.PartlyUndone + n.LeftAlone
 		stages[i] = n
 	}
 	return stages
@@ -117,6 +118,7 @@ func hostCounters(p *model.Pipeline, n *HostProgress) map[string]*int {
 				break
 			}
 		}
+		set(s.LeftAlone, &n.LeftAlone)
 		set(s.Skipped, &n.Failed)
 		set(s.Departed, &n.Departed)
 		if !s.OfUndo { // convergence may have reached them since, and an undo then covers them

@@ -118,6 +118,9 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 		Undo: new(*o.Undo), Hosts: o.Hosts, Check: o.Check, Force: o.Force, Ref: was.Ref, Inventory: was.Inventory, Answers: map[string]string{},
 	}
 	s.Options.Undo.Adhoc = was.Adhoc()
+	if s.Options.Undo.Keep, err = runspec.CleanKept(o.Undo.Keep); err != nil {
+		return s, err
+	}
 	s.Options.LaterInventory = was.LaterInventory
 	if was.Schedule != "" && j.Schedule(was.Schedule) != nil {
 		s.Options.Schedule = was.Schedule

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/core"
@@ -55,15 +56,18 @@ func (ro *Service) Act(ctx context.Context, id int64, action model.PipelineActio
 
 // ActAt is Act for the stage that the user has seen, as pipeline.StageNumber counts it, or for any if that is 0.
 func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAction, reason string, stage int) error {
-	return ro.act(ctx, id, action, reason, stage, false)
+	return ro.act(ctx, id, action, reason, stage, model.UndoChoices{})
 }
 
-// Undo is ActAt for an undo. With exact, it leaves mixed hosts alone.
-func (ro *Service) Undo(ctx context.Context, id int64, reason string, stage int, exact bool) error {
-	return ro.act(ctx, id, model.PipelineUndo, reason, stage, exact)
+// Undo is ActAt for an undo.
+func (ro *Service) Undo(ctx context.Context, id int64, reason string, stage int, choices model.UndoChoices) (err error) {
+	if choices.Keep, err = runspec.CleanKept(choices.Keep); err != nil {
+		return err
+	}
+	return ro.act(ctx, id, model.PipelineUndo, reason, stage, choices)
 }
 
-func (ro *Service) act(ctx context.Context, id int64, action model.PipelineAction, reason string, stage int, exact bool) error {
+func (ro *Service) act(ctx context.Context, id int64, action model.PipelineAction, reason string, stage int, choices model.UndoChoices) error {
 	p, err := ro.Pipeline(ctx, id)
 	if err != nil {
 		return err
@@ -87,7 +91,8 @@ func (ro *Service) act(ctx context.Context, id int64, action model.PipelineActio
 		return model.Errorf("Unknown action %.100q.", action)
 	}
 
-	if ro.isDoubleClick(p, action, user.Name, stage) {
+	isOtherUndo := action == model.PipelineUndo && p.Undo != nil && !p.Undo.Equal(choices)
+	if !isOtherUndo && ro.isDoubleClick(p, action, user.Name, stage) {
 		return nil
 	}
 	if err := ro.mayAct(ctx, q, p, action); err != nil {
@@ -103,21 +108,32 @@ func (ro *Service) act(ctx context.Context, id int64, action model.PipelineActio
 		if err := ro.refuseSplitSecret(ctx, q, p); err != nil {
 			return err
 		}
+		if err := ro.refuseUnknownKept(ctx, p, choices.Keep); err != nil {
+			return err
+		}
 	}
 
-	event := pipeline.Action{Action: action, User: user.Name, Reason: reason, Exact: exact}
+	event := pipeline.Action{Action: action, User: user.Name, Reason: reason, Choices: choices}
 	if rules := ro.Requests.Conditions(q).Rules; rules != nil {
 		event.Team = rules.Approve
 	}
 	_, err = ro.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
-		return event, auth.Audit(ctx, tx, auditActions[action], q.FullName(), pipelineDetail(p, reason))
+		return event, auth.Audit(ctx, tx, auditActions[action], q.FullName(), pipelineDetail(p, strings.TrimSpace(reason+choicesDetail(choices))))
 	})
 	if errors.Is(err, store.ErrRequestChanged) {
 		if version, _ := ro.DB.PipelineVersion(ctx, id); version != p.Version {
-			return ro.act(ctx, id, action, reason, stage, exact)
+			return ro.act(ctx, id, action, reason, stage, choices)
 		}
 	}
 	return err
+}
+
+// choicesDetail describes the options of an undo for the audit log, with a space before them.
+func choicesDetail(c model.UndoChoices) string {
+	if text := c.Sentences(); text != "" {
+		return " (" + strings.TrimSpace(text) + ")"
+	}
+	return ""
 }
 
 // isDoubleClick reports whether an action only repeats the one that the same user has just taken.

@@ -2,6 +2,7 @@ package rollouts
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"volant/controller/server/model"
@@ -19,6 +20,9 @@ type PipelineResults struct {
 	Changed int
 	// Drained are the sorted hosts that its runs have left drained, and that still are.
 	Drained []string
+	// Stops have the hosts that its undo has left alone for a cause, and that no run has changed
+	// since.
+	Stops []pipeline.Stop
 }
 
 // PipelineResults returns the results of the stages that have ended.
@@ -39,6 +43,9 @@ func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *P
 		return nil, err
 	}
 	r.Drained = pipeline.StillDrained(p, drained)
+	if r.Stops, err = ro.presentStops(ctx, p); err != nil {
+		return nil, err
+	}
 
 	for _, s := range p.Stages {
 		if s.Kind != model.StageWave && s.Kind != model.StageSlice {
@@ -58,6 +65,29 @@ func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *P
 		}
 	}
 	return r, err
+}
+
+// presentStops returns pipeline.Stops without the hosts that were undone or had another run since.
+// An override would take those back behind a rollback or a later release.
+func (ro *Service) presentStops(ctx context.Context, p *model.Pipeline) (present []pipeline.Stop, _ error) {
+	stops := pipeline.Stops(p)
+	if len(stops) == 0 {
+		return nil, nil
+	}
+	history, err := ro.History.Revisions(ctx, p.Project, p.Job)
+	if err != nil {
+		return nil, fmt.Errorf("reading the revisions of the hosts that pipeline %d has left alone: %w", p.ID, err)
+	}
+	for _, stop := range stops {
+		stop.Hosts = slices.DeleteFunc(slices.Clone(stop.Hosts), func(host string) bool {
+			lastRun := history.Hosts[host].Request
+			return lastRun < stop.Undoes || lastRun > stop.Request
+		})
+		if len(stop.Hosts) > 0 {
+			present = append(present, stop)
+		}
+	}
+	return present, nil
 }
 
 // count adds the hosts of a stage. A later attempt replaces the results of the hosts that it repeats.

@@ -117,13 +117,27 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 
 	fleet, err := waves.FleetOf(r, planned.Plan, changed)
 	if err == nil { // a drained host returns to service before another one is drained
+		hasDrained := len(drained) > 0
 		fleet.Leaders = slices.Concat(fleet.Leaders, slices.DeleteFunc(drained, func(host string) bool { return slices.Contains(fleet.Leaders, host) }))
+		if q.Options.Rollback != nil && hasDrained {
+			r.Waves = leadersFirst(r, len(fleet.Leaders))
+		}
 		prepared.Stages, err = waves.Split(r, fleet)
 	}
 	if err == nil && report.ChangesPackages() && q.Options.Rollback == nil {
 		err = requireTestedVersions(r, planned.Plan, fleet)
 	}
 	return prepared, err
+}
+
+// leadersFirst returns the waves of a rollout with one more for its first hosts. A wave of a
+// pattern would not take a leader that it does not match.
+func leadersFirst(r model.Rollout, hosts int) []model.WaveSize {
+	if len(r.Patterns()) == 0 {
+		return r.Waves
+	}
+	first := slices.IndexFunc(r.Waves, func(w model.WaveSize) bool { return w.Approve == "" })
+	return slices.Insert(slices.Clone(r.Waves), first, model.WaveSize{Amount: model.Amount{Hosts: hosts}})
 }
 
 // requireTestedVersions fails if a later wave would get another version of a package than the first
@@ -189,7 +203,7 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 		return nil, store.ErrRequestChanged
 	}
 	changed, err := ro.Requests.UndoHosts(ctx, wave.Run)
-	hosts := hostsToUndo(p.Stages[i], wave, changed)
+	hosts := model.Without(hostsToUndo(p.Stages[i], wave, changed), pipeline.LeftAlone(p))
 	if len(hosts) == 0 {
 		return nil, err
 	}
@@ -200,7 +214,10 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 		s.Requester = model.Requester{Kind: model.ByUser, Name: p.Undo.User}
 		approver = p.Stages[p.Undo.First].User
 	}
-	s.Options.Undo = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers, Exact: p.Undo.Exact}
+	s.Options.Undo = &model.Undo{
+		Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers,
+		Exact: p.Undo.Exact, Override: p.Undo.Override, Keep: p.Undo.Keep, Credentials: p.Undo.Credentials,
+	}
 	if len(hosts) < len(changed) {
 		s.Options.Hosts = hosts
 	}

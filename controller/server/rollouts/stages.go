@@ -41,6 +41,8 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 		return nil, cmp.Or(ctx.Err(), err)
 	case err != nil:
 		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Outcome: pipeline.NotRun, Message: err.Error()})
+	case child == nil && len(pipeline.LeftAlone(p)) > 0:
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Message: "The run changed no other host that is present."})
 	case child == nil:
 		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Message: "The run changed no host that is present."})
 	}
@@ -148,11 +150,11 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		} else {
 			leavesPending := q.Converges() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
 			evaluateRun(ended, r, s, leavesPending)
+			addDueHandlers(ended, r, s)
+			ro.addHealth(ctx, ended, parent, r, s)
 			if err := ro.leaveToEarlierAttempt(ctx, ended, r, s); err != nil {
 				return nil, err
 			}
-			addDueHandlers(ended, r, s)
-			ro.addHealth(ctx, ended, parent, r, s)
 			state = r.State
 			if err := ro.explain(ctx, ended, q, r, s); err != nil {
 				return nil, err
@@ -246,6 +248,7 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 	}
 	if s.Kind == model.StageUndo {
 		ended.TaskFailed = undoFailures(r.Undone)
+		ended.Leftovers = leftoversOf(r.Undone)
 	}
 	slices.Sort(ended.TaskFailed)
 
@@ -281,10 +284,9 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 		ended.Outcome = pipeline.HostsFailed
 		ended.Message = "The run failed on " + model.HostList(ended.Failed) + "."
 		if s.Kind == model.StageUndo {
-			ended.Message = "Not fully undone: " + model.HostList(ended.Failed) + "."
 			ended.PartlyUndone = undoHosts(r.Undone, func(u *record.Undone) bool { return u.State == record.HostPartlyUndone })
 			ended.UndoFailed = len(ended.TaskFailed) > 0
-			ended.Message += leftovers(r.Undone)
+			ended.Message = incompleteUndo(ended.Failed, r.Undone)
 		}
 	case runSucceeded(r, s, offline, leavesPending):
 		ended.Outcome = pipeline.Succeeded

@@ -40,8 +40,13 @@ type Result struct {
 	Noun     string // the word for Kind, or the number of files in the directory Name
 	Files    int    // see summary.Line
 	Harmless bool
-	Command  string // see summary.Line
+	Command  string         // see summary.Line
+	Cause    wire.UndoCause // for which the item stops its host, or would without an override
+	Override string         // on a host that a cause leaves alone, what an override would do
 }
+
+// LeftAlone is Result.Did on a host that a cause leaves alone.
+const LeftAlone = "left alone"
 
 const keptChanges = 3
 
@@ -159,7 +164,14 @@ func groupItems(r *record.Report, lines func(*record.Undone) []summary.Line) []*
 	add := func(u *record.Undone) {
 		for _, l := range lines(u) {
 			l.Change.Note = l.Reason
-			g.add(u.Host, groupKey{Change: l.Change, task: l.Task, status: l.Status, result: Result{l.Did, l.Noun(), l.Files, record.Harmless(l.UndoItem), l.Command}})
+			key := groupKey{Change: l.Change, task: l.Task, status: l.Status}
+			key.result = Result{Did: l.Did, Noun: l.Noun(), Files: l.Files, Harmless: record.Harmless(l.UndoItem), Command: l.Command, Cause: l.Cause}
+			if u.Refused() && l.Status != wire.UndoUnchanged { // its items say what an override would do
+				key.status = wire.UndoNotReversed
+				key.result.Did = LeftAlone
+				key.result.Override = l.Did
+			}
+			g.add(u.Host, key)
 		}
 	}
 	for _, u := range r.Undone {

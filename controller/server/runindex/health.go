@@ -75,6 +75,9 @@ func resultOfStep(lines []record.Health, step record.HealthStep) model.GateResul
 		if verdict != record.HealthPassed {
 			result.Message = HostProblem(hosts, first.Host, first.Message)
 		}
+		if step == record.StepUndrain && verdict == record.HealthInconclusive { // it is also shown after they were undrained
+			result.Message = record.Cell("The run left " + model.HostList(hosts) + " drained.")
+		}
 		break
 	}
 	return result

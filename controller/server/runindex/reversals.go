@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -95,6 +96,9 @@ func hostsByReason(v model.Reversal) map[string][]string {
 	reasons := map[string]string{}
 	for _, host := range v.UnknownEffects {
 		reasons[host] = ": it ran commands whose effects are unknown"
+		if v.State == string(record.HostUndone) {
+			reasons[host] = ": the effects of its commands stay, and verify has passed"
+		}
 	}
 	for _, host := range v.ChangesRemain {
 		if reasons[host] == "" {
@@ -137,6 +141,11 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		}
 		explaining, effect := *x.run, reversalEffects[v.State]
 		explaining.JobID = target.JobID
+		if v.State == string(record.HostLeftAlone) && !v.Check {
+			if err := x.failLeftAlone(ctx, &explaining, v); err != nil {
+				return err
+			}
+		}
 		if v.Lockout {
 			explaining = *target
 		}
@@ -151,6 +160,20 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		}
 	}
 	return x.saveUnfinishedUndo(ctx)
+}
+
+// failLeftAlone makes the hosts Failed that the undo after a failed rollout has left alone. They
+// keep a change that has failed, and no user is watching.
+func (x *indexer) failLeftAlone(ctx context.Context, explaining *store.IndexedRun, v model.Reversal) error {
+	if _, job := x.serverJob(); job == "" {
+		return nil
+	}
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || q.Options.Parent == nil || !q.Options.Parent.Automatic {
+		return err
+	}
+	text := fmt.Sprintf("Rollout %d failed, and its undo left the host alone. Roll the job back, or undo the rollout with an override", q.Options.Parent.Pipeline)
+	return x.setStatus(ctx, explaining, v.Hosts, model.HostFailed, text)
 }
 
 // markReversedUndo makes hosts Unknown if v has completely reversed an undo on them, and reports

@@ -34,6 +34,10 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 		if u.Revert {
 			add("Applies the changes again that a lockout reverted", "yes")
 		}
+		add("Overrides the causes that would leave a host alone", yesNo[u.Override])
+		for _, item := range u.Keep {
+			add("Keeps", item)
+		}
 		add("Restores revoked credentials", yesNo[u.Credentials])
 		add("Repeats command handlers", yesNo[u.Handlers])
 		add("Purges packages and their data", yesNo[u.Purge])
@@ -241,6 +245,9 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 	}
 	add("On failure", r.OnFailure())
 	add("An undo repeats command handlers", map[bool]string{false: "no", true: "yes"}[r.UndoHandlers])
+	if r.UndoOverride {
+		add("The undo after a failure overrides the causes that would leave a host alone", "yes")
+	}
 }
 
 // amountText returns "" for the zero amount.

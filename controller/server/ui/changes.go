@@ -30,7 +30,7 @@ var changeLabels = map[string]statusLabel{
 	string(record.HostUndone):       {"ok", "Undone"},
 	string(record.HostPartlyUndone): {"changed", "Partly undone"},
 	string(record.HostConflict):     {"failed", "Conflict"},
-	string(record.HostLeftAlone):    {"none", "Left alone"},
+	string(record.HostLeftAlone):    {"failed", "Left alone"},
 	string(record.HostDeparted):     {"none", "Departed"},
 	string(record.HostNotUndoable):  {"failed", "Not undoable"},
 	string(record.HostUndoFailed):   {"failed", "Failed"},
@@ -59,6 +59,10 @@ func itemLabel(g *runindex.ChangeGroup, check bool) statusLabel {
 	switch {
 	case action == "":
 		return l
+	case action == runindex.LeftAlone && g.Cause != "":
+		return statusLabel{"failed", capitalized(summary.Cause(g.Cause))}
+	case action == runindex.LeftAlone:
+		return statusLabel{"none", capitalized(action)}
 	case g.Harmless, action == "not reached":
 		l.Class = "none"
 	case g.Kind == wire.ChangeProgram && g.Status == wire.UndoNotReversed:
@@ -147,6 +151,9 @@ func resultOrder(g *runindex.ChangeGroup) int {
 	status := g.Status
 	if g.Harmless {
 		status = wire.UndoUnchanged
+	}
+	if g.Cause != "" && status != wire.UndoFailed {
+		status = wire.UndoConflict
 	}
 	n := 2 * slices.Index([]wire.UndoStatus{wire.UndoFailed, wire.UndoConflict, wire.UndoNotReversed, wire.UndoRestored, wire.UndoUnchanged}, status)
 	if g.Kind == wire.ChangeFile {

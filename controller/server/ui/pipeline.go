@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -34,7 +35,9 @@ type pipelinePage struct {
 	PlanNotice  string
 	ReleaseNote string
 
-	UndoWarnings []string // while the reader confirms an undo
+	UndoWarnings []string          // while the reader confirms an undo
+	UndoChoices  model.UndoChoices // the defaults of that form
+	LeftAlone    *stoppedHosts     // see PipelineResults.Stops
 }
 
 // pipelineButton is an action. Without Effect, it is taken at once.
@@ -59,6 +62,12 @@ type stageRow struct {
 	Number int
 	Run    *model.Run // the latest; nil if there is none in the index
 	URL    string     // selects the stage
+}
+
+// ShowsRunStatus is false for the undo of a repeated wave whose run has failed as expected: its
+// hosts pass only after the undo of the earlier attempt.
+func (s stageRow) ShowsRunStatus() bool {
+	return s.Run != nil && (s.Kind != model.StageUndo || s.State != model.StageSucceeded || s.Run.Failed == 0)
 }
 
 type gateView struct {
@@ -92,6 +101,9 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	lists := []*List{page.List}
 	live := "/live"
 	page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline))
+	if err := p.addLeftAlone(ctx, page); err != nil {
+		return err
+	}
 	if page.Confirm != nil {
 		live = "" // the form is about the state that the reader sees
 	}
@@ -120,6 +132,25 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	return p.show(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "pipelines", Live: live, Version: version, Data: page}, lists...)
 }
 
+// addLeftAlone adds the hosts that the undo has left alone, and the actions that deal with them.
+func (p *jobPages) addLeftAlone(ctx context.Context, page *pipelinePage) (err error) {
+	page.UndoChoices.Override = page.List.parameter("override") != ""
+	if page.LeftAlone, err = p.stoppedByRollout(ctx, page.Stops); page.LeftAlone == nil {
+		return err
+	}
+
+	page.LeftAlone.Overridden = page.Confirm != nil && page.UndoChoices.Override
+	mayUndo := slices.ContainsFunc(page.Actions, func(b pipelineButton) bool { return b.Action == model.PipelineUndo })
+	if !mayUndo || page.Confirm != nil {
+		return nil
+	}
+	page.LeftAlone.Override = fmt.Sprintf("/pipelines/%d?action=undo&override=yes", page.ID)
+	if page.Previous != 0 {
+		page.LeftAlone.RollBack = jobURL(page.Project, page.Job) + "/rollback"
+	}
+	return nil
+}
+
 // addStages adds a page of stages, and the details of the one that the address or the pipeline is at.
 func (page *pipelinePage) addStages() {
 	const shownStages = 25
@@ -130,7 +161,7 @@ func (page *pipelinePage) addStages() {
 	l.Size = shownStages
 	page.Rows = pageOf(l, rows, func(s stageRow) string { return s.Name + " " + strings.Join(s.Hosts, " ") })
 	for i, s := range page.Rows {
-		page.Rows[i].URL = l.With("stage", strconv.Itoa(s.Number), "page", l.Value("page"), "action", "") + "#stage"
+		page.Rows[i].URL = l.With("stage", strconv.Itoa(s.Number), "page", l.Value("page"), "action", "", "override", "") + "#stage"
 	}
 	number := page.StageNumber()
 	for i, s := range page.Stages { // the last wave and its gates explain the state better than an undo or an approval
@@ -190,7 +221,7 @@ func (page *pipelinePage) StepResults() [][2]string {
 
 // Progress says how many stages have succeeded. It is "" once they are being reversed.
 func (page *pipelinePage) Progress() string {
-	if page.Hosts.Undone+page.Hosts.RolledBack > 0 {
+	if page.Hosts.Undone+page.Hosts.LeftAlone+page.Hosts.RolledBack > 0 {
 		return ""
 	}
 	done, all := 0, 0
@@ -221,7 +252,9 @@ func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		err = model.UserError("The stage is not a number.")
 	case action == model.PipelineUndo:
-		err = p.Services.Rollouts.Undo(r.Context(), id, r.PostForm.Get("reason"), stage, mixed != "yes")
+		form := r.PostForm
+		choices := model.UndoChoices{Exact: mixed != "yes", Override: form.Get("override") != "", Credentials: form.Get("credentials") != "", Keep: keptItems(form.Get("keep"))}
+		err = p.Services.Rollouts.Undo(r.Context(), id, form.Get("reason"), stage, choices)
 	default:
 		err = p.Services.Rollouts.ActAt(r.Context(), id, action, r.PostForm.Get("reason"), stage)
 	}

@@ -21,9 +21,10 @@ type summaryTab struct {
 
 	Failures, Rescued, Changed, NotEvaluated findingList
 
-	Undone  *undoResults
-	Preview *undoPreview
-	Reverse *reverseCommand
+	Undone    *undoResults
+	Preview   *undoPreview
+	LeftAlone *stoppedHosts // of an undo that is no preview
+	Reverse   *reverseCommand
 
 	Grid     *taskGrid
 	Tasks    int

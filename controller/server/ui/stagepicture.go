@@ -43,6 +43,7 @@ func progressShares(n pipeline.HostProgress) []share {
 		{"ok", "succeeded", n.Succeeded},
 		{"waits", "in progress", n.Running},
 		{"failed", "failed", n.OnlyFailed()},
+		{"failed", "left alone", n.LeftAlone},
 		{"changed", "partly undone", n.PartlyUndone},
 		{"changed", "undone", n.Undone},
 		{"changed", "rolled back", n.RolledBack},
@@ -87,6 +88,8 @@ func (page *pipelinePage) card(index int, hosts pipeline.HostProgress) stageCard
 		card.Label = pipelineLabels[model.PipelineRolledBack]
 	case hosts.Undone+hosts.PartlyUndone+hosts.RolledBack > 0:
 		card.Label = pipelineLabels[model.PipelinePartlyUndone]
+	case hosts.LeftAlone > 0:
+		card.Label = substatusLabels[model.PipelineNotUndone]
 	}
 
 	shares, total := progressShares(hosts), hosts.Total

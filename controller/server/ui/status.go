@@ -68,6 +68,7 @@ var pipelineLabels = map[model.PipelineState]statusLabel{
 var substatusLabels = map[model.PipelineSubstatus]statusLabel{
 	model.PipelineHostsLeftOut: {"changed", "Hosts left out"},
 	model.PipelineRollingBack:  {"going", "Rolling back"},
+	model.PipelineNotUndone:    {"failed", "Not undone"},
 }
 
 func pipelineLabel(s model.PipelineState, substatus model.PipelineSubstatus) statusLabel {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
@@ -23,6 +25,7 @@ type undoPage struct {
 	Hosts     []string       // that it has changed
 	From      string         // an earlier undo or preview, whose options are fixed
 	Preview   *undoPreview   // of From
+	Overrides bool           // the undo is that of From, but with an override
 	// Verify and Drain are the playbooks of the run, if it had them.
 	Verify, Drain string
 	Options       model.Options
@@ -61,22 +64,31 @@ func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 		page.Refusal = "The run changed no host, so there is nothing to undo."
 		return page, nil
 	}
-	if from != "" {
-		if _, page.Options, err = p.Services.Requests.Rerun(ctx, from, requests.All, nil); err != nil {
+	if earlier := cmp.Or(from, r.URL.Query().Get("like")); earlier != "" {
+		if _, page.Options, err = p.Services.Requests.Rerun(ctx, earlier, requests.All, nil); err != nil {
 			return nil, err
 		}
 		if page.Options.Undo == nil || page.Options.Undo.Run != id {
 			return nil, model.UserError("That run is not an undo of this one.")
 		}
+		page.Options.Undo = new(*page.Options.Undo)
+	}
+	if from != "" {
+		page.Overrides = r.FormValue("override") != ""
+		page.Options.Undo.Override = page.Options.Undo.Override || page.Overrides
 		report, err := p.History.Report(ctx, from)
 		if err != nil {
 			return nil, err
 		}
-		page.Preview = undoPreviewOf(report.Undone)
+		page.Preview = undoPreviewOf(report.Undone, page.Overrides)
 	}
 	j, err := p.Services.Projects.VisibleJob(ctx, of.Project, of.Job)
 	if err != nil {
 		return nil, err
+	}
+	if page.Preview != nil && page.Preview.Stopped != nil && !page.Overrides {
+		page.Preview.Stopped.Override = "/runs/" + id + "/undo?override=yes&from=" + url.QueryEscape(from)
+		page.Preview.Stopped.Options = "/runs/" + id + "/undo?like=" + url.QueryEscape(from)
 	}
 	page.Of, page.Rules, page.May = of, runspec.RulesOf(j), p.Services.Requests.MayRun(ctx, of.Project, of.Job)
 	page.Open, page.Admin = page.Rules.InWindow(p.Services.Now()), page.May && isAdmin(ctx)
@@ -126,6 +138,8 @@ func (page *undoPage) read(form url.Values) error {
 		return page.readConsent(form.Get("mixed"))
 	}
 	o.Undo.Credentials, o.Undo.Handlers, o.Undo.Purge = form.Get("credentials") != "", form.Get("handlers") != "", form.Get("purge") != ""
+	o.Undo.Override = form.Get("override") != ""
+	o.Undo.Keep = keptItems(form.Get("keep"))
 	o.Undo.SkipHTTPCheck = form.Get("skip_http_check") != ""
 	o.Undo.NoVerify = form.Get("no_verify") != ""
 	o.Undo.NoDrain = form.Get("no_drain") != ""
@@ -144,6 +158,16 @@ func (page *undoPage) read(form url.Values) error {
 	return nil
 }
 
+// keptItems returns the lines of the field for the items that an undo keeps.
+func keptItems(text string) (items []string) {
+	for line := range strings.Lines(text) {
+		if item := strings.TrimSpace(line); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
 // withoutMixed is the choice of a form to leave mixed hosts alone.
 const withoutMixed = "no"
 
@@ -151,15 +175,16 @@ const withoutMixed = "no"
 // either choice can leave a state that never existed.
 var errNoChoice = model.UserError("Choose whether to undo the mixed hosts too.")
 
-// readConsent limits the undo to the exact hosts, and to the mixed ones that the form has shown if
-// the user chose them. That choice is their number, since the preview may still have been running.
+// readConsent limits the undo to the hosts that are not mixed, and to the mixed ones that the form
+// has shown if the user chose them. That choice is their number, since the preview may still have
+// been running.
 func (page *undoPage) readConsent(choice string) error {
 	u := new(*page.Options.Undo)
 	u.Exact = !page.Options.Check
 	u.AllowMixed = nil
 	page.Options.Undo = u
 
-	mixed := page.Preview.Mixed
+	mixed := page.Preview.Mixed.Hosts
 	switch {
 	case page.Options.Check:
 	case choice == strconv.Itoa(len(mixed)):
@@ -167,7 +192,7 @@ func (page *undoPage) readConsent(choice string) error {
 	case choice != "" && choice != withoutMixed:
 		return model.UserError("The preview has found other mixed hosts. Review them and submit the form again.")
 	case page.Preview.AllMixed():
-		return model.UserError("No host is exact. To undo the mixed hosts, check their box. If they have changed, preview again.")
+		return model.UserError("Only mixed hosts can be undone. To undo them, check their box. If they have changed, preview again.")
 	case choice == "" && len(mixed) > 0:
 		return errNoChoice
 	}

@@ -9,8 +9,8 @@ import (
 
 func TestUndoFormHasNoDefaultAboutMixedHosts(t *testing.T) {
 	exact := &undoPreview{Exact: []string{"db"}}
-	both := &undoPreview{Exact: []string{"db"}, Mixed: []string{"app"}}
-	mixed := &undoPreview{Mixed: []string{"app"}}
+	both := &undoPreview{Exact: []string{"db"}, Mixed: leftoverGroups{Hosts: []string{"app"}}}
+	mixed := &undoPreview{Mixed: leftoverGroups{Hosts: []string{"app"}}}
 	for _, c := range []struct {
 		preview         *undoPreview
 		choice, allowed string

@@ -14,51 +14,91 @@ import (
 
 // Limits of an undoPreview. The table below it has everything.
 const (
-	shownMixedGroups = 20
-	shownLeftovers   = 10
+	shownHostGroups = 20
+	shownLeftovers  = 10
 )
 
-// undoPreview tells the exact hosts of a preview from the mixed ones.
+// undoPreview groups the hosts of a preview by what the undo would do.
 type undoPreview struct {
-	Exact, Mixed, NotExamined []string
+	Exact, NotExamined []string
 
-	Groups    []*mixedGroup
-	Ungrouped []string // the mixed hosts beyond those of Groups
-	Advice    string
-	Warning   string // see summary.DependencyWarning
-	Notices   []string
+	Mixed   leftoverGroups // the user is asked about them
+	Partial leftoverGroups // an item is kept, or an override must leave it
+	Stopped *stoppedHosts
+
+	Advice  string
+	Notices []string
 }
 
 // AllMixed reports whether an undo without the mixed hosts would have no host.
 func (p *undoPreview) AllMixed() bool {
-	return len(p.Mixed) > 0 && len(p.Exact)+len(p.NotExamined) == 0
+	return len(p.Mixed.Hosts) > 0 && len(p.Exact)+len(p.Partial.Hosts)+len(p.NotExamined) == 0
 }
 
-// mixedGroup has the mixed hosts on which the same things stay and restart.
-type mixedGroup struct {
+// leftoverGroups are hosts on which a part of the run stays.
+type leftoverGroups struct {
+	Hosts     []string
+	Groups    []*leftoverGroup
+	Ungrouped []string // the hosts beyond those of Groups
+}
+
+// leftoverGroup has the hosts on which the same things stay and restart.
+type leftoverGroup struct {
 	Hosts    []string
 	Stays    []string
 	More     int // that Stays has no room for
 	Restarts string
+
+	key string
 }
 
-func undoPreviewOf(results []*record.Undone) *undoPreview {
-	p := &undoPreview{Advice: summary.RollbackAdvice(results), Warning: summary.DependencyWarning(results)}
+// undoPreviewOf groups results. With override, it shows what an override would do on the hosts that
+// they leave alone.
+func undoPreviewOf(results []*record.Undone, override bool) *undoPreview {
+	p := &undoPreview{Advice: summary.RollbackAdvice(results), Stopped: stoppedHostsOf(results, true)}
 	p.Notices = summary.Notices(results, true)
 	p.Notices = append(p.Notices, portNotices(results)...)
-	groups := map[string]*mixedGroup{}
-	byName := func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) }
-	for _, u := range slices.SortedFunc(slices.Values(results), byName) {
+	for _, u := range byHost(results) {
 		switch {
+		case u.Refused() && !override:
+			if summary.AwaitsVerify(u) && needsConsent(u) { // it goes ahead if it fails verify
+				p.Mixed.add(u)
+			}
+		case u.Refused():
+			p.addOverridden(u)
 		case u.Exact():
 			p.Exact = append(p.Exact, u.Host)
-		case u.Mixed():
-			p.addMixed(u, groups)
+		case u.Mixed() || u.State == record.HostLeftAlone:
+			p.Mixed.add(u)
+		case len(u.Items) > 0:
+			p.Partial.add(u)
 		default:
 			p.NotExamined = append(p.NotExamined, u.Host)
 		}
 	}
+	if p.Stopped != nil {
+		p.Stopped.Overridden = override
+	}
 	return p
+}
+
+// addOverridden adds a host that is left alone as an override would find it.
+func (p *undoPreview) addOverridden(u *record.Undone) {
+	switch {
+	case needsConsent(u):
+		p.Mixed.add(u)
+	case len(leftoversOf(u)) > 0:
+		p.Partial.add(u)
+	default:
+		p.Exact = append(p.Exact, u.Host)
+	}
+}
+
+// needsConsent reports whether a host that is left alone is mixed if the undo goes ahead.
+func needsConsent(u *record.Undone) bool { return u.HasEffects() || u.CutsOffClients() }
+
+func byHost(results []*record.Undone) []*record.Undone {
+	return slices.SortedFunc(slices.Values(results), func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) })
 }
 
 // portNotices names the ports that an undo may close, those with clients first.
@@ -87,25 +127,25 @@ func portNotices(results []*record.Undone) (notices []string) {
 	return notices
 }
 
-func (p *undoPreview) addMixed(u *record.Undone, groups map[string]*mixedGroup) {
-	p.Mixed = append(p.Mixed, u.Host)
+func (g *leftoverGroups) add(u *record.Undone) {
+	g.Hosts = append(g.Hosts, u.Host)
 	stays := leftoversOf(u)
 	restarts := strings.Join(summary.Restarts(u), ", ")
 	key := fmt.Sprintf("%q %q", stays, restarts)
 
+	i := slices.IndexFunc(g.Groups, func(group *leftoverGroup) bool { return group.key == key })
 	switch {
-	case groups[key] != nil:
-		groups[key].Hosts = append(groups[key].Hosts, u.Host)
-	case len(groups) == shownMixedGroups:
-		p.Ungrouped = append(p.Ungrouped, u.Host)
+	case i >= 0:
+		g.Groups[i].Hosts = append(g.Groups[i].Hosts, u.Host)
+	case len(g.Groups) == shownHostGroups:
+		g.Ungrouped = append(g.Ungrouped, u.Host)
 	default:
 		shown := min(len(stays), shownLeftovers)
-		groups[key] = &mixedGroup{Hosts: []string{u.Host}, Stays: stays[:shown], More: len(stays) - shown, Restarts: restarts}
-		p.Groups = append(p.Groups, groups[key])
+		g.Groups = append(g.Groups, &leftoverGroup{Hosts: []string{u.Host}, Stays: stays[:shown], More: len(stays) - shown, Restarts: restarts, key: key})
 	}
 }
 
-// leftoversOf describes what makes a host mixed.
+// leftoversOf describes what stays on a host.
 func leftoversOf(u *record.Undone) (texts []string) {
 	if u.Reason != "" {
 		texts = append(texts, u.Reason)
@@ -133,9 +173,12 @@ func (tab *summaryTab) addUndo(report *record.Report, address string) {
 	}
 
 	if tab.Check && len(report.Undone) > 0 {
-		tab.Preview = undoPreviewOf(report.Undone)
+		tab.Preview = undoPreviewOf(report.Undone, false)
+		tab.addWaysOn(tab.Preview.Stopped)
 		return
 	}
+	tab.LeftAlone = stoppedHostsOf(report.Undone, false)
+	tab.addWaysOn(tab.LeftAlone)
 
 	command := summary.ReverseCommand(report.ID, report.Undone)
 	if command == "" || tab.Going != nil {
@@ -147,10 +190,26 @@ func (tab *summaryTab) addUndo(report *record.Report, address string) {
 	tab.Reverse = &reverseCommand{Command: command, Limit: summary.ReverseLimit(report.Undone)}
 }
 
+// addWaysOn links the hosts that an undo of this server leaves alone to the forms that go on.
+func (tab *summaryTab) addWaysOn(stopped *stoppedHosts) {
+	if stopped == nil || tab.For == nil || tab.For.Options.Undo == nil || tab.Going != nil || !tab.May {
+		return
+	}
+	if parent := tab.For.Options.Parent; parent != nil {
+		if !parent.Hidden { // its page knows whether a later run has dealt with them
+			stopped.Override = fmt.Sprintf("/pipelines/%d#left-alone", parent.Pipeline)
+		}
+		return
+	}
+	form := "/runs/" + tab.For.Options.Undo.Run + "/undo"
+	stopped.Override = form + "?override=yes&from=" + tab.ID
+	stopped.Options = form + "?like=" + tab.ID
+}
+
 // listedRunBar is runBar, except that the hosts of an undo that is only incomplete have not failed.
 func listedRunBar(r *model.Run) template.HTML {
 	if r.UndoResult == "" {
 		return runBar(r.Summary(), r.Check)
 	}
-	return bar(share{"ok", "exact", r.OK + r.Changed}, share{"changed", "mixed", r.Failed})
+	return bar(share{"ok", "exact", r.OK + r.Changed}, share{"changed", "not exact", r.Failed})
 }

@@ -47,8 +47,8 @@ type attempt struct {
 	cutShort  bool // its process has ended early; a restore removes that process
 	rejected  bool // by a gate, an automatic undo or a rollback
 	undone    bool // by the user
-	// undoKilled says that its undo was killed. That has written nothing, but holds the hosts.
-	undoKilled bool
+	// undoFailed says that its undo has written nothing, but may hold the hosts.
+	undoFailed bool
 }
 
 func (a *attempt) releases() bool { return a.succeeded && !a.rejected && !a.undone }
@@ -169,7 +169,7 @@ func (w *world) untroubled(job string) bool {
 		return false
 	}
 	awaitsRun := job == lb && w.oldGroups
-	return w.last(job).releases() && !w.last(job).undoKilled && !w.unconfirmed[job] && !awaitsRun
+	return w.last(job).releases() && !w.last(job).undoFailed && !w.unconfirmed[job] && !awaitsRun
 }
 
 // claims returns the good statuses that the server shows for a host, by job.

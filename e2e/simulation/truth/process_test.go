@@ -244,12 +244,12 @@ func (w *world) kill(p *process) {
 	w.exit(p)
 }
 
-// forgetUndo notes that the undo of a run was killed.
+// forgetUndo notes that the undo of a run was killed, or has restored no host.
 func (w *world) forgetUndo(run *process) {
 	for _, a := range w.attempts[run.job] {
 		if a.request == run.request {
 			a.undone = false
-			a.undoKilled = true
+			a.undoFailed = true
 		}
 	}
 }
@@ -463,7 +463,7 @@ func (p *process) isStale() bool {
 	return false
 }
 
-// undo restores each file that a run has changed, unless it has changed again.
+// undo restores the files that a run has changed, or leaves a host alone if one has changed again.
 func (w *world) undo(p *process) (lines []record.Line) {
 	run := w.runs[p.args[1]]
 	departed := setOf(p.lines(p.env[jobenv.DepartedHosts]))
@@ -482,12 +482,18 @@ func (w *world) undo(p *process) (lines []record.Line) {
 			result.State = w.undoOn(m, run, host)
 			outcome = record.Failed
 		}
+		if result.State == record.HostLeftAlone {
+			result = sample.LeftAlone(result.Run, host)
+		}
 		if result.State == record.HostUndone {
 			outcome = record.Changed
 			p.changed = append(p.changed, host)
 		}
 		p.outcomes[host] = map[string]byte{"undo": outcome}
 		lines = append(lines, result)
+	}
+	if len(p.changed) == 0 && !p.inRollout {
+		w.forgetUndo(run)
 	}
 	return lines
 }
@@ -498,12 +504,12 @@ func (w *world) undoOn(m *machine, run *process, host string) record.UndoState {
 		return record.HostNotUndoable
 	}
 
-	state, next := record.HostUndone, maps.Clone(m.files[run.job])
+	next := maps.Clone(m.files[run.job])
 	for task := range run.outcomes[host] {
 		text, existed := before[task]
 		switch {
 		case next[task] != run.wanted[host][task] && next[task] != text:
-			state = record.HostConflict
+			return record.HostLeftAlone
 		case existed:
 			next[task] = text
 		default:
@@ -511,7 +517,7 @@ func (w *world) undoOn(m *machine, run *process, host string) record.UndoState {
 		}
 	}
 	w.write(m, run.job, next)
-	return state
+	return record.HostUndone
 }
 
 // brief shortens a list of hosts for the log.
