@@ -49,7 +49,7 @@ func TestUndoUsesThePlaybooksOfItsRun(t *testing.T) {
 		text, steps, files string
 	}{
 		{"--verify verify.yml", 2, "--on supports only", "", "bad bad"},
-		{"", 2, "the host is still drained", "drain-h2-bad verify-h2-bad verify-h2-old", "bad old"},
+		{"", 2, "the undo left the host drained", "drain-h2-bad verify-h2-bad verify-h2-old", "bad old"},
 		{"--limit h2 --no-verify", 0, "Hosts: 1 undone.", "undrain-h2-old", "bad old"},
 		{"--limit h1 --no-drain", 0, "Hosts: 1 undone.", "verify-h1-bad verify-h1-old", "old old"},
 	} {

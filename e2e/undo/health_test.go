@@ -162,7 +162,7 @@ func TestUndoStopsAtAFailedPlaybook(t *testing.T) {
 		{"undrain-h2-old", "verify-h2-old verify-h2-old undrain-h2-old", "old", "the undrain playbook failed"},
 	} {
 		l.failOn(strings.Fields(tc.fails)...)
-		out := wantVolant(l.Lab, undo, 2, "failed: h2", tc.reason, "the host is still drained", "not reached: h1")
+		out := wantVolant(l.Lab, undo, 2, "failed: h2", tc.reason, "the undo left the host drained", "not reached: h1")
 		if strings.Contains(out, "[ERROR]") {
 			t.Errorf("%s: expected no error block:\n%s", tc.fails, out)
 		}

@@ -17,7 +17,7 @@ import (
 const (
 	noDrainHint  = "to undo it without draining, add --no-drain"
 	noVerifyHint = "to undo it despite that, add --no-verify"
-	staysDrained = "the host is still drained"
+	staysDrained = "the undo left the host drained"
 )
 
 // codeUnreachable is the exit code of a run with an unreachable host.
