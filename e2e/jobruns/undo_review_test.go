@@ -84,7 +84,7 @@ func TestRolloutUndoIsReviewed(t *testing.T) {
 		t.Fatal(err)
 	}
 	wave, undo := p.Stages[1].Attempts[0].Run, p.Stages[3].Attempts[0].Run
-	s.says("/runs/"+undo, "2 batches", "Effects unknown", "Repeated", "env true", "volant undo "+undo+" --restore-credentials --run-handlers --on ", "Commands whose effects are unknown ran on")
+	s.says("/runs/"+undo, "2 batches", "Effects unknown", "Repeated", "env true", "volant undo "+undo+" --run-handlers --on ", "Commands whose effects are unknown ran on")
 	s.says("/api/v2/runs/"+undo+"/reversals", `"unknown_effects":["h1","h2"]`)
 	s.says("/api/v2/runs/"+undo+"/undo-items", `"action":"repeated"`)
 
