@@ -140,8 +140,8 @@ type LockoutVerdict struct {
 	Saved bool `json:"saved,omitempty"`
 	// Server is LockoutRequest.Server.
 	Server string `json:"server,omitempty"`
-	// AccessOnly says that the host has restored access, and that the rest of the run stays. An item
-	// with the action UndoKept stands for that rest.
+	// AccessOnly says that the host has restored access, and that the rest of the run stays. The
+	// item with the action UndoKept stands for that rest.
 	AccessOnly bool `json:"access_only,omitempty"`
 	// LeftAlone adds that no login succeeded, and that the items with CauseNewerData stopped the
 	// second stage.

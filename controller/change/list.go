@@ -27,7 +27,7 @@ type Listing struct {
 	// Reversed has the hosts on which a run, by its ID, was reverted after a lockout, or undone so
 	// that no known change remains.
 	Reversed map[string][]string
-	// Remaining has the runs and hosts of the verdicts which say that a revert restored only access.
+	// Remaining has the runs and hosts on which a revert has restored only access.
 	Remaining [][2]string
 	// Batches has the hosts of each batch of each play, in order.
 	Batches [][]string

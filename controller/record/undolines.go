@@ -33,7 +33,7 @@ const (
 	LockoutDisarmed    LockoutState = "disarmed"
 	LockoutUnconfirmed LockoutState = "unconfirmed" // no new login succeeded, so the host will revert
 	LockoutReverted    LockoutState = "reverted"    // the host has reported it
-	// LockoutAccessRestored says that the host has reverted only access, and keeps the rest of the run.
+	// LockoutAccessRestored says that the host has reverted only access; the rest stays.
 	LockoutAccessRestored LockoutState = "access_restored"
 )
 

@@ -220,7 +220,7 @@ func (g *guarded) kill(tasks, command string) {
 	run.end()
 }
 
-// setDeadline renews the host's timer, as a controller would. The host will not wait between the stages.
+// setDeadline renews the host's timer, as a controller would, without a wait between the stages.
 func (g *guarded) setDeadline(left time.Duration) {
 	g.T.Helper()
 	g.setTimes(left, 0)

@@ -94,7 +94,7 @@ func (g *guard) firstOutcome(name string) *outcome {
 }
 
 // lateLogin answers a login after the deadline. It counts only while the guard waits: during the
-// first stage, sshd or the firewall may have yet to load its restored files. The caller holds the lock.
+// first stage, sshd or the firewall may have yet to load its files. The caller holds the lock.
 func (g *guard) lateLogin() (*wire.LockoutReply, error) {
 	if g.stage() == stageWaiting {
 		if err := g.move(waitingFile, reachedFile); err != nil {

@@ -247,7 +247,7 @@ type Failure struct {
 }
 
 // Confirm disarms all hosts, and returns the failures by name. It goes on after ctx has ended, until
-// each host has stopped waiting for a login. No task may run meanwhile; a later one arms its host again.
+// no host waits for a login. No task may run meanwhile; a later one arms its host again.
 func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 	if k == nil {
 		return nil

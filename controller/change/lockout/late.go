@@ -19,7 +19,7 @@ const (
 	lateSpacing = 7 * time.Second
 	// restoreWithin is the time that a host which does not answer gets to restore access.
 	restoreWithin = time.Minute
-	// revertWithin bounds the wait for a host that answers. It may first wait for a package manager.
+	// revertWithin bounds the wait for a host that answers, whose package manager may be busy.
 	revertWithin = 90 * time.Minute
 )
 
@@ -41,8 +41,8 @@ func (h *host) patience() time.Duration {
 	return lastSign + restoreWithin + h.k.loginWait()
 }
 
-// latePause is pause after the deadline. Each rejection doubles it, since fail2ban and faillock count
-// them. It stays below the host's wait, which begins at an unknown time.
+// latePause is pause after the deadline. Each rejection doubles it, since fail2ban and faillock
+// count them. It stays below the host's wait, which begins at an unknown time.
 func (h *host) latePause(err error) time.Duration {
 	spacing := lateSpacing * time.Duration(len(h.logins()))
 	if _, rejected := errors.AsType[rejection](err); !rejected {

@@ -104,7 +104,7 @@ func (k *Keeper) await(ctx context.Context, name string, link fleet.Link, login 
 	return reply.Ended, nil
 }
 
-// reach makes the new login that the guard of another run waits for, and reports whether it counted.
+// reach makes the new login that the guard of another run waits for. It reports success.
 func (k *Keeper) reach(ctx context.Context, name string, login func() (*Login, error)) bool {
 	l, err := login()
 	if err == nil {

@@ -42,7 +42,7 @@ func TestLockoutHoldsAJobThatCannotBeRead(t *testing.T) {
 	})
 }
 
-// lockedOut returns an executor with a running request, whose record says that it locked out the hosts a, b and e.
+// lockedOut returns an executor with a running request, whose run has locked out a, b and e.
 func lockedOut(t *testing.T) *Services {
 	t.Helper()
 	e, ana, _ := inDirectory(t, guardedJob)
