@@ -12,15 +12,15 @@ const moveBackend = `- copy: {dest: /etc/backend.conf, content: "8081"}
 - service: {name: backend, state: restarted}
 `
 
-// startBackend starts a service that publishes its port in /run/backend.port.
+// startBackend starts a service that appends its port to /run/backend.ports at each start.
 func (g *guarded) startBackend() {
 	g.T.Helper()
-	g.sh(`printf 8080 >/etc/backend.conf
-printf '[Service]\nExecStartPre=cp /etc/backend.conf /run/backend.port\nExecStart=sleep infinity\n' >/etc/systemd/system/backend.service
+	g.sh(`printf 8080 >/etc/backend.conf; rm -f /run/backend.ports
+printf '[Service]\nExecStartPre=sh -c "cat /etc/backend.conf >>/run/backend.ports"\nExecStart=sleep infinity\n' >/etc/systemd/system/backend.service
 systemctl restart backend`)
 }
 
-const backendState = "cat /run/backend.port; echo; grep -c database /etc/hosts; true"
+const backendState = "cat /run/backend.ports; echo; grep -c database /etc/hosts; true"
 
 // undoingCommand returns the arguments of the command with which a verdict ends.
 func (g *guarded) undoingCommand(verdict string) string {
@@ -34,13 +34,12 @@ func (g *guarded) undoingCommand(verdict string) string {
 
 func firstStageLeavesApplications(g *guarded) {
 	g.startBackend()
-	out := g.lockOut(moveBackend + "- shell: systemctl show -P MainPID backend >/run/backend.pid\n  changed_when: false\n" + wrongUsers)
+	out := g.lockOut(moveBackend + wrongUsers)
 	g.Want(out, 0, 0, "It restarted: ssh.", "It removed: /etc/ssh/sshd_config.d/users.conf.")
-	g.wantOutput(backendState, "8081\n1")
-	g.wantOutput("systemctl show -P MainPID backend", g.sh("cat /run/backend.pid"))
+	g.wantOutput(backendState, "80808081\n1")
 
 	wantVolant(g.Lab, g.undoingCommand(out), 0, "undone: "+g.host)
-	g.wantOutput(backendState, "8080\n0")
+	g.wantOutput(backendState, "808080818080\n0")
 }
 
 // secondStageUndoesTheRest has a cause that the first stage does not know, and no controller.
@@ -51,7 +50,7 @@ func secondStageUndoesTheRest(g *guarded) {
 	g.setTimes(0, time.Second)
 
 	verdict := g.wantReverted()
-	g.wantOutput(backendState, "8080\n0")
+	g.wantOutput(backendState, "808080818080\n0")
 	g.Want(g.sh("journalctl -u 'volant-agent-lockout-*'"), 0, 0, "waiting for a new login", "undoing the rest")
 
 	wantVolant(g.Lab, g.reversingCommand(verdict)+" --check", 2, "/etc/backend.conf")
