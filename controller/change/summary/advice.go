@@ -143,9 +143,9 @@ func mayRevoke(it wire.UndoItem) bool {
 	return it.Status == wire.UndoRestored && isCredential
 }
 
-// stopsReversal reports whether the reversal of an undo may find a cause in an item although nothing
-// has changed since. The removal of a package cannot be reversed, and where one place has newer
-// data or users, the other one may have them too.
+// stopsReversal reports whether the reversal of an undo may find a cause in an item although
+// nothing has changed since. The removal of a package cannot be reversed, and where one place has
+// newer data or users, the other one may have them too.
 func stopsReversal(it wire.UndoItem) bool {
 	wasInUse := it.Cause == wire.CauseNewerData || it.Cause == wire.CauseDependency
 	return removesPackage(it) || (wasInUse && it.Status == wire.UndoRestored)

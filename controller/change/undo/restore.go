@@ -187,8 +187,8 @@ func (u *hostUndo) list(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// noteMissingUser notes a become user who does not exist. If an undo removed that user, its reversal
-// creates the user again, and can then read the store.
+// noteMissingUser notes a become user who does not exist. If an undo removed that user, its
+// reversal creates the user again, and can then read the store.
 func (u *hostUndo) noteMissingUser(name string) {
 	text := fmt.Sprintf("the user %s does not exist, so that user's undo data cannot be read", name)
 	isRemoval := func(c wire.Change) bool { return c.Kind == wire.ChangeUser && c.Name == name && c.After == "" }

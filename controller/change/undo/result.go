@@ -137,7 +137,8 @@ func (u *hostUndo) staying(s change.Step, c wire.Change, reason string, irrevers
 	return it
 }
 
-// isLost reports whether a change without a reversal is more than an effect, and no store judges it.
+// isLost reports whether a change without a reversal is more than an effect, and no store judges
+// it.
 func isLost(c wire.Change, hasStore bool) bool {
 	if c.Kind == wire.ChangeExternal {
 		return strings.HasPrefix(c.Name, wire.HomeRemoval)
@@ -145,8 +146,8 @@ func isLost(c wire.Change, hasStore bool) bool {
 	return c.Kind != wire.ChangeProgram && !hasStore
 }
 
-// changesHost reports whether a task without undo data acted on the host itself. One that ran on the
-// controller, such as a call of an API, only has effects.
+// changesHost reports whether a task without undo data acted on the host itself. One that ran on
+// the controller, such as a call of an API, only has effects.
 func changesHost(notUndoable string) bool {
 	return notUndoable != change.ReasonLocal && notUndoable != change.ReasonPlugin
 }
