@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/internal/py/shlex"
 	"volant/internal/shorten"
@@ -27,6 +28,8 @@ type outcome struct {
 	Saved      bool     `json:"saved,omitempty"`
 	AccessOnly bool     `json:"access_only,omitempty"`
 	LeftAlone  bool     `json:"-"`
+	// Time is when the first stage ended. It is zero unless the outcome was stored.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // after adds what an earlier step has restored. What failed there has been tried again.

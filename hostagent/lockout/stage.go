@@ -57,7 +57,7 @@ func (g *guard) move(from, to string) error {
 // beginWait stores the outcome of the first stage and starts the timer again. It reports false if
 // the disk has no room for that.
 func (g *guard) beginWait(ctx context.Context, first *outcome) bool {
-	stored := &outcome{Rules: first.Rules, Omitted: g.omitted, Saved: g.saved(ctx)}
+	stored := &outcome{Rules: first.Rules, Omitted: g.omitted, Saved: g.saved(ctx), Time: g.clock.now().UTC()}
 	for _, it := range first.Items {
 		stored.Items = append(stored.Items, storable(it))
 	}

@@ -68,6 +68,7 @@ func rank(it wire.UndoItem) int {
 func (g *guard) newVerdict(o *outcome) *wire.LockoutVerdict {
 	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: g.clock.now().UTC(), Omitted: g.omitted, Saved: o.Saved, Server: g.Server}
 	v.AccessOnly, v.LeftAlone = o.AccessOnly, o.LeftAlone
+	v.Time = cmp.Or(o.Time, v.Time)
 	removed := o.removed()
 	v.Removed = fitting(removed)
 	v.MoreRemoved = len(removed) - len(v.Removed)
