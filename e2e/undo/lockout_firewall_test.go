@@ -76,7 +76,7 @@ func TestFirewallLockouts(t *testing.T) {
 		{"only ufw is enabled", func(g *guarded) {
 			g.within = 10 * time.Second
 			g.wantRestored(listRules+" && ufw status", func() string {
-				out, code := g.play("- community.general.ufw: {state: enabled, policy: reject}\n")
+				out, code := g.play("- command: ufw --force enable\n")
 				g.Want(out, code, 2, "All of its changes were undone.")
 				return g.wantReverted()
 			})
