@@ -76,9 +76,9 @@ systemctl start shop`)
 	wantResult(l, run, record.HostUndone, "--override")
 	onSystemdHost(l, "test $(readlink /srv/store/current) = releases/1 && test $(cat /etc/web.env) = V=1")
 
-	// The link is an effect of a command and no cause, so only the check of the services notices.
+	// The link is an effect of a command, and needs the new release.
 	run = deploy("3", "shell: cd /srv/store && ln -sfn releases/3 current")
-	wantVolant(l, "undo "+run, 2, "failed: h1", "the run's state was put back")
+	wantLeftAlone(l, run, wire.CauseDependency)
 	onSystemdHost(l, "test -f /srv/store/current/index && systemctl is-active shop")
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
@@ -134,6 +135,8 @@ func (p *plan) addReferences() {
 		if writtenSince(p, link) && counts(link) {
 			s.addPath(link, link)
 			s.addPackageAround(link)
+		} else if counts(link) {
+			s.addLinkOfCommand(link)
 		}
 	}
 	budget := maxMentionBytes
@@ -201,6 +204,21 @@ func (s referenceSurvey) addPath(user, path string) {
 		case !within(user, hop):
 			s.addUse(i, user)
 		}
+	}
+}
+
+// addLinkOfCommand finds the new directory to which a command of the run has pointed a link. That
+// link stays, so a site would lose its release, and might only answer 404.
+func (s referenceSurvey) addLinkOfCommand(link string) {
+	if modifiedAt(link).Before(time.Unix(0, s.sim.h.steps[0].time)) {
+		return
+	}
+	target, hops := s.surroundings().targets.Follow(link)
+	if !s.created(target) || within(link, target) || slices.ContainsFunc(hops, s.changedByRun) {
+		return
+	}
+	if it := &s.host.Items[s.index[subject{wire.ChangeFile, target}]]; it.Dir {
+		it.Add(dependency("the link " + link + " leads to it, and the undo cannot restore that link"))
 	}
 }
 

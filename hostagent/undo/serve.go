@@ -20,7 +20,8 @@ type Options struct {
 	Session string
 	// Since leaves out the changes until this time, which a lockout guard has confirmed.
 	Since int64
-	// AccessOnly is the first stage of a lockout revert: it restores what decides logins, whatever the causes.
+	// AccessOnly is the first stage of a lockout revert. It restores what decides logins, whatever
+	// the causes.
 	AccessOnly bool
 	// Outbound adds to AccessOnly that the agent connects to its server, and so resolves names.
 	Outbound bool
