@@ -23,7 +23,7 @@ import (
 var hostCount = flag.Uint64("property.hosts", uint64(len(events))+1, "number of seeds of TestUndoKeepsTheInvariants")
 
 // TestUndoKeepsTheInvariants applies random roles to a host. Then services write data, people edit files and later
-// runs deploy again, and the first run is undone.
+// runs deploy again, and the first run is undone. If the host is left alone, it is overridden.
 func TestUndoKeepsTheInvariants(t *testing.T) {
 	testneed.SystemTier(t)
 	testneed.Programs(t, "apt-get", "dpkg-scanpackages", "useradd")
@@ -35,6 +35,11 @@ func TestUndoKeepsTheInvariants(t *testing.T) {
 			box.Fresh(t)
 			h := newHistory(t, seed)
 			h.undo()
+			h.stopsOnlyForCauses()
+			if h.result.Refused() {
+				h.leavesAlone()
+				h.undo("--override")
+			}
 			h.keepsData()
 			h.leavesNoThirdState()
 			h.keepsNeeds()
@@ -54,6 +59,7 @@ type history struct {
 	// The states before the run, after it, before the undo and after it.
 	before, applied, changed, undone map[string]string
 	preview, result                  record.Undone
+	options                          []string // of the undo
 	code                             int
 	starts                           []string // of services, by the undo
 }
@@ -109,14 +115,15 @@ func (h *history) run(args ...string) (string, record.Undone, int) {
 	return got.Run, got.Hosts[0], code
 }
 
-func (h *history) undo() {
+func (h *history) undo(options ...string) {
 	t := h.T
+	h.options = append([]string{h.id}, options...)
 	shell(t, ": >/srv/state/starts")
-	_, h.preview, _ = h.run(h.id, "--check")
+	_, h.preview, _ = h.run(append(h.options, "--check")...)
 	if diff := cmp.Diff(h.changed, hostState(t)); diff != "" {
 		t.Fatalf("expected the preview to change nothing (-before +after):\n%s", diff)
 	}
-	_, h.result, h.code = h.run(h.id)
+	_, h.result, h.code = h.run(h.options...)
 	h.undone, h.starts = hostState(t), strings.Fields(shell(t, "cat /srv/state/starts"))
 	t.Logf("%s:\n%s", h.result.State, strings.Join(reportLines(h.result), "\n"))
 }
@@ -139,12 +146,42 @@ func (h *history) subjects() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
+// stopsOnlyForCauses expects a refusal exactly if the history has a cause.
+func (h *history) stopsOnlyForCauses() {
+	var want []wire.UndoCause
+	for _, name := range h.roles {
+		want = append(want, roleCauses[name])
+	}
+	for _, e := range h.events {
+		want = append(want, e.cause)
+	}
+	want = slices.DeleteFunc(want, func(cause wire.UndoCause) bool { return cause == "" })
+
+	missing := slices.ContainsFunc(want, func(cause wire.UndoCause) bool { return !slices.Contains(h.result.Causes, cause) })
+	if missing || h.result.Refused() != (len(want) > 0) {
+		h.T.Errorf("expected the causes %q, got %s with %q", want, h.result.State, h.result.Causes)
+	}
+}
+
+func (h *history) leavesAlone() {
+	if diff := cmp.Diff(h.changed, h.undone); diff != "" || len(h.starts) > 0 || h.code != 2 {
+		h.T.Errorf("expected exit code 2 and no change, got %d, starts of %q and (-before +after):\n%s", h.code, h.starts, diff)
+	}
+	if diff := cmp.Diff(reportLines(h.preview), reportLines(h.result)); diff != "" {
+		h.T.Errorf("expected the refusal of the preview (-preview +undo):\n%s", diff)
+	}
+	for _, e := range h.events {
+		if e.role == "app" && e.tasks != "" && !strings.Contains(strings.Join(reportLines(h.result), "\n"), "the later run ") {
+			h.T.Error("expected the refusal to name the later run")
+		}
+	}
+}
+
+// keepsData expects that what the run did not change stays, also with an override.
 func (h *history) keepsData() {
 	for _, name := range h.subjects() {
-		others := h.changed[name] != h.applied[name]
-		untouched := h.applied[name] == h.before[name]
-		if (others || untouched) && h.undone[name] != h.changed[name] {
-			h.T.Errorf("expected %s, which is not as the run made it, to stay %s, got %q", name, h.changed[name], h.undone[name])
+		if h.applied[name] == h.before[name] && h.undone[name] != h.changed[name] {
+			h.T.Errorf("expected %s, which the run did not change, to stay %s, got %q", name, h.changed[name], h.undone[name])
 		}
 	}
 }
@@ -162,16 +199,12 @@ func (h *history) leavesNoThirdState() {
 func (h *history) keepsNeeds() {
 	shell(h.T, `for s in web app; do test ! -f /srv/state/$s || /etc/init.d/$s works; done
 test -f /srv/state/web
-test ! -f /etc/web/other.conf || test -f /etc/ssl/site.pem
 test -z "$(find /etc/app /srv/app /var/lib/app /var/lib/db -nouser 2>/dev/null)"
-dpkg --audit; dpkg-query -W -f '${db:Status-Status} ${Provides}\n' | grep -x 'installed time-daemon'`)
-	for _, e := range h.events {
-		if e.running != "" && h.undone["unit /etc/init.d/"+e.running] == "" {
-			h.T.Errorf("expected %s to keep running after %+v", e.running, e)
-		}
-		if e.role == "app" && e.tasks != "" && !strings.Contains(strings.Join(reportLines(h.result), "\n"), "the later run ") {
-			h.T.Error("expected the report to name the later run")
-		}
+dpkg --audit`)
+
+	// An override removes the new time daemon, and cannot bring back the old one.
+	if !h.has("clock") {
+		shell(h.T, `dpkg-query -W -f '${db:Status-Status} ${Provides}\n' | grep -x 'installed time-daemon'`)
 	}
 }
 
@@ -192,7 +225,7 @@ func (h *history) limitsDisruption() {
 	if !slices.Equal(h.starts, want) {
 		h.T.Errorf("expected the undo to start %q, got %q", want, h.starts)
 	}
-	h.run(h.id)
+	h.run(h.options...)
 	if got := strings.Fields(shell(h.T, "cat /srv/state/starts")); !slices.Equal(got, h.starts) {
 		h.T.Errorf("expected a second undo to start nothing, got %q after %q", got, h.starts)
 	}

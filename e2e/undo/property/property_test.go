@@ -202,7 +202,8 @@ func (r *trial) plain() {
 	r.complete("after the undo of the undo", r.after, r.undo(undone.Own, r.after))
 }
 
-// edit changes a file that the run changed. It must stay, and the others must be restored.
+// edit changes a file that the run changed. The host must be left alone until that file is
+// overridden or kept.
 func (r *trial) edit() {
 	r.play()
 	own := func(state string) string { return strings.SplitN(state, " hard link of ", 2)[0] }
@@ -217,8 +218,24 @@ func (r *trial) edit() {
 	r.transcript += "\n$ echo by hand >> " + name + "\n"
 	edited := takeSnapshot(r.t, r.root)
 	got := r.undo(r.id, r.before)
-	if len(got.Hosts) != 1 || got.Hosts[0].State != record.HostConflict || own(got.files[name]) != own(edited[name]) {
-		r.t.Fatalf("%s is %s, want a conflict and %s", name, got.files[name], edited[name])
+	if len(got.Hosts) != 1 || got.Hosts[0].State != record.HostLeftAlone || !slices.Contains(got.Hosts[0].Causes, wire.CauseChangedSince) {
+		r.t.Fatalf("expected the host to be left alone, since %s has changed", name)
+	}
+	r.same("after the refusal", edited, got.files)
+
+	// The edit has also changed the other names of a hard link.
+	var stat unix.Stat_t
+	check(r.t, unix.Lstat(r.root+name, &stat))
+	if stat.Nlink > 1 || r.IntN(2) == 0 {
+		undone := r.undo(r.id, r.before, "--override")
+		r.complete("after the override", r.before, undone)
+		r.complete("after the undo of the override", edited, r.undo(undone.Own, edited))
+		return
+	}
+
+	got = r.undo(r.id, r.before, "--keep", r.root+name)
+	if got.Hosts[0].State != record.HostPartlyUndone || own(got.files[name]) != own(edited[name]) {
+		r.t.Fatalf("expected a partly undone host on which %s is %s, got %s", name, edited[name], got.files[name])
 	}
 	area := strings.Split(name, "/")[1]
 	elsewhere := func(s snapshot) snapshot {
@@ -262,20 +279,7 @@ func (r *trial) killInRun() {
 func (r *trial) killInUndo() {
 	r.play()
 	r.killing(func() { r.undo(r.id, r.before) })
-	got, conflicts := r.undo(r.id, r.before), map[string]bool{}
-	for _, h := range got.Hosts {
-		for _, it := range h.Items {
-			if it.Status == wire.UndoConflict && !strings.Contains(it.Reason, "still contains") {
-				conflicts[it.Change.Name] = true
-			}
-		}
-	}
-	// Attributes are set one by one, so the kill may leave one file, with its links, between two states.
-	if len(conflicts) == 0 || len(conflicts) > 2 {
-		r.complete("after the second undo", r.before, got)
-	} else {
-		r.t.Logf("conflicts: %v", conflicts)
-	}
+	r.complete("after the second undo", r.before, r.undo(r.id, r.before))
 }
 
 // nearlyFull calls f while the file system of the agent has only a few free pages.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"volant/hostagent/modules/sandbox"
+	"volant/wire"
 )
 
 // serviceScript is an init script. The service starts only if the files and the user in its configuration exist.
@@ -96,6 +97,9 @@ var roles = map[string]string{
   - copy: {dest: /etc/issue.lab, content: "new\n"}`,
 }
 
+// roleCauses are those for which a host is left alone even if nothing happens after the role.
+var roleCauses = map[string]wire.UndoCause{"clock": wire.CauseIrreversible, "departure": wire.CauseCredential, "rotation": wire.CauseCredential}
+
 const handlers = `
   handlers:
   - name: Restart web
@@ -104,23 +108,23 @@ const handlers = `
 
 // event is something that happens between the run of a role and its undo.
 type event struct {
-	role, script, tasks string // a script, or the tasks of a later run
-	running             string // a service that must survive the undo
+	role, script, tasks string         // a script, or the tasks of a later run
+	cause               wire.UndoCause // for which the host is then left alone, if any
 }
 
 var events = []event{
-	{role: "site", script: "echo 'workers 4' >>/etc/web/web.conf"},
-	{role: "site", tasks: "\n  - copy: {dest: /etc/web/other.conf, content: \"file /etc/ssl/site.pem\\n\"}"},
+	{role: "site", script: "echo 'workers 4' >>/etc/web/web.conf", cause: wire.CauseChangedSince},
+	{role: "site", tasks: "\n  - copy: {dest: /etc/web/other.conf, content: \"file /etc/ssl/site.pem\\n\"}", cause: wire.CauseDependency},
 	{role: "app", script: "echo row >/srv/app/data; chown app /srv/app/data"},
 	{role: "app", script: "install -d -o app /var/lib/app; echo row >/var/lib/app/data"},
-	{role: "app", script: "echo 'workers 4' >>/etc/app/app.conf", running: "app"},
-	{role: "app", running: "app", tasks: `
+	{role: "app", script: "echo 'workers 4' >>/etc/app/app.conf", cause: wire.CauseChangedSince},
+	{role: "app", cause: wire.CauseChangedSince, tasks: `
   - copy: {dest: /srv/app/v2, content: better}
   - file: {path: /srv/app/current, src: v2, state: link}
   - sysvinit: {name: app, state: restarted, sleep: 0}`},
 	{role: "database", script: "echo row >/var/lib/db/table; chown db /var/lib/db/table"},
-	{role: "database", script: "echo 'more tuned' >>/etc/db/db.conf"},
-	{role: "banner", script: "echo mine >>/etc/motd"},
+	{role: "database", script: "echo 'more tuned' >>/etc/db/db.conf", cause: wire.CauseChangedSince},
+	{role: "banner", script: "echo mine >>/etc/motd", cause: wire.CauseChangedSince},
 }
 
 func shell(t *testing.T, script string) string {

@@ -10,14 +10,17 @@ import (
 	"volant/e2e/harness"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/testkit/testneed"
+	"volant/wire"
 )
 
 // toolCase is a run that uses a tool of the system, and its undo.
 type toolCase struct {
 	name, setup, tasks, meanwhile string
 	purge                         bool
-	reported                      string // is in the preview and in the result
-	after                         string // must succeed
+	reported                      string         // is in the preview and in the result
+	after                         string         // must succeed
+	cause                         wire.UndoCause // for which the host is left alone, if any
+	overridden                    string         // must succeed after an override, if there is one
 }
 
 func runToolCases(t *testing.T, box *sandbox.Sandbox, cases []toolCase) {
@@ -43,7 +46,15 @@ func runToolCases(t *testing.T, box *sandbox.Sandbox, cases []toolCase) {
 			if !strings.Contains(strings.Join(lines, "\n"), c.reported) {
 				t.Errorf("expected the report to have %q", c.reported)
 			}
+			if result.Refused() != (c.cause != "") || (result.Refused() && !slices.Contains(result.Causes, c.cause)) {
+				t.Errorf("expected the cause %q, got %s with %q", c.cause, result.State, result.Causes)
+			}
 			shell(t, "set -x\n"+c.after)
+
+			if c.overridden != "" {
+				h.run(append(args, "--override")...)
+				shell(t, "set -x\n"+c.overridden)
+			}
 		})
 	}
 }
@@ -85,18 +96,19 @@ func TestGeneratedFilesFollowTheirSources(t *testing.T) {
 		},
 		{
 			name: "alternatives in a script", setup: "echo '" + choose + "' >/srv/choose.sh", tasks: "\n  - command: sh /srv/choose.sh",
-			reported: "files that were not saved", after: "grep two /usr/local/bin/tool",
+			cause: wire.CauseIrreversible, reported: "files that were not saved", after: "grep two /usr/local/bin/tool",
 		},
 		{name: "certificate", tasks: trust, after: "test ! -s /etc/ssl/certs/ca-certificates.crt -a ! -L /etc/ssl/certs/one.pem"},
 		{
 			name: "another certificate since", tasks: trust, meanwhile: "cp /srv/two.crt /usr/local/share/ca-certificates; update-ca-certificates",
-			reported: "both belong to the trusted certificates", after: trusted + "; test -f /usr/local/share/ca-certificates/one.crt -a -f /etc/ssl/certs/one.pem",
+			cause: wire.CauseChangedSince, reported: "ca-certificates.crt",
+			after: trusted + "; test -f /usr/local/share/ca-certificates/one.crt -a -f /etc/ssl/certs/one.pem",
 		},
 		{
 			name: "certificate from a command", tasks: `
   - command: cp /srv/one.crt /usr/local/share/ca-certificates
   - command: update-ca-certificates`,
-			reported: "generated from /usr/local/share/ca-certificates/one.crt", after: trusted,
+			cause: wire.CauseIrreversible, reported: "generated from /usr/local/share/ca-certificates/one.crt", after: trusted,
 		},
 		{
 			name: "unsaved output", tasks: `
@@ -109,7 +121,7 @@ func TestGeneratedFilesFollowTheirSources(t *testing.T) {
   - copy: {dest: /etc/ld.so.conf.d/lab.conf, content: /srv/lib}
   - command: ldconfig`,
 			meanwhile: "echo /opt >/etc/ld.so.conf.d/later.conf", reported: "later edit of /etc/ld.so.conf.d/later.conf",
-			after: "test -f /etc/ld.so.conf.d/lab.conf; ldconfig -p | grep /srv/lib",
+			cause: wire.CauseChangedSince, after: "test -f /etc/ld.so.conf.d/lab.conf; ldconfig -p | grep /srv/lib",
 		},
 	})
 }
@@ -144,8 +156,9 @@ func TestOtherPackageManagers(t *testing.T) {
 	box.Start(t, packageSystem)
 
 	const (
-		install  = "\n  - command: rpm -i /srv/base.rpm /srv/lib.rpm /srv/app.rpm"
-		noCopies = `test -z "$(rpm -qa; find /etc -maxdepth 1 -name '*.conf.rpm[no]*' -o -name '*.volant-undo' -o -name '[al]*.rpmsave')"` + "\n"
+		install   = "\n  - command: rpm -i /srv/base.rpm /srv/lib.rpm /srv/app.rpm"
+		installed = `test "$(rpm -qa --qf '%{NAME}\n' | sort | xargs)" = `
+		noCopies  = `test -z "$(rpm -qa; find /etc -maxdepth 1 -name '*.conf.rpm[no]*' -o -name '*.volant-undo' -o -name '[al]*.rpmsave')"` + "\n"
 	)
 	runToolCases(t, box, []toolCase{
 		{
@@ -164,7 +177,7 @@ func TestOtherPackageManagers(t *testing.T) {
 		},
 		{
 			name: "needed library", tasks: install, meanwhile: "rpm -i /srv/other.rpm", reported: "is needed by (installed) other",
-			after: `test "$(rpm -qa --qf '%{NAME}\n' | sort | xargs)" = "base lib other"`,
+			cause: wire.CauseDependency, after: installed + `"app base lib other"`, overridden: installed + `"base lib other"`,
 		},
 		{
 			name: "pacman", purge: true, tasks: `
@@ -172,7 +185,9 @@ func TestOtherPackageManagers(t *testing.T) {
   - shell: sh /srv/pacman
   - lineinfile: {path: /etc/app.conf, line: more}
   - copy: {dest: /etc/unrelated.conf, content: x}`,
-			reported: "packages of pacman are not removed", after: "id app; grep more /etc/app.conf; test -f /etc/early.conf -a ! -e /etc/unrelated.conf",
+			cause: wire.CauseIrreversible, reported: "packages of pacman are not removed",
+			after:      "id app; grep more /etc/app.conf; test -f /etc/early.conf -a -f /etc/unrelated.conf",
+			overridden: "id app; grep packaged /etc/app.conf; test ! -e /etc/unrelated.conf",
 		},
 	})
 }

@@ -19,6 +19,12 @@ type batch struct {
 	tasks, script []string
 	repeatable    []string // the tasks that a second run finds converged
 	kinds         []string // of the steps, for the counts
+
+	commandLines []string // of its tasks
+	copies       []string // the files that it has copied or moved to
+	// upgraded are the services with a new version. Those in migrated have a new data format too,
+	// which for those in migratedByCommand no module has recorded.
+	upgraded, migrated, migratedByCommand []*app
 }
 
 func (b *batch) chance(percent int) bool { return b.IntN(100) < percent }
@@ -38,6 +44,7 @@ func (b *batch) command(script string) {
 	}
 	b.tasks = append(b.tasks, fmt.Sprintf("%s: {cmd: %q}", module, script))
 	b.script = append(b.script, script)
+	b.commandLines = append(b.commandLines, script)
 }
 
 // module adds a change that a run makes with a module.
@@ -65,6 +72,7 @@ func (b *batch) directory(path, owner string) {
 }
 
 func (b *batch) copy(from, to, owner string) {
+	b.copies = append(b.copies, to)
 	b.module(fmt.Sprintf("copy: {src: %s, dest: %s, remote_src: true, owner: %s, mode: '0644'}", from, to, owner),
 		fmt.Sprintf("install -m 644 -o %s %s %s", owner, from, to))
 }
@@ -78,6 +86,7 @@ func (b *batch) link(target, path string) string {
 // move moves a file of root, and returns how.
 func (b *batch) move(from, to string) string {
 	if b.commands > 0 && b.chance(60) {
+		b.copies = append(b.copies, to)
 		b.command("mv " + from + " " + to)
 		return "mv"
 	}

@@ -1,20 +1,30 @@
 package truth
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 )
 
-// judge compares what an undo or a revert reported with the host.
+// judge compares what an undo or a revert reported with the host. After a refusal, it does the same
+// for the override.
 func (r *trial) judge(result report) {
 	after := r.observe()
-	r.wantServices("after the undo", after.answers, result.down)
+	if result.leftAlone {
+		r.wantLeftAlone(result, after)
+		r.countOutcome(result, after.files)
+		result = r.override(result)
+		after = r.observe()
+	}
+
+	r.wantServices("after the undo", after.answers, r.excuses(result, false))
 	r.wantOnlyCopies(after.files)
 	r.wantKnownStates(after.files)
+	r.wantWholeOrNothing(result, after.files)
 
 	restarted := r.restartAll(after)
-	r.wantServices("at its next start", restarted, result.down)
+	r.wantServices("at its next start", restarted, r.excuses(result, true))
 	if result.undone {
 		r.wantUndone(after, restarted)
 	}
@@ -24,10 +34,68 @@ func (r *trial) judge(result report) {
 	if r.kill != "" && !result.undone && !result.putBack {
 		r.T.Error("expected the repeated undo to end with the old state or with the run's")
 	}
+	r.countOutcome(result, after.files)
 
 	if lost := r.lostFrom(after.files); len(lost) > 0 || len(result.down) > 0 {
 		r.reverse(result, after.files)
 	}
+}
+
+// countOutcome counts what has become of the host, whatever the report says.
+func (r *trial) countOutcome(result report, after snapshot) {
+	outcome := "partly undone"
+	switch {
+	case r.harmed:
+		outcome = "harmed"
+	case result.putBack:
+		outcome = "put back"
+	case result.leftAlone:
+		outcome = "left alone"
+	case len(r.leftovers(after)) == 0:
+		outcome = "restored"
+	case maps.Equal(after, r.before.files):
+		outcome = "left alone"
+	}
+
+	kind := result.kind
+	if slices.ContainsFunc(r.apps, r.accepted) {
+		kind += " in an accepted case"
+	}
+	r.outcomes = append(r.outcomes, kind+": "+outcome)
+	if r.plain() && kind == kindUndo {
+		r.outcomes = append(r.outcomes, fmt.Sprint("plain run, undone without an option: ", result.undone))
+	}
+	r.harmed = false
+}
+
+// harm notes that a service or data has suffered. That fails the test unless it is excused.
+func (r *trial) harm(excused bool, format string, args ...any) {
+	r.T.Helper()
+	r.harmed = true
+	if excused {
+		r.T.Logf("excused harm: "+format, args...)
+		return
+	}
+	r.T.Errorf(format, args...)
+}
+
+// excuses are the harms that a user has been warned of. They count, but do not fail the test.
+type excuses struct {
+	down       []*app
+	hiddenRows bool
+}
+
+// excuses returns those for the time after an undo, or for the next start of the services.
+func (r *trial) excuses(result report, nextStart bool) (e excuses) {
+	overrides := func(cause string) bool { return slices.Contains(result.overridden, cause) }
+	e.hiddenRows = overrides(newerData) || overrides(changedSince)
+	for _, a := range r.apps {
+		reported := slices.Contains(result.down, a.name+".service")
+		if reported || r.accepted(a) || (nextStart && overrides(dependency)) {
+			e.down = append(e.down, a)
+		}
+	}
+	return e
 }
 
 // restartAll restarts the services that work, and returns their answers.
@@ -43,17 +111,16 @@ func (r *trial) restartAll(now state) map[*app]answer {
 }
 
 // wantServices expects that each service that worked before the undo works, with all its rows.
-// Only one that a revert has reported may be down.
-func (r *trial) wantServices(when string, answers map[*app]answer, reported []string) {
+func (r *trial) wantServices(when string, answers map[*app]answer, excused excuses) {
 	for _, a := range r.apps {
-		had, got := r.before.answers[a], answers[a]
-		excused := got == nil && slices.Contains(reported, a.name+".service")
+		had := r.before.answers[a]
+		got, asked := answers[a]
 		switch {
-		case had == nil, excused:
+		case had == nil, !asked:
 		case got == nil:
-			r.T.Errorf("expected %s to work %s, but it is down:\n%s", a.name, when, r.shell("journalctl -o cat -n 6 -u "+a.name))
+			r.harm(slices.Contains(excused.down, a), "expected %s to work %s, but it is down:\n%s", a.name, when, r.shell("journalctl -o cat -n 6 -u "+a.name))
 		case got["rows"] != had["rows"]:
-			r.T.Errorf("expected %s to serve the rows %q %s, got %q", a.name, had["rows"], when, got["rows"])
+			r.harm(excused.hiddenRows, "expected %s to serve the rows %q %s, got %q", a.name, had["rows"], when, got["rows"])
 		}
 	}
 }
@@ -70,7 +137,7 @@ func (r *trial) wantOnlyCopies(after snapshot) {
 		}
 
 		if !slices.Contains(remaining, content) {
-			r.T.Errorf("expected the %s to remain in some file, since it is older than the run", key)
+			r.harm(false, "expected the %s to remain in some file, since it is older than the run", key)
 		}
 		created := r.original.files[key] == "" && r.applied.files[key] == content
 		onlyCopy = onlyCopy || (created && after[key] == content && count(remaining, content) == 1)
@@ -105,10 +172,11 @@ func (r *trial) wantKnownStates(after snapshot) {
 }
 
 // wantUndone expects that all changes of the run are gone, from the files and from the processes.
+// Only notes may remain.
 func (r *trial) wantUndone(after state, restarted map[*app]answer) {
 	for _, key := range r.keys(after.files) {
 		old := r.original.files[key]
-		if old != r.applied.files[key] && after.files[key] != old {
+		if old != r.applied.files[key] && after.files[key] != old && !r.couldNotComeBack(key, after.files) {
 			r.T.Errorf("the verdict is undone, so expected the %s to be %q, got %q", key, old, after.files[key])
 		}
 	}
@@ -173,8 +241,8 @@ func (r *trial) reverse(result report, after snapshot) {
 	if lost := r.lostFrom(reversed.files); len(lost) > 0 {
 		r.T.Errorf("expected the printed command to bring back %q", lost)
 	}
-	r.wantServices("after the printed command", reversed.answers, nil)
-	r.wantServices("at its next start after the printed command", r.restartAll(reversed), nil)
+	r.wantServices("after the printed command", reversed.answers, excuses{})
+	r.wantServices("at its next start after the printed command", r.restartAll(reversed), excuses{})
 }
 
 // stopWritersAndRepeat repeats an undo after stopping the services that have their data open for

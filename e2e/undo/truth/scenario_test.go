@@ -14,6 +14,8 @@ type scenario struct {
 	apps   []*app
 	run    *batch
 	events []event
+	// migratedSince are the services whose data got a new format after the run.
+	migratedSince []*app
 
 	lockout bool
 	kill    string // the step of the undo at which the agent is killed, if any
@@ -149,8 +151,23 @@ func (s *scenario) addEvent(a *app) {
 
 	if e.writer != nil || len(e.tasks)+len(e.script) > 0 {
 		s.events = append(s.events, e)
+		s.migratedSince = append(s.migratedSince, b.migrated...)
 		s.run.count("afterward: " + kind)
 	}
+}
+
+// plain reports whether the run changes only files, links, units, accounts and new packages, and
+// nothing happens before its undo.
+func (s *scenario) plain() bool {
+	undisturbed := !s.lockout && s.kill == "" && len(s.events) == 0
+	return undisturbed && len(s.run.commandLines) == 0 && !slices.Contains(s.run.kinds, "upgrade: package")
+}
+
+// accepted reports whether a service is in the one accepted case of the manual that a seed can
+// have: with a dead controller, a revert takes its release back under a migrated schema.
+func (s *scenario) accepted(a *app) bool {
+	migrated := slices.Contains(s.run.migratedByCommand, a) || slices.Contains(s.migratedSince, a)
+	return s.lockout && slices.Contains(s.run.upgraded, a) && migrated
 }
 
 // converge asks for what the run has brought about. A service may come to depend on it.

@@ -35,12 +35,18 @@ func (b *batch) configure(a *app) {
 
 func (b *batch) upgrade(a *app) {
 	a.version++
+	b.upgraded = append(b.upgraded, a)
 	b.count("upgrade: " + b.installVersion(a))
 	if a.has("strict-schema") || b.chance(50) {
 		b.set(a, "schema", a.version)
 	}
 	if a.has("strict-format") || b.chance(25) {
-		b.count("migrate: " + b.write(a.data+"/format", fmt.Sprint(a.version, " ", a.name)))
+		how := b.write(a.data+"/format", fmt.Sprint(a.version, " ", a.name))
+		b.count("migrate: " + how)
+		b.migrated = append(b.migrated, a)
+		if how == "command" {
+			b.migratedByCommand = append(b.migratedByCommand, a)
+		}
 	}
 	a.changed(false)
 }

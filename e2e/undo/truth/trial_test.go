@@ -22,6 +22,7 @@ type trial struct {
 	transcript strings.Builder
 	outcomes   []string // for the counts
 	runs       int
+	harmed     bool // by the undo that is being judged
 
 	// The host before the run, after it, and before the undo.
 	original, applied, before state
@@ -31,29 +32,50 @@ type trial struct {
 type state struct {
 	files   snapshot
 	answers map[*app]answer
+	stamps  string // changes if a file is written or a service is started
 }
 
 // report is the result of an undo or a revert.
 type report struct {
-	text            string // of all attempts
-	undone, putBack bool
-	down            []string // the services that a revert reports as down
+	kind                       string // one of the constants below
+	text                       string // of all attempts
+	undone, putBack, leftAlone bool
+	down                       []string // the services that a revert reports as down
+	// overridden are the causes that the refusal before an override has named.
+	overridden []string
 }
+
+// The kinds of reports, which are counted apart.
+const (
+	kindUndo     = "undo"
+	kindOverride = "override"
+	kindRevert   = "revert"
+)
+
+// The causes for which a host is left alone, as the manual words them.
+const (
+	changedSince = "changed since"
+	irreversible = "cannot be reversed"
+	dependency   = "depends on"
+	newerData    = "newer data"
+	credential   = "revoked credential"
+)
 
 const (
 	lockoutFile = "/etc/ssh/sshd_config.d/users.conf"
 	// guardEnds waits until the host is no longer armed.
 	guardEnds = "while ls /usr/local/sbin/volant-agent-lockout-* >/dev/null 2>&1; do sleep 0.2; done"
-	// expireTimer asks for the shortest time, as a controller could. A short timer from the
-	// beginning would make the result depend on the machine's load.
+	// expireTimer asks for the shortest time before each stage, as a controller could. A short
+	// timer from the beginning would make the result depend on the machine's load.
 	expireTimer = `for p in /usr/local/sbin/volant-agent-lockout-*; do
-		test ! -e $p || echo '{"op": "renew", "guard": "'${p##*-}'", "within": 1}' | $p lockout serve
+		test ! -e $p || echo '{"op": "renew", "guard": "'${p##*-}'", "within": 1, "wait": 1}' | $p lockout serve
 	done`
 )
 
 var (
-	reverseCommand = regexp.MustCompile(`To reverse [^:]*: volant (undo .*)`)
-	downServices   = regexp.MustCompile(`Services that are down: (.*?)\.( |$)`)
+	reverseCommand  = regexp.MustCompile(`To reverse [^:]*: volant (undo .*)`)
+	overrideCommand = regexp.MustCompile(`volant (undo .*--override.*)`)
+	downServices    = regexp.MustCompile(`Services that are down: (.*?)\.( |$)`)
 )
 
 func (r *trial) note(format string, args ...any) { fmt.Fprintf(&r.transcript, format+"\n", args...) }
@@ -74,6 +96,8 @@ func (r *trial) observe() state {
 		s.answers[a] = r.ask(a, "")
 	}
 	s.files = r.snapshot(r.prefix)
+	s.stamps = r.shell("find " + strings.Join(trees(r.prefix), " ") + ` -name .git -prune -o -printf '%p %i %C@\n' 2>/dev/null | sort
+for unit in /etc/systemd/system/` + r.prefix + "*; do systemctl show -P InvocationID ${unit##*/}; done")
 	return s
 }
 
@@ -201,12 +225,36 @@ func (r *trial) undoReport(out string, code int) report {
 		r.T.Fatalf("expected a verdict that agrees with the exit code %d, got %q", code, verdict)
 	}
 
-	result := report{text: out, undone: code == 0, putBack: verdict[1] == "failed" && strings.Contains(out, "put back")}
-	if result.putBack {
-		verdict[1] = "put back"
+	return report{
+		kind: kindUndo, text: out, undone: code == 0, leftAlone: verdict[1] == "left alone",
+		putBack: verdict[1] == "failed" && strings.Contains(out, "put back"),
 	}
-	r.outcomes = append(r.outcomes, "undo: "+verdict[1])
+}
+
+// override runs the command that a refusal has printed.
+func (r *trial) override(refusal report) report {
+	command := overrideCommand.FindStringSubmatch(refusal.text)
+	if command == nil {
+		r.T.Fatal("expected the refusal to have the command that overrides it")
+	}
+
+	result := r.undoReport(r.volant(strings.Fields(command[1])...))
+	if result.leftAlone {
+		r.T.Fatal("expected the override to go ahead")
+	}
+	result.kind = kindOverride
+	result.overridden = r.causes(refusal)
 	return result
+}
+
+// causes returns those that a report names together with an item of the seed.
+func (r *trial) causes(result report) (found []string) {
+	for _, cause := range []string{changedSince, irreversible, dependency, newerData, credential} {
+		if regexp.MustCompile(cause + `[^:\n]*: .*` + r.prefix).MatchString(result.text) {
+			found = append(found, cause)
+		}
+	}
+	return found
 }
 
 // revert lets the deadline pass, and collects the verdict through a new login.
@@ -214,17 +262,13 @@ func (r *trial) revert() report {
 	r.shell(expireTimer + "\n" + guardEnds)
 	out, code := r.RunEnv(append(slices.Clone(r.Env), "VOLANT_FAST_PATHS=0"), time.Minute, "volant", "adhoc", "-i", r.Inventory(), "-m", "ping", r.name)
 	r.note("after the revert:\n%s", out)
-	r.Want(out, code, 0, r.name+" reverted run ")
+	r.Want(out, code, 0, "because no new login confirmed it")
 
-	result := report{text: out, undone: strings.Contains(out, "All of its changes were undone")}
-	outcome := "partly undone"
+	result := report{kind: kindRevert, text: out, undone: strings.Contains(out, "All of its changes were undone")}
+	result.leftAlone = strings.Contains(out, "the rest of the run stays")
 	if match := downServices.FindStringSubmatch(out); match != nil {
 		result.down = strings.Split(match[1], ", ")
-		outcome = "a service is reported as down"
-	} else if result.undone {
-		outcome = "undone"
 	}
-	r.outcomes = append(r.outcomes, "revert: "+outcome)
 	return result
 }
 

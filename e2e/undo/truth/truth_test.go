@@ -21,6 +21,7 @@ var (
 	firstSeed = flag.Uint64("truth.seed", 1, "first seed of TestTruth")
 	seedCount = flag.Uint64("truth.runs", defaultRuns, "number of seeds")
 	hostCount = flag.Int("truth.hosts", 1, "number of hosts that share the seeds")
+	onlyPlain = flag.Bool("truth.plain", false, "try only those seeds whose run should be undone without an option")
 	showAll   = flag.Bool("truth.show", false, "also print what happened in the seeds that pass")
 )
 
@@ -57,7 +58,9 @@ func TestTruth(t *testing.T) {
 	lab := harness.NewLab(t, "systemd", strconv.Itoa(*hostCount))
 	seeds := make(chan uint64, *seedCount)
 	for i := range *seedCount {
-		seeds <- *firstSeed + i
+		if !*onlyPlain || newScenario(*firstSeed+i).plain() {
+			seeds <- *firstSeed + i
+		}
 	}
 	close(seeds)
 
@@ -78,7 +81,7 @@ func TestTruth(t *testing.T) {
 		return
 	}
 	seen := table(counts.outcomes)
-	for _, want := range []string{"undo: put back", "revert: ", "kill: put-back", "an only copy stayed"} {
+	for _, want := range []string{"undo: put back", "undo: left alone", "override: ", "revert", "kill: put-back", "an only copy stayed"} {
 		if !strings.Contains(seen, want) {
 			t.Errorf("expected the default seeds to include %q", want)
 		}
@@ -94,6 +97,7 @@ func trySeed(h *host, seed uint64, counts *tally) {
 		if h.T.Failed() {
 			r.outcomes = append(r.outcomes, "FAILED")
 		}
+		h.T.Logf("outcomes of seed %d: %s", seed, strings.Join(r.outcomes, "; "))
 		counts.add(r)
 	}()
 	r.try()
