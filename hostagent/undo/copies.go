@@ -59,7 +59,8 @@ func (p copySurvey) addOnlyCopies(ctx context.Context) {
 func (p copySurvey) addBackups() {
 	unsaved := map[int64][]*decide.Item{} // by the size of that content
 	for i := range p.host.Items {
-		if it := &p.host.Items[i]; it.OldContent.Size > 0 && it.Has(wire.CauseIrreversible) {
+		it := &p.host.Items[i]
+		if it.OldContent.Size > 0 && (it.Has(wire.CauseIrreversible) || it.Lost()) {
 			unsaved[it.OldContent.Size] = append(unsaved[it.OldContent.Size], it)
 		}
 	}

@@ -45,6 +45,15 @@ func (h *host) inEtc(command func()) {
 	h.task(resource.Program("sh"), command)
 }
 
+// move runs mv as a task, with the directory etc tracked.
+func (h *host) move(from, to string) {
+	h.check(os.MkdirAll(h.path("etc"), 0o755))
+	h.scope.Tracked = []string{h.path("etc")}
+	r := h.startCommand("mv " + h.path(from) + " " + h.path(to))
+	h.check(os.Rename(h.path(from), h.path(to)))
+	r.End(h.Context())
+}
+
 func TestOnlyCopiesStay(t *testing.T) {
 	large := strings.Repeat("x", 2<<20)
 	copyWithTime := func(h *host) {
@@ -96,6 +105,7 @@ func TestOnlyCopiesStay(t *testing.T) {
 			h.put("src/empty", "")
 			h.inEtc(func() { h.check(os.Rename(h.path("src"), h.path("etc/app"))) })
 		}, "etc/app/key note, etc/app/empty note, etc/app note"},
+		"a move from a named source": {func(h *host) { h.move("src/key", "etc/moved") }, "etc/moved note, src/key not_reversed"},
 		"a move across file systems": {func(h *host) {
 			h.inEtc(func() { copyWithTime(h) })
 			h.check(os.Remove(h.path("src/key")))

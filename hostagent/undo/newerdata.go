@@ -161,6 +161,10 @@ func (p dataSurvey) addServiceUser(it *decide.Item, chain []*entry) {
 		return
 	}
 
+	if p.sim.h.isUndo() { // the service has run as the other user, perhaps with other files
+		return
+	}
+
 	user := users[len(users)-1]
 	for _, s := range p.oldServicesOf(it.Name) {
 		unprivileged := func(name string) bool { return name != user && name != "root" }

@@ -98,7 +98,7 @@ func (p dataSurvey) addLinkedData(ctx context.Context, it *decide.Item, first *e
 	}
 
 	switch {
-	case it.New && p.replacesMovedData(ctx, it, r):
+	case (it.New || first.Note == vanishedOperand) && p.replacesMovedData(ctx, it, r):
 		it.Add(newerData("it leads to data that may have been moved from here to " + target))
 	case !it.New && p.losesData(ctx, it.Name, r):
 		it.Add(newerData("it leads to " + target + ", which may have newer data"))
@@ -191,6 +191,11 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 		return path
 	}
 
+	if at := slices.IndexFunc(dropped, p.movedAway); at >= 0 {
+		it.Add(newerData("its old content names " + shown(dropped[at]) + ", which a command has moved or removed"))
+		return
+	}
+
 	for _, path := range after {
 		if _, known := slices.BinarySearch(before, path); known {
 			continue
@@ -212,6 +217,12 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 			return
 		}
 	}
+}
+
+// movedAway reports whether a command of the run has moved or removed a path, which is still gone.
+func (p dataSurvey) movedAway(path string) bool {
+	vanished := func(e *entry) bool { return e.Note == vanishedOperand }
+	return slices.ContainsFunc(p.sim.chains[subject{wire.ChangeFile, path}], vanished) && missing(path)
 }
 
 // predecessors returns the dropped paths whose place a new one may have taken. A database takes

@@ -89,6 +89,30 @@ func TestLinkStaysInPlaceOfAMovedDirectory(t *testing.T) {
 	}, alone+"lib/docs restored, lib/app newer_data")
 }
 
+func TestSettingCannotReturnToWhatACommandMoved(t *testing.T) {
+	inBothModes(t, func(h *host) {
+		h.put("old/key", "secret")
+		h.put("app.conf", "key "+h.path("old/key"))
+		h.move("old/key", "etc/key")
+		h.write("app.conf", "key "+h.path("etc/key"))
+	}, alone+"app.conf newer_data, etc/key note, old/key not_reversed")
+}
+
+func TestRevertLeavesALinkToWhatACommandMoved(t *testing.T) {
+	h := newHost(t)
+	h.put("lib/app/rows", "1")
+	h.put("srv/index", "x")
+	h.check(os.Chtimes(h.path("lib/app"), time.Time{}, time.Unix(1e9, 0)))
+	h.move("lib/app", "srv/app")
+	h.link("lib/app", h.path("srv/app"))
+
+	req := h.request("run")
+	req.Lockout = true
+	if reply := h.serve(req, Options{}); !reply.LeftAlone || missing(h.path("lib/app/rows")) {
+		t.Errorf("expected the host to be left alone with its link, got %s", h.summary(reply))
+	}
+}
+
 func TestCopiedDirectoryWithNewerRowsStaysWhole(t *testing.T) {
 	inBothModes(t, func(h *host) {
 		h.put("data/schema", "1")
