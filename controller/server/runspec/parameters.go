@@ -34,7 +34,7 @@ func Parameters(s model.RunSpec) (rows [][2]string) {
 		if u.Revert {
 			add("Applies the changes again that a lockout reverted", "yes")
 		}
-		add("Overrides the causes that would leave a host alone", yesNo[u.Override])
+		addIf(u.Override, "Overrides the causes that would leave a host alone", "yes")
 		for _, item := range u.Keep {
 			add("Keeps", item)
 		}
