@@ -55,6 +55,24 @@ func TestFirewallLockouts(t *testing.T) {
 				return g.revert("- iptables: {chain: INPUT, protocol: tcp, destination_port: '22', jump: DROP}\n", "true")
 			})
 		}},
+		{"service with a script of rules", func(g *guarded) {
+			const tasks = `- copy: {dest: /etc/app.conf, content: new}
+- copy: {dest: /etc/rules.sh, mode: "755", content: "#!/bin/sh\niptables -F INPUT\niptables -A INPUT -p tcp --dport PORT -j REJECT\n"}
+- copy:
+    dest: /etc/systemd/system/own.service
+    content: "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/etc/rules.sh\n[Install]\nWantedBy=multi-user.target\n"
+- systemd_service: {name: own, state: restarted, enabled: true, daemon_reload: true}
+`
+			g.install("iptables")
+			g.lockOut(strings.Replace(tasks, "PORT", "22", 1))
+			g.wantOutput("cat /etc/app.conf; find /etc -name own.service -o -name rules.sh", "new")
+
+			out, code := g.Run(2*time.Minute, "volant", g.unarmed(strings.Replace(tasks, "PORT", "81", 1))...)
+			g.Want(out, code, 0)
+			g.lockOut(strings.Replace(tasks, "PORT", "22", 1))
+			g.wantOutput("systemctl is-enabled own; grep -o 'dport [0-9]*' /etc/rules.sh; iptables -S | grep -o 'dport [0-9]*'", "enabled\ndport 81\ndport 81")
+			g.sh("systemctl disable --now own; iptables -F INPUT")
+		}},
 		{"rules of others", func(g *guarded) {
 			const theirs = `iptables -A INPUT -s 203.0.113.9 -j DROP; ip route add 203.0.113.0/24 dev host0
 				nft 'add table inet theirs; add chain inet theirs c { type filter hook input priority 0; }; add rule inet theirs c tcp dport 99 drop'`

@@ -8,6 +8,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -29,14 +30,16 @@ func (t *transaction) restoreAccess(ctx context.Context) {
 	defer t.close()
 
 	p := t.plan
-	items := t.accessItems()
+	own := t.ownFirewalls(ctx)
+	isNeeded := func(unit string) bool { return servesLogins(unit) || isAmong(own, unit) }
+	items := t.accessItems(own)
 	wanted := func(e *entry) bool { return items[e.subject()] && !e.Packaged }
 	// After a kill, the restored files would no longer show that their services have to load them.
-	p.due.record(slices.DeleteFunc(p.dueRestarts(), func(s subject) bool { return !servesLogins(s.name) }))
+	p.due.record(slices.DeleteFunc(p.dueRestarts(), func(s subject) bool { return !isNeeded(s.name) }))
 	t.restore(ctx, p, wanted)
 
 	for i, r := range p.restarts {
-		if r.Name == decide.Manager || servesLogins(r.Name) {
+		if r.Name == decide.Manager || isNeeded(r.Name) {
 			t.restart(ctx, p, i)
 		}
 	}
@@ -61,8 +64,37 @@ func servesLogins(unit string) bool {
 	return resource.DecidesAccess(wire.ChangeUnit, unit) || slices.ContainsFunc(reachServices, isUnit)
 }
 
-// accessItems returns the items that decide logins.
-func (t *transaction) accessItems() map[subject]bool {
+// ownFirewalls returns the services of the run that set rules or routes without being well known,
+// such as that of a role with a script of iptables. If only the live state were restored, the next
+// boot would lock the host out again.
+func (t *transaction) ownFirewalls(ctx context.Context) (list []*system.ServiceStatus) {
+	for i := range t.services.list {
+		v := &t.services.list[i]
+		if t.services.firstEntry(v) != nil && system.SetsLiveState(ctx, v.Name) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
+func isAmong(services []*system.ServiceStatus, unit string) bool {
+	return slices.ContainsFunc(services, func(v *system.ServiceStatus) bool { return v.Is(unit) })
+}
+
+// belongsTo reports whether an item is one of some services, or a file that it reads or that
+// enables it.
+func (t *transaction) belongsTo(services []*system.ServiceStatus, it *decide.Item) bool {
+	if it.Kind != wire.ChangeFile {
+		return it.Kind == wire.ChangeUnit && isAmong(services, it.Name)
+	}
+	return slices.ContainsFunc(services, func(v *system.ServiceStatus) bool {
+		enables := it.Link && v.Unit.File != "" && path.Base(it.Name) == path.Base(v.Unit.File)
+		return enables || (!it.Dir && t.services.inputsOf(v).Has(it.Name))
+	})
+}
+
+// accessItems returns the items that decide logins. own are the result of ownFirewalls.
+func (t *transaction) accessItems(own []*system.ServiceStatus) map[subject]bool {
 	all := t.plan.host.Items
 	var needed []string // of sharedFiles
 	if t.opt.Outbound {
@@ -79,7 +111,7 @@ func (t *transaction) accessItems() map[subject]bool {
 	occupied := map[string]bool{}
 	for i := range all {
 		it := &all[i]
-		if t.decidesLogins(it, needed) {
+		if t.decidesLogins(it, needed) || t.belongsTo(own, it) {
 			items[subject{it.Kind, it.Name}] = true
 			continue
 		}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxLiveRules  = 10000
-	maxStopScript = 1 << 20
+	maxLiveRules = 10000
+	maxScript    = 1 << 20
 )
 
 // LiveRules returns the kernel's packet filter rules, each as one line that names its table and
@@ -71,27 +71,46 @@ var flushCommand = lazyregexp.New(`(?m)^[^#\n]*\s(?:(?:-F|--flush)(?:[ \t]+INPUT
 // flushesRules reports whether a unit deletes the kernel's rules when it stops, with a command or
 // in the script that the command runs.
 func flushesRules(unit []byte) bool {
-	flushes := func(text []byte) bool {
+	return runsText(unit, "ExecStop", func(text []byte) bool {
 		namesTool := slices.ContainsFunc([]string{"iptables", "ip6tables", "nft"}, func(tool string) bool {
 			return bytes.Contains(text, []byte(tool))
 		})
 		return namesTool && flushCommand.Match(text)
-	}
-	scriptFlushes := func(word string) bool {
+	})
+}
+
+// liveCommand matches a line that uses a tool of the firewall, or that changes the network.
+var liveCommand = lazyregexp.New(`(?m)^[^#\n]*\b(?:ip6?tables|(?:nft|ufw|firewall-cmd)\s|ip\s+(?:-\S+\s+)*(?:a|addr|address|l|link|r|route|rule)\s+(?:add|del|delete|flush|replace|set)\b)`)
+
+// SetsLiveState reports whether the start of a service changes the firewall or the network, with a
+// command or in the script that the command runs.
+func SetsLiveState(ctx context.Context, service string) bool {
+	return setsLiveState(UnitText(ctx, service))
+}
+
+func setsLiveState(unit []byte) bool {
+	return runsText(unit, "ExecStart", liveCommand.Regexp().Match)
+}
+
+// runsText reports whether a command of a unit matches, or a script that it names. key is the
+// beginning of the names of the settings with those commands.
+func runsText(unit []byte, key string, matches func(text []byte) bool) bool {
+	scriptMatches := func(word string) bool {
+		word = strings.TrimLeft(word, "-+!@")
 		if !filepath.IsAbs(word) {
 			return false
 		}
 		path, _ := usage.Follow(word)
-		script := usage.Head(path, maxStopScript)
-		return bytes.IndexByte(script, 0) < 0 && flushes(script)
+		script := usage.Head(path, maxScript)
+		return bytes.IndexByte(script, 0) < 0 && matches(script)
 	}
 
 	for line := range bytes.Lines(unit) {
-		if !bytes.HasPrefix(bytes.TrimSpace(line), []byte("ExecStop")) {
+		if !bytes.HasPrefix(bytes.TrimSpace(line), []byte(key)) {
 			continue
 		}
 		words := strings.FieldsFunc(string(line), func(r rune) bool { return strings.ContainsRune(" \t\n='\";", r) })
-		if flushes(line) || slices.ContainsFunc(words, func(word string) bool { return scriptFlushes(strings.TrimLeft(word, "-+!@")) }) {
+		if matches(line) || slices.ContainsFunc(words, scriptMatches) {
 			return true
 		}
 	}

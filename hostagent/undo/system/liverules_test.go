@@ -30,3 +30,18 @@ func TestUnitFlushesRulesIfItsStopDeletesAll(t *testing.T) {
 		}
 	}
 }
+
+func TestServicesThatSetLiveState(t *testing.T) {
+	for unit, want := range map[string]bool{
+		"ExecStart=/usr/sbin/iptables -I INPUT -j DROP":      true,
+		"ExecStartPre=-/sbin/ip -4 route add default dev a0": true,
+		"ExecStart=/usr/sbin/nft -f /etc/rules":              true,
+		"ExecStart=/bin/sh -c 'ip addr show'":                false,
+		"ExecStart=/opt/nft/serve\nAfter=iptables.service":   false,
+		"#ExecStart=/usr/sbin/iptables -F":                   false,
+	} {
+		if got := setsLiveState([]byte(unit)); got != want {
+			t.Errorf("%q: expected %t", unit, want)
+		}
+	}
+}
