@@ -188,7 +188,7 @@ undo-property)
 undo-truth)
   prepare system-needs native
   isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "${go_test[@]}" -timeout 0 ./e2e/undo/truth \
-    -truth.seed "$seed" -truth.runs "${RUNS:-200}" -truth.hosts "${HOSTS:-3}"
+    -truth.seed "$seed" -truth.runs "${RUNS:-200}" -truth.hosts "${HOSTS:-3}" -truth.override
   ;;
 plan-property)
   prepare native reference

@@ -7,13 +7,16 @@ import (
 	"strings"
 )
 
-// judge compares what an undo or a revert reported with the host. After a refusal, it does the same
-// for the override.
+// judge compares what an undo or a revert reported with the host. After a refusal, -truth.override
+// has it do the same for the override.
 func (r *trial) judge(result report) {
 	after := r.observe()
 	if result.leftAlone {
 		r.wantLeftAlone(result, after)
 		r.countOutcome(result, after.files)
+		if !*overrides {
+			return
+		}
 		result = r.override(result)
 		after = r.observe()
 	}
@@ -85,13 +88,14 @@ type excuses struct {
 	hiddenRows bool
 }
 
-// excuses returns those for the time after an undo, or for the next start of the services.
+// excuses returns those for the time after an undo, or for the next start of the services. An
+// override may leave files that do not fit together, which only that start shows.
 func (r *trial) excuses(result report, nextStart bool) (e excuses) {
 	overrides := func(cause string) bool { return slices.Contains(result.overridden, cause) }
 	e.hiddenRows = overrides(newerData) || overrides(changedSince)
 	for _, a := range r.apps {
 		reported := slices.Contains(result.down, a.name+".service")
-		if reported || r.accepted(a) || (nextStart && overrides(dependency)) {
+		if reported || r.accepted(a) || (nextStart && result.kind == kindOverride) {
 			e.down = append(e.down, a)
 		}
 	}
@@ -165,7 +169,10 @@ func (r *trial) keys(after snapshot) []string {
 func (r *trial) wantKnownStates(after snapshot) {
 	for _, key := range r.keys(after) {
 		had := r.before.files[key]
-		if r.original.files[key] == r.applied.files[key] && after[key] != had {
+		content := "content " + nameOf(key)
+		// An override brings back a file that was removed since, and so its owner.
+		returns := had == "" && after[key] == r.original.files[key] && r.original.files[content] != r.applied.files[content]
+		if r.original.files[key] == r.applied.files[key] && after[key] != had && !returns {
 			r.T.Errorf("expected the %s to stay %q, since the run did not change it; got %q", key, had, after[key])
 		}
 	}

@@ -234,10 +234,6 @@ func (r *trial) undoReport(out string, code int) report {
 // override runs the command that a refusal has printed.
 func (r *trial) override(refusal report) report {
 	command := overrideCommand.FindStringSubmatch(refusal.text)
-	if command == nil {
-		r.T.Fatal("expected the refusal to have the command that overrides it")
-	}
-
 	result := r.undoReport(r.volant(strings.Fields(command[1])...))
 	if result.leftAlone {
 		r.T.Fatal("expected the override to go ahead")

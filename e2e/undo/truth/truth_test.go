@@ -22,6 +22,7 @@ var (
 	seedCount = flag.Uint64("truth.runs", defaultRuns, "number of seeds")
 	hostCount = flag.Int("truth.hosts", 1, "number of hosts that share the seeds")
 	onlyPlain = flag.Bool("truth.plain", false, "try only those seeds whose run should be undone without an option")
+	overrides = flag.Bool("truth.override", false, "after a refusal, also run the printed override and judge that")
 	showAll   = flag.Bool("truth.show", false, "also print what happened in the seeds that pass")
 )
 
@@ -81,7 +82,7 @@ func TestTruth(t *testing.T) {
 		return
 	}
 	seen := table(counts.outcomes)
-	for _, want := range []string{"undo: put back", "undo: left alone", "override: ", "revert", "kill: put-back", "an only copy stayed"} {
+	for _, want := range []string{"undo: put back", "undo: left alone", "revert", "kill: put-back", "an only copy stayed"} {
 		if !strings.Contains(seen, want) {
 			t.Errorf("expected the default seeds to include %q", want)
 		}

@@ -13,7 +13,11 @@ func (r *trial) wantLeftAlone(result report, after state) {
 		r.T.Errorf("the host was left alone, so expected\n%s\n%v\ngot\n%s\n%v", r.before.stamps, r.before.files, after.stamps, after.files)
 	}
 	r.wantServices("after the refusal", after.answers, excuses{})
+	r.wantOnlyCopies(after.files)
 
+	if !overrideCommand.MatchString(result.text) {
+		r.T.Fatal("expected the refusal to have the command that overrides it")
+	}
 	causes := r.causes(result)
 	if len(causes) == 0 {
 		r.T.Error("expected the refusal to name a cause and its item")
@@ -34,7 +38,10 @@ func (r *trial) mayHave(cause string) bool {
 	case newerData:
 		// A service that has its moved data open for writing may have rows that are not on disk.
 		mayHoldRows := func(a *app) bool { return a.has("holds-rows") && a.done["data"] }
-		return !maps.Equal(r.applied.files, r.before.files) || slices.ContainsFunc(r.apps, mayHoldRows)
+		// What a command has moved or given to another user does not return.
+		displaces := func(line string) bool { return strings.HasPrefix(line, "mv ") || strings.HasPrefix(line, "chown ") }
+		written := !maps.Equal(r.applied.files, r.before.files)
+		return written || slices.ContainsFunc(r.apps, mayHoldRows) || slices.ContainsFunc(r.run.commandLines, displaces)
 	case dependency:
 		return slices.ContainsFunc(r.events, func(e event) bool { return e.writer == nil })
 	case irreversible:
