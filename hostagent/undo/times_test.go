@@ -97,7 +97,8 @@ func (r *randomTree) newName() string {
 }
 
 func (r *randomTree) create(path string) {
-	switch other := r.pick(unix.S_IFREG); r.IntN(12) {
+	other := r.pick(unix.S_IFREG)
+	switch r.IntN(12) {
 	case 0, 1, 2:
 		r.check(os.Mkdir(path, 0o755))
 	case 3:
@@ -131,7 +132,8 @@ func accessList(user uint32) []byte {
 }
 
 func (r *randomTree) changeAttributes(path string) {
-	switch isDir := files.ModifiedNow(path).Type == unix.S_IFDIR; r.IntN(4) {
+	isDir := files.ModifiedNow(path).Type == unix.S_IFDIR
+	switch r.IntN(4) {
 	case 0:
 		r.check(unix.Chmod(path, 0o700|r.Uint32()&0o3077))
 	case 1:

@@ -27,7 +27,7 @@ var may = map[string]string{
 	"hostagent":  "stage wire metrics",
 	"controller": "stage wire metrics actions bootstrap",
 	// Helpers for tests build the controller's own values.
-	"internal/testkit": "controller",
+	"internal/testkit": "controller wire", // records contain types of wire
 	// A run has the agent of this machine in its own process.
 	"controller/run": "stage wire metrics actions bootstrap hostagent",
 	"cmd":            "stage wire metrics actions bootstrap controller hostagent",
