@@ -104,7 +104,7 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	if strings.Contains(f.says("/runs", "Version 1"), "uncommitted changes") {
 		t.Error("expected the later inventory of a rollback not to count as an uncommitted change")
 	}
-	f.says("/hosts/h1", "Pending changes", "may keep changes of a rejected revision", "file "+filepath.Join(root, "extra"))
+	f.says("/hosts/h1", "In sync")
 	f.says("/jobs/infra/site", "Rolled back by")
 	volant("revisions infra/site", 0, good+"  Released", bad+"  Rejected", `Version 1 (color="red")`, `Version 2 (color="red")`)
 	volant("search infra/si", 0, "\nJob ")

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"testing"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -83,5 +84,25 @@ func TestAnotherChangeKeepsTheStatusInAJobWithoutConverge(t *testing.T) {
 		r.expectCanary("after another change", model.HostInSync)
 		r.push("", "motd", "first")
 		r.expectCanary("after its revert", model.HostInSync)
+	})
+}
+
+// A playbook with the lookup varnames reads every variable.
+func TestVariableThatAnotherJobReleasesChangesNoStatus(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		const otherJob = "}\n  web: {playbook: play.yml, inventory: inventory"
+		run := func(job string) {
+			_, err := r.Requests.Submit(r.ana, "infra", job, model.Options{}, "")
+			must(t, err)
+			r.record(r.running(), bothHosts, nil, &record.Reads{Variables: map[string]string{record.Everything: "0-1"}})
+			r.wait(time.Minute)
+		}
+
+		r.push(otherJob, "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n", "group_vars/all.yml", "version: 1")
+		run("site")
+		r.push(otherJob, "group_vars/all.yml", "version: 2")
+		run("web")
+		r.expectCanary("after the release of the other job", model.HostInSync)
 	})
 }

@@ -165,7 +165,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 	if err != nil {
 		return err
 	}
-	kept, err := dq.Requests.Rollbacks().Conclude(ctx, q)
+	kept, err := dq.Requests.Rollbacks().KeptUpgrades(ctx, q)
 	if err != nil {
 		return err
 	}

@@ -109,10 +109,6 @@ func TestRollbackThatMissesAHostHasFailed(t *testing.T) {
 		s.wait(10 * time.Minute)
 		s.expectHeld(t, "after the gate")
 		s.rollback("web1 web2 web3 web4:offline")
-		kept, err := s.DB.Leftovers(t.Context(), "infra", "site")
-		if !slices.ContainsFunc(kept, func(l store.Leftovers) bool { return l.Host == "web4" && l.Names == "file /extra" }) {
-			t.Errorf("expected /extra as a leftover on the offline host, got %+v, %v", kept, err)
-		}
 		s.is(s.second, model.PipelineFailed, "Rollback is incomplete. The run did not reach web4.")
 		s.expectNoSchedule()
 	})

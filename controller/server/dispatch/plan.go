@@ -147,7 +147,7 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 	if event == queue.EmptyPlan {
 		planned := *q
 		planned.Run = check.Run
-		if kept, err = dq.Requests.Rollbacks().Conclude(ctx, &planned); err != nil {
+		if kept, err = dq.Requests.Rollbacks().KeptUpgrades(ctx, &planned); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed b
 	if err != nil {
 		return false, err
 	}
-	kept, err := dq.Requests.Rollbacks().Conclude(ctx, q)
+	kept, err := dq.Requests.Rollbacks().KeptUpgrades(ctx, q)
 	if err != nil {
 		return false, err
 	}

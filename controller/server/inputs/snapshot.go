@@ -366,30 +366,6 @@ func (s *Snapshot) GroupsOf(host string) (groups []string) {
 	return groups
 }
 
-// ReadersOfVariable returns the hosts that have read a variable of a host or of a group's members,
-// as their own or through hostvars.
-func (s *Snapshot) ReadersOfVariable(owner, name string) map[string]bool {
-	hosts := readersOf(s.variables, name)
-	if len(hosts) == 0 {
-		return nil
-	}
-
-	seesOwner := map[string]bool{}
-	for _, member := range slices.Concat(s.inventory.members[owner], []string{owner, record.Everything}) {
-		seesOwner[member] = true
-		for _, peer := range s.peers[member] {
-			seesOwner[peer] = true
-		}
-	}
-	readers := map[string]bool{}
-	for _, host := range hosts {
-		if owner == "all" || seesOwner[host] {
-			readers[host] = true
-		}
-	}
-	return readers
-}
-
 func (s *Snapshot) visibleMembers(group string) []string {
 	return slices.DeleteFunc(slices.Clone(s.inventory.members[group]), func(host string) bool { return contains(s.hidden, host) })
 }

@@ -27,7 +27,6 @@ const (
 	causeWithdrawn  = "The host has an unreleased change that the project no longer has. Run the job"
 	causeOutdated   = "The host has an unreleased revision, and the job has changed since. Check or run the job"
 
-	causeSharedVariable   = "Another job has released a change of the variable"
 	causeUndoneToBackup   = "An undo has returned the host to its state at the restore, which may be newer than the backup"
 	causeUncheckedChange  = "A watched resource has changed, but the check has not evaluated its task. Run the job"
 	causeUnwatched        = "The agent is unreachable, so changes of the host are not seen"
@@ -38,9 +37,9 @@ const (
 
 var otherCauses = []string{
 	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
-	runindex.CauseLeftovers, runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
+	runindex.CauseUnevaluated, causeCommandSecret, causeUncheckedOrder, causeUnreadableSecret, causeUnlisted,
 	causeTagged, causeUncheckedChange, causeUnreleased, runindex.CauseUndoing, runindex.CauseConfigured, runindex.CauseUnselected,
-	causeUndoneToBackup, causeUnwatched, causeWithdrawn, causeOutdated, causeSharedVariable, causeDiffers,
+	causeUndoneToBackup, causeUnwatched, causeWithdrawn, causeOutdated, causeDiffers,
 }
 
 // isOtherCause reports whether a cause starts with one of otherCauses.
@@ -162,11 +161,8 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 
 	// These causes have no doubt, because that would keep the host from following its inputs.
 	a := e.assessInputs(host, follow)
-	if r.Found() == model.HostInSync || r.Found() == model.HostPending {
-		a.cause = cmp.Or(a.cause, e.leftovers[host])
-	}
 	if r.Found() == model.HostInSync {
-		a.cause = cmp.Or(a.cause, e.sharedVariables[host], e.candidates[host].outdated)
+		a.cause = cmp.Or(a.cause, e.candidates[host].outdated)
 		a.cause = cmp.Or(a.cause, e.unevaluatedOf(host), e.unverifiedSecretOf(host), e.unreadableInputOf(host), e.unchecked[host], e.undoing[host], e.configuredOf(host))
 		a.cause = cmp.Or(a.cause, e.unwatched[host])
 	}

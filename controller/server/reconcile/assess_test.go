@@ -34,10 +34,6 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		e.history.Hosts["h"] = revision.Applied{Revision: "hotfix", Request: 2, Run: "2", Started: later}
 		e.results["h"] = store.HostResult{Run: "2", Started: later, Status: model.HostUnknown}
 	}
-	hasLeftoversAndPlan := func(e *evidence) {
-		e.leftovers = map[string]runindex.Cause{"h": runindex.LeftoversCause(store.Leftovers{})}
-		e.results["h"] = store.HostResult{Run: "2", Started: later, Status: model.HostPending}
-	}
 	hasTagsOnRejected := func(e *evidence) {
 		e.history = revision.Derive([]revision.Event{
 			release,
@@ -62,7 +58,6 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		"a failure of the release":   {failsWith("a", model.HostFailed), "", ""},
 		"tags of a newer one":        {hasPartOf("b"), "", causeTagged + "."},
 		"tags on a rejected one":     {hasTagsOnRejected, model.HostPending, "The host runs a rejected revision."},
-		"leftovers and a plan":       {hasLeftoversAndPlan, model.HostPending, ""},
 		"another ref":                {hasOtherRef, "", causeUnreleased + "."},
 		"tags of the release":        {hasPartOf("a"), "", ""},
 		"a rebuild that a job found": {func(e *evidence) { e.results["h"] = store.HostResult{Run: "1", Started: ran, Rebuilt: later} }, model.HostNew, ""},

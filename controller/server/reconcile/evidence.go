@@ -10,7 +10,6 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
@@ -35,15 +34,10 @@ type evidence struct {
 	unwatched map[string]runindex.Cause    // likewise
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
-	leftovers map[string]runindex.Cause    // of the latest rollback that has left any, by host
 	undoing   map[string]runindex.Cause    // by host; see readUndoing
 
 	candidates map[string]candidateState // by host; see readCandidates
 	differing  map[string]bool           // by host; see readDiffering
-
-	// These are set by readSharedVariables.
-	sharedVariables     map[string]runindex.Cause // by host
-	hasChangedVariables bool                      // a release of another job may add such causes
 
 	recorded recordedSecrets // see recordSecrets
 
@@ -66,11 +60,8 @@ type jobMemory struct {
 	compared    inputs.State // what comparisons are with
 	comparisons map[comparisonKey]*inputs.Comparison
 	checks      map[string]*hostChecks
-	rewrites    map[string]requests.Rewrites // by run
 	candidates  map[candidateKey]candidateState
 	differing   map[differingKey]differingHosts
-
-	fileVariables variableMemory
 
 	// Of a job that converges: what was decided last.
 	decided   *converge.Other
@@ -121,9 +112,6 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if err := rc.readFailures(ctx, e); err != nil {
 		return nil, err
 	}
-	if err := e.readLeftovers(ctx, rc.DB, rc.History, rc.Now()); err != nil {
-		return nil, err
-	}
 	if err := e.readUndoing(ctx, rc.DB.Reader); err != nil {
 		return nil, err
 	}
@@ -148,10 +136,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if e.sets, err = rc.DB.RunInputSets(ctx, slices.Collect(maps.Keys(runs))); err != nil {
 		return nil, err
 	}
-	if err := rc.loadSnapshots(ctx, e); err != nil {
-		return nil, err
-	}
-	return e, e.readSharedVariables(ctx, rc.Requests.Rollbacks())
+	return e, rc.loadSnapshots(ctx, e)
 }
 
 // readFailures reads the failures of the runs that left a host of a converging job incomplete

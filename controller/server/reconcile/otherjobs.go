@@ -168,9 +168,6 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 
 	m.assessed = state
 	m.next = rc.Now().Add(reassessAfter)
-	if e.hasChangedVariables {
-		m.next = rc.Now().Add(surveyInterval)
-	}
 	if wantsCheck {
 		m.next = rc.Now().Add(converge.FollowRest)
 	}

@@ -2,7 +2,6 @@ package requests
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"volant/controller/change"
@@ -31,15 +30,6 @@ func Unrestored(changed, restored []change.Step) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// Touched returns the sorted names of what some steps have changed on any host.
-func Touched(byHost map[string][]change.Step) []string {
-	touched := map[string]bool{}
-	for _, steps := range byHost {
-		maps.Copy(touched, EffectsOf(steps))
-	}
-	return slices.Sorted(maps.Keys(touched))
 }
 
 // EffectsOf names what the steps on a host have changed. The value is false for what they have

@@ -54,18 +54,3 @@ func TestRollbackThatEditsPartOfAFileMayLeaveOtherEdits(t *testing.T) {
 		}
 	}
 }
-
-func TestFileThatConvergenceRemovedIsNoLeftover(t *testing.T) {
-	file := func(name, before, after string) change.Step {
-		return change.Step{Changes: []wire.Change{{Kind: wire.ChangeFile, Name: name, Before: before, After: after}}}
-	}
-	s := &leftoverSearch{changed: map[string][]replacedRun{"h": {
-		{id: "1", steps: []change.Step{file("/gone", "", "new"), file("/again", "", "new")}},
-		{id: "3", steps: []change.Step{file("/again", "", "new")}},
-	}}}
-	later := []change.Step{file("/gone", "new", ""), file("/again", "new", ""), file("/other", "", "new")}
-	s.addLaterChanges("2", "h", later, s.names()["h"])
-	if got := s.names()["h"]; !slices.Equal(got, []string{"file /again"}) {
-		t.Errorf("expected only /again, got %q", got)
-	}
-}

@@ -55,19 +55,6 @@ func (rb Rollbacks) Equivalent(ctx context.Context, project, job, run string, a,
 	return readable && firstDigest == secondDigest, nil
 }
 
-// VariableDigests returns those of a job in a content of a git project, or nil if they are unknown.
-func (rb Rollbacks) VariableDigests(ctx context.Context, project, job string, c model.Content) projects.VariableDigests {
-	p := rb.projectWith(ctx, model.RunSpec{Project: project, Job: job}, c)
-	if p == nil || isOfOtherRef(c) {
-		return nil
-	}
-	digests, err := rb.Projects.VariableDigests(p, job)
-	if err != nil {
-		return nil
-	}
-	return digests
-}
-
 func isOfOtherRef(c model.Content) bool { return c.Base != "" && c.Base != c.Commit }
 
 // namedFiles returns the files and directories that the definition of a job implies.

@@ -13,13 +13,11 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/requests"
-	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/transaction"
 )
 
-// addLeftovers names and stores what the waves of a rollout have changed and its rollback has not.
+// addLeftovers names what the waves of a rollout have changed and its rollback has not.
 // Hosts that keep an upgraded package count as failed.
 func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, rollout *model.Request, s model.Stage) error {
 	if ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.HostsFailed {
@@ -58,13 +56,6 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 
 	all, upgrades := map[string]bool{}, map[string]bool{}
 	var upgraded []string
-	var kept []store.Leftovers
-	id := revision.ID(rollout.RunSpec)
-	keep := func(host string, names []string) {
-		if len(names) > 0 {
-			kept = append(kept, store.Leftovers{Request: p.ID, Host: host, Revisions: id, Names: model.HostList(names), At: p.Started})
-		}
-	}
 
 	missed := slices.Sorted(slices.Values(ended.Failed))
 	for _, host := range model.Without(pipeline.Hosts(s), missed) {
@@ -72,7 +63,6 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 		if unrecorded[host] {
 			names = append(names, requests.UnrecordedChanges)
 		}
-		keep(host, names)
 		for _, c := range keptUpgrades(changed[host], restored[host]) {
 			upgraded = append(upgraded, host)
 			upgrades[fmt.Sprintf("%.200s", record.Cell(c.String()))] = true
@@ -92,15 +82,7 @@ func (ro *Service) addLeftovers(ctx context.Context, ended *pipeline.Ended, roll
 	if len(all) > 0 {
 		ended.Message = strings.TrimSpace(ended.Message + " May stay in place: " + model.HostList(slices.Sorted(maps.Keys(all))) + ".")
 	}
-
-	// A later run gives the release to the other hosts, and leaves such changes there too.
-	elsewhere := requests.Touched(restored)
-	for _, host := range missed {
-		keep(host, model.Without(requests.Unrestored(changed[host], nil), elsewhere))
-	}
-
-	defer ro.Changed()
-	return ro.DB.Update(ctx, func(tx *store.Tx) error { return runindex.SaveLeftovers(ctx, tx, p.Project, p.Job, kept, ro.Now()) })
+	return nil
 }
 
 func runsOfWaves(p *model.Pipeline) (runs []string) {

@@ -71,15 +71,6 @@ func (r Reader) ChangingRequestsAfter(ctx context.Context, q *model.Request, lim
 		q.Project, q.Job, q.ID, string(model.ByConverge), string(model.ByRemediation))
 }
 
-// LastConvergenceRequests returns the last convergence requests of a job whose runs may have
-// changed a host.
-func (r Reader) LastConvergenceRequests(ctx context.Context, project, job string, limit int) ([]*model.Request, error) {
-	const where = `project = $1 AND job = $2 AND who = $3
-		AND EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND NOT r.checked AND r.state <> 'ok')`
-	return r.requests(ctx, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectRequests, where, limit),
-		project, job, string(model.ByConverge))
-}
-
 // RequestOfRun returns the request of an indexed run, or nil.
 func (r Reader) RequestOfRun(ctx context.Context, run string) (*model.Request, error) {
 	return r.oneRequest(ctx, "id = (SELECT r.request FROM runs r WHERE r.id = $1) AND run IN ('', $1)", run)
