@@ -2,15 +2,14 @@ package inputs
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	"volant/controller/reads"
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/internal/plural"
 )
 
 // State is what a run would read now. What it lacks is unknown, and does not count as changed.
@@ -65,28 +64,30 @@ type input struct {
 
 // Change is an input that differs from what a run has read.
 type Change struct {
+	model.InputChange
 	input input
-	// Cause describes it, starting in lower case.
-	Cause string
 	// Emptied is the group that has lost all its members, or "".
 	Emptied string
-	// Unread says that a task has applied the input in an earlier run, and has not since.
-	Unread bool
 }
 
 // ownChange returns the change of a secret or of a host's own variable.
 func ownChange(in input) Change {
 	if in.kind == secretInput {
-		return Change{input: in, Cause: "the secret " + in.use.secret + " changed"}
+		return Change{input: in, InputChange: model.InputChange{Kind: model.InputSecret, Name: in.use.secret}}
 	}
-	return Change{input: in, Cause: variableSubject(in.name) + " changed"}
+	return Change{input: in, InputChange: model.InputChange{Kind: model.InputVariable, Name: in.name}}
 }
 
-func variableSubject(name string) string {
-	if name == record.Everything {
-		return "the inventory variables"
-	}
-	return "the inventory variable " + name
+// membersChange returns the change of a group that has gained or lost members.
+func (c *Comparison) membersChange(group string, gained, lost []string) Change {
+	what := model.InputChange{Kind: model.InputMembers, Name: group, Gained: c.list(gained), Lost: c.list(lost)}
+	return Change{input: input{kind: groupMembers, name: group}, InputChange: what}
+}
+
+// peerChange returns the change of another host's variable.
+func (c *Comparison) peerChange(name, peer string) Change {
+	what := model.InputChange{Kind: model.InputPeerVariable, Name: name, Peer: c.list([]string{peer})}
+	return Change{input: input{kind: peerVariable, name: name, peer: peer}, InputChange: what}
 }
 
 // Follow returns the value of the option follow that covers the change.
@@ -127,7 +128,7 @@ func (s *Snapshot) Compare(now State) *Comparison {
 
 	for _, changes := range c.changes {
 		slices.SortFunc(changes, func(a, b Change) int {
-			return cmp.Or(cmp.Compare(a.input.kind, b.input.kind), strings.Compare(a.Cause, b.Cause))
+			return cmp.Or(cmp.Compare(a.input.kind, b.input.kind), strings.Compare(a.Name, b.Name), strings.Compare(a.input.peer, b.input.peer))
 		})
 	}
 	return c
@@ -166,8 +167,9 @@ func (c *Comparison) compareOwnGroups() {
 		}
 
 		gained, lost := difference(c.inventory.Groups(host), c.now.Inventory.Groups(host))
-		if text := describeDifference("joined the group", "left the group", gained, lost, model.HostList); text != "" {
-			c.add(host, Change{input: input{kind: ownGroups}, Cause: "the host " + text})
+		if len(gained)+len(lost) > 0 {
+			what := model.InputChange{Kind: model.InputOwnGroups, Gained: model.NamesOf(gained, 0), Lost: model.NamesOf(lost, 0)}
+			c.add(host, Change{input: input{kind: ownGroups}, InputChange: what})
 		}
 	}
 }
@@ -187,18 +189,16 @@ func (c *Comparison) compareMembers() {
 			continue
 		}
 
-		common := describeDifference("gained", "lost", gained, lost, c.list)
+		common := c.membersChange(group, gained, lost)
 		for _, host := range readersOf(c.groups, group) {
-			text := common
+			change := common
 			if contains(gained, host) || contains(lost, host) { // a host always sees itself
+				if len(gained)+len(lost) == 1 {
+					continue
+				}
 				self := []string{host}
-				text = describeDifference("gained", "lost", model.Without(gained, self), model.Without(lost, self), c.list)
+				change = c.membersChange(group, model.Without(gained, self), model.Without(lost, self))
 			}
-			if text == "" {
-				continue
-			}
-
-			change := Change{input: input{kind: groupMembers, name: group}, Cause: "group " + group + " " + text}
 			if len(members) == 0 {
 				change.Emptied = group
 			}
@@ -239,7 +239,7 @@ func (c *Comparison) addVariable(name, host string) {
 	if contains(c.hidden, host) {
 		return
 	}
-	change := Change{input: input{kind: peerVariable, name: name, peer: host}, Cause: variableSubject(name) + " of " + c.list([]string{host}) + " changed"}
+	change := c.peerChange(name, host)
 	for _, reader := range readersOf(c.peers, host) {
 		if reader != host && contains(c.variables[name], reader) {
 			c.add(reader, change)
@@ -303,21 +303,23 @@ func Outstanding(host string, applied, check *Comparison) (changes []Change) {
 	return changes
 }
 
-// Describe names the first of some changes in one line, which starts in upper case.
-func Describe(changes []Change) string {
-	const shown = 3
-	var causes []string
+// Summary returns what is stored of some changes.
+func Summary(changes []Change) []model.InputChange {
+	var all []model.InputChange
 	for _, change := range changes {
-		causes = append(causes, change.Cause)
+		all = append(all, change.InputChange)
 	}
-	causes = slices.Compact(causes)
 
-	text := strings.Join(causes[:min(shown, len(causes))], "; ")
-	if len(causes) > shown {
-		text += "; and " + plural.Count(len(causes)-shown, "other change")
+	// A secret may have several variables, and hidden peers look alike.
+	return model.FirstInputs(slices.CompactFunc(all, func(a, b model.InputChange) bool { return reflect.DeepEqual(a, b) }))
+}
+
+// Describe names the first of some changes, or returns "" for none.
+func Describe(changes []Change) string {
+	if len(changes) == 0 {
+		return ""
 	}
-	text = fmt.Sprintf("%.1000s", record.Cell(text))
-	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
+	return model.DescribeInputs(Summary(changes))
 }
 
 // difference compares two sorted lists.
@@ -326,15 +328,4 @@ func difference(was, now []string) (gained, lost []string) {
 		return nil, nil
 	}
 	return model.Without(now, was), model.Without(was, now)
-}
-
-func describeDifference(gainVerb, lossVerb string, gained, lost []string, list func([]string) string) string {
-	var parts []string
-	if len(gained) > 0 {
-		parts = append(parts, gainVerb+" "+list(gained))
-	}
-	if len(lost) > 0 {
-		parts = append(parts, lossVerb+" "+list(lost))
-	}
-	return strings.Join(parts, " and ")
 }

@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/reads"
 	"volant/controller/record"
+	"volant/controller/server/model"
 )
 
 // compareOrder adds a change for the readers of a variable with reads.OrderPrefix.
@@ -25,7 +26,7 @@ func (c *Comparison) compareOrder(name string) {
 
 func orderChange(name string) Change {
 	group := strings.TrimPrefix(name, reads.OrderPrefix)
-	return Change{input: input{kind: groupOrder, name: name}, Cause: "group " + group + " has another order"}
+	return Change{input: input{kind: groupOrder, name: name}, InputChange: model.InputChange{Kind: model.InputOrder, Name: group}}
 }
 
 // inOrder returns the hosts that have positions, without some sorted ones.

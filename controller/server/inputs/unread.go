@@ -9,27 +9,28 @@ import (
 
 // compareUnread adds the changes of the values that the run has taken over from handlers.
 func (c *Comparison) compareUnread() {
-	shared := map[heldValue]string{} // causes
+	shared := map[heldValue]Change{}
 	for host, held := range c.unread {
 		for _, v := range held {
-			var cause string
+			var change Change
 			switch {
 			case v.input.kind == secretInput, v.input.kind == ownVariable:
 				if digest, known := c.presentValue(host, v.input); known && digest != v.value {
-					cause = ownChange(v.input).Cause
+					change = ownChange(v.input)
 				}
 			case c.now.Inventory == nil:
 			case contains(c.now.Hidden, host): // it would miss itself in its groups
 			default:
 				var known bool
-				if cause, known = shared[v]; !known {
-					cause = c.describeOthers(v)
-					shared[v] = cause
+				if change, known = shared[v]; !known {
+					change = c.changeOfOthers(v)
+					shared[v] = change
 				}
 			}
 
-			if cause != "" {
-				c.add(host, Change{input: v.input, Cause: cause, Unread: true})
+			if change.Kind != "" {
+				change.input, change.Unread = v.input, true
+				c.add(host, change)
 			}
 		}
 	}
@@ -51,8 +52,8 @@ func (c *Comparison) presentValue(host string, in input) (digest string, known b
 	return byHost[host], known
 }
 
-// describeOthers returns the cause for a held value about other hosts, or "" if it is the same now.
-func (c *Comparison) describeOthers(v heldValue) string {
+// changeOfOthers returns the change of a held value about other hosts, or zero if it is the same now.
+func (c *Comparison) changeOfOthers(v heldValue) Change {
 	name := v.input.name
 	lines := strings.FieldsFunc(v.value, func(r rune) bool { return r == '\n' })
 	now, known := c.now.Inventory.values[name]
@@ -60,12 +61,12 @@ func (c *Comparison) describeOthers(v heldValue) string {
 	switch {
 	case v.input.kind == groupMembers:
 		gained, lost := difference(lines, model.Without(c.now.Inventory.members[name], c.now.Hidden))
-		if text := describeDifference("gained", "lost", gained, lost, c.list); text != "" {
-			return "group " + name + " " + text
+		if len(gained)+len(lost) > 0 {
+			return c.membersChange(name, gained, lost)
 		}
 	case v.input.kind == groupOrder:
 		if c.isReordered(lines, now) {
-			return orderChange(name).Cause
+			return orderChange(name)
 		}
 	case known:
 		i := slices.IndexFunc(lines, func(line string) bool {
@@ -74,10 +75,10 @@ func (c *Comparison) describeOthers(v heldValue) string {
 		})
 		if i >= 0 {
 			_, peer, _ := strings.Cut(lines[i], " ")
-			return variableSubject(name) + " of " + c.list([]string{peer}) + " changed"
+			return c.peerChange(name, peer)
 		}
 	}
-	return ""
+	return Change{}
 }
 
 // SplitUnread separates the changes with Change.Unread from the others.

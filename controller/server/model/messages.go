@@ -14,11 +14,7 @@ func Errorf(format string, args ...any) error {
 
 // HostList names the first hosts of a list.
 func HostList(hosts []string) string {
-	const shown = 10
-	if len(hosts) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(hosts[:shown], ", "), len(hosts)-shown)
-	}
-	return strings.Join(hosts, ", ")
+	return NamesOf(hosts, 0).String()
 }
 
 // LimitText formats a limit for display. A long list of hosts was passed as a file.
