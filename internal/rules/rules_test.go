@@ -286,7 +286,8 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server/model", "controller/server/queue", "controller/server/remediation", "controller/server/converge", "controller/server/revision")
+	}, "controller/server/model", "controller/server/queue", "controller/server/remediation", "controller/server/converge", "controller/server/revision",
+		"controller/server/status")
 }
 
 // mayFamily lists the families of commands that a family may import. Others import none.

@@ -88,3 +88,10 @@ func (c Convergence) HasRelease() bool {
 func (c Convergence) Waits() bool {
 	return c.State == ConvergencePending || c.State == ConvergenceRunning
 }
+
+// HasLeftPlays reports whether the job has configured the host, and no longer selects it. An
+// enrolled host keeps its stored state then, since it is still admitted to the job.
+func (c Convergence) HasLeftPlays() bool {
+	hasOtherCause := c.Cause != "" && string(c.Cause) != string(ReasonUnselected)
+	return c.Unselected && !c.New && !hasOtherCause && c.State != ConvergenceRunning
+}
