@@ -224,6 +224,8 @@ type UndoReply struct {
 	// Unhealthy says that the host did not work before the undo. A store examines that only if a
 	// change cannot be reversed.
 	Unhealthy bool `cbor:"16,keyasint,omitempty"`
+	// Processes says which of the run's processes were still running, and what became of them.
+	Processes string `cbor:"17,keyasint,omitempty"`
 }
 
 // UndoCause is why an item stops the undo of its host.

@@ -293,6 +293,7 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 	f.Texts(13, r.Addresses)
 	f.Bool(15, r.LeftAlone)
 	f.Bool(16, r.Unhealthy)
+	f.Text(17, r.Processes)
 	return f.B, nil
 }
 
@@ -331,6 +332,8 @@ func (r *UndoReply) parse(p *Parser) error {
 			return p.Bool(&r.LeftAlone)
 		case 16:
 			return p.Bool(&r.Unhealthy)
+		case 17:
+			return shortText(p, &r.Processes)
 		}
 		return p.Skip()
 	})

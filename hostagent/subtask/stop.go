@@ -22,8 +22,8 @@ func StopsRun(task *wire.Task) bool {
 	return req.Stop
 }
 
-// stopAndUndo is serveUndo after stopping the run's processes. The reply names them as the reason
-// why the store may lack changes, so the host does not count as undone.
+// stopAndUndo is serveUndo after stopping the run's processes. The reply names them, because their
+// effects are unknown, like those of any command.
 func (x *Executor) stopAndUndo(ctx context.Context, env *Env, task *wire.Task) (*wire.Outcome, error) {
 	req := task.UndoRequest
 	lists := req != nil && req.Op == wire.UndoList
@@ -42,15 +42,12 @@ func (x *Executor) stopAndUndo(ctx context.Context, env *Env, task *wire.Task) (
 	}
 
 	var reasons []string
-	if out.UndoReply.Incomplete != "" {
-		reasons = append(reasons, out.UndoReply.Incomplete)
-	}
 	for _, it := range processes[:min(len(processes), maxNamedProcesses)] {
 		reasons = append(reasons, it.Change.Name+": "+it.Reason)
 	}
 	if more := len(processes) - maxNamedProcesses; more > 0 {
 		reasons = append(reasons, fmt.Sprintf("%d more of the run's processes", more))
 	}
-	out.UndoReply.Incomplete = strings.ToValidUTF8(strings.Join(reasons, "; "), "?")
+	out.UndoReply.Processes = strings.ToValidUTF8(strings.Join(reasons, "; "), "?")
 	return out, nil
 }

@@ -206,6 +206,7 @@ func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {
 		return nil
 	}
 	u.noteGap(reply.Incomplete)
+	u.note(reply.Processes)
 	if len(reply.Keys) == 0 {
 		return nil
 	}
@@ -257,6 +258,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 			u.collect(reply)
 		}
 		u.noteGap(reply.Incomplete)
+		u.note(reply.Processes)
 		return reply, nil
 	}
 	return nil, first
