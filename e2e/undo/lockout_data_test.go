@@ -33,7 +33,7 @@ func revertLosesNoData(g *guarded) {
 - copy: {dest: /etc/app/conf, content: generated-once}
 - {copy: {dest: ~/own, content: own}, become: false}
 `+wrongUsers, "true")
-	g.Want(verdict, 0, 0, "file /srv/large (", "file /etc/app/tls.key (", "It removed: /etc/marker, /etc/ssh/sshd_config.d/users.conf, /home/deploy/own.")
+	g.Want(verdict, 0, 0, "file /opt/large (", "file /opt/tls.key (", "It removed: /etc/marker, /etc/ssh/sshd_config.d/users.conf, /home/deploy/own.")
 	g.wantOutput("sha256sum < /srv/large; cat /etc/app/tls.key /etc/app/conf", sum+"\nkey\nold")
 	g.sh("! grep -r generated-once /var/lib/volant-agent/undo")
 

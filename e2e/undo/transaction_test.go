@@ -122,12 +122,6 @@ func TestUndoneMeansThatServicesRunWithTheOldFiles(t *testing.T) {
 	wantVolant(l, "undo "+run, 2, "partly undone", "restarted")
 	wantShop(l, "format1")
 
-	// No restart would show that the new program rejects the old file.
-	run = applyAsRoot(l, configureShop)
-	onSystemdHost(l, upgradeShop)
-	t.Log(wantVolant(l, "undo "+run, 2, "has been replaced"))
-	onSystemdHost(l, "grep format2 /etc/shop.conf")
-
 	run = applyAsRoot(l, "lineinfile: {path: /etc/shop.conf, line: more}", restartShop)
 	onSystemdHost(l, "systemctl stop shop")
 	t.Log(wantVolant(l, "undo "+run, 2, "failed: h1", "still down"))

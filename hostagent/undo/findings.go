@@ -182,7 +182,7 @@ func (e *entry) isRecorded() bool {
 		return true
 	}
 	// A log has only the text of why a change was given up.
-	return e.Note != unproven && e.Note != vanishedOperand && !strings.HasPrefix(e.Note, observe.ByOther)
+	return e.Note != unproven && e.Note != vanishedOperand && !strings.Contains(e.Note, observe.ByOther)
 }
 
 // addFilledDirectories finds the configuration that somebody has since put into the run's new

@@ -38,8 +38,11 @@ func (t *transaction) restoreAccess(ctx context.Context) {
 	p.due.record(slices.DeleteFunc(p.dueRestarts(), func(s subject) bool { return !isNeeded(s.name) }))
 	t.restore(ctx, p, wanted)
 
+	isRestored := func(file string) bool { return items[subject{wire.ChangeFile, file}] }
 	for i, r := range p.restarts {
-		if r.Name == decide.Manager || isNeeded(r.Name) {
+		// A restored source of netplan or of the crypto policy has no effect without its outputs.
+		regenerates := r.load != nil && slices.ContainsFunc(p.host.Restarts[i].Files, isRestored)
+		if r.Name == decide.Manager || isNeeded(r.Name) || regenerates {
 			t.restart(ctx, p, i)
 		}
 	}

@@ -102,7 +102,6 @@ func (p *plan) laterRequirements(d *directory) map[require.Key]*requirements {
 
 // addLaterNeeds finds what later runs found in place, and the packages that somebody has asked for.
 func (p *plan) addLaterNeeds(d *directory) {
-
 	required := p.laterRequirements(d)
 	for i := range p.host.Items {
 		it := &p.host.Items[i]

@@ -95,7 +95,9 @@ func (u *undoer) reportCauses(p *plan) {
 		}
 
 		item.Cause = p.decided.Items[i].Cause
-		if item.Status == wire.UndoRestored && item.Reason == "" {
+		// In a lockout verdict, the reason of a restored file means that it was not saved.
+		reverted := p.host.Lockout && !u.opt.Check
+		if item.Status == wire.UndoRestored && item.Reason == "" && !reverted {
 			item.Reason = clip(p.decided.Items[i].Reason)
 		}
 		_, overwritten := p.sim.overwrites[subject{item.Change.Kind, item.Change.Name}]
