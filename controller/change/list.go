@@ -209,9 +209,10 @@ func (l *lister) add(line record.Line) {
 			l.reversed(line.Run, line.Host)
 		}
 	case *record.Lockout:
-		if line.State == record.LockoutUnconfirmed || line.State == record.LockoutReverted {
+		switch line.State {
+		case record.LockoutUnconfirmed, record.LockoutReverted:
 			l.reversed(line.Run, line.Host)
-		} else if line.State == record.LockoutAccessRestored {
+		case record.LockoutAccessRestored:
 			l.Remaining, l.weight = append(l.Remaining, [2]string{line.Run, line.Host}), l.weight+len(line.Run)+len(line.Host)
 		}
 	case *record.Logins:

@@ -33,6 +33,7 @@ func TestCommandLinesAreClassifiedConservatively(t *testing.T) {
 		"/sbin/ip6tables -t nat -nvL PREROUTING --line-numbers | grep -c DNAT": reads,
 		"nft list ruleset; ufw status verbose; iptables-save":                  reads,
 		"firewall-cmd --zone=public --list-ports":                              reads,
+
 		"iptables -L -Z":                              unknown,
 		"iptables -F INPUT":                           unknown,
 		"iptables-save -f rules":                      unknown,

@@ -79,7 +79,8 @@ func TestOverridesFitTheirHosts(t *testing.T) {
 	private.Private = true
 	results := []*record.Undone{
 		refused("h1", edited("/etc/my app"), kept, other), refused("h2", key), refused("h3", private, other),
-		{Host: "h4", State: record.HostLeftAlone}, {Host: "h5", State: record.HostUndone},
+		{Host: "h4", State: record.HostLeftAlone},
+		{Host: "h5", State: record.HostUndone},
 	}
 
 	var got []string

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -402,10 +403,12 @@ func (u *undoing) taskResult(done *record.Undone) actions.Result {
 	if done.Reason != "" {
 		msg += ": " + done.Reason
 	}
-	separator := ": "
+	var causes []string
 	for _, cause := range done.Causes {
-		msg += separator + summary.Cause(cause)
-		separator = "; "
+		causes = append(causes, summary.Cause(cause))
+	}
+	if len(causes) > 0 {
+		msg += ": " + strings.Join(causes, "; ")
 	}
 	failed := done.Incomplete() && !u.isUndoneIfVerified(done)
 	res := value.DictOf("changed", changed, "failed", failed, "msg", msg)
