@@ -20,7 +20,7 @@
 // # The path of a run
 //
 // Every run that the server starts is a model.Request. Users make requests through ui and api.
-// Pushes make them too, as do scheduler, alerts, watch, reconcile and rollouts. Package requests
+// Pushes make them too, as do scheduler, alerts, reconcile and rollouts. Package requests
 // builds the spec and admits it, dispatch admits it again and claims it, and executor starts the
 // process. The run writes a record, which live follows and runindex turns into the status of hosts.
 // That status is an input of reconcile.

@@ -163,7 +163,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.scheduler = scheduler.New(scheduler.Config{
-		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.services.Holds.Unreachable,
+		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock,
 		Jobs: s.services.AllJobs, JobsChanged: jobsChanged,
 		Submit: s.services.Queue.SubmitScheduled,
 	})
@@ -274,7 +274,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	startIndexed(s.projects.Run)
 	startIndexed(s.services.Run)
 	startIndexed(restarting(s.scheduler.Run))
-	startIndexed(watch.New(watch.Config{DB: s.db, Jobs: s.services.Watch, Limit: &s.services.Reconciler.CheckLimit, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
+	startIndexed(watch.New(watch.Config{DB: s.db, Jobs: s.services.Watch, Budget: s.services.Reconciler.Budget, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
 	for _, c := range s.chores() {
 		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })
 	}

@@ -8,7 +8,6 @@ import (
 
 	"volant/controller/server/core"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
 )
 
 // action is something that a user, a host or the clock does. do reports whether it was possible.
@@ -285,9 +284,12 @@ func (w *world) submit(s *Server, o model.Options) bool {
 }
 
 func (w *world) catchUp(s *Server) bool {
-	var id int64
-	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, w.hostsExcept(w.away))}, CatchUp: true}
-	skipped, err := s.Queue.SubmitScheduled(w.t.Context(), run, func(_ *store.Tx, request int64) error { id = request; return nil })
+	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, w.hostsExcept(w.away))}}
+	id, err := s.Reconciler.RequestCatchUp(w.t.Context(), run)
+	skipped := model.Refusal(err)
+	if skipped != "" {
+		err = nil
+	}
 	w.saw("catch-up of a rejected revision", len(w.rejected[w.version]) > 0)
 	if w.did(err, "%v catches up: %s", run.Hosts, skipped) && skipped == "" {
 		w.catchUps[id] = true

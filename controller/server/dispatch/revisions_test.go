@@ -114,10 +114,9 @@ func TestRejectedRevisionStaysFailedAndIsNotCaughtUp(t *testing.T) {
 		r.expectStatus(t, model.HostFailed)
 		r.expectRevisions("after a check", "rejected [web1 web2]")
 
-		run := model.ScheduledRun{Project: "infra", Job: "site", Hosts: []string{"web4"}, CatchUp: true}
-		rejected, err := r.Queue.SubmitScheduled(t.Context(), run, func(*store.Tx, int64) error { return nil })
-		if err != nil || !strings.Contains(rejected, "revision was rejected") {
-			t.Errorf("expected catching up to be refused, got %q, %v", rejected, err)
+		run := model.ScheduledRun{Project: "infra", Job: "site", Hosts: []string{"web4"}}
+		if _, err := r.Reconciler.RequestCatchUp(t.Context(), run); !strings.Contains(model.Refusal(err), "revision was rejected") {
+			t.Errorf("expected catching up to be refused, got %v", err)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"volant/controller/server/model"
+	"volant/controller/server/queue"
 	"volant/controller/server/requests"
 	"volant/controller/server/store"
 )
@@ -12,9 +13,7 @@ import (
 // interrupted after the commit, so that a rejected or duplicate firing cancels nothing.
 func (dq *Queue) SubmitScheduled(ctx context.Context, run model.ScheduledRun, record func(*store.Tx, int64) error) (rejected string, err error) {
 	var replaced []*model.Request
-	q, err := dq.Requests.NewRequest(model.RunSpec{
-		Project: run.Project, Job: run.Job, Options: model.Options{Check: run.Check, Hosts: run.Hosts, Schedule: run.Schedule}, Requester: model.Trigger(model.BySchedule), Reason: run.Reason,
-	}, nil)
+	q, err := dq.Requests.NewRequest(run.Spec(), nil)
 	if err == nil {
 		err = dq.Reconciler.RefuseRejected(ctx, q)
 	}
@@ -55,14 +54,14 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		if err != nil {
 			break
 		}
-		if !competesWithFiring(old, q, run) {
+		if !queue.PrecedesSchedule(old, q) || old.Options.Schedule != q.Options.Schedule { // another schedule does other work
 			continue
 		}
 
 		neverCutShort := old.Options.Undo != nil || old.Delegated
 		switch {
 		case old.State.Pending():
-			err = resolvePending(ctx, tx, run, old, q)
+			err = resolvePending(ctx, tx, old, q)
 		case run.Overlap == "cancel" && neverCutShort:
 		case run.Overlap == "cancel":
 			replaced = append(replaced, old)
@@ -73,34 +72,8 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 	return replaced, err
 }
 
-// competesWithFiring reports whether an open request counts as a previous run for the request q of
-// a firing.
-func competesWithFiring(old, q *model.Request, run model.ScheduledRun) bool {
-	by := old.Requester.Kind
-	checksDuringPipeline := old.Delegated && q.Options.Check && !old.Options.Check
-
-	switch {
-	case old.ID == q.ID:
-		return false
-	case old.Options.Parent != nil, checksDuringPipeline: // the queue keeps them apart
-		return false
-	case by == model.ByRemediation, by == model.ByWatch, by == model.ByConverge: // it delays nothing
-		return false
-	case old.Options.PlanFor != 0: // the request that it plans counts
-		return false
-	}
-
-	// Another schedule does other work.
-	return run.CatchUp || old.Options.Schedule == q.Options.Schedule
-}
-
 // resolvePending is resolveOverlap for a previous request that has not started.
-func resolvePending(ctx context.Context, tx *store.Tx, run model.ScheduledRun, old, q *model.Request) error {
-	const stillQueued = model.UserError("The previous run is still queued.")
-	if run.CatchUp {
-		return stillQueued
-	}
-
+func resolvePending(ctx context.Context, tx *store.Tx, old, q *model.Request) error {
 	sameRun := old.Requester == q.Requester && old.Options.Check == q.Options.Check && len(old.Options.Hosts) == 0
 	if !sameRun {
 		return nil
@@ -110,5 +83,5 @@ func resolvePending(ctx context.Context, tx *store.Tx, run model.ScheduledRun, o
 	if old.Content != q.Content && requests.NeedsApproval(old) {
 		return requests.Supersede(ctx, tx, old, q)
 	}
-	return stillQueued
+	return model.UserError("The previous run is still queued.")
 }

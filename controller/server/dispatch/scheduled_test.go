@@ -68,7 +68,7 @@ func TestOverlapPolicyDecidesFiring(t *testing.T) {
 			if !errors.Is(err, store.ErrFired) || r.stateOf(t, 1).Interrupts != 0 {
 				t.Errorf("%s: a duplicate firing must have no effect: %v", overlap, err)
 			}
-			if submit(t, r, model.ScheduledRun{CatchUp: true, Hosts: []string{"web1"}}) == "" {
+			if _, err := r.Reconciler.RequestCatchUp(ctx, model.ScheduledRun{Project: "infra", Job: "site", Hosts: []string{"web1"}}); model.Refusal(err) == "" {
 				t.Errorf("%s: a catch-up run must be rejected while the job runs", overlap)
 			}
 			for range 2 { // the second merges with the queued one

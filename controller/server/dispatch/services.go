@@ -51,8 +51,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	s.Reconciler = reconcile.New(s.Requests)
 	env.History.Advise.Store(new(runindex.Adviser(s.Reconciler.Advise)))
 	s.Updates = &updates.Service{DB: env.DB, Projects: env.Projects}
-	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}
-	s.Reconciler.SubmitCheck = s.Watch.SubmitCheck
+	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests, Reconciler: s.Reconciler}
 	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler, tasks: tasks{}}
 	if s.Requests.Sealer == nil { // a single server: the key exists only in this process
 		s.Requests.Sealer, err = cluster.NewSealer([]byte(rand.Text()))

@@ -65,7 +65,9 @@ func TestWatchCheckDelaysNothing(t *testing.T) {
 			return text
 		}
 		check, other := submitCheck(t, e, "site", "web1"), submitCheck(t, e, "other", "web1")
-		if again := submitCheck(t, e, "site", "web2"); again.ID != check.ID || other.State != model.RequestQueued || other.PipelineKind() != "" {
+		again, _, err := e.Watch.SubmitCheck(t.Context(), "infra", "site", []string{"web2"})
+		must(t, err)
+		if again != 0 || other.State != model.RequestQueued || other.PipelineKind() != "" {
 			t.Errorf("got %+v and %+v, want one plain queued check per job", again, other)
 		}
 		if waits(check, 1) != "" || !e.claims(t, check.ID) {

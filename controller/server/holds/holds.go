@@ -275,20 +275,6 @@ func (hs *Service) SkipIfHeld(ctx context.Context, q *model.Request, held []stri
 	return true, err
 }
 
-// Unreachable implements scheduler.Config.Unreachable. It leaves out held hosts, which cannot catch up.
-func (hs *Service) Unreachable(ctx context.Context, job string, since time.Time) (map[string]time.Time, error) {
-	hosts, err := hs.DB.UnreachableHosts(ctx, job, since)
-	if len(hosts) == 0 {
-		return nil, err
-	}
-	project, name, _ := strings.Cut(job, "/")
-	held, err := hs.DB.HeldHosts(ctx, project, name)
-	for _, host := range held {
-		delete(hosts, host)
-	}
-	return hosts, err
-}
-
 // filesOf returns the names of the files that a job reads, as far as its runs tell.
 func (hs *Service) filesOf(ctx context.Context, job, run string, j *jobs.Job) ([]string, error) {
 	last, err := hs.DB.LastFiles(ctx, job)

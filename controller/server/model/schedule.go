@@ -13,8 +13,14 @@ type ScheduledRun struct {
 	// Overlap is the schedule's policy for a run of the job that is still running: "queue",
 	// "cancel", or anything else to skip this one.
 	Overlap string
-	// CatchUp marks a run for hosts that missed one. It is skipped while the job has any open request.
-	CatchUp bool
+}
+
+// Spec returns what is requested for the run.
+func (r ScheduledRun) Spec() RunSpec {
+	return RunSpec{
+		Project: r.Project, Job: r.Job, Requester: Trigger(BySchedule), Reason: r.Reason,
+		Options: Options{Check: r.Check, Hosts: r.Hosts, Schedule: r.Schedule},
+	}
 }
 
 // Firing is a scheduled time and its outcome: a request, or the reason why there is none.

@@ -18,6 +18,23 @@ func BlocksHints(q *model.Request, now time.Time) bool {
 	return Yields(q) && !q.Options.IsComparison() && (q.State != model.RequestRunning || q.Started.IsZero() || now.Sub(q.Started) < usual)
 }
 
+// PrecedesSchedule reports whether an open request of a job counts as a previous run for the
+// request q of a schedule.
+func PrecedesSchedule(open, q *model.Request) bool {
+	by := open.Requester.Kind
+	checksDuringPipeline := open.Delegated && q.Options.Check && !open.Options.Check
+
+	switch {
+	case open.ID == q.ID:
+		return false
+	case open.Options.Parent != nil, checksDuringPipeline: // the queue keeps them apart
+		return false
+	case by == model.ByRemediation, by == model.ByWatch, by == model.ByConverge: // it delays nothing
+		return false
+	}
+	return open.Options.PlanFor == 0 // the request that it plans counts
+}
+
 // Concurrent reports whether the rules let a request run beside others of its job. Pipelines and their stages never do.
 func Concurrent(q *model.Request, c Conditions) bool {
 	return c.Rules != nil && !Yields(q) && q.Options.Parent == nil && q.PipelineKind() == "" && !slices.ContainsFunc(c.rulesOf(q), func(r model.Rules) bool { return !r.Concurrent })

@@ -1,40 +1,21 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"reflect"
 	"slices"
 	"time"
 
 	"volant/controller/server/converge"
+	"volant/controller/server/core"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/revision"
-	"volant/controller/server/store"
-	"volant/controller/server/watch"
 )
 
 // repeatCheckAfter is the pause before a check that has not reached a host is repeated.
 const repeatCheckAfter = time.Minute
-
-// hostChecks limits the checks that assessments request for a host.
-type hostChecks struct {
-	watch.HostLimit
-	requested time.Time
-	lastRun   string // on the host at that time
-}
-
-// mayCheck reports whether the limits of a host allow a check.
-func (h *hostChecks) mayCheck(r store.HostResult, now time.Time) bool {
-	if h == nil {
-		return true
-	}
-
-	pause := converge.FollowRest
-	if r.Run == h.lastRun || r.Status == model.HostUnreachable {
-		pause = repeatCheckAfter
-	}
-	return !h.Limited(now) && now.Sub(h.requested).Abs() >= pause
-}
 
 // requestChecks requests one check of hosts whose assessments want one, if the job has converge or
 // watch. It reports whether any host wants one, now or later.
@@ -43,23 +24,21 @@ func (rc *Service) requestChecks(ctx context.Context, e *evidence, assessments m
 		return false, nil
 	}
 
-	now := rc.Now()
-	checks := e.memory.checks
-	maps.DeleteFunc(checks, func(_ string, h *hostChecks) bool { return now.Sub(h.requested).Abs() > time.Hour })
-
+	name := e.project + "/" + e.job.Name
 	var hosts []string
 	for host, a := range assessments {
 		if !a.check {
 			continue
 		}
 		wanted = true
-		if e.canCheck(host, a, f) && checks[host].mayCheck(e.results[host], now) {
+		last, r := rc.Budget.LastSpent(name, host), e.results[host]
+		wasMissed := r.Started.Before(last) || r.Status == model.HostUnreachable
+		if e.canCheck(host, a, f) && (!wasMissed || rc.Now().Sub(last).Abs() >= repeatCheckAfter) {
 			hosts = append(hosts, host)
 		}
 	}
 	slices.Sort(hosts)
-	hosts = hosts[:min(len(hosts), rc.CheckLimit.Room(now))]
-	if len(hosts) == 0 {
+	if hosts = rc.affordable(name, hosts); len(hosts) == 0 {
 		return wanted, nil
 	}
 
@@ -67,22 +46,11 @@ func (rc *Service) requestChecks(ctx context.Context, e *evidence, assessments m
 	if err != nil || slices.ContainsFunc(open, delaysChecks) {
 		return true, err
 	}
-
-	hosts, err = rc.submitCheck(ctx, e, hosts)
-	if err != nil && model.Refusal(err) == "" {
-		return true, err
+	_, _, err = rc.check(ctx, e.project, e.job.Name, hosts, true)
+	if model.Refusal(err) != "" {
+		return true, nil
 	}
-
-	rc.CheckLimit.Take(now, len(hosts))
-	for _, host := range hosts {
-		if checks[host] == nil {
-			checks[host] = &hostChecks{}
-		}
-		checks[host].Take(now)
-		checks[host].requested = now
-		checks[host].lastRun = e.results[host].Run
-	}
-	return true, nil
+	return true, err
 }
 
 // canCheck reports whether a check would reach a host before a run does, and be of use.
@@ -112,31 +80,131 @@ func delaysChecks(q *model.Request) bool {
 	return q.Options.Converge == nil && changesSoon(q)
 }
 
-// submitCheck requests a check of some of the hosts, and returns those. It has the released
-// revision where that is what they should have: a newer commit would hide whether the inputs
-// matter.
-func (rc *Service) submitCheck(ctx context.Context, e *evidence, hosts []string) (taken []string, _ error) {
-	s := e.survey
-	taken = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !e.history.Hosts[host].Of(s.revision) })
-	if s.listing == nil || len(taken) == 0 {
-		_, taken, err := rc.SubmitCheck(ctx, e.project, e.job.Name, hosts)
-		return taken, err
-	}
-
-	spec := batchOf(s.spec, converge.Batch{Hosts: taken, Inputs: true})
-	spec.Options.Check = true
-	spec.Requester = model.Trigger(model.ByWatch)
-	spec.Reason = "The hosts may differ from what the released revision would write now."
-	q, err := rc.Requests.NewRequest(spec, nil)
-	if err != nil {
-		return taken, err
-	}
-
-	defer rc.Changed()
-	return taken, rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) })
+// CheckHints requests a check of the first host and of those others that can share it, and returns
+// them. It returns none while another check comes first. If the check is refused, the error is a
+// model.UserError.
+func (rc *Service) CheckHints(ctx context.Context, project, job string, hosts []string) (request int64, taken []string, _ error) {
+	return rc.check(ctx, project, job, hosts, false)
 }
 
-// confirmCheck returns a refusal if a host has got another revision while a check of submitCheck
+// check is CheckHints, or the same for hosts that are in doubt.
+func (rc *Service) check(ctx context.Context, project, job string, hosts []string, inDoubt bool) (request int64, taken []string, err error) {
+	s := model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByWatch), Reason: "Watched resources may have changed."}
+	if inDoubt {
+		s.Reason = "The hosts may differ from what the job would write now."
+	}
+	if s.Options, err = rc.sharedOptions(ctx, project, job, hosts); err != nil {
+		return 0, nil, err
+	}
+
+	q, err := rc.newCheck(ctx, s, inDoubt)
+	if err != nil {
+		rc.Budget.Spend(s.FullName(), s.Options.Hosts) // otherwise each pass would try again
+		return 0, s.Options.Hosts, err
+	}
+	if err := rc.request(ctx, []*model.Request{q}, nil); err != nil {
+		return 0, nil, core.Ignore(err, errWaits)
+	}
+	return q.ID, q.Options.Hosts, nil
+}
+
+// sharedOptions returns the first host with the variables of its revision or else of its last run,
+// and the other hosts that have the same. Other variables would turn drift into pending changes.
+func (rc *Service) sharedOptions(ctx context.Context, project, job string, hosts []string) (first model.Options, _ error) {
+	history, historyErr := rc.History.Revisions(ctx, project, job)
+	last, err := rc.DB.LastRequests(ctx, project+"/"+job)
+	if err = cmp.Or(err, historyErr); err != nil {
+		return first, err
+	}
+
+	byRequest := map[int64]model.Options{}
+	var taken []string
+	for i, host := range hosts {
+		id := cmp.Or(history.Hosts[host].Request, last[host])
+		o, known := byRequest[id]
+		if !known {
+			q, err := rc.DB.Request(ctx, id)
+			if err != nil {
+				return first, err
+			}
+			if requests.IsOfJob(q, project, job) {
+				o = variablesOf(q)
+			}
+			byRequest[id] = o
+		}
+		if i == 0 {
+			first = o
+		}
+		if reflect.DeepEqual(o, first) {
+			taken = append(taken, host)
+		}
+	}
+	slices.Sort(taken)
+	first.Hosts = taken
+	return first, nil
+}
+
+// variablesOf returns the options that give another run the variables of a request.
+func variablesOf(q *model.Request) model.Options {
+	return model.Options{Answers: q.Options.Answers, Schedule: q.Options.Schedule, Step: q.Options.Step}
+}
+
+// newCheck returns the request that checks the hosts of a spec, or some of them. It has the newest
+// commit unless checkOfRelease applies. Variables that the job refuses now are replaced by its own.
+func (rc *Service) newCheck(ctx context.Context, s model.RunSpec, inDoubt bool) (*model.Request, error) {
+	s.Options.Check = true
+	if q, err := rc.checkOfRelease(ctx, s, inDoubt); q != nil || err != nil {
+		return q, err
+	}
+
+	q, err := rc.Requests.NewRequest(s, nil)
+	if model.Refusal(err) != "" && s.Options.Schedule != "" { // the schedule may be gone
+		s.Options.Schedule = ""
+		q, err = rc.Requests.NewRequest(s, nil)
+	}
+	if model.Refusal(err) != "" { // the prompts may have changed
+		s.Options = model.Options{Check: true, Hosts: s.Options.Hosts}
+		q, err = rc.Requests.NewRequest(s, nil)
+	}
+	return q, err
+}
+
+// checkOfRelease returns a check of the released revision on those hosts of a spec that have it,
+// where the newest commit is not what they should have. That is so while it has a rejected change,
+// and for a doubt in a job with converge. Otherwise, or if the release cannot run, it returns nil.
+func (rc *Service) checkOfRelease(ctx context.Context, s model.RunSpec, inDoubt bool) (*model.Request, error) {
+	j, _ := rc.Projects.Job(s.Project, s.Job) // the check of a missing job is refused
+	history, historyErr := rc.History.Revisions(ctx, s.Project, s.Job)
+	rejectedBy, err := rc.RejectedBy(ctx, s.FullName())
+	released := history.Released
+	if err = cmp.Or(err, historyErr); err != nil || j == nil || released == nil {
+		return nil, err
+	}
+
+	asConvergence := inDoubt && j.Converge.On
+	avoidsRejected := rejectedBy != 0 && released.Status == revision.Released
+	hosts := slices.DeleteFunc(slices.Clone(s.Options.Hosts), func(host string) bool { return !history.Hosts[host].Of(released.ID) })
+	if len(hosts) == 0 || (!asConvergence && !avoidsRejected) {
+		return nil, nil
+	}
+
+	var q *model.Request
+	was, err := rc.Requests.RollbackRelease(ctx, s.Project, s.Job, released.Request)
+	if err == nil {
+		spec := requests.ConvergenceSpec(was)
+		spec.Requester, spec.Reason = s.Requester, s.Reason
+		spec.Options.Check = true
+		spec.Options.Hosts = hosts
+		spec.Options.Converge.Inputs = asConvergence
+		q, err = rc.Requests.NewRequest(spec, nil)
+	}
+	if model.Refusal(err) != "" {
+		return nil, nil
+	}
+	return q, err
+}
+
+// confirmCheck returns a refusal if a host has got another revision while a check of the release
 // was queued. The check would show the way back as pending changes.
 func (rc *Service) confirmCheck(ctx context.Context, q *model.Request) error {
 	history, err := rc.History.Revisions(ctx, q.Project, q.Job)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
@@ -48,7 +49,7 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 	}
 
 	open, err := rc.DB.OpenRequestsOfJob(ctx, check.Project, check.Job)
-	if err != nil || slices.ContainsFunc(open, changesSoon) {
+	if err != nil || slices.ContainsFunc(open, changesSoon) { // the hosts may get another revision
 		return false, err
 	}
 
@@ -82,24 +83,18 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 		s := requests.RepetitionOf(was, applied.Run, model.ByWatch, "Pending changes may hide drift, so this checks the revision that the hosts have.", hosts...)
 		s.Options.Check = true
 		s.Options.Remediation.Compares = check.Run
-		if err := rc.requestComparison(ctx, check, s); err != nil && model.Refusal(err) == "" {
+		err = core.Ignore(rc.requestComparison(ctx, check, s), store.ErrRequestChanged)
+		if errors.Is(err, errWaits) {
+			return false, nil
+		}
+		if err != nil && model.Refusal(err) == "" {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// changesSoon reports whether an open request changes hosts without waiting for a user.
-func changesSoon(q *model.Request) bool {
-	if q.Options.Check || q.State != model.RequestRunning {
-		return false
-	}
-
-	// The request of a pipeline is running even while that is paused, halted or awaits approval.
-	return !q.Delegated || q.Pipeline == model.PipelineRunning
-}
-
-// requestComparison adds a request, unless a server has done so.
+// requestComparison adds a request. It returns store.ErrRequestChanged if a server has done so.
 func (rc *Service) requestComparison(ctx context.Context, check *model.Request, s model.RunSpec) error {
 	q, err := rc.Requests.NewRequest(s, nil)
 	if err != nil {
@@ -108,15 +103,14 @@ func (rc *Service) requestComparison(ctx context.Context, check *model.Request, 
 
 	isDuplicate := func(r *model.Request) bool {
 		sameCheck := r.Options.IsComparison() && r.Options.Remediation.Compares == check.Run
-		return sameCheck && revision.ID(r.RunSpec) == revision.ID(q.RunSpec)
+		return r.ID != q.ID && sameCheck && revision.ID(r.RunSpec) == revision.ID(q.RunSpec)
 	}
 
-	defer rc.Changed()
-	return rc.DB.Update(ctx, func(tx *store.Tx) error {
+	return rc.request(ctx, []*model.Request{q}, func(tx *store.Tx) error {
 		recent, err := tx.RecentRequests(ctx, q.Project, q.Job, check.Requested.Add(-time.Hour)) // the clocks of servers differ
-		if err != nil || slices.ContainsFunc(recent, isDuplicate) {
-			return err
+		if err == nil && slices.ContainsFunc(recent, isDuplicate) {
+			return store.ErrRequestChanged
 		}
-		return tx.AddRequest(ctx, q)
+		return err
 	})
 }

@@ -440,12 +440,9 @@ func (rc *Service) storeConvergence(ctx context.Context, before converge.State, 
 		return nil
 	}
 
-	err := rc.DB.Update(ctx, func(tx *store.Tx) error {
+	err := rc.request(ctx, added, func(tx *store.Tx) error {
 		after := maps.Clone(d.State)
 		for _, q := range added {
-			if err := tx.AddRequest(ctx, q); err != nil {
-				return err
-			}
 			for _, host := range q.Options.Hosts {
 				c := after[host]
 				c.State = model.ConvergenceRunning
@@ -465,10 +462,6 @@ func (rc *Service) storeConvergence(ctx context.Context, before converge.State, 
 		return err
 	}
 
-	rc.Changed()
-	for _, q := range added {
-		rc.Requests.Announce(ctx, q)
-	}
 	for _, c := range d.Converged {
 		if rc.Converged != nil && !c.Since.IsZero() {
 			rc.Converged(c.Project, c.Job, max(0, rc.Now().Sub(c.Since)), c.New)
@@ -513,9 +506,6 @@ func (rc *Service) announceStop(ctx context.Context, tx *store.Tx, stop model.Co
 func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *jobs.Job) error {
 	if !j.Converge.On {
 		return model.Errorf("Convergence was turned off.")
-	}
-	if q.Options.Check {
-		return rc.confirmCheck(ctx, q)
 	}
 
 	state, f, err := rc.convergenceFacts(ctx, q.Project, j, rc.DB.EnrolledHosts)

@@ -59,7 +59,6 @@ type jobMemory struct {
 
 	compared    inputs.State // what comparisons are with
 	comparisons map[comparisonKey]*inputs.Comparison
-	checks      map[string]*hostChecks
 	candidates  map[candidateKey]candidateState
 	differing   map[differingKey]differingHosts
 
@@ -85,7 +84,7 @@ type comparisonKey struct {
 
 func (rc *Service) memoryOf(name string) *jobMemory {
 	if rc.memories[name] == nil {
-		rc.memories[name] = &jobMemory{checks: map[string]*hostChecks{}}
+		rc.memories[name] = &jobMemory{}
 	}
 	return rc.memories[name]
 }

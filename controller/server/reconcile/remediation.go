@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/budget"
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -24,7 +25,6 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
-	"volant/controller/server/watch"
 	"volant/internal/panics"
 )
 
@@ -38,14 +38,13 @@ type Service struct {
 	secrets  secretReadings
 	// rejections has a knownRejection by PROJECT/JOB.
 	rejections sync.Map
-	// CheckLimit limits the checks after changed inputs, together with those of package watch.
-	CheckLimit watch.FleetLimit
-	// SubmitCheck is that of watch.Jobs.
-	SubmitCheck func(ctx context.Context, project, job string, hosts []string) (request int64, taken []string, err error)
+	// Budget limits the runs that hosts can cause.
+	Budget *budget.Budget
 
 	// Only Pass uses these.
 	memories map[string]*jobMemory // by PROJECT/JOB
 	enrolled *[]model.EnrolledHost // nil until this pass has read them
+	caughtUp time.Time             // see catchUp
 
 	offline atomic.Pointer[[]string] // the hosts that convergence waits for
 }
@@ -53,7 +52,7 @@ type Service struct {
 // New returns a Service, which does nothing until Pass is called.
 func New(r *requests.Service) *Service {
 	return &Service{
-		Env: r.Env, Requests: r, memories: map[string]*jobMemory{},
+		Env: r.Env, Requests: r, Budget: budget.New(func() time.Time { return r.Now() }), memories: map[string]*jobMemory{},
 		surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}, requested: map[string]time.Time{}, changed: map[string]time.Time{}, turn: make(chan struct{}, 1)},
 		secrets: secretReadings{latest: map[string]secretReading{}, running: map[string]bool{}},
 	}
@@ -95,7 +94,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 			wait = min(wait, next.Sub(rc.Now()))
 		}
 	}
-	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx))
+	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx), rc.catchUp(ctx))
 
 	// Each pass reads all hosts, so a large fleet has fewer passes, each with more changes.
 	rest := max(minRest, 4*time.Since(started), time.Duration(rows)*restPerRow)
@@ -137,7 +136,7 @@ func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, 
 			return next, err
 		}
 		if d = remediation.Decide(before, f); len(d.Verify) > 0 {
-			added = rc.verification(f.Requests[before[d.Verify[0]].Request].Request, j, d.Verify)
+			added = rc.verification(ctx, f.Requests[before[d.Verify[0]].Request].Request, d.Verify)
 		} else if added, err = rc.nextRepair(ctx, project, job, d, f); err != nil {
 			return next, err
 		}
@@ -147,15 +146,11 @@ func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, 
 	if keepsRequests && len(store.RemediationChanges(before, d.State)) == 0 {
 		return d.Next, nil
 	}
-	if err := rc.DB.Update(ctx, func(tx *store.Tx) error { return rc.storeDecision(ctx, tx, name, before, d, added) }); err != nil {
-		return next, err
-	}
-
-	rc.Changed()
+	var runs []*model.Request
 	if added != nil {
-		rc.Requests.Announce(ctx, added)
+		runs = append(runs, added)
 	}
-	return d.Next, nil
+	return d.Next, rc.request(ctx, runs, func(tx *store.Tx) error { return rc.storeDecision(ctx, tx, name, before, d, added) })
 }
 
 // remediationFacts reads the requests before the findings, so that the findings include the runs
@@ -247,9 +242,6 @@ func suspendsRemediation(q *model.Request, project, job string) string {
 // storeDecision carries out a decision. added is a new request, or nil.
 func (rc *Service) storeDecision(ctx context.Context, tx *store.Tx, name string, before remediation.State, d remediation.Decision, added *model.Request) error {
 	if added != nil {
-		if err := tx.AddRequest(ctx, added); err != nil {
-			return err
-		}
 		for _, host := range added.Options.Hosts {
 			h := d.State[host]
 			if added.Options.Check {

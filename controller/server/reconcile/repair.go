@@ -165,24 +165,14 @@ func unsafeToRepeat(last *runindex.Applied, was *model.Request, drift remediatio
 
 const lastRun = "the last run here"
 
-// verification returns the check of the current project that follows a remediation, or nil if the
-// job admits none. It has the repair's variables: later checks take them from it, and others would turn
-// drift into pending changes.
-func (rc *Service) verification(repair *model.Request, j *jobs.Job, hosts []string) *model.Request {
+// verification returns the check that follows a repair, or nil if the job admits none.
+func (rc *Service) verification(ctx context.Context, repair *model.Request, hosts []string) *model.Request {
 	s := model.RunSpec{
 		Project: repair.Project, Job: repair.Job, Requester: repair.Requester, Reason: fmt.Sprintf("Check after request %d.", repair.ID),
-		Options: model.Options{Check: true, Hosts: hosts, Answers: repair.Options.Answers, Step: repair.Options.Step},
+		Options: variablesOf(repair),
 	}
-	if repair.Options.Schedule != "" && j.Schedule(repair.Options.Schedule) != nil {
-		s.Options.Schedule = repair.Options.Schedule
-	}
-
-	q, err := rc.Requests.NewRequest(s, nil)
-	if model.Refusal(err) != "" { // the prompts may have changed
-		s.Options.Answers = nil
-		s.Options.Step = nil
-		q, err = rc.Requests.NewRequest(s, nil)
-	}
+	s.Options.Hosts = hosts
+	q, err := rc.newCheck(ctx, s, false)
 	if err != nil {
 		rc.Log.Warn("Requesting the check after a remediation failed", "project", s.Project, "job", s.Job, "error", err)
 		return nil
@@ -204,6 +194,8 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	switch {
 	case requests.IsRepair(q):
 		err = rc.confirmDrift(ctx, q, j)
+	case q.Options.Converge != nil && q.Options.Check:
+		err = rc.confirmCheck(ctx, q)
 	case q.Options.Converge != nil && q.Options.Parent != nil: // the rollback of a rollout
 		_, err = rc.Requests.RollbackRelease(ctx, q.Project, q.Job, q.Options.Converge.Release)
 	case q.Options.Converge != nil:

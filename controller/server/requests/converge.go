@@ -15,7 +15,9 @@ func (rs *Service) asConvergence(s model.RunSpec) (model.RunSpec, error) {
 	}
 	d := s.Definition
 	d.Plan, d.PlanPrivateDiffs, d.Converge = false, false, j.Converge.Model()
-	d.SkipTags = slices.Concat(d.SkipTags, j.Converge.SkipTags)
+	if !s.Options.Check || s.Options.Converge.Inputs { // a check for drift has to see every task
+		d.SkipTags = slices.Concat(d.SkipTags, j.Converge.SkipTags)
+	}
 	s.Rules.Concurrent, s.Rules.StopAboveHosts, s.Rules.StopAbovePercent = false, 0, 0
 	return s, nil
 }

@@ -15,7 +15,6 @@ const (
 	NoTrigger Trigger = iota // only the status is wanted
 	Drift                    // a check has found drift, and the job has remediate
 	Changes                  // a check has found pending changes, which may hide drift
-	Hint                     // a watched resource may have changed
 	CatchUp                  // the host has missed a scheduled run
 	Automatic                // a schedule, an alert or a push runs the job
 	Converge                 // the job has converge, and the host lacks the released revision
@@ -80,8 +79,6 @@ func (h History) Decide(f Facts) Decision {
 
 	switch f.Trigger {
 	case NoTrigger:
-	case Hint:
-		d.Action = Check
 	case Changes:
 		hasOtherRevision := applied != nil && applied != newest
 		if hasOtherRevision && !d.Applied.Incomplete {

@@ -1,68 +1,27 @@
 package scheduler
 
 import (
-	"cmp"
-	"context"
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
-const (
-	// catchUpInterval is how often reconnected hosts are collected into a run.
-	catchUpInterval = 10 * time.Second
-	// maxCatchUpHosts bounds such a run, so that hundreds of hosts that reconnect together take turns.
-	maxCatchUpHosts = 50
-)
-
-// catchUp requests runs for schedules with catch_up, on the hosts with outbound agents that missed
-// the last run and have connected since.
-func (s *Scheduler) catchUp(ctx context.Context) error {
-	connected := s.Connected()
-	if len(connected) == 0 {
-		return nil
-	}
-	pauses, err := s.DB.SchedulePauses(ctx)
-	if err != nil {
-		return err
-	}
-	for _, e := range s.entries() {
-		converges := e.job.Converge.On && !e.Check // the hosts get the released revision instead
-		if e.CatchUp == 0 || converges || e.paused(pauses) != nil {
-			continue
-		}
-		missed, err := s.Unreachable(ctx, e.project+"/"+e.job.Name, s.Now().Add(-time.Duration(e.CatchUp)))
-		if err != nil {
-			return fmt.Errorf("catching up %q: %w", e.name, err)
-		}
-		hosts := reconnected(missed, connected)
-		if len(hosts) == 0 {
-			continue
-		}
-		run := e.run("Catching up on hosts that missed the last run and have reconnected.")
-		run.Hosts, run.CatchUp, run.Overlap = hosts, true, ""
-		rejected, err := s.Submit(ctx, run, func(*store.Tx, int64) error { return nil })
-		if err != nil {
-			return fmt.Errorf("catching up %q: %w", e.name, err)
-		}
-		if rejected != "" { // the next call tries again
-			s.Log.Debug("A catch-up run was postponed", "project", e.project, "job", e.job.Name, "reason", rejected)
-		}
-	}
-	return nil
+// CatchUp is a schedule that runs on the hosts that have missed it, when they return.
+type CatchUp struct {
+	Run    model.ScheduledRun
+	Within time.Duration // after the run that a host has missed
 }
 
-// reconnected returns the hosts that connected after the run they missed, earliest first.
-func reconnected(missed, connected map[string]time.Time) []string {
-	var hosts []string
-	for name, run := range missed {
-		if connected[name].After(run) {
-			hosts = append(hosts, name)
+// CatchUps returns the schedules of a job that catch up and are not paused. In a job with converge
+// only checks do, since its hosts get the released revision instead.
+func CatchUps(project string, j *jobs.Job, pauses []store.SchedulePause) (list []CatchUp) {
+	for _, e := range entriesOf(project, j) {
+		converges := j.Converge.On && !e.Check
+		if e.CatchUp != 0 && !converges && e.paused(pauses) == nil {
+			list = append(list, CatchUp{e.run("Catching up on hosts that missed the last run and have reconnected."), time.Duration(e.CatchUp)})
 		}
 	}
-	slices.SortFunc(hosts, func(a, b string) int { return cmp.Or(connected[a].Compare(connected[b]), strings.Compare(a, b)) })
-	return hosts[:min(len(hosts), maxCatchUpHosts)]
+	return list
 }

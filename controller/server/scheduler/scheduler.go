@@ -1,12 +1,13 @@
-// Package scheduler requests runs at the times that the schedules of jobs name, and for hosts
-// that missed one. Every server runs a scheduler. A scheduled time is recorded in the transaction
-// that adds its request, so it fires once, however many servers there are and whenever they stop.
+// Package scheduler requests runs at the times that the schedules of jobs name. Every server runs
+// a scheduler. A scheduled time is recorded in the transaction that adds its request, so it fires
+// once, however many servers there are and whenever they stop.
 //
 // A time that is skipped or rejected is recorded too, with the reason. The name of a schedule in
 // the database must stay the same across releases, or servers of two releases would each fire it.
 //
 // Package jobs defines the schedules. Package dispatch implements Config.Submit, which adds the
-// request and decides about an overlap with the previous run.
+// request and decides about an overlap with the previous run. Package reconcile requests the runs
+// of [CatchUps].
 package scheduler
 
 import (
@@ -54,11 +55,6 @@ type Config struct {
 	Submit func(ctx context.Context, run model.ScheduledRun, record func(tx *store.Tx, request int64) error) (rejected string, err error)
 	// CheckClock fails while this server's clock disagrees with the database's.
 	CheckClock func() error
-	// Connected returns the hosts with outbound agents and when each connected.
-	Connected func() map[string]time.Time
-	// Unreachable returns the hosts that the last run of PROJECT/JOB did not reach, with that run's
-	// time, if it is after since.
-	Unreachable func(ctx context.Context, job string, since time.Time) (map[string]time.Time, error)
 }
 
 // Scheduler fires schedules. It is safe for concurrent use.
@@ -134,8 +130,6 @@ func (e entry) cursorAt(at time.Time) store.ScheduleCursor {
 func (s *Scheduler) Run(ctx context.Context) error {
 	reconnected, stop := s.DB.Listen("reconnects") // never notified, but listeners wake when PostgreSQL is back
 	defer stop()
-	hosts := time.NewTicker(catchUpInterval)
-	defer hosts.Stop()
 	s.due.Store(new(s.Now()))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -143,9 +137,6 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-hosts.C:
-			s.logFailure(ctx, s.catchUp(ctx))
-			continue
 		case <-timer.C:
 		case <-s.JobsChanged:
 		case <-reconnected:

@@ -76,7 +76,7 @@ func (s *Service) due(j *job, open []*model.Request, now time.Time) (names []str
 			continue
 		}
 		h.since = cmp.Or(h.since, now)
-		if h.Limited(now) {
+		if !s.Budget.PausedUntil(j.String(), name).IsZero() {
 			s.delay(h)
 		} else {
 			names = append(names, name)
@@ -111,7 +111,7 @@ func (s *Service) delay(h *host) {
 // check requests a check of the hosts that are due, as far as the limits of the fleet allow.
 func (s *Service) check(ctx context.Context, j *job, open []*model.Request, now time.Time) error {
 	names := s.due(j, open, now)
-	room := min(len(names), s.Limit.Room(now))
+	room := min(len(names), s.Budget.Room())
 	for _, name := range names[room:] {
 		s.delay(j.hosts[name])
 	}
@@ -123,10 +123,12 @@ func (s *Service) check(ctx context.Context, j *job, open []*model.Request, now 
 	if err != nil && !refused {
 		return err
 	}
-	s.Limit.Take(now, len(taken))
+	if len(taken) == 0 {
+		return nil
+	}
 	j.lastCheck = now
 	for _, name := range taken {
-		j.hosts[name].requested(now, string(refusal))
+		j.hosts[name].requested(string(refusal))
 		if refused {
 			j.hosts[name].checked(now, retryFinished)
 		}

@@ -4,13 +4,12 @@
 // A hint stands until a run registers the host's resources again, so nothing about hints is stored:
 // a server that takes over a job learns them from its own listener.
 //
-// One loop of [Service] owns the state. [JobService] builds the listeners with package executor,
-// and requests the checks with package requests. Such a check starts after all other requests, and
-// none waits for it (see queue.Yields). Repairing the drift that it finds is up to reconcile.
+// One loop of [Service] owns the state. [JobService] builds the listeners with package executor.
+// Package reconcile requests the checks, and repairs the drift that they find. Such a check starts
+// after all other requests, and none waits for it (see queue.Yields).
 package watch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -19,6 +18,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/server/budget"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
@@ -48,7 +48,8 @@ type Jobs interface {
 	// Listen runs the listener of a job until ctx ends or talk returns, and says why it has ended.
 	Listen(ctx context.Context, project, job string, talk func(requests io.Writer, lines io.Reader) error) error
 	// SubmitCheck requests a check of the first host and of those others that can share it, and
-	// returns them. If the check is refused, the error is a model.UserError.
+	// returns them. It returns none while another check comes first. If the check is refused, the
+	// error is a model.UserError.
 	SubmitCheck(ctx context.Context, project, job string, hosts []string) (request int64, taken []string, err error)
 	// HostsOfRun returns the hosts that a running request may be changing, or nil for all.
 	HostsOfRun(q *model.Request) map[string]bool
@@ -59,7 +60,7 @@ type Config struct {
 	DB      *store.DB
 	Jobs    Jobs
 	Changes *runindex.Counter // of requests, projects and statuses
-	Limit   *FleetLimit       // optional; it is shared with the checks of changed inputs
+	Budget  *budget.Budget    // which Jobs.SubmitCheck spends
 	Metrics *metrics.Watch
 	Log     *slog.Logger
 }
@@ -77,7 +78,6 @@ type Service struct {
 
 // New returns a Service, which starts nothing until Run is called.
 func New(c Config) *Service {
-	c.Limit = cmp.Or(c.Limit, &FleetLimit{})
 	return &Service{Config: c, work: panics.Group{Log: c.Log}, wakeups: make(chan struct{}, 1), jobs: map[Name]*job{}}
 }
 

@@ -12,12 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/budget"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/watch/listen"
 	"volant/internal/testkit/storetest"
 	"volant/metrics"
-	"volant/wire"
 )
 
 var site = Name{"infra", "site"}
@@ -41,7 +40,7 @@ func newFixture(t *testing.T, hosts ...string) *fixture {
 		t.Fatal(err)
 	}
 	f := &fixture{t: t, now: time.Now(), here: map[Name]string{site: "a"}, fail: make(chan error)}
-	f.Service = New(Config{DB: db, Jobs: f, Changes: &runindex.Counter{}, Metrics: metrics.NewServer("").Watch, Log: slog.New(slog.DiscardHandler)})
+	f.Service = New(Config{DB: db, Jobs: f, Budget: budget.New(func() time.Time { return f.now }), Changes: &runindex.Counter{}, Metrics: metrics.NewServer("").Watch, Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
 		f.work.Wait()
 		if db.Close() != nil {
@@ -80,6 +79,7 @@ func (f *fixture) Listen(ctx context.Context, _, _ string, _ func(io.Writer, io.
 }
 
 func (f *fixture) SubmitCheck(_ context.Context, _, _ string, hosts []string) (int64, []string, error) {
+	f.Budget.Spend(site.String(), hosts)
 	if f.refusal != nil {
 		return 0, hosts, f.refusal
 	}
@@ -229,39 +229,20 @@ func TestHintThatStaysIsCheckedThreeTimes(t *testing.T) {
 	f.expect("after a refusal", "a")
 }
 
-func TestFloodingHostSlowsDown(t *testing.T) {
-	h, start := &host{}, time.Now()
-	var times []time.Duration
-	for d := time.Duration(0); d < 2*time.Hour; d += time.Second {
-		h.receive(listen.Line{Hint: &wire.Hint{Registered: true, Serial: uint64(d + 1)}})
-		if now := start.Add(d); h.wantsCheck(now) && !h.Limited(now) {
-			h.requested(now, "")
-			times = append(times, d)
-		}
-	}
-	n := len(times)
-	if times[quickChecks-1] != (quickChecks-1)*time.Second || times[quickChecks]-times[quickChecks-1] != firstPause || times[n-1]-times[n-2] != longestPause {
-		t.Errorf("got checks at %v, want %d at once and then pauses from %s to %s", times, quickChecks, firstPause, longestPause)
-	}
-	if h.Limited(start.Add(4 * time.Hour)) {
-		t.Error("want no limit after a quiet time")
-	}
-}
-
 func TestStatusSaysUntilWhenACheckIsDelayed(t *testing.T) {
 	f := newFixture(t, "a")
-	for i := range quickChecks {
+	for i := range budget.QuickRuns {
 		f.hint("a", i+1)
 		f.after(storeEvery)
 		f.finish()
 	}
-	want := f.now.Add(firstPause).Truncate(time.Second)
-	f.hint("a", quickChecks+1)
+	want := f.now.Add(budget.FirstPause).Truncate(time.Second)
+	f.hint("a", budget.QuickRuns+1)
 	f.after(storeEvery)
 	if !f.status("a").DelayedUntil.Equal(want) {
 		t.Errorf("got %+v, want a delay until %s", f.status("a"), want)
 	}
-	f.after(firstPause)
+	f.after(budget.FirstPause)
 	if !f.status("a").DelayedUntil.IsZero() {
 		t.Errorf("got %+v, want no delay after the pause", f.status("a"))
 	}
@@ -269,7 +250,7 @@ func TestStatusSaysUntilWhenACheckIsDelayed(t *testing.T) {
 
 func TestFleetLimitDelaysHints(t *testing.T) {
 	f := newFixture(t)
-	for i := range 3 * maxBatch {
+	for i := range 3 * budget.MaxHosts {
 		f.hint(fmt.Sprint("h", i), 1)
 	}
 	for range 4 {
@@ -279,9 +260,9 @@ func TestFleetLimitDelaysHints(t *testing.T) {
 	if len(f.checks) != 2 {
 		t.Errorf("got %d checks at once, want 2", len(f.checks))
 	}
-	f.after(maxBatch * fleetHostPeriod)
-	if hosts := strings.Fields(strings.Join(f.checks, " ")); len(hosts) != 3*maxBatch {
-		t.Errorf("got checks of %d hosts, want %d", len(hosts), 3*maxBatch)
+	f.after(budget.MaxHosts * budget.HostPeriod)
+	if hosts := strings.Fields(strings.Join(f.checks, " ")); len(hosts) != 3*budget.MaxHosts {
+		t.Errorf("got checks of %d hosts, want %d", len(hosts), 3*budget.MaxHosts)
 	}
 }
 

@@ -40,7 +40,6 @@ type host struct {
 	// unsharedLoss is the last agentLost until the other jobs on the host have been told.
 	unsharedLoss time.Time
 
-	HostLimit
 	stored *model.WatchStatus
 }
 
@@ -93,8 +92,7 @@ func (h *host) wantsCheck(now time.Time) bool {
 }
 
 // requested notes a check of the host, or why none could be requested.
-func (h *host) requested(now time.Time, refusal string) {
-	h.Take(now)
+func (h *host) requested(refusal string) {
 	h.since, h.delayed, h.retry, h.refusal = time.Time{}, false, time.Time{}, refusal
 	h.introduced = h.line.Hint == nil || !h.line.Hint.Registered
 	h.tries++

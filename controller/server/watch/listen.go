@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/reconcile"
 	"volant/controller/server/requests"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
@@ -25,8 +26,9 @@ import (
 // JobService implements Jobs, and says which hosts are watched.
 type JobService struct {
 	*core.Env
-	Executor *executor.Executor
-	Requests *requests.Service
+	Executor   *executor.Executor
+	Requests   *requests.Service
+	Reconciler *reconcile.Service
 }
 
 // listeningServer returns the ID of the server that runs the listeners of a project, or "". All

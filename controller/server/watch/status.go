@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/server/budget"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
@@ -21,7 +22,7 @@ const (
 )
 
 // status returns what is to be stored about a host, or nil. Updated is not set.
-func (j *job) status(name string, now time.Time) *model.WatchStatus {
+func (j *job) status(name string, b *budget.Budget, now time.Time) *model.WatchStatus {
 	h := j.hosts[name]
 	s := &model.WatchStatus{Project: j.Project, Job: j.Job, Host: name, Registered: h.registered, AgentLost: h.agentLost}
 	switch {
@@ -38,8 +39,8 @@ func (j *job) status(name string, now time.Time) *model.WatchStatus {
 	}
 	if hint := h.line.Hint; hint != nil && h.heard && j.failure == "" {
 		s.Root, s.Watched, s.NotWatched = hint.Root, max(0, hint.Watched), max(0, hint.NotWatched)
-		if h.wantsCheck(now) && h.Limited(now) {
-			s.DelayedUntil = h.pauseEnd(now).UTC().Truncate(time.Second)
+		if h.wantsCheck(now) {
+			s.DelayedUntil = b.PausedUntil(j.String(), name).UTC().Truncate(time.Second)
 		}
 		for _, u := range hint.Unwatched[:min(len(hint.Unwatched), wire.MaxHintExcluded)] {
 			s.Unwatched = append(s.Unwatched, model.Unwatched{Kind: clip(string(u.Resource.Kind)), Name: clip(u.Resource.Name), Reason: clip(u.Reason)})
@@ -71,7 +72,7 @@ func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
 	var listening, problems int
 	for _, j := range s.jobs {
 		for name, h := range j.hosts {
-			status := j.status(name, now)
+			status := j.status(name, s.Budget, now)
 			if status != nil && status.Problem != "" {
 				problems++
 			} else if status != nil && h.heard {

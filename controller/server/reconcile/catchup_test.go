@@ -1,13 +1,12 @@
-package scheduler
+package reconcile
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
 )
 
-func TestCatchUpTakesReconnectedHostsInTurns(t *testing.T) {
+func TestCatchUpTakesReconnectedHostsInOrder(t *testing.T) {
 	run := time.Date(2027, 1, 10, 3, 30, 0, 0, time.UTC)
 	missed := map[string]time.Time{"back": run, "first": run, "away": run, "blind": run}
 	connected := map[string]time.Time{
@@ -17,12 +16,5 @@ func TestCatchUpTakesReconnectedHostsInTurns(t *testing.T) {
 	}
 	if got := reconnected(missed, connected); !slices.Equal(got, []string{"first", "back"}) {
 		t.Errorf("got %v, want first and back", got)
-	}
-	for i := range 400 {
-		name := fmt.Sprint("laptop", i)
-		missed[name], connected[name] = run, run.Add(time.Minute)
-	}
-	if got := reconnected(missed, connected); len(got) != maxCatchUpHosts {
-		t.Errorf("got %d hosts, want %d", len(got), maxCatchUpHosts)
 	}
 }
