@@ -107,8 +107,12 @@ func (d *decider) departs(c model.Convergence) bool {
 	if c.State == model.ConvergenceDeparted {
 		// The row stays while the host has a revision. Without it, pages would show the host's
 		// last status, and its return would go unnoticed.
-		_, applied := d.History.Hosts[c.Host]
-		if d.Now.Sub(c.Finished) > keepDeparted && !applied {
+		applied, hasRevision := d.History.Hosts[c.Host]
+		isForgotten := d.Now.Sub(c.Finished) > keepDeparted && !hasRevision
+
+		// A later commit has added the host again, which the listing of the release cannot show.
+		isBack := applied.Started.After(c.Finished) && d.History.IsAhead(c.Host) && !c.Enrolled && d.unlisted(c.Host)
+		if isForgotten || isBack {
 			delete(d.State, c.Host)
 		}
 		return true

@@ -346,3 +346,20 @@ func TestPlanWithoutChangesDoesNotConvergeFailedNewHost(t *testing.T) {
 	j.expect(0)
 	j.expectState("w2", model.ConvergenceDone, "")
 }
+
+func TestDepartureEndsWhenALaterCommitAddsTheHostAgain(t *testing.T) {
+	j := newJob(t)
+	j.Listing.Hosts["w1"] = true
+	j.expect(0, "w1")
+	j.end()
+	j.expect(0)
+	delete(j.Listing.Hosts, "w1")
+	j.expect(time.Minute)
+	j.expectState("w1", model.ConvergenceDeparted, "")
+
+	j.run(revision.Event{Revision: "b", Applied: []string{"w1"}}) // with a limit, so it releases nothing
+	j.expect(time.Minute)
+	if c, known := j.state["w1"]; known {
+		t.Errorf("expected the departure to end, got %+v", c)
+	}
+}

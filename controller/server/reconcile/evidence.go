@@ -354,7 +354,7 @@ func (e *evidence) removedHosts() (hosts []string) {
 	}
 
 	for host, r := range e.results {
-		if _, known := e.rows[host]; known || e.survey.parsed.Has(host) {
+		if _, known := e.rows[host]; known || e.survey.parsed.Has(host) || !e.ranReleasedInventory(host) {
 			continue
 		}
 		s := e.snapshotOf(r.Run) // hosts that tasks add were never in the inventory
@@ -363,6 +363,13 @@ func (e *evidence) removedHosts() (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+// ranReleasedInventory reports whether a host has had a revision that is not newer than the
+// release. Otherwise a later commit may have added it, which the release's listing cannot have.
+func (e *evidence) ranReleasedInventory(host string) bool {
+	_, hasRevision := e.history.Hosts[host]
+	return hasRevision && !e.history.IsAhead(host)
 }
 
 // lister returns converge.Visibility.Listed.
