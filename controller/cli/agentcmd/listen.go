@@ -39,16 +39,16 @@ func listenMain(ctx context.Context, p *cli.Process, opt *agentOptions) error {
 	}
 	o := listen.Options{Scope: opt.Scope, Fleet: fleet.Config{Key: key, Name: run.ControllerName(), Version: j.Release, StateDir: j.StateDir(), MaxSSH: max(1, opt.Forks)}}
 	for _, s := range others {
-		problem := listen.NoAgent
+		line := listen.NoAgent(s.Host)
 		if s.Error != "" {
-			problem = listen.Problem("The host's connection settings are invalid", errors.New(s.Error))
+			line = listen.Line{Host: s.Host, Problem: listen.Problem("The host's connection settings are invalid", errors.New(s.Error))}
 		}
-		o.Problems = append(o.Problems, listen.Line{Host: s.Host, Problem: problem})
+		o.Problems = append(o.Problems, line)
 	}
 	for _, t := range targets {
 		switch {
 		case t.Transient == enrol.TransientAlways:
-			o.Problems = append(o.Problems, listen.Line{Host: t.Name, Problem: listen.NoAgent})
+			o.Problems = append(o.Problems, listen.NoAgent(t.Name))
 		case len(wire.WatchKey(opt.Scope, t.Name)) > wire.MaxWatchKey:
 			o.Problems = append(o.Problems, listen.Line{Host: t.Name, Problem: "The host's name is too long."})
 		default:

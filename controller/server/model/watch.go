@@ -25,6 +25,10 @@ type WatchStatus struct {
 	// DelayedUntil is set while a hint waits because the host has had many checks.
 	DelayedUntil time.Time `json:"delayed_until,omitzero"`
 
+	// Unreachable and Unchecked are the problems that affect the host's status.
+	Unreachable bool `json:"unreachable,omitempty"`
+	Unchecked   bool `json:"unchecked,omitempty"`
+
 	Registered bool      `json:"registered,omitempty" doc:"The host's agent knew what to watch when it last answered"`
 	AgentLost  time.Time `json:"agent_lost,omitzero" doc:"Since when that agent is missing, or replaced by one that does not know"`
 }

@@ -2,13 +2,11 @@ package reconcile
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
-	"volant/controller/watch/listen"
 )
 
 // readWatchProblems notes which hosts have lost their agents, have a change that no check has
@@ -26,7 +24,7 @@ func (e *evidence) readWatchProblems(ctx context.Context, db store.Reader, now t
 		if !s.AgentLost.IsZero() {
 			e.agentLost[s.Host] = s.AgentLost
 		}
-		if s.Problem == model.ProblemUnchecked {
+		if s.Unchecked {
 			e.unchecked[s.Host] = runindex.Cause{Text: causeUncheckedChange, Status: model.HostUnknown}
 		}
 		if staysUnreachable(s, e.results[s.Host], now) {
@@ -38,7 +36,7 @@ func (e *evidence) readWatchProblems(ctx context.Context, db store.Reader, now t
 
 // staysUnreachable reports whether a host has failed to reconnect, and has had no run since.
 func staysUnreachable(s model.WatchStatus, r store.HostResult, now time.Time) bool {
-	if !strings.HasPrefix(s.Problem, listen.Unreachable) || r.Started.After(s.Updated) {
+	if !s.Unreachable || r.Started.After(s.Updated) {
 		return false
 	}
 	alreadyShown := r.Cause == causeUnwatched // another error text renews s.Updated

@@ -6,11 +6,10 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
-	"volant/controller/watch/listen"
 )
 
 func TestWatchedHostThatStaysUnreachable(t *testing.T) {
-	const timedOut = listen.Unreachable + ": timeout."
+	const timedOut = "The agent is unreachable: timeout."
 	now := time.Now()
 	for name, c := range map[string]struct {
 		problem, cause     string
@@ -21,12 +20,12 @@ func TestWatchedHostThatStaysUnreachable(t *testing.T) {
 		"rebooting":       {timedOut, "", time.Second, time.Hour, false},
 		"another error":   {timedOut, causeUnwatched, time.Second, time.Hour, true},
 		"run since":       {timedOut, "", time.Hour, time.Minute, false},
-		"another problem": {listen.NoAgent, "", time.Minute, time.Hour, false},
+		"another problem": {"The host has no resident agent.", "", time.Minute, time.Hour, false},
 	} {
 		var result store.HostResult
 		result.Started = now.Add(-c.runAge)
 		result.Cause = c.cause
-		status := model.WatchStatus{Problem: c.problem, Updated: now.Add(-c.problemAge)}
+		status := model.WatchStatus{Unreachable: c.problem == timedOut, Updated: now.Add(-c.problemAge)}
 		if got := staysUnreachable(status, result, now); got != c.want {
 			t.Errorf("%s: expected %t, got %t", name, c.want, got)
 		}

@@ -70,7 +70,7 @@ func (h *host) noteAgent(now time.Time) {
 		return
 	}
 
-	lacksSet := hint != nil || h.line.Problem == listen.NoAgent
+	lacksSet := hint != nil || h.line.NoAgent
 	if lacksSet && h.registered {
 		h.registered = false
 		h.agentLost = now.UTC().Truncate(time.Millisecond)
@@ -83,7 +83,7 @@ func (h *host) noteAgent(now time.Time) {
 func (h *host) wantsCheck(now time.Time) bool {
 	retryDue := !h.retry.IsZero() && !now.Before(h.retry)
 	switch hint := h.line.Hint; {
-	case hint == nil && (h.agentLost.IsZero() || h.line.Problem != listen.NoAgent):
+	case hint == nil && (h.agentLost.IsZero() || !h.line.NoAgent):
 		return false
 	case hint == nil, !hint.Registered:
 		return h.known && (!h.introduced || retryDue)
@@ -108,9 +108,17 @@ func (h *host) checked(now time.Time, pause time.Duration) {
 	}
 }
 
+// isUnchecked reports whether the agent still reports a change after the checks for it.
+func (h *host) isUnchecked(now time.Time) bool {
+	if hint := h.line.Hint; hint == nil || !hint.Registered || h.refusal != "" {
+		return false
+	}
+	outlastsCheck := !h.clearedBy.IsZero() && now.After(h.clearedBy)
+	return h.serial != 0 && (h.tries >= maxTries || outlastsCheck)
+}
+
 // problem says why a change on the host would not be found.
 func (h *host) problem(now time.Time) string {
-	outlastsCheck := !h.clearedBy.IsZero() && now.After(h.clearedBy)
 	switch hint := h.line.Hint; {
 	case hint == nil:
 		return h.line.Problem
@@ -118,7 +126,7 @@ func (h *host) problem(now time.Time) string {
 		return "A check could not be requested. " + h.refusal
 	case !hint.Registered:
 		return "Nothing is watched until a run or a check of the job reaches the host."
-	case h.serial != 0 && (h.tries >= maxTries || outlastsCheck):
+	case h.isUnchecked(now):
 		return model.ProblemUnchecked
 	}
 	return ""

@@ -31,7 +31,7 @@ func (j *job) status(name string, b *budget.Budget, now time.Time) *model.WatchS
 	case j.failure != "":
 		s.Problem = clip(j.failure)
 	case h.heard:
-		s.Problem = clip(h.problem(now))
+		s.Problem, s.Unreachable, s.Unchecked = clip(h.problem(now)), h.line.Unreachable, h.isUnchecked(now)
 	case j.listener != nil && now.Sub(j.listener.started) > reportTimeout:
 		s.Problem = "The server does not listen to this host. It may not be in the job's inventory."
 	default:

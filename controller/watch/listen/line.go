@@ -20,6 +20,9 @@ type Line struct {
 	Hint *wire.Hint `json:"hint,omitempty"`
 	// Problem is a sentence that says why no hints arrive.
 	Problem string `json:"problem,omitempty"`
+	// Unreachable and NoAgent are the problems that a server acts on.
+	Unreachable bool `json:"unreachable,omitempty"`
+	NoAgent     bool `json:"no_agent,omitempty"`
 }
 
 // Request is an instruction to the listener.

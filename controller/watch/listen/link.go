@@ -15,11 +15,10 @@ import (
 	"volant/wire"
 )
 
-// Unreachable starts the problem of a host that cannot be connected to.
-const Unreachable = "The agent is unreachable"
-
-// NoAgent is the problem of a host without a resident agent.
-const NoAgent = "The host has no resident agent."
+// NoAgent returns the line of a host without a resident agent.
+func NoAgent(host string) Line {
+	return Line{Host: host, Problem: "The host has no resident agent.", NoAgent: true}
+}
 
 // notConnected is the problem of a host whose first attempt to connect takes long.
 const notConnected = "The agent has not answered yet."
@@ -36,7 +35,7 @@ type link struct {
 // hold connects again and again until ctx ends.
 func (l *link) hold(ctx context.Context) {
 	var b backoff
-	cancelReport := l.reportLater(notConnected) // the server still shows the last listener's status
+	cancelReport := l.reportLater(Line{Problem: notConnected, Unreachable: true}) // the server still shows the last listener's status
 	defer func() { cancelReport() }()
 	for {
 		var up time.Time
@@ -77,9 +76,10 @@ func (l *link) hold(ctx context.Context) {
 	}
 }
 
-func (l *link) report(problem string) {
+func (l *link) report(problem Line) {
 	for _, host := range l.hosts {
-		l.lines.put(Line{Host: host, Problem: problem})
+		problem.Host = host
+		l.lines.put(problem)
 	}
 }
 
@@ -88,7 +88,7 @@ func (l *link) report(problem string) {
 const reportLossAfter = 10 * time.Second
 
 // reportLater reports problem after reportLossAfter. No report follows the return of cancel.
-func (l *link) reportLater(problem string) (cancel func()) {
+func (l *link) reportLater(problem Line) (cancel func()) {
 	var once sync.Once
 	timer := time.AfterFunc(reportLossAfter, func() { once.Do(func() { l.report(problem) }) })
 	return func() {
@@ -108,21 +108,21 @@ const (
 
 const maxProblem = 400 // bytes of an error in a problem
 
-func classify(err error) (problem string, kind failure) {
+func classify(err error) (problem Line, kind failure) {
 	switch {
 	case errors.Is(err, fleet.ErrFlood):
-		return "The agent sent too many hints and is ignored for a while.", misbehaved
+		return Line{Problem: "The agent sent too many hints and is ignored for a while."}, misbehaved
 	case errors.Is(err, fleet.ErrInvalidHint):
-		return "The agent sent an invalid hint and is ignored for a while.", misbehaved
+		return Line{Problem: "The agent sent an invalid hint and is ignored for a while."}, misbehaved
 	case errors.Is(err, fleet.ErrCannotWatch):
-		return "The agent is too old to watch for drift. Run `volant agent upgrade`.", lasting
+		return Line{Problem: "The agent is too old to watch for drift. Run `volant agent upgrade`."}, lasting
 	case errors.Is(err, bootstrap.ErrNoAgent):
-		return NoAgent, lasting
+		return NoAgent(""), lasting
 	}
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok && !slices.Contains([]bootstrap.Kind{bootstrap.KindResolve, bootstrap.KindConnect, bootstrap.KindTimeout, bootstrap.KindStart}, e.Kind) {
 		kind = lasting
 	}
-	return Problem(Unreachable, err), kind
+	return Line{Problem: Problem("The agent is unreachable", err), Unreachable: true}, kind
 }
 
 // Problem returns a Line.Problem that consists of a summary and an error, whose text may come from a host.

@@ -58,10 +58,10 @@ func TestOnlyALastingLossIsReported(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- l.lines.write(ctx, &out) }()
-		cancel := l.reportLater("Restarting.")
+		cancel := l.reportLater(Line{Problem: "Restarting."})
 		<-time.After(reportLossAfter / 2)
 		cancel()
-		l.reportLater("Down.")
+		l.reportLater(Line{Problem: "Down."})
 		<-time.After(reportLossAfter + time.Second)
 		stop()
 		const want = `{"host":"a","problem":"Down."}` + "\n"
