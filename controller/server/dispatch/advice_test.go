@@ -26,7 +26,7 @@ func TestAdviceAndWarningsNameTheSafeStepUntilACommitCorrectsTheChange(t *testin
 			must(t, adviceErr, rejectedErr, err)
 			warnings, err := r.Requests.Rollbacks().Warnings(r.ana, draft)
 			must(t, err)
-			if strings.Contains(advice, step) != wantsAdvice || strings.Contains(advice, converge.RunToApply) == wantsAdvice {
+			if strings.Contains(advice, step) != wantsAdvice || strings.Contains(advice, "Do not run the job yet") != wantsAdvice {
 				t.Errorf("%s: expected the safe step in place of a run: %t, got %q", when, wantsAdvice, advice)
 			}
 			if (rejectedBy != 0) != wantsAdvice {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/converge"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
@@ -26,11 +25,11 @@ type knownRejection struct {
 	rejected *revision.Revision
 }
 
-// Advise returns a reason about PROJECT/JOB. If it advises running the job, and that would apply a
-// rejected change, it also names the safe step.
+// Advise returns a reason why a host of PROJECT/JOB waits. If running the job would apply a rejected
+// change, it adds that and the safe step.
 func (rc *Service) Advise(ctx context.Context, name, reason string) (string, error) {
-	if !strings.Contains(strings.ToLower(reason), "run the job") {
-		return reason, nil
+	if reason == "" {
+		return "", nil
 	}
 
 	ctx = model.Unrestricted(ctx) // the caller may see the reason, and so the job
@@ -44,13 +43,8 @@ func (rc *Service) Advise(ctx context.Context, name, reason string) (string, err
 		return reason, err
 	}
 
-	step := requests.SafeStep(name, history)
-	if strings.Contains(reason, waitSkippable) { // a rollback leaves out those tasks too
-		step = requests.CorrectFirst
-	}
-	reason = strings.TrimSuffix(strings.TrimSuffix(reason, converge.RunToApply), " Run the job.")
-	warning := " Running the job now would apply a rejected change again: " + rejected.Cause() + " " + step
-	return strings.TrimSpace(strings.TrimSpace(reason) + warning), nil
+	const warning = "%s Do not run the job yet, since that would apply a rejected change again: %s %s"
+	return fmt.Sprintf(warning, reason, rejected.Cause(), requests.SafeStep(name, history)), nil
 }
 
 // presentRejection returns the rejected revision whose change a run of a job with the default
