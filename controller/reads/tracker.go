@@ -1,5 +1,5 @@
-// Package reads tracks which variables, groups, other hosts and environment variables the tasks of
-// each host read. A server uses that to tell which hosts a changed input affects.
+// Package reads tracks which variables, groups, other hosts, environment variables and secret stores
+// the tasks of each host read. A server uses that to tell which hosts a changed input affects.
 //
 // When in doubt, a read counts: one too many costs a check, and a missed one hides a change.
 //
@@ -22,6 +22,8 @@ const (
 	Group
 	Environment
 	Peer
+	// Store is a lookup that reads a secret from a store outside the project.
+	Store
 	kinds
 )
 

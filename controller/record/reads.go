@@ -22,6 +22,8 @@ type Reads struct {
 	Peers map[string]string `json:"peers,omitempty"`
 	// Environment has the hosts whose tasks have read each environment variable of the controller.
 	Environment map[string]string `json:"environment,omitempty"`
+	// Stores has the hosts whose tasks have used each lookup that reads a secret from a store.
+	Stores map[string]string `json:"stores,omitempty"`
 
 	// Skippable is nil unless the run had jobenv.SkippableTags.
 	Skippable *Skippable `json:"skippable,omitempty"`

@@ -15,7 +15,7 @@ const entrySize = 16
 
 // hostSets returns the maps of the line whose values are Ranges.
 func (r *Reads) hostSets() []map[string]string {
-	sets := []map[string]string{r.Variables, r.Groups, r.Peers, r.Environment, {"": r.Hidden}}
+	sets := []map[string]string{r.Variables, r.Groups, r.Peers, r.Environment, r.Stores, {"": r.Hidden}}
 	for _, byDigest := range r.Values {
 		sets = append(sets, byDigest)
 	}

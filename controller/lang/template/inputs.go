@@ -3,6 +3,7 @@ package template
 import (
 	"volant/controller/lang/jinja"
 	"volant/controller/reads"
+	"volant/internal/lazyregexp"
 )
 
 // Inputs is notified of what a scope reads besides variables, which Vars and Hosts can observe.
@@ -13,6 +14,8 @@ type Inputs interface {
 	ReadOrder(name string)
 	// ReadEnvironment is called when an environment variable is read, or reads.Everything.
 	ReadEnvironment(name string)
+	// ReadStore is called when a lookup reads a secret from a store outside the project.
+	ReadStore(lookup string)
 	// Reader is the host for which the scope renders.
 	Reader() string
 }
@@ -80,6 +83,14 @@ func (e *Engine) runsProgram(lookup string) bool {
 	base, _ := short(lookup)
 	_, own := e.table.own("lookup", lookup, builtinLookups[base] != nil)
 	return own || execLookups[base] != nil
+}
+
+// localSecrets matches those of secretStores whose results follow from the project, or are random.
+var localSecrets = lazyregexp.New(`(?i)(^|[._])(password|unvault|sops|merge_secrets)$`)
+
+// readsStore reports whether a lookup returns a secret that may change without a commit.
+func readsStore(lookup string) bool {
+	return secretStores.MatchString(lookup) && !localSecrets.MatchString(lookup)
 }
 
 // ReadEnvironment notes that a plugin may read any environment variable.

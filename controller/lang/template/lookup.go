@@ -227,6 +227,9 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	s.watchLookup(l)
 	if s.opt.Inputs != nil && s.e.runsProgram(l.Name) {
 		inputs(s).readEnvironment(reads.Everything)
+		if readsStore(l.Name) {
+			s.opt.Inputs.ReadStore(l.Name)
+		}
 	}
 	if s.e.opt.Acted != nil && s.e.mayAct(l.Name) {
 		s.e.opt.Acted()

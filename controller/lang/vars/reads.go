@@ -82,6 +82,9 @@ var _ template.Inputs = hosts{}
 // Reader implements template.Inputs.
 func (h hosts) Reader() string { return h.c.reader.Host() }
 
+// ReadStore implements template.Inputs.
+func (h hosts) ReadStore(lookup string) { h.c.reader.Add(reads.Store, lookup) }
+
 // ReadEnvironment implements template.Inputs.
 func (h hosts) ReadEnvironment(name string) { h.c.reader.Add(reads.Environment, name) }
 

@@ -73,7 +73,7 @@ func (in *inputs) line() *record.Reads {
 	for _, handler := range in.tracker.Handlers() {
 		eachHandler[handler] = taskReaders{}
 	}
-	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}}
+	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}, reads.Store: {}}
 	peers := peerReaders{byPlace: make([]ranges, len(in.hosts))}
 	covered := make([]bool, len(in.hosts))
 	recorded := map[reads.Input]string{}
@@ -107,6 +107,7 @@ func (in *inputs) line() *record.Reads {
 		}
 	}
 	l.Variables, l.Groups, l.Environment = readers[reads.Variable].texts(), readers[reads.Group].texts(), readers[reads.Environment].texts()
+	l.Stores = readers[reads.Store].texts()
 	in.expandOrder(l.Variables)
 	l.ByHandlers = byHandlers.texts()
 	l.Handlers = byHandlers.names()

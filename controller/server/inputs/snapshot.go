@@ -57,6 +57,7 @@ type Snapshot struct {
 	// These are sorted lists of hosts, in the maps by what they have read.
 	reached, failed, inSync, hidden       []string
 	variables, groups, peers, environment map[string][]string
+	stores                                map[string][]string
 }
 
 // secretUse is a secret and the way in which a run gets it.
@@ -131,7 +132,7 @@ func newStored(r *record.Report) *stored {
 	s.Reads = record.Reads{
 		Variables: convertAll(reads.Variables), Groups: convertAll(reads.Groups), Peers: convertAll(reads.Peers),
 		Environment: convertAll(reads.Environment), Values: record.Values{}, Secrets: reads.Secrets, Hidden: convert(reads.Hidden),
-		Skippable: reads.Skippable, Handlers: reads.Handlers,
+		Skippable: reads.Skippable, Handlers: reads.Handlers, Stores: convertAll(reads.Stores),
 	}
 	convertReaders := func(h *record.Readers) *record.Readers {
 		if h == nil {
@@ -252,7 +253,7 @@ func (s *stored) snapshot() *Snapshot {
 		variables: readers(s.Reads.Variables), groups: readers(s.Reads.Groups), peers: readers(s.Reads.Peers),
 		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable, handlers: s.Reads.Handlers, unread: s.unreadByHost(),
 		handlerHosts: newTaskReaders(s.Reads.ByHandlers, s.Hosts), onlyFailed: newTaskReaders(s.Reads.OnlyFailed, s.Hosts),
-		eachHandler: map[string]*taskReaders{},
+		eachHandler: map[string]*taskReaders{}, stores: readers(s.Reads.Stores),
 	}
 	for handler, readers := range s.Reads.EachHandler {
 		out.eachHandler[handler] = newTaskReaders(readers, s.Hosts)
@@ -327,6 +328,20 @@ func (s *Snapshot) NamesSecret(name string) bool {
 		}
 	}
 	return false
+}
+
+// StoresOf returns the sorted lookups with which a host has read secrets. The run may be nil.
+func (s *Snapshot) StoresOf(host string) (lookups []string) {
+	if s == nil {
+		return nil
+	}
+	for lookup, readers := range s.stores {
+		if contains(readers, host) {
+			lookups = append(lookups, lookup)
+		}
+	}
+	slices.Sort(lookups)
+	return lookups
 }
 
 // ReadsGroups reports whether the run has read the members of a group.
