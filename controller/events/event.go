@@ -296,6 +296,9 @@ type Outcome struct {
 	// Target is a keyed digest of the action and its arguments without the content, if the action
 	// determines all content of one file. Otherwise it is "".
 	Target string
+	// OnlyRestarts means that the task or item restarts or reloads a service, and changes nothing
+	// else.
+	OnlyRestarts bool
 	// NotEvaluated means that strict_check skipped the task or item.
 	NotEvaluated bool
 	// Offline is as in Counts.

@@ -239,6 +239,8 @@ type (
 		Input   string `json:"input,omitempty"`
 		Offline bool   `json:"offline,omitempty"` // see events.Counts
 		Rescued bool   `json:"rescued,omitempty"` // see events.Outcome
+		// OnlyRestarts is the events.Outcome.OnlyRestarts of a change.
+		OnlyRestarts bool `json:"only_restarts,omitempty"`
 		// NotEvaluated means that strict_check skipped the task or item.
 		NotEvaluated bool  `json:"not_evaluated,omitempty"`
 		At           int64 `json:"at"`

@@ -88,6 +88,8 @@ type Finding struct {
 	Triggered bool `json:"-"`
 	// OnlyRefreshes marks a change that only refreshes the package lists, on all of its hosts.
 	OnlyRefreshes bool `json:"-"`
+	// OnlyRestarts marks a change that only restarts or reloads services, on all of its hosts.
+	OnlyRestarts bool `json:"-"`
 	// Rescued has the hosts on which a rescue section has handled the failure.
 	Rescued map[string]bool `json:"-"`
 
@@ -380,6 +382,8 @@ func (b *Builder) noteChanges(l *Result, items []*Result) {
 			l.ChangedBy = it.ChangedBy
 		}
 	}
+	changesMore := func(r *Result) bool { return isChanged(r) && !r.OnlyRestarts }
+	l.OnlyRestarts = l.OnlyRestarts || (slices.ContainsFunc(items, isChanged) && !slices.ContainsFunc(items, changesMore))
 	f := b.add(l, StateChanged, "")
 	f.OnlyRefreshes = f.OnlyRefreshes && l.onlyRefreshes()
 	b.change(f, append(items, l))
@@ -411,6 +415,10 @@ func (b *Builder) add(l *Result, state State, message string) *Finding {
 		message = strings.ReplaceAll(message, l.Host, "HOST")
 	}
 	key := fmt.Sprint(t.ID, "\x00", t.Path, "\x00", state, "\x00", message)
+	onlyRestarts := state == StateChanged && l.OnlyRestarts
+	if onlyRestarts { // the same task may have to start the service on other hosts
+		key += "\x00restarts"
+	}
 	f := b.found[key]
 	if f == nil {
 		f = &Finding{Task: t.Name, Number: t.Number, Path: t.Path, State: state, Message: message, Unjudged: t.Unjudged, Triggered: t.Handler}
@@ -419,6 +427,7 @@ func (b *Builder) add(l *Result, state State, message string) *Finding {
 		switch state {
 		case StateChanged:
 			f.OnlyRefreshes = true // until noteChanges sees another result
+			f.OnlyRestarts = onlyRestarts
 			b.out.Changed = append(b.out.Changed, f)
 		case StateNotEvaluated:
 			b.out.NotEvaluated = append(b.out.NotEvaluated, f)

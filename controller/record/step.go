@@ -345,6 +345,7 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 		l.NoLog = t.NoLog && !s.task.NoLog
 		l.Ignore = t.IgnoreUnreachable && !s.task.IgnoreUnreachable
 	}
+	l.OnlyRestarts = c == Changed && o.OnlyRestarts
 	if c == Changed && t.Check {
 		l.Input = o.Input
 	} else if c == Changed {
