@@ -21,6 +21,9 @@ type laterUndo struct {
 	Run   string                   `json:"run"`
 	Hosts map[record.UndoState]int `json:"hosts"`
 
+	// ReversedBy is the undo of this undo that has brought changes of the run back.
+	ReversedBy string `json:"reversed_by,omitempty"`
+
 	untouched int // the partly undone hosts on which nothing was reversed
 }
 
@@ -42,7 +45,16 @@ func (u laterUndo) String() string {
 	if u.untouched > 0 {
 		counts = append(counts, fmt.Sprintf("%d not undone", u.untouched))
 	}
-	return fmt.Sprintf("%s (%s)", record.Cell(u.Run), strings.Join(counts, ", "))
+	text := fmt.Sprintf("%s (%s)", record.Cell(u.Run), strings.Join(counts, ", "))
+	if u.ReversedBy != "" {
+		text += ", but " + record.Cell(u.ReversedBy) + " has brought changes back"
+	}
+	return text
+}
+
+// stands reports whether the undo has restored something, and was not reversed.
+func (u laterUndo) stands() bool {
+	return u.ReversedBy == "" && u.Hosts[record.HostUndone]+u.Hosts[record.HostPartlyUndone] > u.untouched
 }
 
 // undosOf finds the undos of a run, oldest first, without previews.
@@ -52,7 +64,13 @@ func undosOf(dir record.Dir, id string) (undos []laterUndo) {
 	slices.Reverse(ids)
 	for _, other := range ids[:min(len(ids), maxLaterRuns)] {
 		if hosts, untouched := undoneHosts(dir.Path(other), id, false); len(hosts) > 0 {
-			undos = append(undos, laterUndo{other, hosts, untouched})
+			u := laterUndo{Run: other, Hosts: hosts, untouched: untouched}
+			for _, again := range undosOf(dir, other) { // it ends, since these are later still
+				if again.stands() {
+					u.ReversedBy = again.Run
+				}
+			}
+			undos = append(undos, u)
 		}
 	}
 	return undos

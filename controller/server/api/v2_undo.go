@@ -95,6 +95,8 @@ type Reversal struct {
 	ChangesRemain  List[string] `json:"changes_remain,omitempty" doc:"The hosts on which changes remain. Only in the list of the undo"`
 	UnknownEffects List[string] `json:"unknown_effects,omitempty" doc:"The hosts on which commands ran whose effects are unknown. Only in the list of the undo"`
 	NotReached     List[string] `json:"not_reached,omitempty" doc:"The hosts before which the undo stopped. Only in the list of the undo"`
+
+	Redone List[string] `json:"redone_hosts,omitempty" doc:"Those of hosts on which the undo was itself undone, so changes of the run are back"`
 }
 
 // Hold keeps a job from changing hosts after an undo or a lockout.
@@ -123,7 +125,7 @@ func runChangeOf(g *runindex.ChangeGroup) RunChange {
 }
 
 func reversalOf(v model.Reversal) Reversal {
-	return Reversal{v.Target, v.Run, map[bool]string{false: "undo", true: "lockout"}[v.Lockout], v.State, v.Check, v.Hosts, v.ChangesRemain, v.UnknownEffects, v.NotReached}
+	return Reversal{v.Target, v.Run, map[bool]string{false: "undo", true: "lockout"}[v.Lockout], v.State, v.Check, v.Hosts, v.ChangesRemain, v.UnknownEffects, v.NotReached, v.Redone}
 }
 
 func (v *v2) undo() {
@@ -188,6 +190,6 @@ func (v *v2) reversals(ctx context.Context, in *RunPage) ([]Reversal, error) {
 	if err := v.report(ctx, in.Run, func(r *record.Report) { own = runindex.ReversalsOf(r) }); err != nil {
 		return nil, err
 	}
-	later, err := v.History.Index.ReversalsOf(ctx, in.Run)
+	later, err := v.History.LaterReversals(ctx, in.Run)
 	return each(append(own, later...), reversalOf), err
 }

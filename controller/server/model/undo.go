@@ -137,6 +137,13 @@ type Reversal struct {
 	Hosts   []string
 	// These are among Hosts, as record.Undone says. They are not stored, so only the reporting run has them.
 	ChangesRemain, UnknownEffects, NotReached []string
+	// Redone are those of Hosts on which the undo was itself undone. It is not stored.
+	Redone []string
+}
+
+// StandingHosts returns Hosts without Redone.
+func (v Reversal) StandingHosts() []string {
+	return Without(v.Hosts, slices.Sorted(slices.Values(v.Redone)))
 }
 
 // TargetRun returns Target, or its run if Target is a lockout revert.

@@ -164,7 +164,7 @@ func resultOrder(g *runindex.ChangeGroup) int {
 
 // laterReversals returns what later runs report about a run, without previews, and its open undo requests.
 func (p *runPages) laterReversals(ctx context.Context, id string, q *model.Request) (list []model.Reversal, open []*model.Request) {
-	list, _ = p.History.Index.ReversalsOf(ctx, id) // a run is also shown without the database
+	list, _ = p.History.LaterReversals(ctx, id) // a run is also shown without the database
 	if q != nil {
 		open, _ = p.History.Index.OpenRequestsOfJob(ctx, q.Project, q.Job)
 	}
