@@ -129,7 +129,7 @@ func TestUnrelatedChangeDoesNotSpreadARejectedRevision(t *testing.T) {
 			file  string
 			state model.RequestState
 			text  string
-		}{{"README", model.RequestCanceled, "files have not changed"}, {"site.yml", model.RequestQueued, ""}} {
+		}{{"README", model.RequestCanceled, "no commit has corrected it"}, {"site.yml", model.RequestQueued, ""}} {
 			r.edit(t, c.file, "- hosts: web\n")
 			var request int64
 			rejected, err := r.Queue.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: "site"}, func(_ *store.Tx, id int64) error {

@@ -8,13 +8,13 @@ import (
 	"volant/controller/change/summary"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
-// holdsProvisionally reports whether only the end of an undo tells which hosts stay held. The undo
-// of a rollout holds all its hosts, because it rejects the revision.
+// holdsProvisionally reports whether only the end of an undo tells which hosts stay held.
 func holdsProvisionally(o model.Options) bool {
-	return o.Undo != nil && !o.Check && o.Parent == nil
+	return o.Undo != nil && !o.Check
 }
 
 // FinishStep returns what the end of a request does about holds, or nil.
@@ -29,7 +29,22 @@ func (hs *Service) FinishStep(ctx context.Context, q *model.Request) (func(*stor
 	} else if errors.Is(err, store.ErrUnavailable) {
 		return nil, err
 	}
+	if q.Options.Parent != nil && len(leftAlone) > 0 {
+		history, err := hs.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
+		if err != nil {
+			return nil, err
+		}
+		// The undo of a rollout may reject its revision, so the hosts that keep that stay held.
+		leftAlone = slices.DeleteFunc(leftAlone, func(host string) bool { return !hasLaterRevision(history, host, q.Options.Parent.Pipeline) })
+	}
 	return func(tx *store.Tx) error { return confirmHold(ctx, tx, q, leftAlone) }, nil
+}
+
+// hasLaterRevision reports whether a later request than a rollout has given a host the revision
+// that it runs, and nothing speaks against that revision.
+func hasLaterRevision(history revision.History, host string, rollout int64) bool {
+	r := history.ByID(history.Hosts[host].Revision)
+	return r != nil && r.Status != revision.Rejected && r.Request > rollout && history.Hosts[host].Rollout != rollout
 }
 
 // confirmHold ends the provisional hold of an undo on the hosts that it left alone, which keep the

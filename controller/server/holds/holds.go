@@ -4,9 +4,9 @@
 // An undo adds a hold when it is claimed, a lockout when its request is closed, and a rollout when
 // a gate fails. Packages dispatch and rollouts store the hold in the transaction of that change. A
 // hold ends when a user releases it or when its files change. If they still have the change that an
-// undo has removed, a user must also request the job. The hold of a gate also ends when the gate
-// passes or is skipped. A rollback ends those of the revisions that it replaces, and adds one on
-// the hosts that keep them.
+// undo has removed or a gate has rejected, a user must also request the job. The hold of a gate
+// also ends when the gate passes or is skipped. A rollback ends those of the revisions that it
+// replaces, and adds one on the hosts that keep them.
 package holds
 
 import (
@@ -203,7 +203,7 @@ func (hs *Service) releaseIfChanged(ctx context.Context, h model.Hold) error {
 type comparison struct {
 	content     model.Content
 	changed     bool // in something that the job reads
-	keepsUndone bool // but not in what the undo has removed
+	keepsUndone bool // but not in what the undo has removed, or the gate has rejected
 }
 
 // compare returns the comparison for the present content of a project.
@@ -220,7 +220,7 @@ func (hs *Service) compare(ctx context.Context, h model.Hold, p *projects.Projec
 	}
 	digest, err := hs.jobDigest(p, j, files)
 	c.changed = err == nil && digest != h.Digest
-	if c.changed && h.ByUndo() {
+	if c.changed && (h.ByUndo() || h.ByGate()) {
 		if c.keepsUndone, err = hs.Requests.Rollbacks().KeepsUndoneChange(model.Unrestricted(ctx), p, h.Run, files); err != nil {
 			return c, err
 		}

@@ -11,7 +11,6 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
-	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
 )
 
@@ -82,10 +81,9 @@ func definitionOf(p *projects.Project, job string) string {
 	return selectionOf(p, job) + string(text)
 }
 
-// KeepsUndoneChange reports whether a project still has the change that the undo of a run has
-// removed: all in which the run's commit differs from the release, among some files and in the
-// job's definition. It is false if that change is unknown, or if a gate has rejected it and would
-// judge it again.
+// KeepsUndoneChange reports whether a project still has the change of a run that was undone or
+// has failed a gate: all in which the run's commit differs from the release, among some files and
+// in the job's definition. It is false if that change is unknown.
 func (rb Rollbacks) KeepsUndoneChange(ctx context.Context, p *projects.Project, run string, files []string) (bool, error) {
 	undone, err := rb.DB.RequestOfRun(ctx, run)
 	if undone == nil || undone.Content.Commit == "" || isOfOtherRef(undone.Content) {
@@ -94,9 +92,6 @@ func (rb Rollbacks) KeepsUndoneChange(ctx context.Context, p *projects.Project, 
 	history, err := rb.History.Revisions(ctx, undone.Project, undone.Job)
 	if history.Released == nil {
 		return false, err
-	}
-	if r := history.ByID(revision.ID(undone.RunSpec)); r != nil && r.Gate {
-		return false, nil
 	}
 
 	s := model.RunSpec{Project: undone.Project, Job: undone.Job}

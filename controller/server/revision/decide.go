@@ -29,7 +29,7 @@ type Facts struct {
 	// Newest is the revision of the latest check or, for CatchUp and Automatic, of the requested run.
 	Newest string
 	Hold   *model.Hold
-	// Unchanged is a rollout that has failed a gate, if Newest differs from its revision only in files that the job does not read.
+	// Unchanged is a rollout that has failed a gate, if Newest still has its change.
 	Unchanged int64
 }
 
@@ -111,7 +111,7 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	case f.Hold != nil:
 		return WhyHeld
 	case f.Unchanged != 0 && !releasedSinceGate:
-		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and the job's files have not changed since. Only a user can request it again.", f.Unchanged)
+		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and no commit has corrected it since. Only a user can request it again.", f.Unchanged)
 	case f.Trigger == Automatic && !newest.failedGate() && !newest.rolledBack(): // an undo holds its hosts instead
 		return ""
 	case f.Trigger == Drift && applied.rejected():
