@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ var RollbackCommand = &cli.Command{
 		Examples: []manual.Item{
 			{Term: "volant rollback shop/site --reason 'error rate'", Text: "go back to the previous release"},
 			{Term: "volant rollback shop/site --to 5b1e0c7a", Text: "go back to the release of a commit"},
+			{Term: "volant rollback shop/site --skip-unreachable", Text: "go back although a host is down"},
 		},
 		See: []string{"volant revisions", "volant undo"},
 	},
@@ -41,7 +43,10 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 		RunOnce bool    `help:"Allow tasks with run_once, such as migrations, to change something."`
 		Reason  string  `placeholder:"TEXT" help:"The reason, for approvers and the audit log."`
 		Force   bool    `help:"Ignore maintenance windows and a pause. For administrators, with --reason."`
-		Job     string  `arg:"" help:"The job, as PROJECT/JOB."`
+
+		SkipUnreachable bool `help:"Leave out hosts that cannot be reached. They get the release when they return."`
+
+		Job string `arg:"" help:"The job, as PROJECT/JOB."`
 	}
 	if err := cli.Parse(p, &opt, "", args); err != nil {
 		return err
@@ -50,7 +55,7 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 	if !pathElement(project) || !pathElement(job) {
 		return cli.UsageError("specify the job as PROJECT/JOB, such as infra/site")
 	}
-	rollback := &client.Rollback{RunOnce: opt.RunOnce, Reason: opt.Reason, Force: opt.Force}
+	rollback := &client.Rollback{RunOnce: opt.RunOnce, Reason: opt.Reason, Force: opt.Force, SkipUnreachable: opt.SkipUnreachable}
 	if opt.To != nil {
 		if rollback.To = *opt.To; rollback.To == "" { // as from an unset variable
 			return cli.UsageError("--to is empty")
@@ -99,21 +104,28 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 	return j.follow(ctx, c, request, j.showRollback)
 }
 
-// showRollback is showRequest for a rollback, which can fail although its run has succeeded.
+// showRollback is showRequest for a rollback, which can fail although its run has succeeded. It
+// ends with the hosts that the rollback did not reach.
 func (p *runner) showRollback(ctx context.Context, c *client.Client, r *client.Request) error {
-	err := p.showRequest(ctx, c, r)
-	if err != nil || r.Pipeline != "" {
-		return err
+	result := p.showRequest(ctx, c, r)
+	if _, hasEnded := errors.AsType[*cli.Exit](result); (result != nil && !hasEnded) || errors.Is(result, errHalted) || ctx.Err() != nil {
+		return result
 	}
-	for !r.Ended() {
+
+	r, err := c.Request(ctx, r.ID)
+	for err == nil && !r.Ended() {
 		time.Sleep(pollPipelineEvery) // the API does not announce changes of a request
-		if r, err = c.Request(ctx, r.ID); err != nil {
-			return err
-		}
+		r, err = c.Request(ctx, r.ID)
 	}
-	if r.Error == "" {
-		return nil
+	if err != nil {
+		return cmp.Or(result, err)
 	}
-	p.printStatus("%s", record.Printable(r.Error))
-	return &cli.Exit{Code: codeUnsuccessful}
+	if result == nil && r.Error != "" {
+		p.printStatus("%s", record.Printable(r.Error))
+		result = &cli.Exit{Code: codeUnsuccessful}
+	}
+	for _, warning := range r.Warnings {
+		p.printStatus("%s", record.Printable(warning))
+	}
+	return result
 }

@@ -30,7 +30,7 @@ type Pipeline struct {
 	Status     PipelineStatus     `json:"status"`
 	Message    string             `json:"message,omitempty" doc:"Why it waits or has ended"`
 	Held       List[string]       `json:"held_hosts,omitempty" doc:"Left out because the job is held on them, even if the status is succeeded"`
-	Pending    List[string]       `json:"pending_hosts,omitempty" doc:"Left to convergence, because they were offline, gone or changed by convergence before their wave or slice"`
+	Pending    List[string]       `json:"pending_hosts,omitempty" doc:"They get the revision later, because they were offline, gone or changed by convergence before their wave or slice"`
 	StartedAt  time.Time          `json:"started_at"`
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
 	Check      bool               `json:"check,omitempty" doc:"It is in check mode"`
@@ -189,7 +189,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 			return g
 		})
 		out.Stages = append(out.Stages, PipelineStage{
-			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.State, Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
+			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.ShownState(), Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
 			Departed: s.Departed, Release: s.Release, Health: s.Health, Skipped: s.Skipped,
 			Attempts:  each(s.Attempts, func(a model.Attempt) StageAttempt { return StageAttempt{a.Request, a.Run, a.Failed} }),
 			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished, Results: s.Results,

@@ -34,6 +34,8 @@ type RollbackInput struct {
 	RunOnce bool   `json:"run_once,omitempty" doc:"Allow tasks with run_once to change something"`
 	Reason  string `json:"reason,omitempty" doc:"For approvers and the audit log"`
 	Force   bool   `json:"force,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
+
+	SkipUnreachable bool `json:"skip_unreachable,omitempty" doc:"Leave out hosts that cannot be reached. They get the revision when they return"`
 }
 
 // RevisionQuery is the input of list-revisions.
@@ -49,7 +51,8 @@ func (v *v2) revisions() {
 	submit(v, "POST /jobs/{project}/{job}/rollback", "roll-back-job", "Request a rollback to an earlier release",
 		func(ctx context.Context, in *JobBody[RollbackInput]) (*model.Request, error) {
 			b := in.Body
-			return v.Services.Requests.Rollbacks().RollBack(ctx, in.Project, in.Job, b.To, requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce}, b.Reason)
+			o := requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce, SkipUnreachable: b.SkipUnreachable}
+			return v.Services.Requests.Rollbacks().RollBack(ctx, in.Project, in.Job, b.To, o, b.Reason)
 		})
 }
 

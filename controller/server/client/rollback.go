@@ -14,6 +14,8 @@ type Rollback struct {
 	RunOnce bool   `json:"run_once,omitempty"`
 	Reason  string `json:"reason,omitempty"`
 	Force   bool   `json:"force,omitempty"`
+
+	SkipUnreachable bool `json:"skip_unreachable,omitempty"`
 }
 
 // JobPath returns the path of a job below /api/v2/.

@@ -202,7 +202,8 @@ func (dq *Queue) usablePlan(ctx context.Context, q, check *model.Request) (*runi
 	}
 
 	f := p.Report.Failures[0]
-	return p, model.Errorf("No host would change, but not all could be planned. Task %.100q on %s: %.500s", f.Task.Name, record.Cell(model.HostList(f.Hosts)), record.Cell(f.Message))
+	return p, model.Errorf("No host would change, but not all could be planned. Task %.100q on %s: %.500s%s",
+		f.Task.Name, record.Cell(model.HostList(f.Hosts)), record.Cell(f.Message), requests.SkipAdvice(q))
 }
 
 // foundNoHosts reports whether the plan of a request has no hosts. Offline hosts count only if

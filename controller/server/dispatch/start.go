@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"volant/controller/record"
+	"volant/controller/server/core"
 	"volant/controller/server/datadir"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
@@ -68,6 +69,11 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	case spec.NeedsPlan() || q.NeedsPlan():
 		return nil, dq.requestPlan(ctx, q, spec)
 	case spec.PipelineKind() != "":
+		if err := dq.Rollouts.RefuseRollback(ctx, q); core.Transient(err) || ctx.Err() != nil {
+			return nil, cmp.Or(err, ctx.Err())
+		} else if err != nil {
+			return nil, dq.notStarted(ctx, q, queue.FailPlan, model.CausePlanFailed, err)
+		}
 		return &prepared{request: q, spec: spec, step: dq.pipelineStep(context.WithoutCancel(ctx), q, spec)}, nil
 	}
 
@@ -287,7 +293,7 @@ func containsRequest(list []*model.Request, id int64) bool {
 func (dq *Queue) pipelineStep(ctx context.Context, q *model.Request, spec model.RunSpec) func(*store.Tx) error {
 	p := &model.Pipeline{
 		ID: q.ID, Project: q.Project, Job: q.Job, Kind: spec.PipelineKind(), State: model.PipelineRunning, Started: dq.Now(),
-		ApprovalTimeout: cmp.Or(spec.Rules.ApprovalTimeout, queue.DefaultApprovalTimeout), Converges: spec.Converges(),
+		ApprovalTimeout: cmp.Or(spec.Rules.ApprovalTimeout, queue.DefaultApprovalTimeout), Converges: spec.LeavesHostsPending(),
 		Check: spec.Options.Check,
 	}
 	r := spec.Definition.Rollout

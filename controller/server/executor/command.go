@@ -49,7 +49,7 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 			return nil, nil, err
 		}
 	}
-	if s.Converges() {
+	if s.LeavesHostsPending() || s.Options.Converge.IsForReturnedHosts() {
 		required, err := e.narrowToPlanned(ctx, s, &selection)
 		if err != nil {
 			return nil, nil, err

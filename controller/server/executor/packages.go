@@ -28,11 +28,11 @@ func (e *Executor) PassPackageVersions(ctx context.Context, s model.RunSpec, cmd
 	case !o.RunsJob():
 	case o.Plan != nil && o.Parent != nil && o.Parent.Kind == model.StageWave:
 		handover, err = e.versionsForWave(ctx, s)
-	case o.Plan != nil && s.Converges(): // hosts that catch up need its versions
+	case o.Plan != nil && s.LeavesHostsPending(): // hosts that catch up need its versions
 		handover = &versions.Handover{}
 	case o.Plan == nil && o.Converge != nil:
 		handover, err = e.versionsOfRelease(ctx, o.Converge)
-		if o.Parent != nil && o.Parent.Kind == model.StageRollback { // no gate follows it
+		if o.Converge.Returned || (o.Parent != nil && o.Parent.Kind == model.StageRollback) { // no gate follows it
 			handover = withoutUpgrades(handover)
 		}
 	case o.Plan == nil && o.Remediation != nil && o.Remediation.Run != "":

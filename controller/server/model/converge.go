@@ -18,7 +18,12 @@ type ConvergenceRun struct {
 	Serial  bool     `json:"serial,omitempty"` // a play has serial, so the run does not overlap with other convergence runs
 	Inputs  bool     `json:"inputs,omitempty"` // some hosts have the revision, but not its present inputs
 	Groups  []string `json:"groups,omitempty"` // the run fails before its first task if one of these groups is empty
+
+	Returned bool `json:"returned,omitempty"` // the release is a rollback that has left the hosts out, in a job without converge
 }
+
+// IsForReturnedHosts returns Returned. r may be nil.
+func (r *ConvergenceRun) IsForReturnedHosts() bool { return r != nil && r.Returned }
 
 // Repeats reports whether the run has the content of an earlier request, and the job's current rules.
 func (o Options) Repeats() bool { return o.Remediation != nil || o.Converge != nil }

@@ -25,15 +25,19 @@ type Pipeline struct {
 	KeptUpgrades string `json:",omitempty"`
 	// NothingUndone says with PipelinePartlyUndone that hosts were left alone, and none is undone.
 	NothingUndone bool `json:",omitempty"`
+	// HadSucceeded says that it was PipelineSucceeded when its first undo was requested.
+	HadSucceeded bool `json:",omitempty"`
 
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration
 	Gated, UndoOnFailure  bool
 	MaxFailures           int  // hosts
 	Unplanned             int  // hosts, which count as failed
-	Converges             bool `json:",omitempty"` // its job has converge
+	Converges             bool `json:",omitempty"` // see RunSpec.LeavesHostsPending
 	Check                 bool `json:",omitempty"` // it was requested in check mode
 	Complete              bool // its slices have all hosts of the job
+	// UnplannedHosts are sorted. Releases before 0.6.0 stored only their number.
+	UnplannedHosts []string `json:",omitempty"`
 	// New are the sorted hosts of the waves that a converging job had not configured before.
 	New []string `json:",omitempty"`
 	// Previous is the request of the release that the hosts had before the rollout, or 0.

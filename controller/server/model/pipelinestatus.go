@@ -65,3 +65,16 @@ func (s *Stage) LastRun() string {
 	}
 	return ""
 }
+
+// ShownState returns the state that users see. The rollout goes past a wave within max_failures,
+// but one that has failed on all its hosts has not succeeded.
+func (s *Stage) ShownState() StageState {
+	if s.State != StageSucceeded || len(s.Attempts) == 0 {
+		return s.State
+	}
+	failed := Without(s.Attempts[len(s.Attempts)-1].Failed, s.Departed)
+	if len(failed) > 0 && len(failed) == len(Without(s.Hosts, s.Departed)) {
+		return StageFailed
+	}
+	return s.State
+}

@@ -10,15 +10,27 @@ func (s RunSpec) Converges() bool {
 	return s.Definition != nil && s.Definition.Converge != nil && s.Options.Undo == nil && s.Options.Command == nil
 }
 
-// ReleasesToLaterHosts reports whether the success of a spec releases a revision that convergence then applies.
+// LeavesHostsPending reports whether a host that a run of the spec never reaches fails nothing,
+// because it gets the revision when it returns.
+func (s RunSpec) LeavesHostsPending() bool {
+	skips := s.Options.Rollback != nil && s.Options.Rollback.SkipUnreachable && s.Options.Undo == nil
+	return s.Converges() || skips
+}
+
+// ReleasesToLaterHosts reports whether the success of a spec releases a revision that other hosts
+// then get without a request.
 func (s RunSpec) ReleasesToLaterHosts() bool {
-	return s.Converges() && s.Options.RunsJob() && !s.Options.Partial() && !s.Options.Repeats()
+	return s.LeavesHostsPending() && s.Options.RunsJob() && !s.Options.Partial() && !s.Options.Repeats()
 }
 
 // ApprovalScope says what the approval of a spec allows besides its own run, or returns "".
 func (s RunSpec) ApprovalScope() string {
 	if !s.ReleasesToLaterHosts() {
 		return ""
+	}
+
+	if !s.Converges() {
+		return "The approval also covers the hosts that are unreachable now. They get this revision when they return, without a plan or another approval."
 	}
 
 	text := "The approval also covers hosts that arrive or return later. They get this revision without a plan or another approval."

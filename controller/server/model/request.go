@@ -142,3 +142,8 @@ type RequestQuery struct {
 	Offset    int
 	Limit     int // required
 }
+
+// EndedCanceled reports whether a request has ended, and was canceled during its run.
+func (q *Request) EndedCanceled() bool {
+	return q.State == RequestFinished && q.Cause == CauseCanceled
+}

@@ -15,6 +15,8 @@ type Rollback struct {
 	Holds    []int64            `json:"holds,omitempty" doc:"The holds that end when the rollback starts"`
 	RunOnce  bool               `json:"run_once,omitempty" doc:"Tasks with run_once may change something"`
 
+	SkipUnreachable bool `json:"skip_unreachable,omitempty" doc:"Hosts that cannot be reached are left out, and get the revision when they return"`
+
 	// Unselected are sorted.
 	Unselected []string `json:"unselected_hosts,omitempty" doc:"The hosts that keep a replaced revision, because the earlier plays do not select them"`
 

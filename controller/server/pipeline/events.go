@@ -11,12 +11,13 @@ import (
 
 // Prepared gives a new pipeline its stages, or says why it must not start.
 type Prepared struct {
-	Stages                 []model.Stage
-	Unplanned, MaxFailures int
-	Refusal                string
-	Complete               bool
-	Held, Pending          []string // sorted
-	ChangesPackages        bool     // an implicit gate follows each wave
+	Stages          []model.Stage
+	MaxFailures     int
+	Refusal         string
+	Complete        bool
+	Unplanned       []string // sorted
+	Held, Pending   []string // sorted
+	ChangesPackages bool     // an implicit gate follows each wave
 	// These are as in model.Pipeline.
 	New               []string
 	Previous          int64
@@ -27,7 +28,8 @@ func (e Prepared) apply(m *machine) bool {
 	if !Preparing(&m.Pipeline) {
 		return false
 	}
-	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
+	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), len(e.Unplanned), e.MaxFailures, e.Complete
+	m.UnplannedHosts = e.Unplanned
 	m.Held, m.Pending = e.Held, e.Pending
 	m.New = e.New
 	m.Gated = m.Gated || e.ChangesPackages

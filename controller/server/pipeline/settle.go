@@ -90,13 +90,27 @@ func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
 		text = fmt.Sprintf("%s failed, and max_failures allows %d.", plural.Count(n, "host"), m.MaxFailures)
 	}
+	if hosts := missedHosts(&m.Pipeline); len(hosts) > 0 {
+		text += " These hosts were not reached or could not be planned: " + model.HostList(hosts) + "."
+	}
 	if len(m.Held) > 0 {
 		text += " Held hosts were left out: " + model.HostList(m.Held) + "."
 	}
 	if len(m.Pending) > 0 {
-		text += " Pending hosts were left to convergence: " + model.HostList(m.Pending) + "."
+		text += " Pending hosts were not reached, and get a released revision when they return: " + model.HostList(m.Pending) + "."
 	}
 	return strings.TrimSpace(text + skippedSentence(&m.Pipeline) + departedSentence(Departed(&m.Pipeline)))
+}
+
+// missedHosts returns the sorted hosts that count as failed although no task has failed on them.
+func missedHosts(p *model.Pipeline) []string {
+	hosts := p.UnplannedHosts
+	for _, s := range p.Stages {
+		if s.Kind == model.StageWave && len(s.Attempts) > 0 {
+			hosts = union(hosts, model.Without(s.Attempts[len(s.Attempts)-1].Lost, union(s.Departed, s.Skipped)))
+		}
+	}
+	return hosts
 }
 
 // fail halts a rollout, undoes it or rolls it back.

@@ -91,6 +91,7 @@ func undoName(wave model.Stage, attempt int) string {
 // startUndo adds the stages of an undo, after an approval by team unless that is "".
 func (m *machine) startUndo(u model.PipelineUndoRequest, team string) {
 	u.First, u.Before, u.BeforeCause, u.BeforeMessage = len(m.Stages), m.State, m.Cause, m.Message
+	m.HadSucceeded = m.HadSucceeded || m.State == model.PipelineSucceeded
 	u.Message += u.Sentences()
 	u.FindRuns = NeedsSurvey(&m.Pipeline)
 	u.Verify = HasReleased(&m.Pipeline)

@@ -36,6 +36,9 @@ type Service struct {
 	examined map[int64]examined // by check; only Pass uses it
 	surveys  surveys
 	secrets  secretReadings
+	returns  returnProbes
+	// Reachable is requests.Service.ReachableHosts.
+	Reachable func(context.Context, *model.Request) ([]string, error)
 	// rejections has a knownRejection by PROJECT/JOB.
 	rejections sync.Map
 	// Budget limits the runs that hosts can cause.
@@ -53,8 +56,9 @@ type Service struct {
 func New(r *requests.Service) *Service {
 	return &Service{
 		Env: r.Env, Requests: r, Budget: budget.New(func() time.Time { return r.Now() }), memories: map[string]*jobMemory{},
-		surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}, requested: map[string]time.Time{}, changed: map[string]time.Time{}, turn: make(chan struct{}, 1)},
-		secrets: secretReadings{latest: map[string]secretReading{}, running: map[string]bool{}},
+		Reachable: r.ReachableHosts,
+		surveys:   surveys{latest: map[string]survey{}, running: map[string]bool{}, requested: map[string]time.Time{}, changed: map[string]time.Time{}, turn: make(chan struct{}, 1)},
+		secrets:   secretReadings{latest: map[string]secretReading{}, running: map[string]bool{}},
 	}
 }
 
@@ -72,7 +76,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	wait := core.PollInterval
 	rc.enrolled = nil
 	due, rows, convergeErr := rc.convergeAll(ctx)
-	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx))
+	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx), rc.probeReturns(ctx))
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(rc.Now()))
 	}

@@ -198,6 +198,8 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 		err = rc.confirmCheck(ctx, q)
 	case q.Options.Converge != nil && q.Options.Parent != nil: // the rollback of a rollout
 		_, err = rc.Requests.RollbackRelease(ctx, q.Project, q.Job, q.Options.Converge.Release)
+	case q.Options.Converge.IsForReturnedHosts():
+		err = rc.confirmReturned(ctx, q)
 	case q.Options.Converge != nil:
 		err = rc.confirmConvergence(ctx, q, j)
 	case q.Options.RollsBack():

@@ -30,6 +30,8 @@ func (rs *Service) Rollbacks() Rollbacks { return Rollbacks{rs} }
 type RollbackOptions struct {
 	Force   bool // as in model.Options
 	RunOnce bool // as in model.Rollback
+
+	SkipUnreachable bool // as in model.Rollback
 	// Shown is the EffectDigest of the rollback that the user has confirmed, or "" for any.
 	Shown string
 }
@@ -61,6 +63,7 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 	}
 	s.Options.Force = o.Force
 	s.Options.Rollback.RunOnce = o.RunOnce
+	s.Options.Rollback.SkipUnreachable = o.SkipUnreachable
 
 	q, err := rb.NewRequest(s, auth.From(ctx))
 	if err != nil {

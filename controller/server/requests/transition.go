@@ -43,6 +43,11 @@ func Transition(ctx context.Context, tx *store.Tx, q *model.Request, event queue
 	if err := tx.UpdateRequest(ctx, before, &after); err != nil {
 		return nil, err
 	}
+	if after.EndedCanceled() {
+		if err := tx.MarkRunCanceled(ctx, after.Run); err != nil {
+			return nil, err
+		}
+	}
 	if after.Options.RollsBack() && before.Started.IsZero() && !after.Started.IsZero() {
 		if err := beginRollback(ctx, tx, &after); err != nil {
 			return nil, err

@@ -11,11 +11,12 @@ import (
 	"volant/controller/server/revision"
 )
 
-// Warnings returns what the requester of an open request must know.
+// Warnings returns what the requester of an open request or of an ended rollback must know.
 func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []string, err error) {
 	var text string
 	switch {
 	case !q.State.Open():
+		text, err = rb.UnreachedNote(ctx, q)
 	case q.Options.RollsBack():
 		return rb.RollbackWarnings(ctx, q.RunSpec)
 	case q.Options.Undo != nil:

@@ -216,6 +216,12 @@ func Rejects(p *model.Pipeline) bool {
 	return FailedGate(p) || p.State == model.PipelineUndone || p.State == model.PipelinePartlyUndone
 }
 
+// StaysSucceeded reports whether a rollout had succeeded, and no undo has changed a host since. Its
+// revision keeps its status, as when a later release has replaced what the undo would restore.
+func StaysSucceeded(p *model.Pipeline) bool {
+	return p.State == model.PipelinePartlyUndone && p.NothingUndone && p.HadSucceeded
+}
+
 // FailedGate reports whether a gate of a rollout has failed, and has not passed or been skipped since.
 func FailedGate(p *model.Pipeline) bool {
 	failed := func(g model.GateResult) bool { return g.Verdict == model.GateFailed }

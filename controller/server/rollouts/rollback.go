@@ -50,6 +50,16 @@ func (ro *Service) prepareRollback(ctx context.Context, q *model.Request, prepar
 	return cannotReturn(release.Request, err)
 }
 
+// RefuseRollback returns the error with which the rollout of a rollback would end before its first
+// wave. The start of a rollback rejects revisions and ends holds, so such a one must not start.
+func (ro *Service) RefuseRollback(ctx context.Context, q *model.Request) error {
+	if !q.Options.RollsBack() || q.PipelineKind() != model.PipelineRollout {
+		return nil
+	}
+	_, err := ro.prepareRollout(ctx, q)
+	return err
+}
+
 // cannotReturn makes the refusal of a rollback to a release the refusal of a rollout.
 func cannotReturn(release int64, err error) error {
 	if why := model.Refusal(err); why != "" {

@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/pipeline/waves"
+	"volant/controller/server/requests"
 	"volant/controller/server/store"
 )
 
@@ -76,7 +77,7 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 		delete(changed, host)
 	}
 
-	prepared.Unplanned = len(unplanned)
+	prepared.Unplanned = unplanned
 	prepared.ChangesPackages = needsPackagesGate(report)
 	prepared.Held = held
 	prepared.Pending = report.Pending
@@ -86,7 +87,8 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 
 	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)
 	if len(unplanned) > prepared.MaxFailures {
-		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s.%s Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned), firstError)
+		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s.%s Nothing was changed.%s",
+			prepared.MaxFailures, model.HostList(unplanned), firstError, requests.SkipAdvice(q))
 	}
 
 	// Without a host, no gate would judge the revision that convergence then spreads.

@@ -39,7 +39,7 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 
 	wholeJob := q.Definition.Limit == "" && !q.Options.Partial()
 	noneLeftOut := len(hosts) > 0 && len(held) == 0
-	mayMissArrivals := q.Converges() && q.Options.Plan != nil // hosts may have arrived since the plan
+	mayMissArrivals := q.LeavesHostsPending() && q.Options.Plan != nil // hosts may have arrived since the plan
 	prepared.Complete = wholeJob && noneLeftOut && !mayMissArrivals
 
 	// A job with converge can release a revision before it has any host.

@@ -148,7 +148,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		if err != nil {
 			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
 		} else {
-			leavesPending := q.Converges() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
+			leavesPending := q.LeavesHostsPending() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
 			evaluateRun(ended, r, s, leavesPending)
 			addDueHandlers(ended, r, s)
 			ro.addHealth(ctx, ended, parent, r, s)

@@ -214,7 +214,14 @@ func (r *revisionReader) rejectIfUndone(ctx context.Context, e *revision.Event) 
 	if err != nil {
 		return err
 	}
-	undone := state == model.PipelineUndone || state == model.PipelinePartlyUndone
+	undone := state == model.PipelineUndone
+	if state == model.PipelinePartlyUndone {
+		p, err := r.db.Pipeline(ctx, e.Request)
+		if p == nil {
+			return err
+		}
+		undone = !revision.StaysSucceeded(p)
+	}
 	if len(r.reversed[e.Run]) > 0 {
 		run, err := r.db.RunOutcomes(ctx, e.Run)
 		if run == nil {
@@ -241,12 +248,17 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 	planOnly := o.Plan != nil && (q.Pipeline != "" || q.Run == o.Plan.Run) // it has no run of its own
 	if q.Pipeline != "" && !finished {
 		p, err := r.db.Pipeline(ctx, q.ID)
-		if p != nil && (revision.FailedGate(p) || p.RolledBack() || (whole && revision.Rejects(p))) {
-			e.RolledBack = p.RolledBack()
-			e.Verdict = revision.Rejected
-			e.Gate = revision.FailedGate(p)
+		if p == nil {
+			return e, err
 		}
-		return e, err
+		if finished = revision.StaysSucceeded(p); !finished {
+			if revision.FailedGate(p) || p.RolledBack() || (whole && revision.Rejects(p)) {
+				e.RolledBack = p.RolledBack()
+				e.Verdict = revision.Rejected
+				e.Gate = revision.FailedGate(p)
+			}
+			return e, nil
+		}
 	}
 	if whole && finished && (q.Pipeline != "" || planOnly) {
 		e.Verdict = revision.Released
@@ -265,7 +277,7 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 	e.Run = id
 	if whole && !planOnly {
 		e.Empty = run.Outcomes == ""
-		if e.Verdict, err = r.verdict(ctx, run, q.Rules, finished); err != nil {
+		if e.Verdict, err = r.verdict(ctx, run, q.RunSpec, finished); err != nil {
 			return e, err
 		}
 	}
@@ -337,7 +349,7 @@ func (r *revisionReader) hostless(ctx context.Context, run *store.IndexedRun) (b
 }
 
 // verdict returns what a run on all hosts of its job says about its revision.
-func (r *revisionReader) verdict(ctx context.Context, run *store.IndexedRun, rules model.Rules, finished bool) (revision.Status, error) {
+func (r *revisionReader) verdict(ctx context.Context, run *store.IndexedRun, s model.RunSpec, finished bool) (revision.Status, error) {
 	if undone, err := r.undoneAsAWhole(ctx, run); undone || err != nil {
 		return revision.Rejected, err
 	}
@@ -347,14 +359,52 @@ func (r *revisionReader) verdict(ctx context.Context, run *store.IndexedRun, rul
 		counts[outcome]++
 		all++
 	}
-	bad := counts[record.Failed] + counts[record.Unreachable] - run.Offline
-	tolerated := bad <= rules.StopAboveHosts || 100*float64(bad) <= rules.StopAbovePercent*float64(all-run.Offline)
+	down, err := r.countDown(ctx, run, s, counts)
+	if err != nil {
+		return "", err
+	}
+	bad := counts[record.Failed] + counts[record.Unreachable] - down
+	tolerated := bad <= s.Rules.StopAboveHosts || 100*float64(bad) <= s.Rules.StopAbovePercent*float64(all-down)
 	partlyFailed := run.State == record.StateSomeFailed || run.State == record.StateSomeUnreachable
 	succeeded := run.State == record.StateOK || run.State == record.StateChanged
-	if finished && (succeeded || (partlyFailed && bad+run.Offline > 0 && tolerated)) {
+	if finished && (succeeded || (partlyFailed && bad+down > 0 && tolerated)) {
 		return revision.Released, nil
 	}
 	return "", nil
+}
+
+// countDown counts the unreachable hosts of a run that say nothing about its revision. Otherwise
+// one host that stays down would leave the job without releases to roll back to. counts has the
+// hosts by outcome.
+func (r *revisionReader) countDown(ctx context.Context, run *store.IndexedRun, s model.RunSpec, counts map[byte]int) (int, error) {
+	// A rollback that has missed a host is unfinished, unless the host gets it on its return.
+	if s.LeavesHostsPending() || s.Options.Rollback != nil || counts[record.Unreachable] == 0 {
+		return run.Offline, nil
+	}
+
+	stopped, stoppedErr := stoppedPlaces(ctx, r.db, run)
+	lost, lostErr := changedBefore(ctx, r.db, run, record.Unreachable) // the change may be the cause
+	names, err := r.namesOf(ctx, run)
+	if err := errors.Join(stoppedErr, lostErr, err); err != nil {
+		return 0, err
+	}
+	down := 0
+	var completed []string
+	for place, outcome := range run.Outcomes.All {
+		switch {
+		case outcome == record.Failed, lost[place]:
+		case outcome == record.Unreachable:
+			down++
+		case stopped[place]: // the unreachable host has ended the play for the others
+			return 0, nil
+		default:
+			completed = append(completed, names[place])
+		}
+	}
+	if !model.HasManagedHost(completed) {
+		return 0, nil
+	}
+	return down, nil
 }
 
 // undoneAsAWhole reports whether a run was reversed on all hosts that it changed, or a user has

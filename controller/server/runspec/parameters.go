@@ -176,6 +176,9 @@ func addRollbackRows(o model.Options, add func(label string, values ...string)) 
 		if len(r.Unselected) > 0 {
 			add("Hosts that keep the rejected revision", model.HostList(r.Unselected))
 		}
+		if r.SkipUnreachable {
+			add("Unreachable hosts", "are left out until they return")
+		}
 		if r.RunOnce {
 			add("Tasks with run_once", "may change something")
 		}

@@ -127,6 +127,12 @@ func (r Reader) RecentRequests(ctx context.Context, project, job string, after t
 		AND asked > $3 ORDER BY id`, project, job, after.UnixMilli())
 }
 
+// ConvergenceRequestsAfter returns the last 1,000 convergence requests of a job after a request.
+func (r Reader) ConvergenceRequestsAfter(ctx context.Context, q *model.Request) ([]*model.Request, error) {
+	return r.requests(ctx, selectRequests+"project = $1 AND job = $2 AND id > $3 AND who = $4 ORDER BY id DESC LIMIT 1000",
+		q.Project, q.Job, q.ID, string(model.ByConverge))
+}
+
 // RequestedLocks returns the digests of the locks of a project's open requests, and of those that
 // started after a time and are not known to be checks. They may repeat.
 func (r Reader) RequestedLocks(ctx context.Context, project string, after time.Time) ([]string, error) {

@@ -208,11 +208,23 @@ func upsert(table, key, columns string) string {
 
 // SaveRun adds or replaces a run.
 func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
-	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), millisOrZero(r.Finished),
+	err := tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), millisOrZero(r.Finished),
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
 		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline,
 		string(r.StoppedOutcomes), nullID(r.StartedSet))
+	if err != nil || r.State != record.StateInterrupted {
+		return err
+	}
+	return tx.MarkRunCanceled(ctx, r.ID)
+}
+
+// MarkRunCanceled gives an interrupted run the state canceled if its request has ended for that
+// cause. The record does not tell who has sent the interrupt.
+func (tx *Tx) MarkRunCanceled(ctx context.Context, id string) error {
+	return tx.execute(ctx, `UPDATE runs SET state = $1 WHERE id = $2 AND state = $3
+		AND EXISTS (SELECT 1 FROM requests q WHERE q.id = runs.request AND q.run = runs.id AND q.cause = $4 AND q.state = $5)`,
+		string(record.StateCancelled), id, string(record.StateInterrupted), string(model.CauseCanceled), string(model.RequestFinished))
 }
 
 // DeleteRun removes a run and its findings.

@@ -123,7 +123,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	if strings.Contains(page.Message, page.PlanNotice) {
 		page.PlanNotice = ""
 	}
-	page.ReleaseNote = p.History.ReleaseNote(ctx, q)
+	page.ReleaseNote = p.noteOnRelease(ctx, q)
 	page.Hosts = hostProgress(page.Pipeline)
 	page.Bar = bar(progressShares(page.Hosts)...)
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= page.Hosts.Total { // it is one run, and has all its results

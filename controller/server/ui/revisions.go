@@ -78,13 +78,19 @@ func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views
 
 // releaseNote is History.ReleaseNote for the request of a run. A plan without changes stands for the request that it is for.
 func (p *runPages) releaseNote(ctx context.Context, q *model.Request) string {
-	if q.Converges() && q.Options.PlanFor != 0 {
+	if q.Options.PlanFor != 0 && (q.Converges() || q.Options.Rollback != nil) {
 		planned, err := p.Services.Requests.Request(ctx, q.Options.PlanFor)
 		if err == nil && planned.Run == q.Run {
 			q = planned
 		}
 	}
-	return p.History.ReleaseNote(ctx, q)
+	return p.noteOnRelease(ctx, q)
+}
+
+// noteOnRelease says what a request has released, and which hosts a rollback did not reach.
+func (p *views) noteOnRelease(ctx context.Context, q *model.Request) string {
+	unreached, _ := p.Services.Requests.Rollbacks().UnreachedNote(ctx, q) // a run is also shown without the database
+	return strings.TrimSpace(p.History.ReleaseNote(ctx, q) + " " + unreached)
 }
 
 // pendingInPlan returns the pending hosts of the plan that a request has applied as a whole.

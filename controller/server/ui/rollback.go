@@ -23,7 +23,7 @@ type rollbackPage struct {
 	Warnings     []string
 	Shown        string // see requests.EffectDigest
 
-	Open, Admin, Plans bool
+	Open, Admin, Plans, Converges bool
 }
 
 func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, error) {
@@ -66,6 +66,7 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 	page.Shown = requests.EffectDigest(s)
 	page.Rules = runspec.RulesOf(j)
 	page.Plans = j.Plan || j.Rollout != nil
+	page.Converges = j.Converge.On
 	page.Open = page.Rules.InWindow(p.Services.Now())
 	page.Admin = isAdmin(ctx)
 	page.Paused, err = p.Services.DB.Pause(ctx)
@@ -94,6 +95,7 @@ func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != "", Shown: form.Get("shown")}
+	o.SkipUnreachable = form.Get("skip_unreachable") != ""
 	q, refusal := p.Services.Requests.Rollbacks().RollBack(r.Context(), project, job, form.Get("to"), o, form.Get("reason"))
 	if refusal == nil {
 		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))

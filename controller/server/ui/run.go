@@ -120,7 +120,7 @@ func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Pag
 	view(func(report *record.Report, version uint64) {
 		report, _ = report.WithProgress()
 		head.fill(report, expected)
-		if head.For != nil && head.For.Converges() {
+		if head.For != nil && head.For.LeavesHostsPending() {
 			head.PendingHosts = slices.Concat(head.PendingHosts, report.PendingHosts())
 		}
 		page.Title, page.Version = head.Title, version
@@ -154,6 +154,9 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), runindex.StateOf(r), inCheckMode(r.Summary), r.Hosts, r.Took()
 	if r.End != nil && r.End.Error == model.NoTargetError {
 		h.State = record.StateNoHosts
+	}
+	if h.State == record.StateInterrupted && h.For != nil && h.For.Cause == model.CauseCanceled {
+		h.State = record.StateCancelled
 	}
 	h.Label = runLabel(h.State, h.Check)
 	if h.State.RanNoTask(r.Cause()) {

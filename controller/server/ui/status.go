@@ -124,10 +124,10 @@ func statusOf(v any) (statusLabel, error) {
 		if isResumed := v.State == model.StageNotStarted && len(v.Attempts) > 0; isResumed {
 			return statusLabel{"none", "Not yet repeated"}, nil
 		}
-		if n := len(v.Attempts); v.State == model.StageSucceeded && n > 0 && len(v.Attempts[n-1].Failed) > 0 {
+		if n := len(v.Attempts); v.ShownState() == model.StageSucceeded && n > 0 && len(v.Attempts[n-1].Failed) > 0 {
 			return statusLabel{"changed", "Failures tolerated"}, nil
 		}
-		return stageLabels[v.State], nil
+		return stageLabels[v.ShownState()], nil
 	case updates.Status:
 		return updateLabels[v], nil
 	case model.Verdict:
