@@ -26,6 +26,7 @@ func (s *Server) chores() []chore {
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
 		{"deriving the history of hosts", time.Hour, s.history.BackfillStatusChanges},
+		{"deriving the statuses of hosts", day, s.history.RebuildStatuses},
 		{"storing revisions", 10 * time.Minute, s.history.StoreRevisions},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			_ = s.history.StoreRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors

@@ -75,13 +75,13 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 func (r *rig) acknowledgeCause(host string) {
 	r.t.Helper()
 	ctx := r.t.Context()
-	causes, err := r.DB.StatusCauses(ctx, host)
+	results, err := r.DB.ResultsOutOfSync(ctx, host)
 	must(r.t, err)
-	cause := causes[store.JobHost{Job: "infra/site", Host: host}]
-	if cause == "" {
+	e, has := results[store.JobHost{Job: "infra/site", Host: host}].Facts.Event(model.ReasonInputChanged)
+	if !has {
 		r.t.Fatalf("expected a cause on %s", host)
 	}
-	mark := &model.Mark{At: *r.now, Key: model.FindingKey{State: model.HostPending, Job: "infra/site", Task: cause, Hosts: []string{host}}}
+	mark := &model.Mark{At: *r.now, Key: model.FindingKey{State: model.HostPending, Job: "infra/site", Task: e.Text(), Hosts: []string{host}}}
 	must(r.t, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddMark(ctx, mark) }))
 }
 

@@ -101,8 +101,7 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 	if _, err := tx.ReleaseHosts(ctx, h, h.Hosts); err != nil {
 		return err
 	}
-	runs, _ := appliedWaves(after)
-	if err := runindex.PassGate(ctx, tx, withoutFailedRuns(h, after), runs, now); err != nil {
+	if err := runindex.PassGate(ctx, tx, h, now); err != nil {
 		return err
 	}
 	return auth.Audit(ctx, tx, "hold released", h.FullName(), "the rollout has continued: on "+model.HostList(h.Hosts))

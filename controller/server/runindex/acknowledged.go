@@ -4,28 +4,20 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
-// Acknowledgments returns the acknowledgments of the pending changes of PROJECT/JOB that users have
-// made until a time.
-func Acknowledgments(ctx context.Context, db store.Reader, job string, until time.Time) ([]model.Mark, error) {
+// confirmedHosts returns the hosts of a job with a changed input that awaits a handler, if a user
+// has acknowledged that finding until a time.
+func confirmedHosts(ctx context.Context, db store.Reader, job string, until time.Time) (map[string]bool, error) {
 	marks, err := db.Marks(ctx, until)
-	return slices.DeleteFunc(marks, func(m model.Mark) bool {
+	marks = slices.DeleteFunc(marks, func(m model.Mark) bool {
 		isSilence := !m.Until.IsZero()
 		return isSilence || m.Key.Job != job || m.Key.State != model.HostPending || m.At.After(until)
-	}), err
-}
-
-// confirmedHosts returns the hosts of a job whose present cause has CauseOfHandler, and was
-// acknowledged until a time.
-func confirmedHosts(ctx context.Context, db store.Reader, job string, until time.Time) (map[string]bool, error) {
-	marks, err := Acknowledgments(ctx, db, job, until)
-	marks = slices.DeleteFunc(marks, func(m model.Mark) bool { return !strings.HasSuffix(m.Key.Task, CauseOfHandler) })
+	})
 	if len(marks) == 0 {
 		return nil, err
 	}
@@ -35,7 +27,9 @@ func confirmedHosts(ctx context.Context, db store.Reader, job string, until time
 	confirmed := map[string]bool{}
 	for _, m := range marks {
 		for _, host := range m.Key.Hosts {
-			if r := results[host]; r.Cause == m.Key.Task && !m.At.Before(r.Since) {
+			r := results[host]
+			e, _ := r.Facts.Event(model.ReasonInputChanged)
+			if e.AwaitsHandler() && m.Key.Matches(model.HostPending, job, e.Text()) && !m.At.Before(r.Since) {
 				confirmed[host] = true
 			}
 		}

@@ -14,6 +14,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/inputs"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/status"
 	"volant/controller/server/store"
 	"volant/internal/forge"
 	"volant/internal/lazyregexp"
@@ -95,16 +97,20 @@ type indexer struct {
 	hosts     map[string]int64       // ids by name
 	due       map[string]*record.Due // see dueAfter
 
-	before  map[int64]store.HostJob   // the job's results before this run
-	results map[string]*store.HostJob // of this run; nil if it changes no status
-	pending map[hostFinding]bool      // pending changes on hosts that were applied before
-	present *inputs.State             // the inputs of this run, made on demand
-	causes  map[Cause][]int64         // the hosts that have each cause
+	request *model.Request // nil unless a server has started the run for one of its jobs
 
-	hadOnlyLeftovers []int64 // the hosts that were otherwise in sync until this check
+	before map[int64]store.BriefResult      // of the job, before this run
+	visits map[string]*status.Visit         // nil unless the run stands for its job
+	notes  map[string][]func(*status.Facts) // see note
 
-	keptFailures   []*record.Finding // see keepSkippedFailures
-	hiddenFailures []*record.Finding // the same on hosts with another status
+	pending      map[hostFinding]bool // pending changes on hosts that were applied before
+	findingTasks map[int64]string     // of the findings that explain visits, by id
+	marks        []model.Mark         // only for a plan
+
+	// These are made on demand.
+	present         *inputs.State // the inputs of this run
+	revisionHistory *revision.History
+	outcomes        map[string]map[string][]byte // see outcomesOf
 }
 
 type hostFinding struct {
@@ -112,7 +118,7 @@ type hostFinding struct {
 	finding *record.Finding
 }
 
-func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report, due map[string]*record.Due) error {
+func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report, due map[string]*record.Due) (err error) {
 	x := &indexer{tx: tx, revisions: &h.revisions, report: r, due: due, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
 	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
 	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
@@ -120,17 +126,33 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	if err := x.setOwner(ctx, dir, h.projects.Own); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSets, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
-		x.markUnfinished, x.keepGateFailures, x.saveDrained, x.failDrainedHosts, x.keepCauses, x.keepUnknown, x.markUnevaluated, x.saveStatuses, x.saveCaused,
-		x.markStoppedInFirstTask, x.markOtherRevision, x.noteOvertakenMachines, x.saveMachines, x.saveReversals, x.markRejectedAfterUndo,
-		x.markKilledUndo, x.markAdhoc, x.revealDrift, x.expireUpdates, x.saveUpdates,
-	} {
+	x.notes, x.findingTasks, x.outcomes = map[string][]func(*status.Facts){}, map[int64]string{}, map[string]map[string][]byte{}
+	if _, job := x.serverJob(); job != "" {
+		if x.request, err = tx.Request(ctx, x.run.Request); err != nil {
+			return err
+		}
+	}
+
+	type steps = []func(context.Context) error
+	theRun := steps{x.saveInventory, x.saveHostSets, x.saveJob, x.saveRun, x.noteRebuilt}
+	itsVisits := steps{x.evaluate, x.dropIdleVisits, x.noteStopped, x.saveInputs, x.saveFindings}
+	itsEvents := steps{x.noteFailures, x.noteDue, x.noteDrained, x.noteRevisions, x.noteSkipped, x.notePartialRun, x.saveFacts}
+	earlierRuns := steps{x.saveReversals, x.finishUndo, x.revealDrift}
+	otherJobs := steps{x.noteAnswers, x.noteOvertakenMachines, x.saveMachines, x.noteAdhoc}
+	for _, step := range slices.Concat(theRun, itsVisits, itsEvents, earlierRuns, otherJobs, steps{x.expireUpdates, x.saveUpdates}) {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// serverJob returns the job of a run that a server of this installation started, or empty names.
+func (x *indexer) serverJob() (project, job string) {
+	if x.run.Sender == "" {
+		project, job, _ = strings.Cut(x.report.Job, "/")
+	}
+	return project, job
 }
 
 // fingerprint is checked because users copy it into commands.
@@ -290,23 +312,4 @@ func (x *indexer) saveRun(ctx context.Context) (err error) {
 		}
 	}
 	return x.tx.SaveRun(ctx, x.variantRun())
-}
-
-// saveLastSeen records when hosts last answered.
-func (x *indexer) saveLastSeen(ctx context.Context) error {
-	if err := x.tx.AddHostOwners(ctx, x.run); err != nil || x.run.State == record.StateRunning {
-		return err
-	}
-	return x.tx.SetHostsSeen(ctx, x.run, x.unreachable(), finishedAt(x.run))
-}
-
-// unreachable returns the hosts that never answered during the run.
-func (x *indexer) unreachable() (ids []int64) {
-	for _, host := range x.recaps {
-		failedAtOnce := host.Unreachable > 0 && host.OK+host.Failed == 0
-		if failedAtOnce || host.NeverReached {
-			ids = append(ids, x.hosts[host.Host])
-		}
-	}
-	return ids
 }

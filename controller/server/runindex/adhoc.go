@@ -2,19 +2,19 @@ package runindex
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"volant/controller/change"
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
 	"volant/wire"
 )
 
-// markAdhoc gives CauseAdhoc to the hosts that an ad hoc command of a server, or its undo, may have
+// noteAdhoc notes the hosts that an ad hoc command of a server, or its undo, may have
 // changed, in all jobs of its project.
-func (x *indexer) markAdhoc(ctx context.Context) error {
+func (x *indexer) noteAdhoc(ctx context.Context) error {
 	project, job := x.serverJob()
 	isAdhoc := job != "" && x.run.Job == ""
 	if !isAdhoc || x.run.Check || x.run.State == record.StateRunning {
@@ -37,11 +37,12 @@ func (x *indexer) markAdhoc(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	hosts, e := slices.Collect(maps.Keys(changed)), model.Event{Kind: model.ReasonAdhoc, At: finishedAt(x.run)}
 	for id, j := range jobs {
 		if !strings.HasPrefix(string(j.Owner), project+"/") || string(j.Owner) != j.Name {
 			continue
 		}
-		if err := x.markAdhocInJob(ctx, id, changed); err != nil {
+		if err := x.tx.AddEvent(ctx, id, hosts, e, e.At); err != nil {
 			return err
 		}
 	}
@@ -51,23 +52,4 @@ func (x *indexer) markAdhoc(ctx context.Context) error {
 // mayWrite reports whether a step is anything but a command that is known only to read.
 func mayWrite(s change.Step) bool {
 	return !s.ReadsOnly || slices.ContainsFunc(s.Changes, func(c wire.Change) bool { return c.Kind != wire.ChangeProgram })
-}
-
-func (x *indexer) markAdhocInJob(ctx context.Context, job int64, changed map[string]bool) error {
-	results, err := x.tx.HostResults(ctx, job)
-	if err != nil {
-		return err
-	}
-
-	ended := finishedAt(x.run)
-	marked := map[string]store.HostResult{}
-	causes := map[string]Cause{}
-	for host, r := range results {
-		if !changed[host] || r.Found() != model.HostInSync || r.Started.After(ended) {
-			continue
-		}
-		marked[host] = r
-		causes[host] = Cause{Text: r.Cause, Status: r.Status}.WithUnverified(CauseAdhoc)
-	}
-	return saveCauses(ctx, x.tx, job, marked, causes, ended)
 }

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/status"
 	"volant/controller/server/store"
 )
 
@@ -19,10 +20,8 @@ func (h *History) PendingHosts(ctx context.Context, check string) (hosts []strin
 	results, rows, err := resultsOf(ctx, h.db.Reader, check)
 	names, namesErr := h.db.HostNames(ctx, "")
 	for _, r := range results {
-		if r.Caused {
-			continue
-		}
-		if r.Status == model.HostPending || r.Status == model.HostDrifted && slices.ContainsFunc(rows, func(row *findingRow) bool { return row.pending.has(int(r.Host)) }) {
+		hasBoth := r.Found() == model.HostDrifted && slices.ContainsFunc(rows, func(row *findingRow) bool { return row.pending.has(int(r.Host)) })
+		if r.Found() == model.HostPending || hasBoth {
 			hosts = append(hosts, names[r.Host])
 		}
 	}
@@ -42,9 +41,9 @@ func (x *indexer) revealDrift(ctx context.Context) error {
 	if job == "" || x.report.Variant.Ref != model.ComparisonRef || x.report.End == nil {
 		return nil
 	}
-	q, err := x.tx.Request(ctx, x.run.Request)
+	q := x.request
 	if q == nil || !q.Options.IsComparison() {
-		return err
+		return nil
 	}
 	open, err := x.tx.OpenRequestsOfJob(ctx, project, job)
 	if err != nil || slices.ContainsFunc(open, func(r *model.Request) bool {
@@ -60,25 +59,20 @@ func (x *indexer) revealDrift(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	changes, pending := transitions{}, map[*findingRow][]int{}
+	revealed, pending := map[int64]int64{}, map[*findingRow][]int{}
 	for _, r := range results {
 		reveals := func(row *findingRow) bool {
 			return row.members.has(int(r.Host)) && slices.Contains(drifted[r.Host], row.Task)
 		}
 		i := slices.IndexFunc(rows, reveals)
 		for _, row := range rows {
-			wasPending := row.pending.has(int(r.Host)) || r.Status == model.HostPending && i >= 0 && row.members.has(int(r.Host))
+			wasPending := row.pending.has(int(r.Host)) || (r.Found() == model.HostPending && i >= 0 && row.members.has(int(r.Host)))
 			if wasPending && !reveals(row) {
 				pending[row] = append(pending[row], int(r.Host))
 			}
 		}
-		if i < 0 || r.Status != model.HostPending {
-			continue
-		}
-		changes.add(r.Host, r.Status, model.HostDrifted)
-		check := &store.IndexedRun{Run: model.Run{ID: r.Run}, JobID: r.Job}
-		if err := x.tx.SetHostStatuses(ctx, check, []int64{r.Host}, model.HostDrifted, rows[i].ID, finishedAt(x.run)); err != nil {
-			return err
+		if i >= 0 && r.Found() == model.HostPending {
+			revealed[r.Host] = rows[i].ID
 		}
 	}
 	for _, row := range rows {
@@ -86,23 +80,25 @@ func (x *indexer) revealDrift(ctx context.Context) error {
 			return err
 		}
 	}
-	return x.tx.AddStatusChanges(ctx, changes.rows(x.run, nil))
+
+	c := store.FactsChange{Job: x.run.JobID, Hosts: slices.Collect(maps.Keys(revealed)), At: finishedAt(x.run)}
+	return x.tx.ChangeFacts(ctx, c, func(host int64, f *status.Facts) { f.Last.Found, f.Last.Finding = model.HostDrifted, revealed[host] })
 }
 
 // driftedTasks returns the tasks in which a check has found drift, by the host's id. It stores nothing.
 func (x *indexer) driftedTasks(ctx context.Context) (map[int64][]string, error) {
-	y := &indexer{tx: x.tx, report: x.report, run: x.run, hosts: x.hosts, results: map[string]*store.HostJob{}}
+	y := &indexer{tx: x.tx, report: x.report, run: x.run, hosts: x.hosts, visits: map[string]*status.Visit{}}
 	for _, r := range x.recaps {
 		if r.HasChanges() {
-			y.results[r.Host] = &store.HostJob{Host: x.hosts[r.Host]}
+			y.visits[r.Host] = &status.Visit{}
 		}
 	}
-	err := y.detectDrift(ctx, slices.Collect(maps.Keys(y.results)))
+	err := y.detectDrift(ctx, slices.Collect(maps.Keys(y.visits)))
 	tasks := map[int64][]string{}
 	for _, f := range x.report.Changed {
 		for _, host := range f.Hosts {
-			if r := y.results[host]; r != nil && r.Status == model.HostDrifted && !incidental(f) && !y.pending[hostFinding{host, f}] {
-				tasks[r.Host] = append(tasks[r.Host], f.Task)
+			if v := y.visits[host]; v != nil && v.Found == model.HostDrifted && !incidental(f) && !y.pending[hostFinding{host, f}] {
+				tasks[x.hosts[host]] = append(tasks[x.hosts[host]], f.Task)
 			}
 		}
 	}

@@ -3,7 +3,6 @@ package runindex
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -16,10 +15,23 @@ import (
 // pending. Its stored state stays, because no run follows from that, and because load balancers,
 // later jobs and join --wait depend only on its having got the release.
 
-// whyNotConverged has the statuses that contradict the state converged.
-var whyNotConverged = map[model.HostStatus]string{
-	model.HostDrifted: "A check has found drift on the host. Remediate it, or run the job.",
-	model.HostFailed:  "The last run did not complete on the host. Run the job.",
+// whyNotConverged says how a result contradicts the state converged, or returns "". What a run has
+// missed does not, nor do the pending changes of a newer commit.
+func whyNotConverged(r store.HostResult) string {
+	switch {
+	case r.Status == model.HostDrifted:
+		return "A check has found drift on the host. Remediate it, or run the job."
+	case r.Status == model.HostFailed:
+		return "The last run did not complete on the host. Run the job."
+	case r.Found() != model.HostInSync && r.Found() != model.HostPending:
+		return ""
+	}
+
+	i := slices.IndexFunc(r.Reasons, func(reason model.Reason) bool { return reason.Kind != model.ReasonChanges })
+	if i < 0 {
+		return ""
+	}
+	return r.Reasons[i].Text() + "."
 }
 
 // Adviser completes the advice in a reason about PROJECT/JOB.
@@ -62,18 +74,13 @@ func (h *History) contradictedConvergences(ctx context.Context, project, job, ho
 		return rows, err
 	}
 
-	statuses, statusesErr := h.db.DriftedAndFailed(ctx, host)
-	causes, err := h.db.StatusCauses(ctx, host)
-	if err := errors.Join(statusesErr, err); err != nil {
+	results, err := h.db.ResultsOutOfSync(ctx, host)
+	if err != nil {
 		return nil, err
 	}
 	for i := range rows {
 		c := &rows[i]
-		key := store.JobHost{Job: c.FullName(), Host: c.Host}
-		why := whyNotConverged[statuses[key]]
-		if why == "" && causes[key] != "" {
-			why = causes[key] + "."
-		}
+		why := whyNotConverged(results[store.JobHost{Job: c.FullName(), Host: c.Host}])
 		isAhead := c.Why != "" // nothing else gives a converged host a reason
 		if !isConverged(*c) || (why == "" && !isAhead) {
 			continue

@@ -93,11 +93,11 @@ func TestConvergedHostKeepsTheStatusOfItsCause(t *testing.T) {
 	f.hourly("infra/site", false, []string{"web1"}, nil)
 	job, jobErr := f.db.JobID(ctx, "infra/site")
 	results, resultsErr := f.db.HostResults(ctx, job)
-	causes := map[string]runindex.Cause{"web1": {Text: runindex.CauseUnevaluated, Status: model.HostUnknown}}
+	events := map[string][]model.Event{"web1": {{Kind: model.ReasonUnevaluated}}}
 	err := f.db.Update(ctx, func(tx *store.Tx) error {
 		return tx.SaveConvergence(ctx, model.Convergence{Project: "infra", Job: "site", Host: "web1", State: model.ConvergenceDone})
 	})
-	if err := errors.Join(jobErr, resultsErr, err, f.SetCauses(ctx, job, results, causes, time.Now())); err != nil {
+	if err := errors.Join(jobErr, resultsErr, err, f.SetEvents(ctx, job, nil, events, results, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 

@@ -12,13 +12,13 @@ import (
 )
 
 // A change that check mode finds is compared with the host's baseline: the last run that
-// applied the job there or found the host in sync.
+// applied the job there or found the host in sync, and that no undo has taken back.
 //
 //	no baseline                                    new
 //	the project changed what this task would do    pending
 //	a secret, group or variable that it read did   pending
 //	the database was restored since                pending
-//	a run was undone since                         pending
+//	all its runs were undone                       pending
 //	otherwise                                      drifted
 
 // detectDrift sets the status of the hosts that a check run would change. One on which the
@@ -37,15 +37,15 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			}
 		}
 	}
-	baselines, err := x.baselines(ctx, hosts, false)
+	undone, err := x.undoneRuns(ctx)
+	if err != nil {
+		return err
+	}
+	baselines, err := x.baselines(ctx, hosts, false, undone)
 	if err != nil {
 		return err
 	}
 	driftedBefore, err := x.driftedBefore(ctx, hosts)
-	if err != nil {
-		return err
-	}
-	undone, err := x.tx.UndoneHosts(ctx, x.run.JobID, x.run.ID)
 	if err != nil {
 		return err
 	}
@@ -76,32 +76,35 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	}
 	x.pending = map[hostFinding]bool{}
 	for _, host := range hosts {
-		result := x.results[host]
-		baseline, findings := baselines[result.Host], changes[host]
+		v, id := x.visits[host], x.hosts[host]
+		baseline, findings := baselines[id], changes[host]
 		if baseline != nil && baseline.Started.Before(rebuilt[host]) {
-			baseline = nil
+			baseline, undone[id] = nil, nil
 		}
-		failed := result.Status == model.HostUnknown
+		failed := v.Found == model.HostUnknown
 		switch {
 		case len(findings) == 0 && isIncidental[host], failed && (baseline == nil || len(findings) == 0):
-			result.Status = model.HostUnknown
+			v.Found = model.HostUnknown
+			continue
+		case baseline == nil && len(undone[id]) > 0:
+			v.Found = model.HostPending
 			continue
 		case baseline == nil:
-			result.Status = model.HostNew
+			v.Found = model.HostNew
 			continue
 		case len(findings) == 0: // the record has no results
 			findings = []*record.Finding{{}}
 		}
 		if !failed {
-			result.Status = model.HostPending
+			v.Found = model.HostPending
 		}
 		for _, f := range findings {
 			c, err := compareWith(baseline)
 			if err == nil && baseline.State.Bad() && !c.ran(host, f) { // it may have ended before the task
 				if successful == nil {
-					successful, err = x.baselines(ctx, hosts, true)
+					successful, err = x.baselines(ctx, hosts, true, undone)
 				}
-				if earlier := successful[result.Host]; err == nil && earlier != nil {
+				if earlier := successful[id]; err == nil && earlier != nil {
 					var other *comparison
 					if other, err = compareWith(earlier); err == nil && other.ran(host, f) {
 						c = other
@@ -111,10 +114,10 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			if err != nil {
 				return err
 			}
-			if (undone[host] > c.was.run.ID || c.pending(host, groups[host], f)) && !driftedBefore(result.Host, f) {
+			if c.pending(host, groups[host], f) && !driftedBefore(id, f) {
 				x.pending[hostFinding{host, f}] = true
 			} else {
-				result.Status = model.HostDrifted
+				v.Found = model.HostDrifted
 			}
 		}
 	}
@@ -139,7 +142,7 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 	type key struct{ run, task, message string }
 	previous := map[key]*findingRow{}
 	var err error
-	if slices.ContainsFunc(hosts, func(host string) bool { return x.before[x.hosts[host]].Status == model.HostDrifted }) {
+	if slices.ContainsFunc(hosts, func(host string) bool { return x.before[x.hosts[host]].Found == model.HostDrifted }) {
 		var rows []store.Finding
 		_, rows, err = resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
 		for _, row := range rows {
@@ -148,7 +151,7 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 	}
 	return func(host int64, f *record.Finding) bool {
 		before := x.before[host]
-		if before.Status != model.HostDrifted {
+		if before.Found != model.HostDrifted {
 			return false
 		}
 		row := previous[key{before.Run, f.Task, x.message(f)}]
@@ -156,21 +159,41 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 	}, err
 }
 
+// undoneRuns has, by the id of a host, each run that was reversed there and the run that has
+// reported that.
+type undoneRuns map[int64][][2]string
+
+// has reports whether a run was undone on a host, or had seen what an undo has taken back since.
+func (u undoneRuns) has(host int64, run string) bool {
+	return slices.ContainsFunc(u[host], func(span [2]string) bool { return run == span[0] || (span[0] < run && run < span[1]) })
+}
+
+func (x *indexer) undoneRuns(ctx context.Context) (undoneRuns, error) {
+	reversals, err := x.tx.ReversalsUntil(ctx, x.run.JobID, x.run.ID)
+	undone := undoneRuns{}
+	for _, v := range reversals {
+		for _, host := range v.Hosts {
+			undone[x.hosts[host]] = append(undone[x.hosts[host]], [2]string{v.TargetRun(), v.Run})
+		}
+	}
+	return undone, err
+}
+
 // baselineBatch is how many earlier runs are read at a time.
 const baselineBatch = 200
 
 // baselines returns the baseline of each host that has one, by the host's id. With successful,
 // it leaves out runs that failed on other hosts.
-func (x *indexer) baselines(ctx context.Context, hosts []string, successful bool) (map[int64]*store.IndexedRun, error) {
+func (x *indexer) baselines(ctx context.Context, hosts []string, successful bool, undone undoneRuns) (map[int64]*store.IndexedRun, error) {
 	checks, err := x.tx.FinishedRunsBefore(ctx, x.run.ID, x.run.JobID, x.run.Inventory, true, baselineBatch)
 	if err != nil {
 		return nil, err
 	}
-	return x.lastRunsAmong(ctx, hosts, checks, successful)
+	return x.lastRunsAmong(ctx, hosts, checks, successful, undone)
 }
 
 // lastRunsAmong is baselines among the real runs and some checks.
-func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []store.IndexedRun, successful bool) (_ map[int64]*store.IndexedRun, err error) {
+func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []store.IndexedRun, successful bool, undone undoneRuns) (_ map[int64]*store.IndexedRun, err error) {
 	missing := map[int64]bool{}
 	for _, host := range hosts {
 		missing[x.hosts[host]] = true
@@ -196,7 +219,8 @@ func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []stor
 				if place >= len(members) {
 					break
 				}
-				if (outcome == record.OK || outcome == record.Changed && !run.Check) && missing[members[place]] {
+				leftInSync := outcome == record.OK || (outcome == record.Changed && !run.Check)
+				if leftInSync && missing[members[place]] && !undone.has(members[place], run.ID) {
 					found[members[place]] = run
 					delete(missing, members[place])
 				}
@@ -208,7 +232,7 @@ func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []stor
 		// Only hosts that have had a baseline are worth reading further back.
 		before = applied[len(applied)-1].ID
 		maps.DeleteFunc(missing, func(host int64, _ bool) bool {
-			return !slices.Contains([]model.HostStatus{model.HostInSync, model.HostDrifted, model.HostPending}, x.before[host].Status)
+			return !slices.Contains([]model.HostStatus{model.HostInSync, model.HostDrifted, model.HostPending}, x.before[host].Found)
 		})
 	}
 	return found, err

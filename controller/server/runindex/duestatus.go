@@ -8,7 +8,6 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
 )
 
 // A host with a due handler is not in sync, although its files may be: a service still runs with
@@ -60,68 +59,29 @@ func (h *History) stillDue(ctx context.Context, r *record.Report, project, job s
 	return h.DueHandlers(ctx, project, job, hosts, r.Begun)
 }
 
-// failDueHosts gives the status Failed to the hosts with due handlers that would be in sync.
-func (x *indexer) failDueHosts(ctx context.Context) error {
-	if _, job := x.serverJob(); job == "" || len(x.due) == 0 {
+// maxDueHandlers bounds the names in an event.
+const maxDueHandlers = 10
+
+// noteDue notes the due handlers of the hosts that have no failed task to show.
+func (x *indexer) noteDue(context.Context) error {
+	if _, job := x.serverJob(); job == "" {
 		return nil
 	}
 
-	hostsByText := map[string][]string{}
-	for _, r := range x.recaps {
-		status := x.before[x.hosts[r.Host]].Status
-		if result := x.results[r.Host]; result != nil {
-			status = result.Status
+	for host, due := range x.due {
+		if v := x.visits[host]; due == nil || (v != nil && v.Found == model.HostFailed) {
+			continue
 		}
-		mayBeInSync := status == model.HostInSync || x.report.End == nil
-		if text := dueFinding(x.due[r.Host]); text != "" && mayBeInSync {
-			hostsByText[text] = append(hostsByText[text], r.Host)
+		var handlers []string
+		for _, f := range due.FollowUps {
+			for _, name := range f.Handlers {
+				handlers = append(handlers, clipped(name, maxTitle))
+			}
 		}
-	}
-
-	for text, hosts := range hostsByText {
-		var err error
-		if x.results == nil { // the run was killed
-			err = x.setStatus(ctx, x.run, hosts, model.HostFailed, text)
-		} else {
-			err = x.replaceResults(ctx, hosts, model.HostFailed, text)
+		slices.Sort(handlers)
+		if handlers = slices.Compact(handlers); len(handlers) > 0 {
+			x.addEvent(host, model.Event{Kind: model.ReasonHandlersDue, Names: handlers[:min(len(handlers), maxDueHandlers)]})
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// dueFinding names the handlers of a state, which may be nil. It is "" if there are none.
-func dueFinding(state *record.Due) string {
-	if state == nil {
-		return ""
-	}
-
-	var handlers []string
-	for _, f := range state.FollowUps {
-		handlers = append(handlers, f.Handlers...)
-	}
-	if len(handlers) == 0 {
-		return ""
-	}
-	slices.Sort(handlers)
-	return clipped("These handlers are due until a user runs the job: "+strings.Join(slices.Compact(handlers), ", "), maxTitle)
-}
-
-// replaceResults gives hosts of the run another status, with a finding that explains it.
-func (x *indexer) replaceResults(ctx context.Context, hosts []string, status model.HostStatus, text string) error {
-	var members []int
-	for _, host := range hosts {
-		members = append(members, int(x.hosts[host]))
-	}
-	row := &store.Finding{Task: text, State: record.StateFailed, Members: record.Ranges(members)}
-	if err := x.tx.AddFinding(ctx, x.run, row, len(members)); err != nil {
-		return err
-	}
-
-	for _, host := range hosts {
-		x.results[host] = &store.HostJob{Job: x.run.JobID, Host: x.hosts[host], Status: status, Started: x.run.Started, Run: x.run.ID, Finding: row.ID}
 	}
 	return nil
 }

@@ -82,15 +82,6 @@ type findingKey struct {
 	task, place, message string
 }
 
-// currentStatus is the status of a result today. A job cannot know the status of a host that it
-// did not reach, but the host is not unreachable if it has answered since.
-func currentStatus(r *store.HostJob) model.HostStatus {
-	if r.Answered {
-		return model.HostUnknown
-	}
-	return r.Status
-}
-
 // collect returns the findings behind results, the most severe first. It ignores hosts and jobs
 // that are not in the maps.
 func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]string, jobs map[int64]store.IndexedJob, s scope) ([]*Finding, []Omitted) {
@@ -114,39 +105,66 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 	slices.SortFunc(open, func(a, b named) int { return CompareNames(a.host, b.host) })
 	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
 	for _, r := range open {
-		if r.Cause != "" && showsCause(r.HostJob) {
-			c.add(r.HostJob, r.Status, &findingRow{Finding: store.Finding{Task: r.Cause}}, true)
-		}
-		if r.Caused { // its run has found nothing
-			continue
-		}
-		var drifted, other int
-		for i := 0; r.Status.Differs() && i < len(changes[r.Run]); i++ {
-			switch row := changes[r.Run][i]; {
-			case !row.members.has(int(r.Host)):
-			case r.Status != model.HostDrifted:
-				other++
-				c.add(r.HostJob, r.Status, row, other <= s.other)
-			case row.pending.has(int(r.Host)):
-				other++
-				c.add(r.HostJob, model.HostPending, row, other <= s.other)
-			default:
-				drifted++
-				c.add(r.HostJob, r.Status, row, drifted <= s.drifted)
+		for _, reason := range r.Reasons {
+			isDifference := reason.Run != "" && slices.Contains(differences, reason.Kind)
+			switch {
+			case isDifference && r.Status.Differs() && c.addChanges(r.HostJob, changes[r.Run], s):
+			case reason.Status == r.Status && !followsFromDesired(reason):
+				c.addReason(*r.HostJob, reason, byID[reason.Finding])
 			}
 		}
-		if drifted+other > 0 {
-			continue
-		}
-		row := byID[r.Finding]
-		if r.Answered {
-			row = &findingRow{Finding: store.Finding{Message: "Unreachable in the job's last run, but has responded since."}}
-		} else if row == nil || row.Run != r.Run { // it has expired, or was beyond maxFindings
-			row = &findingRow{}
-		}
-		c.add(r.HostJob, currentStatus(r.HostJob), row, true)
 	}
 	return c.finish()
+}
+
+// differences are the reasons that the changes of a check explain.
+var differences = []model.ReasonKind{model.ReasonDrift, model.ReasonChanges, model.ReasonNeverApplied}
+
+// followsFromDesired reports whether a reason is shown as the host's state of convergence.
+func followsFromDesired(r model.Reason) bool {
+	kinds := []model.ReasonKind{model.ReasonDeparted, model.ReasonConvergenceFailed, model.ReasonLacksRelease, model.ReasonUnverified}
+	return slices.Contains(kinds, r.Kind) || (r.Kind == model.ReasonNeverApplied && r.Run == "")
+}
+
+// addChanges adds the changes that a check has found on a host, and reports whether there are any.
+func (c *collector) addChanges(r *store.HostJob, rows []*findingRow, s scope) bool {
+	var drifted, other int
+	for _, row := range rows {
+		switch {
+		case !row.members.has(int(r.Host)):
+		case r.Status != model.HostDrifted:
+			other++
+			c.add(r, r.Status, row, other <= s.other)
+		case row.pending.has(int(r.Host)):
+			other++
+			c.add(r, model.HostPending, row, other <= s.other)
+		default:
+			drifted++
+			c.add(r, r.Status, row, drifted <= s.drifted)
+		}
+	}
+	return drifted+other > 0
+}
+
+// addReason adds the stored finding of a reason, which may be nil, or else its text.
+func (c *collector) addReason(r store.HostJob, reason model.Reason, row *findingRow) {
+	if row != nil && row.Run == reason.Run { // otherwise it has expired, or was beyond maxFindings
+		r.Run = reason.Run
+	} else {
+		row = &findingRow{Finding: store.Finding{Task: reason.Text()}}
+		if reason.Status == model.HostUnreachable {
+			row.Task, row.Message = "", row.Task
+		}
+		if reason.Kind == model.ReasonTaskFailed && len(reason.Names) > 0 {
+			row.Task = reason.Names[0]
+		}
+	}
+
+	if reason.SkippedByPlan {
+		row = &findingRow{Finding: row.Finding}
+		row.Message += skippedByPlan
+	}
+	c.add(&r, r.Status, row, true)
 }
 
 func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingRow, listed bool) {
@@ -179,7 +197,7 @@ func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingR
 		return
 	}
 	by := row.causes[r.Host]
-	if by == nil && r.ChangedBy != "" && row.ID == r.Finding { // earlier releases stored only this one
+	if by == nil && r.ChangedBy != "" && row.ID == r.Facts.Last.Finding { // earlier releases stored only this one
 		_ = json.Unmarshal([]byte(r.ChangedBy), &by) // the finding is of use without it
 	}
 	if by != nil && !slices.ContainsFunc(f.By, func(c *events.Cause) bool { return c.Who == by.Who && c.Command == by.Command }) {
@@ -297,9 +315,6 @@ func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (o
 	s, err := h.snapshot(ctx, store.HostJobQuery{Run: run, OutOfSync: true})
 	if err != nil {
 		return nil, nil, err
-	}
-	for i := range s.results {
-		s.results[i].Answered = false
 	}
 	hosts, err := h.db.HostNames(ctx, "")
 	if err != nil {

@@ -34,7 +34,7 @@ type Fleet struct {
 	byHost    map[int64]model.HostStatus
 	cells     map[string][]packedCell // by job
 	outOfSync snapshot
-	overlay   overlay
+	members   membership
 	trends    *trendCache
 	revisions *fleetRevisions
 }
@@ -206,7 +206,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := summarize(&rows, newOverlay(convergences, rows.hosts, rows.jobs, group == ""))
+	f := summarize(&rows, newMembership(convergences, &rows, group == ""))
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
 	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
 	if group == "" {
@@ -221,39 +221,48 @@ type cell struct {
 	status    model.HostStatus
 }
 
+// cells gives the stored statuses of the fleet's hosts.
+func (r *fleetRows) cells(yield func(cell) bool) {
+	for job, ids := range r.inSync {
+		for _, host := range ids {
+			if r.hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
+				return
+			}
+		}
+	}
+	for i := range r.results {
+		if result := &r.results[i]; r.hosts[result.Host] != "" && !yield(cell{result.Job, result.Host, result.Status}) {
+			return
+		}
+	}
+}
+
 // packedCell has a host's id above the letter of its status, which is the lowest byte.
 type packedCell int64
 
 // summarize aggregates the results on some hosts.
-func summarize(rows *fleetRows, o overlay) *Fleet {
+func summarize(rows *fleetRows, m membership) *Fleet {
 	s, hosts := rows.snapshot, rows.hosts
-	s.results = slices.DeleteFunc(s.results, func(r store.HostJob) bool { return o.departed[cellKey{r.Job, r.Host}] })
-	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s, overlay: o}
+	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s, members: m}
 	f.Findings, f.Omitted = collect(s.results, s.findings, hosts, s.jobs, fleetScope)
 	for _, host := range rows.withoutJobs {
-		if hosts[host] != "" && !o.departedHosts[host] {
+		if hosts[host] != "" && !m.departedHosts[host] {
 			f.byHost[host] = model.HostNew
 		}
 	}
-	statuses := o.apply(func(yield func(cell) bool) {
-		for job, ids := range rows.inSync {
-			for _, host := range ids {
-				if hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
-					return
-				}
-			}
-		}
-		for i, r := range s.results {
-			if hosts[r.Host] != "" && !yield(cell{r.Job, r.Host, currentStatus(&s.results[i])}) {
+	statuses := func(yield func(cell) bool) {
+		for _, c := range m.awaited {
+			if !yield(c) {
 				return
 			}
 		}
-	})
+		rows.cells(yield)
+	}
 	for c := range statuses {
 		f.byHost[c.host] = worse(f.byHost[c.host], c.status)
 	}
 	for _, host := range rows.ofRemovedJobs {
-		if hosts[host] != "" && !o.departedHosts[host] {
+		if hosts[host] != "" && !m.departedHosts[host] {
 			f.byHost[host] = cmp.Or(f.byHost[host], model.HostUnknown)
 		}
 	}
@@ -263,8 +272,8 @@ func summarize(rows *fleetRows, o overlay) *Fleet {
 		*f.Of(status)++
 		names = append(names, hosts[host])
 	}
-	for _, m := range rows.memberships {
-		groups[m.Group] = append(groups[m.Group], hosts[m.Host])
+	for _, member := range rows.memberships {
+		groups[member.Group] = append(groups[member.Group], hosts[member.Host])
 	}
 	f.Columns = Arrange(names, groups)
 	f.Jobs, f.cells = jobLines(statuses, s.jobs)

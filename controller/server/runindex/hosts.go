@@ -40,6 +40,7 @@ type Host struct {
 type HostJob struct {
 	Job      string
 	State    model.HostStatus
+	Reasons  []model.Reason // as in status.Result
 	Since    time.Time
 	At       time.Time
 	Run      string
@@ -73,22 +74,15 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 		return nil, err
 	}
 	host := &Host{HostLine: *lines[0], FirstSeen: row.FirstSeen, Convergences: convergences}
-	rows := map[string][]store.Finding{}
-	for _, f := range s.findings {
-		rows[f.Run] = append(rows[f.Run], f)
-	}
 	for _, r := range s.results {
-		j := &HostJob{Job: s.jobs[r.Job].Name, State: currentStatus(&r), Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
+		j := &HostJob{Job: s.jobs[r.Job].Name, State: r.Status, Reasons: r.Reasons, Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
 		if h.projects.isRemoved(s.jobs[r.Job]) {
 			j.Removed, j.JobRemoved = true, true
 		}
-		j.Findings, j.Omitted = collect([]store.HostJob{r}, rows[r.Run], map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})
+		j.Findings, j.Omitted = collect([]store.HostJob{r}, s.findings, map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})
 		host.Jobs = append(host.Jobs, j)
 	}
-	status, departed, err := h.applyConvergence(ctx, host)
-	if err != nil {
-		return nil, err
-	}
+	status, departed := host.addMembership()
 	for _, j := range host.Jobs {
 		if !j.Removed {
 			status = worse(status, j.State)
@@ -164,7 +158,7 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	}
 	hosts = fleet.withUnindexed(hosts, q.Text)
 	departed := func(host store.Host) bool {
-		return fleet.byHost[host.ID] == "" && (expired[host.ID] || fleet.overlay.departedHosts[host.ID])
+		return fleet.byHost[host.ID] == "" && (expired[host.ID] || fleet.members.departedHosts[host.ID])
 	}
 	status := func(host store.Host) model.HostStatus {
 		if departed(host) {

@@ -59,17 +59,15 @@ func (x *indexer) saveInputs(ctx context.Context) error {
 // earlierInputs returns the last real run of each host of this run. Of the checks, only a plan
 // needs that, since it gives the hosts without changes their revision.
 func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier, error) {
-	q, err := x.tx.Request(ctx, x.run.Request)
-	if err != nil {
-		return nil, err
-	}
+	q := x.request
 	if isPlan := q != nil && q.Options.MakesPlan(); x.run.Check && !isPlan {
 		return nil, nil
 	}
 
 	var history revision.History
 	if x.run.Check { // an earlier plan without changes may have confirmed inputs
-		if history, _, err = x.revisions.read(ctx, x.tx.Reader, q.Project, q.Job); err != nil {
+		var err error
+		if history, err = x.history(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +76,7 @@ func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier,
 	for _, recap := range x.recaps {
 		hosts = append(hosts, recap.Host)
 	}
-	lastRuns, runsErr := x.lastRunsAmong(ctx, hosts, nil, false)
+	lastRuns, runsErr := x.lastRunsAmong(ctx, hosts, nil, false, nil)
 	rebuilt, rebuiltErr := x.tx.RebuiltHosts(ctx, x.run.Job)
 	confirmed, err := confirmedHosts(ctx, x.tx.Reader, x.run.Job, x.run.Started)
 	if err := errors.Join(runsErr, rebuiltErr, err); err != nil {

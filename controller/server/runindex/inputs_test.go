@@ -153,8 +153,8 @@ func TestCheckDoesNotEndACauseByItself(t *testing.T) {
 	f.run(applied)
 	job, jobErr := f.db.JobID(ctx, "p/site")
 	results, err := f.db.HostResults(ctx, job)
-	causes := map[string]runindex.Cause{"web1": {Text: "The secret db changed", Status: model.HostPending}}
-	if err := errors.Join(jobErr, err, f.SetCauses(ctx, job, results, causes, time.Now())); err != nil {
+	events := map[string][]model.Event{"web1": {{Kind: model.ReasonInputChanged, Inputs: []model.InputChange{{Kind: model.InputSecret, Name: "db"}}}}}
+	if err := errors.Join(jobErr, err, f.SetEvents(ctx, job, nil, events, results, f.next)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -164,23 +164,6 @@ func TestCheckDoesNotEndACauseByItself(t *testing.T) {
 	f.expectFindings("after a check", "intended", "intended The secret db changed")
 	f.run(applied)
 	f.expectFindings("after a run", "ok")
-}
-
-func TestLeftoversOutlastACheckWithPendingChanges(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
-	f.run(atCommit("1", map[string]string{"site.yml": "1"}))
-	job, jobErr := f.db.JobID(ctx, "p/site")
-	results, err := f.db.HostResults(ctx, job)
-	causes := map[string]runindex.Cause{"web1": {Text: runindex.CauseLeftovers, Status: model.HostPending}}
-	if err := errors.Join(jobErr, err, f.SetCauses(ctx, job, results, causes, time.Now())); err != nil {
-		t.Fatal(err)
-	}
-
-	f.run(atCommit("2", map[string]string{"site.yml": "2"}, [2]string{"conf", "c2"}))
-	f.expectFindings("after a check", "intended", "intended "+runindex.CauseLeftovers, "intended conf")
-	if shown, err := f.db.StatusCauses(ctx, "web1"); len(shown) != 1 {
-		t.Errorf("expected a cause that contradicts the state converged, got %v, %v", shown, err)
-	}
 }
 
 func TestHostWithoutAResultIsNotInSync(t *testing.T) {

@@ -16,30 +16,33 @@ import (
 
 // noteRebuilt records the hosts on which the run has found another machine than the job's last run.
 func (x *indexer) noteRebuilt(ctx context.Context) error {
-	others := otherJobs{}
+	// Revisions date a run by its request, and that of this run must count.
+	at := x.run.Started
+	if q := x.request; q != nil && !q.Started.IsZero() && q.Started.Before(at) && q.FullName() == x.report.Job {
+		at = q.Started
+	}
+
+	rebuilt := map[int64][]int64{} // by job
 	err := x.eachMachine(ctx, func(host int64, old, machine string) error {
 		if old == "" {
 			return nil
 		}
-		if err := others.add(x.tx.OtherJobsOnMachine(ctx, x.run.JobID, host, x.run.Started)); err != nil {
-			return err
+		jobs, err := x.tx.ReplaceMachine(ctx, host, old, machine, at)
+		for _, job := range jobs {
+			rebuilt[job] = append(rebuilt[job], host)
 		}
-
-		// Revisions date a run by its request, and that of this run must count.
-		at := x.run.Started
-		q, err := x.tx.Request(ctx, x.run.Request)
-		if err != nil {
-			return err
-		}
-		if q != nil && !q.Started.IsZero() && q.Started.Before(at) && q.FullName() == x.report.Job {
-			at = q.Started
-		}
-		return x.tx.ReplaceMachine(ctx, host, old, machine, at)
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	return others.setCause(ctx, x.tx, Cause{Text: CauseRebuilt, Status: model.HostNew}, finishedAt(x.run))
+
+	for job, hosts := range rebuilt {
+		if err := x.tx.ChangeFacts(ctx, store.FactsChange{Job: job, Hosts: hosts, At: finishedAt(x.run)}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // noteOvertakenMachines tells the other jobs if the run has found another machine on a host that a
@@ -62,7 +65,7 @@ func (x *indexer) noteOvertakenMachines(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return others.setCause(ctx, x.tx, otherMachine, finishedAt(x.run))
+	return others.doubtMachines(ctx, x.tx, finishedAt(x.run))
 }
 
 // saveMachines records the machines that the job has not known. Their results must exist. Other
@@ -80,7 +83,7 @@ func (x *indexer) saveMachines(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return others.setCause(ctx, x.tx, otherMachine, finishedAt(x.run))
+	return others.doubtMachines(ctx, x.tx, finishedAt(x.run))
 }
 
 // NoteLostAgents tells the other jobs on some machines that the watch of PROJECT/JOB has found
@@ -98,10 +101,8 @@ func NoteLostAgents(ctx context.Context, tx *store.Tx, job string, lost map[stri
 			return err
 		}
 	}
-	return others.setCause(ctx, tx, otherMachine, now)
+	return others.doubtMachines(ctx, tx, now)
 }
-
-var otherMachine = Cause{Text: CauseOtherMachine, Status: model.HostUnknown}
 
 // otherJobs has, by job, the hosts about which another job has learned something.
 type otherJobs map[int64][]string
@@ -114,20 +115,10 @@ func (o otherJobs) add(hostByJob map[int64]string, err error) error {
 	return err
 }
 
-// setCause gives all the hosts a cause.
-func (o otherJobs) setCause(ctx context.Context, tx *store.Tx, cause Cause, now time.Time) error {
+// doubtMachines notes that each host may be another machine.
+func (o otherJobs) doubtMachines(ctx context.Context, tx *store.Tx, now time.Time) error {
 	for job, hosts := range o {
-		results, err := tx.HostResults(ctx, job)
-		if err != nil {
-			return err
-		}
-
-		causes := map[string]Cause{}
-		for _, host := range hosts {
-			causes[host] = cause
-		}
-		maps.DeleteFunc(results, func(host string, _ store.HostResult) bool { return causes[host] != cause })
-		if err := saveCauses(ctx, tx, job, results, causes, now); err != nil {
+		if err := tx.AddEvent(ctx, job, hosts, model.Event{Kind: model.ReasonOtherMachine}, now); err != nil {
 			return err
 		}
 	}

@@ -11,70 +11,38 @@ import (
 	"volant/controller/server/store"
 )
 
-const otherRevisionFinding = "A run with launch options, or one that was killed, may have applied a part of another revision. Check or run the job"
-
-// markOtherRevision covers the real runs whose results are no statuses: variants and killed runs.
-// A host that such a run may have changed becomes Unknown, unless it was in sync with the same
-// revision.
-func (x *indexer) markOtherRevision(ctx context.Context) error {
-	_, job := x.serverJob()
-	hasAppliedJob := job != "" && !x.run.Check && !x.run.Undo && x.run.State != record.StateRunning
-	setsStatuses := x.report.Variant.IsZero() && x.report.End != nil
-	if !hasAppliedJob || setsStatuses {
+// notePartialRun covers the real runs that do not stand for their job: variants and killed runs. It
+// notes the hosts that such a run may have changed, unless their last run had the same revision.
+func (x *indexer) notePartialRun(ctx context.Context) error {
+	q := x.request
+	hasAppliedJob := q != nil && q.Options.RunsJob() && !x.run.Check && !x.run.Undo && x.run.State != record.StateRunning
+	if !hasAppliedJob || (x.report.Variant.IsZero() && x.report.End != nil) {
 		return nil
-	}
-	q, err := x.tx.Request(ctx, x.run.Request)
-	if q == nil || !q.Options.RunsJob() {
-		return err
 	}
 	results, err := x.tx.HostResults(ctx, x.run.JobID)
 	if err != nil {
 		return err
 	}
 
-	hostsByRun := map[string][]string{}
-	for host := range x.possiblyChanged() {
-		r := results[host]
-		wasInSync := r.Run < x.run.ID && r.Found() == model.HostInSync
-		isIndexedAgain := r.Run == x.run.ID && r.Status == model.HostUnknown
-		if wasInSync || isIndexedAgain {
-			hostsByRun[r.Run] = append(hostsByRun[r.Run], host)
-		}
-	}
-
 	applied := cmp.Or(revision.PartOf(q.RunSpec), revision.ID(q.RunSpec))
-	var ids []int64
-	var members []int
-	changes := transitions{}
-	for run, hosts := range hostsByRun {
-		earlier, err := x.tx.RequestOfRun(ctx, run)
-		if err != nil {
-			return err
-		}
-		if run != x.run.ID && earlier != nil && revision.ID(earlier.RunSpec) == applied {
+	hadRevision := map[string]bool{} // by run
+	for host := range x.possiblyChanged() {
+		r, known := results[host]
+		if !known {
 			continue
 		}
-		for _, host := range hosts {
-			r := results[host]
-			ids = append(ids, r.Host)
-			members = append(members, int(r.Host))
-			if r.Status != model.HostUnknown {
-				changes.add(r.Host, r.Status, model.HostUnknown)
+		if _, read := hadRevision[r.Run]; !read {
+			earlier, err := x.tx.RequestOfRun(ctx, r.Run)
+			if err != nil {
+				return err
 			}
+			hadRevision[r.Run] = earlier != nil && revision.ID(earlier.RunSpec) == applied
+		}
+		if !hadRevision[r.Run] {
+			x.addEvent(host, model.Event{Kind: model.ReasonPartialRun})
 		}
 	}
-	if len(ids) == 0 {
-		return nil
-	}
-
-	row := &store.Finding{Task: otherRevisionFinding, State: record.StateFailed, Members: record.Ranges(members)}
-	if err := x.tx.AddFinding(ctx, x.run, row, len(ids)); err != nil {
-		return err
-	}
-	if err := x.tx.SetHostStatuses(ctx, x.run, ids, model.HostUnknown, row.ID, finishedAt(x.run)); err != nil {
-		return err
-	}
-	return x.tx.AddStatusChanges(ctx, changes.rows(x.run, nil))
+	return nil
 }
 
 // possiblyChanged returns the hosts on which a task has changed something, failed or been stopped.

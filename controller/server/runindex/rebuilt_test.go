@@ -26,7 +26,9 @@ func TestOnlyRunsSinceARebuildAreBaselines(t *testing.T) {
 	}
 	err = f.db.Update(ctx, func(tx *store.Tx) error {
 		host := results["web1"].Host
-		return errors.Join(tx.SetMachine(ctx, job, host, "old"), tx.ReplaceMachine(ctx, host, "old", "new", f.next.Add(time.Second)))
+		setErr := tx.SetMachine(ctx, job, host, "old")
+		_, err := tx.ReplaceMachine(ctx, host, "old", "new", f.next.Add(time.Second))
+		return errors.Join(setErr, err)
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -37,5 +37,10 @@ func (h *History) Reindex(ctx context.Context, done func(n, of int)) error {
 		}
 		done(i+1, len(ids))
 	}
-	return errors.Join(unreadable...)
+
+	restored, err := h.db.LatestRestore(ctx)
+	if err == nil && !restored.IsZero() { // no record has it
+		err = h.write(ctx, func(tx *store.Tx) error { return MarkRestored(ctx, tx, restored) })
+	}
+	return errors.Join(append(unreadable, err)...)
 }

@@ -59,8 +59,8 @@ func (h *History) Unresolved(ctx context.Context, job string, now time.Time) (ma
 				f.Tasks = append(f.Tasks, row.Task)
 			}
 		}
-		if f.Pending && r.Cause != "" { // a repair would apply that change too
-			f.Wait = r.Cause + ". Run the job on this host to make remediation possible."
+		if f.Pending && len(r.Facts.Events) > 0 { // a repair would apply that change too
+			f.Wait = r.Facts.Events[0].Text() + ". Run the job on this host to make remediation possible."
 		}
 		// The findings of an old check may have been deleted.
 		f.Marks = slices.DeleteFunc(marked[names[r.Host]], func(m model.Mark) bool { return len(tasks) > 0 && !slices.Contains(tasks, m.Key.Task) })
@@ -207,21 +207,4 @@ func otherInputs(run, other map[string]string, host string) map[int]int {
 		}
 	}
 	return count
-}
-
-// keepPending leaves the hosts of a remediation with their pending changes, which it has not applied.
-func (x *indexer) keepPending(ctx context.Context) error {
-	if x.results == nil || x.run.Sender != "" || x.run.User != string(model.ByRemediation) {
-		return nil
-	}
-	q, err := x.tx.Request(ctx, x.run.Request)
-	if q == nil || q.Options.Remediation == nil {
-		return err
-	}
-	for _, host := range q.Options.Remediation.Pending {
-		if r := x.results[host]; r != nil && r.Status == model.HostInSync {
-			r.Status = model.HostPending
-		}
-	}
-	return nil
 }

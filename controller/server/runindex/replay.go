@@ -141,7 +141,7 @@ func (p *replay) reset() {
 	p.results = make([][]jobResult, len(p.wanted))
 	for _, r := range p.current {
 		if int(r.Host) < len(p.wanted) && p.wanted[r.Host] && !r.Removed && p.follows(r.Status) {
-			p.results[r.Host] = append(p.results[r.Host], jobResult{job: r.Job, stored: r.Status, run: r.Run, answered: r.Answered})
+			p.results[r.Host] = append(p.results[r.Host], jobResult{job: r.Job, stored: r.Status, run: r.Run})
 		}
 	}
 }

@@ -2,12 +2,12 @@ package runindex
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/status"
 	"volant/controller/server/store"
 )
 
@@ -15,24 +15,21 @@ import (
 // never marks a host as in sync, and is no baseline for drift.
 const undoCommand = "undo"
 
-// reversalEffects has the status of a host after a reversal, and the finding that explains it.
-var reversalEffects = map[string]struct {
-	status model.HostStatus
-	text   string
-}{
-	string(record.HostUndone):         {model.HostPending, "was undone"},
-	string(record.HostPartlyUndone):   {model.HostFailed, "was partly undone"},
-	string(record.HostConflict):       {model.HostFailed, "was undone with conflicts"},
-	string(record.HostNotUndoable):    {model.HostFailed, "could not be undone"},
-	string(record.HostUndoFailed):     {model.HostFailed, "could not be undone"},
-	string(record.HostLeftAlone):      {},
-	string(record.HostDeparted):       {},
-	string(record.LockoutArmed):       {model.HostFailed, "did not disarm its lockout timer"},
-	string(record.LockoutUnconfirmed): {model.HostFailed, "was not confirmed by a new login"},
-	string(record.LockoutReverted):    {model.HostFailed, "was reverted after a lockout"},
-	string(record.LockoutDisarmed):    {},
+// reversalEvents has the event that each state of a reversal is for a host, if it is one.
+var reversalEvents = map[string]model.ReasonKind{
+	string(record.HostUndone):       model.ReasonUndone,
+	string(record.HostPartlyUndone): model.ReasonUndoFailed,
+	string(record.HostConflict):     model.ReasonUndoFailed,
+	string(record.HostNotUndoable):  model.ReasonUndoFailed,
+	string(record.HostUndoFailed):   model.ReasonUndoFailed,
+	string(record.HostLeftAlone):    "",
+	string(record.HostDeparted):     "",
 
-	string(record.LockoutAccessRestored): {model.HostFailed, "was reverted only as far as access after a lockout"},
+	string(record.LockoutArmed):          model.ReasonLockout,
+	string(record.LockoutUnconfirmed):    model.ReasonLockout,
+	string(record.LockoutReverted):       model.ReasonLockout,
+	string(record.LockoutAccessRestored): model.ReasonLockout,
+	string(record.LockoutDisarmed):       "",
 }
 
 // ReversalsOf groups what a report says about undo and lockout timers by run and state.
@@ -43,7 +40,7 @@ func ReversalsOf(r *record.Report) (list []model.Reversal) {
 	}
 	places := map[key]int{}
 	add := func(k key, host string) {
-		if _, known := reversalEffects[k.state]; !known || len(places) > maxFindings { // a record may come from elsewhere
+		if _, known := reversalEvents[k.state]; !known || len(places) > maxFindings { // a record may come from elsewhere
 			return
 		}
 		if _, ok := places[k]; !ok {
@@ -90,31 +87,6 @@ func explain(v *model.Reversal, u *record.Undone) {
 	}
 }
 
-// hostsByReason groups the hosts that a reversal has reached by the end of their finding, which
-// says why they are not undone.
-func hostsByReason(v model.Reversal) map[string][]string {
-	reasons := map[string]string{}
-	for _, host := range v.UnknownEffects {
-		reasons[host] = ": it ran commands whose effects are unknown"
-		if v.State == string(record.HostUndone) {
-			reasons[host] = ": the effects of its commands stay, and verify has passed"
-		}
-	}
-	for _, host := range v.ChangesRemain {
-		if reasons[host] == "" {
-			reasons[host] = ": some changes remain"
-		} else {
-			reasons[host] += ", and some changes remain"
-		}
-	}
-
-	hosts := map[string][]string{}
-	for _, host := range model.Without(v.Hosts, slices.Sorted(slices.Values(v.NotReached))) {
-		hosts[reasons[host]] = append(hosts[reasons[host]], host)
-	}
-	return hosts
-}
-
 // saveReversals records the undos and lockouts that a finished run reports, and their effect on hosts.
 func (x *indexer) saveReversals(ctx context.Context) error {
 	if x.run.State == record.StateRunning {
@@ -132,68 +104,64 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		if err := x.tx.SaveReversal(ctx, v); err != nil {
 			return err
 		}
-		reversed, err := x.markReversedUndo(ctx, v)
+		if err := x.noteReversal(ctx, v, target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteReversal stores what a reversal means for the hosts in the job of its target.
+func (x *indexer) noteReversal(ctx context.Context, v model.Reversal, target *store.IndexedRun) error {
+	e := model.Event{Kind: reversalEvents[v.State], At: x.run.Started, Run: x.run.ID, Undo: model.UndoOutcome{Target: v.Target, State: v.State}}
+	job := target.JobID
+	switch q := x.request; {
+	case v.Check:
+		return nil
+	case v.Lockout: // a later run may report it, and then also ends it
+		e.At, e.Run = target.Started, target.ID
+	case v.State == string(record.HostLeftAlone) && q != nil && q.Options.Parent != nil && q.Options.Parent.Automatic:
+		e.Kind, e.Request = model.ReasonUndoFailed, q.Options.Parent.Pipeline // it keeps a failed change, and no user is watching
+	case e.Kind == model.ReasonUndone:
+		original, err := x.originalRun(ctx, v.Target)
 		if err != nil {
 			return err
 		}
-		if reversed {
-			continue
+		first, err := x.tx.RunOwner(ctx, original)
+		if err != nil {
+			return err
 		}
-		explaining, effect := *x.run, reversalEffects[v.State]
-		explaining.JobID = target.JobID
-		if v.State == string(record.HostLeftAlone) && !v.Check {
-			if err := x.failLeftAlone(ctx, &explaining, v); err != nil {
-				return err
-			}
-		}
-		if v.Lockout {
-			explaining = *target
-		}
-		if effect.status != "" && !v.Check {
-			byReason := hostsByReason(v)
-			for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-				text := "Run " + v.Target + " " + effect.text + reason
-				if err := x.setStatus(ctx, &explaining, byReason[reason], effect.status, text); err != nil {
-					return err
-				}
-			}
+		if original != v.Target && first != nil && first.Owner == x.run.Owner { // only a check can confirm the state before that undo
+			e.Kind, job = model.ReasonUndoReversed, first.JobID
 		}
 	}
-	return x.saveUnfinishedUndo(ctx)
-}
-
-// failLeftAlone makes the hosts Failed that the undo after a failed rollout has left alone. They
-// keep a change that has failed, and no user is watching.
-func (x *indexer) failLeftAlone(ctx context.Context, explaining *store.IndexedRun, v model.Reversal) error {
-	if _, job := x.serverJob(); job == "" {
+	if e.Kind == "" {
 		return nil
 	}
-	q, err := x.tx.Request(ctx, x.run.Request)
-	if q == nil || q.Options.Parent == nil || !q.Options.Parent.Automatic {
-		return err
-	}
-	text := fmt.Sprintf("Rollout %d failed, and its undo left the host alone. Roll the job back, or undo the rollout with an override", q.Options.Parent.Pipeline)
-	return x.setStatus(ctx, explaining, v.Hosts, model.HostFailed, text)
+
+	remaining, unknown := setOf(v.ChangesRemain), setOf(v.UnknownEffects)
+	reached := model.Without(v.Hosts, slices.Sorted(slices.Values(v.NotReached)))
+	return x.tx.ChangeFactsOf(ctx, job, reached, finishedAt(x.run), func(host string, f *status.Facts) {
+		e.Undo.ChangesRemain, e.Undo.UnknownEffects = remaining[host], unknown[host]
+		x.recordUndo(f, e)
+	})
 }
 
-// markReversedUndo makes hosts Unknown if v has completely reversed an undo on them, and reports
-// whether it has. They are as before that undo, which only a check can confirm to be in sync.
-func (x *indexer) markReversedUndo(ctx context.Context, v model.Reversal) (bool, error) {
-	if v.Lockout || v.Check || v.State != string(record.HostUndone) {
-		return false, nil
+// recordUndo adds the event of a reversal, with the visit of the undo that it is of.
+func (x *indexer) recordUndo(f *status.Facts, e model.Event) {
+	v := status.Visit{Run: x.run.ID, At: x.run.Started, Kind: status.UndoVisit, Found: model.HostUnknown}
+	switch e.Kind {
+	case model.ReasonLockout:
+		f.Add(e)
+		return
+	case model.ReasonUndone:
+		v.Found = model.HostPending
+	case model.ReasonUndoFailed:
+		v.Found, v.Partial = model.HostFailed, true
+	default:
 	}
-	original, err := x.originalRun(ctx, v.Target)
-	if err != nil || original == v.Target {
-		return false, err
-	}
-	target, err := x.tx.RunOwner(ctx, original)
-	if target == nil || target.Owner != x.run.Owner {
-		return false, err
-	}
-
-	explaining := *x.run
-	explaining.JobID = target.JobID
-	return true, x.setStatus(ctx, &explaining, v.Hosts, model.HostUnknown, "An undo was reversed. Check or run the job")
+	f.Record(v)
+	f.Add(e)
 }
 
 // originalRun follows undos to their targets, and returns the first run that is no undo.
@@ -210,65 +178,42 @@ func (x *indexer) originalRun(ctx context.Context, run string) (string, error) {
 	return run, nil
 }
 
-// saveUnfinishedUndo covers the hosts for which an interrupted undo has no result.
-func (x *indexer) saveUnfinishedUndo(ctx context.Context) error {
-	if x.run.Command != undoCommand || x.run.Check {
+// finishUndo covers the hosts for which an undo that has ended has no result.
+func (x *indexer) finishUndo(ctx context.Context) error {
+	if !x.run.Undo || x.run.Check || x.run.State == record.StateRunning {
 		return nil
 	}
-	left := map[string]bool{}
+	results, err := x.tx.HostResults(ctx, x.run.JobID)
+	if err != nil {
+		return err
+	}
+
+	started := map[string]bool{}
 	for _, t := range x.report.Tasks {
-		for _, host := range t.Play.Hosts {
-			left[host] = true
-		}
+		maps.Copy(started, setOf(t.Play.Hosts))
 	}
 	for _, u := range x.report.Undone {
-		delete(left, u.Host)
+		delete(started, u.Host)
 	}
-	return x.setStatus(ctx, x.run, slices.Collect(maps.Keys(left)), model.HostFailed, "An undo did not finish")
-}
+	change := func(host string, f *status.Facts) {
+		e := model.Event{Kind: model.ReasonUndoFailed, At: x.run.Started, Run: x.run.ID}
+		if started[host] {
+			x.recordUndo(f, e)
+		} else if x.report.End == nil && f.Has(model.ReasonUndoing) { // the record lacks the hosts that it was changing
+			e.Kind = model.ReasonUndoKilled
+			f.Add(e)
+		}
+		if x.request == nil || x.request.State.Open() { // otherwise it is indexed again, and another undo may be running
+			f.End(model.ReasonUndoing)
+		}
+	}
+	if err := x.tx.ChangeFactsOf(ctx, x.run.JobID, hostsChangedBy(results, change), finishedAt(x.run), change); err != nil {
+		return err
+	}
 
-// setStatus gives the job of a run a status on the hosts where no later run has replaced that run.
-// A text becomes a finding.
-func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []string, status model.HostStatus, text string) error {
-	if run.JobID == 0 || len(hosts) == 0 {
-		return nil
+	// It may have brought a rejected revision back, or rejected one that some hosts keep.
+	if q := x.request; q != nil && q.State.Open() && x.report.End != nil {
+		return MarkRejected(ctx, x.tx, q.Project, q.Job, finishedAt(x.run))
 	}
-	before, err := x.tx.HostJobsToReplace(ctx, run.JobID)
-	if err != nil {
-		return err
-	}
-	ids, err := x.hostIDs(ctx, hosts)
-	if err != nil {
-		return err
-	}
-	changes, members := transitions{}, []int{}
-	ids = slices.DeleteFunc(ids, func(id int64) bool {
-		b, ok := before[id]
-		explained := b.Run == run.ID && b.Status == model.HostFailed && status == model.HostFailed && run.Command != undoCommand // by a failed task
-		return !ok || b.Run > run.ID || explained
-	})
-	for _, id := range ids {
-		members = append(members, int(id))
-		if before[id].Status != status {
-			changes.add(id, before[id].Status, status)
-		}
-	}
-	if len(ids) == 0 {
-		return nil
-	}
-	row := &store.Finding{Task: text, State: record.StateFailed, Members: record.Ranges(members)}
-	if status.Differs() {
-		row.State = record.StateChanged
-	}
-	if text != "" {
-		if err := x.tx.AddFinding(ctx, run, row, len(ids)); err != nil {
-			return err
-		}
-	}
-	if err := x.tx.SetHostStatuses(ctx, run, ids, status, row.ID, finishedAt(x.run)); err != nil {
-		return err
-	}
-	at := *x.run
-	at.ID, at.JobID = run.ID, run.JobID
-	return x.tx.AddStatusChanges(ctx, changes.rows(&at, nil))
+	return nil
 }

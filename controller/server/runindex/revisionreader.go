@@ -382,10 +382,10 @@ func (r *revisionReader) countDown(ctx context.Context, run *store.IndexedRun, s
 		return run.Offline, nil
 	}
 
-	stopped, stoppedErr := stoppedPlaces(ctx, r.db, run)
+	stopped := stoppedPlaces(run)
 	lost, lostErr := changedBefore(ctx, r.db, run, record.Unreachable) // the change may be the cause
 	names, err := r.namesOf(ctx, run)
-	if err := errors.Join(stoppedErr, lostErr, err); err != nil {
+	if err := errors.Join(lostErr, err); err != nil {
 		return 0, err
 	}
 	down := 0
@@ -472,11 +472,9 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 	if r.settledSets[run.HostSet] {
 		return nil
 	}
-	stopped, err := stoppedPlaces(ctx, r.db, run)
-	if err != nil {
-		return err
-	}
+	stopped := stoppedPlaces(run)
 	var lost map[int]bool
+	var err error
 	if !isPlan && !e.Repeats { // convergence and remediation retry such hosts
 		if lost, err = changedBefore(ctx, r.db, run, record.Unreachable); err != nil {
 			return err

@@ -1,7 +1,6 @@
 package runindex
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -41,69 +40,6 @@ func finishedAt(run *store.IndexedRun) time.Time {
 		return run.Started
 	}
 	return run.Finished
-}
-
-// saveStatuses records when hosts answered and their statuses, and what this changes.
-func (x *indexer) saveStatuses(ctx context.Context) (err error) {
-	var answered []int
-	var removedBefore, answeredBefore map[int64]bool
-	if x.run.State != record.StateRunning {
-		answered, err = x.tx.HostsAnsweringAgain(ctx, x.run, x.unreachable(), finishedAt(x.run))
-	}
-	if err == nil && x.results != nil {
-		removedBefore, err = x.tx.RemovedHosts(ctx, x.run.JobID)
-	}
-	if err == nil && x.results != nil && x.run.Unreachable > 0 {
-		answeredBefore, err = x.tx.HostsAnsweredSince(ctx, x.run.JobID)
-	}
-	for _, step := range []func(context.Context) error{x.saveLastSeen, x.saveResults} {
-		if err == nil {
-			err = step(ctx)
-		}
-	}
-	var removed map[int64]bool
-	if err == nil && x.results != nil {
-		removed, err = x.tx.RemovedHosts(ctx, x.run.JobID)
-	}
-	if err != nil {
-		return err
-	}
-	return x.tx.AddStatusChanges(ctx, x.transitions(removedBefore, removed, answeredBefore).rows(x.run, answered))
-}
-
-// transitions compares the job's results before and after the run.
-func (x *indexer) transitions(removedBefore, removed, answeredBefore map[int64]bool) transitions {
-	saved := make(map[int64]model.HostStatus, len(x.results))
-	for _, result := range x.results {
-		if x.before[result.Host].Run <= x.run.ID {
-			saved[result.Host] = result.Status
-		}
-	}
-	affected := map[int64]bool{}
-	maps.Copy(affected, removedBefore)
-	maps.Copy(affected, removed)
-	for host := range saved {
-		affected[host] = true
-	}
-	t := transitions{}
-	for host := range affected {
-		previous, status := x.before[host].Status, cmp.Or(saved[host], x.before[host].Status)
-		if removedBefore[host] {
-			previous = ""
-		}
-		if removed[host] {
-			status = ""
-		}
-		if previous != status || saved[host] == model.HostUnreachable && answeredBefore[host] {
-			t.add(host, previous, status)
-		}
-	}
-	for _, host := range x.hadOnlyLeftovers { // for RevertPlan
-		if saved[host] == model.HostPending {
-			t.add(host, model.HostPending, model.HostPending)
-		}
-	}
-	return t
 }
 
 // DriftedBefore returns the ids of the hosts whose drift a run has corrected.

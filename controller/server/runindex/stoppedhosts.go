@@ -1,7 +1,6 @@
 package runindex
 
 import (
-	"context"
 	"maps"
 	"slices"
 
@@ -119,19 +118,14 @@ func (s StoppedHosts) pack(recaps []*record.HostRecap) store.Outcomes {
 }
 
 // stoppedPlaces returns the places in a run's host set of the hosts that were stopped by the
-// failures of others. See markUnfinished.
-func stoppedPlaces(ctx context.Context, db store.Reader, run *store.IndexedRun) (map[int]bool, error) {
+// failures of others.
+func stoppedPlaces(run *store.IndexedRun) map[int]bool {
 	places := map[int]bool{}
 	if run.State != record.StateSomeFailed && run.State != record.StateSomeUnreachable {
-		return places, nil
+		return places
 	}
-	hosts, members, err := db.FindingHosts(ctx, run.ID, unfinishedFinding)
-	stopped := parseRanges(members)
-	for place, host := range hosts {
-		places[place] = stopped.has(host)
+	for place, outcome := range run.StoppedOutcomes.All {
+		places[place] = outcome != store.NotStopped
 	}
-	for place, outcome := range run.StoppedOutcomes.All { // a due handler replaces the finding
-		places[place] = places[place] || outcome != store.NotStopped
-	}
-	return places, err
+	return places
 }

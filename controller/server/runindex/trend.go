@@ -154,7 +154,7 @@ type Span struct {
 // Timeline returns the statuses of a host's jobs during a period, by job name and then by time.
 // It returns a model.NotFoundError for an unknown host.
 func (h *History) Timeline(ctx context.Context, name string, period Period, now time.Time) ([]Span, error) {
-	host, convergences, err := h.findHost(ctx, name)
+	host, _, err := h.findHost(ctx, name)
 	if host == nil {
 		return nil, cmp.Or[error](err, model.NotFoundError("There is no such host."))
 	}
@@ -194,10 +194,6 @@ func (h *History) Timeline(ctx context.Context, name string, period Period, now 
 	p.rewind()
 	note(slices.MaxFunc([]time.Time{p.start, host.FirstSeen}, time.Time.Compare), "")
 	p.play(func(c *statusChange, _ int) { note(c.At, c.Run) })
-	spans, err = h.endInSync(ctx, spans, convergences, now)
-	if err != nil {
-		return nil, err
-	}
 	spans = slices.DeleteFunc(spans, func(s Span) bool { return !s.End.After(s.Start) && !s.End.Equal(now) })
 	slices.SortStableFunc(spans, func(a, b Span) int { return strings.Compare(a.Job, b.Job) })
 	return spans, nil

@@ -2,98 +2,64 @@ package runindex
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
-	"volant/controller/server/store"
 )
 
-// CauseUnevaluated is the cause of a host on which a check has found no difference, but has skipped
-// tasks that the host may lack. It ends when the host gets a revision.
-const CauseUnevaluated = "The check has skipped commands or other tasks, and no complete run shows that the host has had them. Run the job, or give its commands the option creates"
-
-// markUnevaluated keeps a check from showing hosts as in sync if it has skipped tasks there, and
-// their last run is missing, incomplete, or older than a restore or an edit of those tasks.
-func (x *indexer) markUnevaluated(ctx context.Context) error {
-	project, job := x.serverJob()
-	setsStatuses := x.results != nil && x.report.Variant.IsZero()
-	if job == "" || !x.run.Check || !setsStatuses {
-		return nil
-	}
-	skipped := x.skippedOnHostsInSync()
-	if len(skipped) == 0 {
+// noteSkipped notes the hosts on which a check has skipped tasks that it cannot evaluate. It is no
+// proof where the last run is missing, incomplete, or older than an edit of those tasks.
+func (x *indexer) noteSkipped(ctx context.Context) error {
+	if _, job := x.serverJob(); job == "" || !x.run.Check {
 		return nil
 	}
 
-	history, _, historyErr := x.revisions.read(ctx, x.tx.Reader, project, job)
-	restored, restoredErr := x.restoredAt(ctx)
-	rows, err := x.tx.FindingsOfStoppedRuns(ctx, x.run.JobID, unfinishedFinding)
-	if err := errors.Join(historyErr, restoredErr, err); err != nil {
-		return err
-	}
-	var stops []*findingRow // the history lacks the runs that were stopped in their first task
-	for _, row := range rows {
-		stops = append(stops, newFindingRow(row))
-	}
-
-	edited, err := x.hostsWithEditedTasks(ctx, skipped, history)
-	if err != nil {
-		return err
-	}
-
-	cause := Cause{Text: CauseUnevaluated, Status: model.HostUnknown}
-	for host := range skipped {
-		id := x.hosts[host]
-		applied, hasRun := history.Hosts[host]
-		wasStopped := slices.ContainsFunc(stops, func(row *findingRow) bool {
-			return row.Run >= applied.Run && row.members.has(int(id))
-		})
-		hasRelease := history.Released != nil && applied.Of(history.Released.ID)
-		hasOnlySomeTags := applied.PartOf != "" && !hasRelease
-		runIsDoubtful := applied.Incomplete || wasStopped || hasOnlySomeTags || applied.Started.Before(restored)
-		wasInSync := x.before[id].Status == model.HostInSync
-		if !hasRun || edited[host] || (runIsDoubtful && !wasInSync) {
-			x.results[host] = &store.HostJob{Job: x.run.JobID, Host: id, Status: cause.Status, Started: x.run.Started, Run: x.run.ID}
-			x.causes[cause] = append(x.causes[cause], id)
-		}
-	}
-	return nil
-}
-
-// skippedOnHostsInSync returns the skipped tasks that check mode cannot evaluate, for each host
-// that would be in sync after a check.
-func (x *indexer) skippedOnHostsInSync() map[string][]*record.TaskReport {
-	tasks := map[string][]*record.TaskReport{}
+	skipped := map[string][]*record.TaskReport{} // on the hosts without a difference
 	for _, t := range x.report.Tasks {
 		if t.Unjudged == "" {
 			continue
 		}
 		for host, outcome := range t.ByHost {
-			status := x.before[x.hosts[host]].Status
-			if r := x.results[host]; r != nil {
-				status = r.Status
-			}
-			if status == model.HostInSync && outcome == record.Skipped {
-				tasks[host] = append(tasks[host], t)
+			if v := x.visits[host]; v != nil && outcome == record.Skipped {
+				v.Skipped = true
+				if v.Found == model.HostInSync {
+					skipped[host] = append(skipped[host], t)
+				}
 			}
 		}
 	}
-	return tasks
+	if len(skipped) == 0 {
+		return nil
+	}
+
+	history, err := x.history(ctx)
+	if err != nil {
+		return err
+	}
+	edited, err := x.hostsWithEditedTasks(ctx, skipped, history)
+	for host := range skipped {
+		applied, hasRun := history.Hosts[host]
+		hasRelease := history.Released != nil && applied.Of(history.Released.ID)
+		isIncomplete := applied.Incomplete || (applied.PartOf != "" && !hasRelease)
+		wasInSync := x.before[x.hosts[host]].Status == model.HostInSync
+		if !hasRun || edited[host] || (isIncomplete && !wasInSync) {
+			x.addEvent(host, model.Event{Kind: model.ReasonUnapplied})
+		}
+	}
+	return err
 }
 
 // hostsWithEditedTasks returns the hosts for which a file that can affect a skipped task has
 // changed since their last run. It returns none for the plan of a request, which lists those tasks
 // itself and may never be applied.
 func (x *indexer) hostsWithEditedTasks(ctx context.Context, skipped map[string][]*record.TaskReport, history revision.History) (map[string]bool, error) {
-	q, err := x.tx.Request(ctx, x.run.Request)
-	if q == nil || q.Options.PlanFor != 0 {
-		return nil, err
+	if x.request == nil || x.isPlan() {
+		return nil, nil
 	}
 
-	checked := revision.ID(q.RunSpec)
+	checked := revision.ID(x.request.RunSpec)
 	hostsByRun := map[string][]string{}
 	for host := range skipped {
 		if applied, hasRun := history.Hosts[host]; hasRun && !applied.Of(checked) {

@@ -87,7 +87,9 @@ func (f *Facts) Record(v Visit) {
 		wasInSync := Of(Desired{}, *f).Status == model.HostInSync
 		v.FromSync = wasInSync || (v.Run == f.Last.Run && f.Last.FromSync)
 	}
-	f.settle(v)
+	if isRepeated := v.Run == f.Last.Run && v.Partial == f.Last.Partial; !isRepeated {
+		f.settle(v)
+	}
 
 	if v.Kind == ApplyVisit && v.completed() && v.At.After(f.Applied) {
 		f.Applied = v.At
@@ -138,7 +140,9 @@ func (f *Facts) Add(e model.Event) {
 		late.settle(Visit{Run: "~", At: f.Applied, Kind: ApplyVisit, KeptInputs: true})
 	}
 	if last := f.Last; last.At.After(e.At) {
-		last.Unevaluated = e.Names // it was not asked about them
+		if last.Skipped || last.Partial {
+			last.Unevaluated = e.Names
+		}
 		late.settle(last)
 	}
 	for _, standing := range late.Events {

@@ -37,7 +37,7 @@ func (r Reader) StoppedConvergences(ctx context.Context) ([]string, error) {
 }
 
 // SaveConvergence stores a state, or deletes it if its State is empty. It returns ErrRequestChanged
-// unless the stored row still has c.Version.
+// unless the stored row still has c.Version. The host's status follows at the commit.
 func (tx *Tx) SaveConvergence(ctx context.Context, c model.Convergence) error {
 	body, err := json.Marshal(c)
 	if err != nil {
@@ -55,5 +55,10 @@ func (tx *Tx) SaveConvergence(ctx context.Context, c model.Convergence) error {
 	if saved, err := tx.modifies(ctx, query, args...); !saved {
 		return cmp.Or(err, ErrRequestChanged)
 	}
+
+	if tx.redesired == nil {
+		tx.redesired = map[string][]string{}
+	}
+	tx.redesired[c.FullName()] = append(tx.redesired[c.FullName()], c.Host)
 	return nil
 }

@@ -33,10 +33,13 @@ type Finding struct {
 func (r Reader) FindingsBehind(ctx context.Context, results []HostJob) ([]Finding, error) {
 	explaining, differing := map[int64]bool{}, map[int64]bool{}
 	for _, h := range results {
-		if h.Status.Differs() {
-			differing[h.Finding] = true
-		} else if h.Finding != 0 {
-			explaining[h.Finding] = true
+		if h.Found().Differs() {
+			differing[h.Facts.Last.Finding] = true
+		}
+		for _, reason := range h.Reasons {
+			if reason.Finding != 0 {
+				explaining[reason.Finding] = true
+			}
 		}
 	}
 	if len(explaining)+len(differing) == 0 {
@@ -49,27 +52,6 @@ func (r Reader) FindingsBehind(ctx context.Context, results []HostJob) ([]Findin
 		WHERE f.id IN (SELECT id FROM findings WHERE id IN `+idList(slices.Collect(maps.Keys(explaining)))+` UNION
 			SELECT id FROM findings WHERE run IN (SELECT run FROM findings WHERE id IN `+idList(slices.Collect(maps.Keys(differing)))+`))
 		ORDER BY f.number, f.id`)
-}
-
-// LastFailures returns the failures in the runs that are the last of a job on a host that is not
-// in sync.
-func (r Reader) LastFailures(ctx context.Context, job int64) ([]Finding, error) {
-	return selectAll(ctx, r, func(rows *sql.Rows, f *Finding) error {
-		return rows.Scan(&f.ID, &f.Run, &f.Number, &f.Task, &f.Path, &f.Message, &f.Members, &f.Incidental)
-	}, `SELECT f.id, f.run, f.number, t.body, f.path, m.body, f.members, f.incidental
-		FROM findings f JOIN texts t ON t.id = f.task JOIN texts m ON m.id = f.message
-		WHERE f.state = 'failed' AND f.run IN (SELECT run FROM host_jobs WHERE job = $1 AND state <> 'ok')
-		ORDER BY f.id`, job)
-}
-
-// FindingsOfStoppedRuns returns the Run and Members of the latest findings with a title, among the
-// real runs of a job that have stopped hosts.
-func (r Reader) FindingsOfStoppedRuns(ctx context.Context, job int64, title string) ([]Finding, error) {
-	return selectAll(ctx, r, func(rows *sql.Rows, f *Finding) error {
-		return rows.Scan(&f.Run, &f.Members)
-	}, `SELECT f.run, f.members FROM findings f JOIN texts t ON t.id = f.task
-		WHERE f.run IN (SELECT id FROM runs WHERE job = $1 AND NOT checked AND stopped_states <> '' ORDER BY id DESC LIMIT 200)
-		AND t.body = $2`, job, title)
 }
 
 // RecentChanges returns the tasks that changed hosts since a time, the latest first, and how many

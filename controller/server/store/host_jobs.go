@@ -3,26 +3,129 @@ package store
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
+	"errors"
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/status"
 )
 
-// HostJob is the result of the last run of a job on a host.
-type HostJob struct {
-	Job, Host int64
-	Status    model.HostStatus
-	Since     time.Time // when it got this status
-	Started   time.Time // the run
-	Run       string
-	Finding   int64  // that explains the status best; 0 for none
-	ChangedBy string // of that finding, as JSON of events.Cause
+const (
+	hostJobsWithInventories = " FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory LEFT JOIN departures d ON d.host = h.host"
+	// currentResult is false for the rows of hosts that have left the job, have expired or were replaced.
+	currentResult = "(h.at >= coalesce(i.whole, 0) AND h.at >= coalesce(d.until, 0))"
+	// countedResult is also false if convergence has seen the host leave.
+	countedResult = "(" + currentResult + " AND NOT h.departed)"
 
-	// Only queries set these.
-	Removed  bool   // the job no longer includes the host
-	Answered bool   // the host was unreachable, and has answered a later run
-	Cause    string // as in HostResult
-	Caused   bool
+	factsColumns = "h.run, h.last, h.events, h.inventory, h.at, coalesce(h.finding, 0), h.applied, h.found, h.state, h.reasons, h.departed, h.rebuilt"
+)
+
+// factsDecoder reads factsColumns. Most hosts have the same JSON, so they share its values.
+type factsDecoder struct {
+	visits  decoded[status.Visit]
+	events  decoded[[]model.Event]
+	reasons decoded[[]model.Reason]
+}
+
+// decoded has values by their JSON.
+type decoded[T any] map[string]T
+
+func (d *decoded[T]) of(text string) (value T, _ error) {
+	value, known := (*d)[text]
+	if known || text == "" {
+		return value, nil
+	}
+	if err := json.Unmarshal([]byte(text), &value); err != nil {
+		return value, err
+	}
+	if *d == nil {
+		*d = decoded[T]{}
+	}
+	(*d)[text] = value
+	return value, nil
+}
+
+// scan reads a row that starts with factsColumns.
+func (d *factsDecoder) scan(rows *sql.Rows, more ...any) (s storedFacts, f status.Facts, _ error) {
+	columns := []any{&s.run, &s.last, &s.events, &s.inventory, &s.at, &s.finding, &s.applied, &s.found, &s.state, &s.reasons, &s.departed, unixMillis{&f.Rebuilt}}
+	if err := rows.Scan(append(columns, more...)...); err != nil {
+		return s, f, err
+	}
+
+	var lastErr, eventsErr error
+	f.Last, lastErr = d.visits.of(s.last)
+	f.Events, eventsErr = d.events.of(s.events)
+	f.Last.Run, f.Last.Found, f.Last.Finding = s.run, s.found, s.finding
+	return s, f, errors.Join(lastErr, eventsErr, unixMillis{&f.Last.At}.Scan(s.at), unixMillis{&f.Applied}.Scan(s.applied))
+}
+
+// HostResult is the status of a host in a job, with its facts. Its slices must not be modified.
+type HostResult struct {
+	Host    int64
+	Status  model.HostStatus
+	Reasons []model.Reason // as in status.Result
+	Since   time.Time      // of the status
+
+	Cause  string // unused
+	Caused bool   // unused
+
+	Facts status.Facts
+	// These are Facts.Last.Run, Facts.Last.At and Facts.Rebuilt.
+	Run              string
+	Started, Rebuilt time.Time
+}
+
+// Found is status.Facts.Found.
+func (h HostResult) Found() model.HostStatus { return h.Facts.Found() }
+
+// Result returns the status with its reasons.
+func (h HostResult) Result() status.Result {
+	return status.Result{Status: h.Status, Reasons: h.Reasons}
+}
+
+const resultColumns = factsColumns + ", h.host, h.since"
+
+// scanResult reads a row that starts with resultColumns.
+func (d *factsDecoder) scanResult(rows *sql.Rows, h *HostResult, more ...any) error {
+	s, f, err := d.scan(rows, append([]any{&h.Host, unixMillis{&h.Since}}, more...)...)
+	if err != nil {
+		return err
+	}
+
+	h.Status, h.Facts, h.Run, h.Started, h.Rebuilt = s.state, f, s.run, f.Last.At, f.Rebuilt
+	if s.reasons == "" {
+		h.Reasons = status.Of(status.Desired{}, f).Reasons
+		return nil
+	}
+	h.Reasons, err = d.reasons.of(s.reasons)
+	return err
+}
+
+// HostResults returns the results of the present hosts of a job, by name. Those that it only
+// delegates to are left out.
+func (r Reader) HostResults(ctx context.Context, job int64) (map[string]HostResult, error) {
+	return r.hostResults(ctx, job, "")
+}
+
+// HostsAwaitingCheck is HostResults for the hosts with a reason that has model.Reason.Check.
+func (r Reader) HostsAwaitingCheck(ctx context.Context, job int64) (map[string]HostResult, error) {
+	return r.hostResults(ctx, job, ` AND h.state <> 'ok' AND h.reasons LIKE '%"check":true%'`)
+}
+
+func (r Reader) hostResults(ctx context.Context, job int64, condition string) (map[string]HostResult, error) {
+	var d factsDecoder
+	scan := func(rows *sql.Rows, name *string, h *HostResult) error { return d.scanResult(rows, h, name) }
+	return selectKeyed(ctx, r, scan, "SELECT "+resultColumns+", o.name"+hostJobsWithInventories+
+		" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult+condition, job)
+}
+
+// HostJob is a HostResult of any job.
+type HostJob struct {
+	HostResult
+	Job       int64
+	ChangedBy string // of the last run's finding, as JSON of events.Cause; only from earlier releases
+	Removed   bool   // the job no longer includes the host
 }
 
 // HostJobQuery selects rows of host_jobs. Zero fields do not filter.
@@ -31,12 +134,6 @@ type HostJobQuery struct {
 	Run       string
 	OutOfSync bool
 }
-
-const (
-	hostJobsWithInventories = " FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory LEFT JOIN departures d ON d.host = h.host"
-	// currentResult is false for the rows of hosts that have left the job, have expired or were replaced.
-	currentResult = "(h.at >= coalesce(i.whole, 0) AND h.at >= coalesce(d.until, 0))"
-)
 
 // HostJobs returns the results of jobs on hosts. Unless q names a host, it leaves out those
 // that are Removed.
@@ -54,80 +151,106 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 	if q.Host != 0 {
 		f.add("h.host = ?", q.Host)
 	} else {
-		f.add(currentResult)
+		f.add(countedResult)
 	}
-	return selectAll(ctx, r, func(rows *sql.Rows, h *HostJob) error {
-		var answered int64
-		err := rows.Scan(&h.Job, &h.Host, &h.Status, unixMillis{&h.Since}, unixMillis{&h.Started}, &h.Run, &h.Finding, &h.ChangedBy, &h.Removed, &h.Cause, &h.Caused, &answered)
-		h.Answered = answered > 0
-		return err
-	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, NOT `+currentResult+`,
-		`+currentCause+`, `+statusIsCaused+`,
-		CASE WHEN h.state = 'silent' THEN (SELECT last_seen FROM hosts WHERE id = h.host) - coalesce((SELECT ended FROM runs WHERE id = h.run), h.at)
-		ELSE 0 END`+hostJobsWithInventories+f.where(), f.args...)
+
+	var d factsDecoder
+	scan := func(rows *sql.Rows, h *HostJob) error {
+		return d.scanResult(rows, &h.HostResult, &h.Job, &h.ChangedBy, &h.Removed)
+	}
+	return selectAll(ctx, r, scan, "SELECT "+resultColumns+", h.job, h.changed_by, NOT "+countedResult+hostJobsWithInventories+f.where(), f.args...)
 }
 
 // HostsInSync returns the hosts on which each job is in sync, by the job's id.
 func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
+	return r.hostsByJob(ctx, "SELECT h.job, h.host"+hostJobsWithInventories+" WHERE h.state = 'ok' AND "+currentResult)
+}
+
+func (r Reader) hostsByJob(ctx context.Context, query string, args ...any) (map[int64][]int64, error) {
 	byJob := map[int64][]int64{}
 	var job, host int64
 	err := r.each(ctx, func(rows *sql.Rows) error {
 		err := rows.Scan(&job, &host)
 		byJob[job] = append(byJob[job], host)
 		return err
-	}, "SELECT h.job, h.host"+hostJobsWithInventories+" WHERE h.state = 'ok' AND "+currentResult)
+	}, query, args...)
 	return byJob, err
 }
 
-// HostJobsToReplace returns a job's results with only Host, Status and Run, by host.
-func (r Reader) HostJobsToReplace(ctx context.Context, job int64) (map[int64]HostJob, error) {
-	return selectKeyed(ctx, r, func(rows *sql.Rows, host *int64, h *HostJob) error {
-		return rows.Scan(host, &h.Host, &h.Status, &h.Run)
-	},
-		"SELECT host, host, state, run FROM host_jobs WHERE job = $1", job)
+// BriefResult is what the indexing of a run needs to know of every host.
+type BriefResult struct {
+	Status, Found model.HostStatus
+	Run           string
+	Settled       bool // it is in sync, and has no events
+}
+
+// BriefResults returns the results of a job by host, also those that are not current.
+func (r Reader) BriefResults(ctx context.Context, job int64) (map[int64]BriefResult, error) {
+	return selectKeyed(ctx, r, func(rows *sql.Rows, host *int64, h *BriefResult) error {
+		return rows.Scan(host, &h.Status, &h.Found, &h.Run, &h.Settled)
+	}, "SELECT host, state, found, run, state = 'ok' AND events = '' FROM host_jobs WHERE job = $1", job)
 }
 
 // UnreachableHosts returns the hosts that a job's last run could not reach, with the start of
 // that run. Runs before since do not count.
 func (r Reader) UnreachableHosts(ctx context.Context, job string, since time.Time) (map[string]time.Time, error) {
 	return r.selectTimes(ctx, `SELECT o.name, h.at FROM host_jobs h JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host
-		WHERE j.name = $1 AND h.state = 'silent' AND h.at >= $2`, job, since.UnixMilli())
+		WHERE j.name = $1 AND h.found = 'silent' AND h.at >= $2`, job, since.UnixMilli())
 }
 
-// SaveHostJob records a result. Since is kept while the status stays the same.
-func (tx *Tx) SaveHostJob(ctx context.Context, h *HostJob, inventory string) error {
-	return tx.execute(ctx, `INSERT INTO host_jobs (job, host, state, since, at, run, finding, inventory, changed_by)
-		VALUES ($1, $2, $3, $4, $4, $5, $6, $7, $8) ON CONFLICT (job, host) DO UPDATE
-		SET since = CASE WHEN host_jobs.state = excluded.state THEN host_jobs.since ELSE excluded.since END, state = excluded.state,
-		at = excluded.at, run = excluded.run, finding = excluded.finding, inventory = excluded.inventory, changed_by = excluded.changed_by`,
-		h.Job, h.Host, string(h.Status), h.Started.UnixMilli(), h.Run, nullID(h.Finding), inventory, h.ChangedBy)
-}
-
-// AdvanceHostsInSync makes a run the last one of all its hosts that are in sync.
-func (tx *Tx) AdvanceHostsInSync(ctx context.Context, r *IndexedRun) error {
-	return tx.execute(ctx, `UPDATE host_jobs SET at = $1, run = $2, inventory = $3 WHERE job = $4 AND run < $2 AND state = 'ok'
-		AND host IN (SELECT host FROM set_hosts WHERE host_set = $5)`, r.Started.UnixMilli(), r.ID, r.Inventory, r.JobID, r.HostSet)
+// MissedHostsOf returns, by job, the hosts of a run that the job's last run could not reach before
+// a time, with some exceptions.
+func (r Reader) MissedHostsOf(ctx context.Context, run *IndexedRun, except []int64, before time.Time) (map[int64][]int64, error) {
+	return r.hostsByJob(ctx, `SELECT h.job, h.host FROM host_jobs h WHERE h.found = 'silent' AND h.host NOT IN `+idList(except)+`
+		AND EXISTS (SELECT 1 FROM set_hosts WHERE host = h.host AND host_set = $1)
+		AND coalesce((SELECT ended FROM runs WHERE id = h.run), h.at) < $2`, run.HostSet, before.UnixMilli())
 }
 
 // JobHost names a host of PROJECT/JOB.
 type JobHost struct{ Job, Host string }
 
-// DriftedAndFailed returns the results that have one of these two statuses. host filters unless it
-// is empty.
-func (r Reader) DriftedAndFailed(ctx context.Context, host string) (map[JobHost]model.HostStatus, error) {
+// ResultsOutOfSync returns the results of all jobs that are not in sync. host filters unless it is
+// empty.
+func (r Reader) ResultsOutOfSync(ctx context.Context, host string) (map[JobHost]HostResult, error) {
 	var f filter
-	f.add("h.state <> 'ok' AND h.state IN (?, ?)", string(model.HostDrifted), string(model.HostFailed))
-	f.add(currentResult)
+	f.add("h.state <> 'ok' AND " + currentResult)
 	f.addIf("o.name = ?", host)
-	scan := func(rows *sql.Rows, key *JobHost, status *model.HostStatus) error {
-		return rows.Scan(&key.Job, &key.Host, status)
+
+	var d factsDecoder
+	scan := func(rows *sql.Rows, key *JobHost, h *HostResult) error {
+		return d.scanResult(rows, h, &key.Job, &key.Host)
 	}
-	return selectKeyed(ctx, r, scan, "SELECT j.name, o.name, h.state"+hostJobsWithInventories+
+	return selectKeyed(ctx, r, scan, "SELECT "+resultColumns+", j.name, o.name"+hostJobsWithInventories+
 		" JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host"+f.where(), f.args...)
+}
+
+// DriftedAndFailed returns the results whose facts alone give one of these two statuses. host
+// filters unless it is empty.
+func (r Reader) DriftedAndFailed(ctx context.Context, host string) (map[JobHost]model.HostStatus, error) {
+	results, err := r.ResultsOutOfSync(ctx, host)
+	statuses := map[JobHost]model.HostStatus{}
+	for key, h := range results {
+		if s := status.Of(status.Desired{}, h.Facts).Status; s == model.HostDrifted || s == model.HostFailed {
+			statuses[key] = s
+		}
+	}
+	return statuses, err
 }
 
 // HostsStillInInventories returns the hosts of some jobs that have not left their inventory.
 func (r Reader) HostsStillInInventories(ctx context.Context, jobs []int64) ([]int64, error) {
 	return selectAll(ctx, r, scanValue[int64], "SELECT DISTINCT h.host"+hostJobsWithInventories+
 		" JOIN hosts o ON o.id = h.host WHERE o.inventory <> '' AND h.job IN "+idList(jobs)+" AND "+currentResult)
+}
+
+// ServerJobsWithInventory returns the server's jobs that have results with an inventory whose name
+// contains a text.
+func (r Reader) ServerJobsWithInventory(ctx context.Context, text string) (map[int64]bool, error) {
+	return selectMap[int64, bool](ctx, r, `SELECT j.id, TRUE FROM jobs j WHERE j.owner = j.name
+		AND EXISTS (SELECT 1 FROM host_jobs h WHERE h.job = j.id AND `+r.matches("h.inventory", "$1")+")", containing(text))
+}
+
+// CountUnknownByCause returns, by job, how many hosts have an event.
+func (r Reader) CountUnknownByCause(ctx context.Context) (map[int64]int, error) {
+	return selectMap[int64, int](ctx, r, "SELECT job, count(*) FROM host_jobs WHERE state <> 'ok' AND events <> '' GROUP BY job")
 }

@@ -6,7 +6,7 @@ import "context"
 var indexTables = []string{
 	"findings", "contents", "host_jobs", "job_inventories", "job_tasks", "jobs", "runs", "texts", "set_hosts", "host_sets",
 	"host_groups", "inventories", "package_sets", "packages", "hosts", "host_owners", "inventory_owners", "status_changes", "reversals",
-	"run_inputs", "input_sets", "host_updates", "package_updates",
+	"run_inputs", "input_sets", "host_updates", "package_updates", "job_resources",
 }
 
 // ClearIndex removes all that is derived from records.

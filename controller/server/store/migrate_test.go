@@ -248,24 +248,3 @@ func TestSalvageMigratesAnOlderSchema(t *testing.T) {
 	}
 	expectSecondCopiesMigrated(t, db)
 }
-
-func TestLeftoversOfStoredPipelinesAreMigrated(t *testing.T) {
-	body, err := os.ReadFile("../pipeline/testdata/leftovers-1.json")
-	must(t, err)
-	spec := model.RunSpec{Content: model.Content{Commit: "abc"}}
-
-	onOldDatabases(t, 45, func(t *testing.T, old oldDatabase) {
-		old.exec("INSERT INTO requests (id, project, job, state, options, who, reason, asked, spec) VALUES (8, 'infra', 'site', 'over', '{}', '', '', 0, $1)", spec.Encode())
-		old.exec("INSERT INTO pipelines (id, project, job, kind, state, version, body) VALUES (8, 'infra', 'site', 'rollout', 'rolled_back', 1, $1)", string(body))
-
-		list, err := old.migrated().Leftovers(t.Context(), "infra", "site")
-		must(t, err)
-		revisions := map[string]string{}
-		for _, l := range list {
-			revisions[l.Host] = l.Revisions
-		}
-		if id := revision.ID(spec); !maps.Equal(revisions, map[string]string{"a": id, "b": id}) {
-			t.Errorf("expected leftovers of revision %s on a and b, got %+v", id, list)
-		}
-	})
-}

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"time"
 
 	"volant/controller/server/model"
 	"volant/wire"
@@ -26,10 +25,16 @@ func (r Reader) ReversalsBy(ctx context.Context, run string) ([]model.Reversal, 
 	return r.selectReversals(ctx, "v.run = $1", run)
 }
 
+// ReversalsUntil returns the reversals of a job's runs that have changed hosts and were reported
+// until a run, the oldest first.
+func (r Reader) ReversalsUntil(ctx context.Context, job int64, run string) ([]model.Reversal, error) {
+	const states = "('undone', 'partly_undone', 'conflict', 'reverted', 'access_restored')"
+	return r.selectReversals(ctx, "t.job = $1 AND v.run <= $2 AND NOT v.checked AND v.state IN "+states, job, run)
+}
+
 // UndoneHosts returns, by host name, the last run before another that reported a reversal of a run of a job.
 func (r Reader) UndoneHosts(ctx context.Context, job int64, before string) (map[string]string, error) {
-	const states = "('undone', 'partly_undone', 'conflict', 'reverted', 'access_restored')"
-	list, err := r.selectReversals(ctx, "t.job = $1 AND v.run <= $2 AND NOT v.checked AND v.state IN "+states, job, before)
+	list, err := r.ReversalsUntil(ctx, job, before)
 	last := map[string]string{}
 	for _, v := range list {
 		for _, host := range v.Hosts {
@@ -61,10 +66,4 @@ func (tx *Tx) SaveReversal(ctx context.Context, v model.Reversal) error {
 // DeleteOrphanedReversals removes the reversals whose run is not in the index.
 func (tx *Tx) DeleteOrphanedReversals(ctx context.Context) error {
 	return tx.execute(ctx, "DELETE FROM reversals WHERE NOT EXISTS (SELECT 1 FROM runs WHERE id = reversals.run)")
-}
-
-// SetHostStatuses gives the existing results of a job on some hosts a status, and the run and finding that explain it.
-func (tx *Tx) SetHostStatuses(ctx context.Context, run *IndexedRun, hosts []int64, status model.HostStatus, finding int64, at time.Time) error {
-	return tx.execute(ctx, `UPDATE host_jobs SET since = CASE WHEN state = $1 THEN since ELSE $2 END, state = $1, run = $3, finding = $4, changed_by = ''
-		WHERE job = $5 AND host IN `+idList(hosts), string(status), at.UnixMilli(), run.ID, nullID(finding), run.JobID)
 }

@@ -91,7 +91,7 @@ func (r Reader) FormerHosts(ctx context.Context, job string) (map[string]bool, e
 // DifferingChecks returns the requests of the checks that are the last run of a job on a host, and would change it.
 func (r Reader) DifferingChecks(ctx context.Context) ([]int64, error) {
 	return selectAll(ctx, r, scanValue[int64], `SELECT request FROM runs WHERE checked AND request > 0 AND origin = ''
-		AND id IN (SELECT run FROM host_jobs WHERE state <> 'ok' AND state IN ($1, $2))`, string(model.HostDrifted), string(model.HostPending))
+		AND id IN (SELECT run FROM host_jobs WHERE state <> 'ok' AND found IN ($1, $2))`, string(model.HostDrifted), string(model.HostPending))
 }
 
 // SetPendingMembers sets Finding.Pending.
@@ -116,19 +116,8 @@ func (r Reader) JobReversals(ctx context.Context, job string) ([]model.Reversal,
 	return r.selectReversals(ctx, "t.job = (SELECT id FROM jobs WHERE name = $1) AND NOT v.checked AND v.state IN ('undone', 'partly_undone', 'conflict', 'reverted')", job)
 }
 
-// FindingHosts returns the ids of a run's hosts by their places, and the Members of its first
-// finding for a task. Both are empty if there is no such finding.
-func (r Reader) FindingHosts(ctx context.Context, run, task string) (hosts map[int]int, members string, err error) {
-	members, err = selectValue[string](ctx, r, `SELECT f.members FROM findings f JOIN texts t ON t.id = f.task
-		WHERE f.run = $1 AND t.digest = $2 ORDER BY f.id LIMIT 1`, run, Digest(task))
-	if members == "" || err != nil {
-		return nil, "", err
-	}
-	hosts, err = hostsByPlace(ctx, r, run)
-	return hosts, members, err
-}
-
-// ChangedHosts is FindingHosts for all findings of a run that are changes.
+// ChangedHosts returns the ids of a run's hosts by their places, and the Members of its findings
+// that are changes. Both are empty if there are none.
 func (r Reader) ChangedHosts(ctx context.Context, run string) (hosts map[int]int, members []string, err error) {
 	members, err = selectAll(ctx, r, scanValue[string], "SELECT DISTINCT members FROM findings WHERE run = $1 AND state = 'changed'", run)
 	if len(members) == 0 || err != nil {

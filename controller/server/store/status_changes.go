@@ -9,6 +9,7 @@ import (
 )
 
 // Answered is the Status of a StatusChange whose hosts answered a run after some job could not reach them.
+// Only the history of earlier releases has it.
 const Answered model.HostStatus = "answered"
 
 // StatusChange says that a run changed the status of a job on some hosts. An empty status means
@@ -46,24 +47,6 @@ func (r Reader) FirstRunStarted(ctx context.Context) (started time.Time, err err
 // RemovedHosts returns the hosts that have a result of a job, but that it does not include any more.
 func (r Reader) RemovedHosts(ctx context.Context, job int64) (map[int64]bool, error) {
 	return selectMap[int64, bool](ctx, r, "SELECT h.host, true"+hostJobsWithInventories+" WHERE h.job = $1 AND NOT "+currentResult, job)
-}
-
-// failedToReach is when the run of a row h of host_jobs ended.
-const failedToReach = "coalesce((SELECT ended FROM runs WHERE id = h.run), h.at)"
-
-// HostsAnsweredSince returns the hosts that a job's last run could not reach, and that have answered since.
-func (r Reader) HostsAnsweredSince(ctx context.Context, job int64) (map[int64]bool, error) {
-	return selectMap[int64, bool](ctx, r, `SELECT h.host, true FROM host_jobs h
-		WHERE h.state = 'silent' AND h.job = $1 AND (SELECT last_seen FROM hosts WHERE id = h.host) > `+failedToReach, job)
-}
-
-// HostsAnsweringAgain returns the hosts of a run, with some exceptions, that a job could not reach
-// before a time and that have not answered the run's owner since.
-func (r Reader) HostsAnsweringAgain(ctx context.Context, run *IndexedRun, except []int64, at time.Time) ([]int, error) {
-	return selectAll(ctx, r, scanValue[int], `SELECT DISTINCT h.host FROM host_jobs h
-		WHERE h.state = 'silent' AND h.host NOT IN `+idList(except)+` AND EXISTS (SELECT 1 FROM set_hosts WHERE host = h.host AND host_set = $1)
-		AND `+failedToReach+` BETWEEN coalesce((SELECT last_seen FROM host_owners WHERE host = h.host AND owner = $2), 0) AND $3`,
-		run.HostSet, string(run.Owner), at.UnixMilli()-1)
 }
 
 // AddStatusChanges records changes.

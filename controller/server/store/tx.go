@@ -21,6 +21,8 @@ type Tx struct {
 
 	// The loss of a transaction with one of the first two counts as a restore; see commits.go.
 	changed, audited, notesRestore bool
+	// redesired has, by PROJECT/JOB, the hosts whose state of convergence has changed.
+	redesired map[string][]string
 }
 
 // Update calls do in a transaction, which is committed if do returns nil. Only one such
@@ -73,6 +75,9 @@ func (d *DB) transact(ctx context.Context, pool *sql.DB, do func(*Tx) error) err
 	defer tx.Rollback() //nolint:errcheck // do's error says more; after a commit it does nothing
 	t := &Tx{Reader: Reader{tx, d}, sql: tx}
 	if err := do(t); err != nil {
+		return err
+	}
+	if err := t.refreshDesired(ctx); err != nil {
 		return err
 	}
 	if err := t.commit(ctx); err != nil {

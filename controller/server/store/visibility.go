@@ -72,7 +72,7 @@ func (v view) of(table string) string {
 		where = v.visible("owner")
 	case "host_owners":
 		where = v.visibleHost("t")
-	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "leftovers", "host_updates",
+	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases", "host_updates",
 		"drained_hosts":
 		where = v.visible("project || '/' || job")
 	case "pipeline_stages":
@@ -87,7 +87,7 @@ func (v view) of(table string) string {
 		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run) AND (job IS NULL OR job IN (SELECT id" + from("jobs") + "))"
 	case "notice_tries":
 		where = "EXISTS (SELECT 1" + from("notices") + " AND o.id = t.notice)"
-	case "host_jobs", "job_tasks", "job_inventories", "run_inputs":
+	case "host_jobs", "job_tasks", "job_inventories", "job_resources", "run_inputs":
 		where = "job IN (SELECT id" + from("jobs") + ")"
 	case "marks":
 		where = "job = '' OR job IN (SELECT name" + from("jobs") + ")"
