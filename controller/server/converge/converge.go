@@ -110,7 +110,7 @@ type Batch struct {
 	// Inputs and Groups are as in model.ConvergenceRun.
 	Inputs bool
 	Groups []string
-	Cause  string // of its first host that has one
+	Cause  string // the text of its first host that has one
 }
 
 // Decision is the next state of a job and what to do. The hosts of Batches are still pending in it.
@@ -177,6 +177,7 @@ func Decide(before State, f Facts) Decision {
 // advance updates a host that is in the job and has no open request, and reports whether it can be
 // in a batch.
 func (d *decider) advance(c *model.Convergence) (due bool) {
+	c.AwaitsTurn = false
 	applied, known := d.applied(*c)
 	var doubt Doubt
 	if !d.lacks(*c) {
@@ -195,23 +196,23 @@ func (d *decider) advance(c *model.Convergence) (due bool) {
 
 	d.markBehind(c, applied, known, doubt)
 
-	why := d.obstacle(*c)
-	if doubt.Cause != "" {
-		why = cmp.Or(d.doubtObstacle(doubt, applied), why)
+	w := d.obstacle(*c)
+	if doubt.Stands() {
+		w = cmp.Or(d.doubtObstacle(doubt, applied), w)
 	}
 	if claim := d.Doubts[c.Host]; c.Unverified && claim.Claimed {
-		why = cmp.Or(why, claim.Wait)
+		w = cmp.Or(w, waitBecause(claim.Wait))
 	}
-	if why == "" && c.Failures < MaxAttempts {
-		why = d.awaitedJob(*c)
+	if w.kind == forNothing && c.Failures < MaxAttempts {
+		w = d.awaitedJob(*c)
 	}
 	if c.State == model.ConvergencePending {
-		c.Why = why
-		if why != "" && doubt.Cause != "" {
-			c.Why = doubt.Cause + " " + why
+		c.Why, c.AwaitsTurn = w.why, w.kind == forTurn
+		if w.kind != forNothing && doubt.Stands() {
+			c.Why = doubt.Text() + " " + w.why
 		}
 	}
-	if why != "" || c.Failures >= MaxAttempts {
+	if w.kind != forNothing || c.Failures >= MaxAttempts {
 		c.Since = time.Time{}
 		return false
 	}
@@ -248,9 +249,9 @@ func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, kno
 		c.Replaced = (c.Replaced && !wasConverged) || (lostItsRevision && !wasLeftOut)
 		c.Finished = time.Time{}
 	}
-	c.Cause = doubt.Cause
+	c.Cause = doubt.Cause.Kind
 	c.Doubtful = doubt.Unchecked
-	c.Unverified = c.Unverified && doubt.Cause == ""
+	c.Unverified = c.Unverified && !doubt.Stands()
 	c.Unselected = d.unlisted(c.Host) && d.Now.Sub(c.Arrived) > listedWithin
 
 	retries := doubt.Untried && c.State == model.ConvergenceFailed
@@ -259,7 +260,7 @@ func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, kno
 	}
 	d.markPending(c)
 
-	if doubt.Cause != "" {
+	if doubt.Stands() {
 		if restEnd := convergedAt.Add(FollowRest); restEnd.After(d.Now) && d.mayRest(doubt) {
 			c.RetryAt = restEnd
 		}
@@ -363,66 +364,6 @@ func (d *decider) lacks(c model.Convergence) bool {
 	return d.History.Lacks(c.Host)
 }
 
-const (
-	whyOffline        = "The host is offline."
-	whyOutsideWindows = "The job is outside its maintenance windows."
-	whyOtherRevision  = "The host has another revision than the released one. Run the job to release one for all hosts."
-)
-
-// obstacle says what a host waits for that lacks the released revision, or returns "".
-func (d *decider) obstacle(c model.Convergence) string {
-	e := d.Enrolled[c.Host]
-	decision := d.History.Decide(revision.Facts{Host: c.Host, Trigger: revision.Converge, Hold: d.Held[c.Host]})
-	_, stopped := d.State[""]
-	applied, known := d.applied(c)
-
-	switch {
-	case c.Enrolled && !d.admits(e):
-		return "The host has not been admitted to the job. Run the job on it, or admit it with volant agent admit."
-	case decision.Action == revision.Wait:
-		return decision.Why
-	case known && applied.Open: // its gates would judge another revision
-		return fmt.Sprintf("The host is part of rollout %d, which has not ended.", applied.Rollout)
-	case known && !c.New && d.isRollingBack(applied): // a run would overtake its waves and gates
-		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
-	case d.Wait != "":
-		return d.Wait
-	case stopped:
-		return "Convergence has stopped after repeated failures."
-	case !c.New && d.awaitedUndrain(c.Host) != "":
-		return d.awaitedUndrain(c.Host) + " is still drained, so no other host is drained until a run has undrained it."
-	case c.Unselected:
-		return "The plays and the limit of the job do not select the host."
-	case c.Enrolled && d.Connected[c.Host].IsZero():
-		d.Offline = append(d.Offline, c.Host)
-		return whyOffline
-	case !c.New && !d.InWindow:
-		return whyOutsideWindows
-	}
-	return ""
-}
-
-// awaitedUndrain returns a drained host that must return to service before a host is drained, or
-// "". A release that fails verify would otherwise take max_failures hosts out of service. A new
-// host has yet to serve, so it neither waits nor makes others wait.
-func (d *decider) awaitedUndrain(host string) string {
-	if slices.Contains(d.Drained, host) {
-		return ""
-	}
-	for _, other := range d.Drained {
-		if c, inJob := d.State[other]; inJob && c.State != model.ConvergenceDeparted && !awaitsFirstRun(c) {
-			return other
-		}
-	}
-	return ""
-}
-
-// isRollingBack reports whether the running rollout is the rollback of a host's revision.
-func (d *decider) isRollingBack(applied revision.Applied) bool {
-	r := d.History.ByID(applied.Revision)
-	return r != nil && r.RolledBack && r.Request == d.Rollout
-}
-
 // addBatch adds a batch of the new hosts that are due, or of the others. While such a request is
 // queued, further hosts collect for the next one.
 func (d *decider) addBatch(due []model.Convergence, isNew bool) {
@@ -453,7 +394,8 @@ func (d *decider) addBatch(due []model.Convergence, isNew bool) {
 		batch.Hosts = append(batch.Hosts, c.Host)
 		if c.Cause != "" {
 			batch.Inputs = true
-			batch.Cause = cmp.Or(batch.Cause, c.Cause)
+			doubt, _ := d.doubtAbout(c, d.History.Hosts[c.Host])
+			batch.Cause = cmp.Or(batch.Cause, doubt.Text())
 			batch.Groups = append(batch.Groups, d.Doubts[c.Host].Groups...)
 		}
 	}
@@ -503,8 +445,8 @@ func Confirm(state State, f Facts, q *model.Request) string {
 		case !d.lacks(c) && !lacksInputs:
 			return host + ": Another run has come first."
 		}
-		if why := d.obstacle(c); why != "" {
-			return host + ": " + why
+		if w := d.obstacle(c); w.kind != forNothing {
+			return host + ": " + w.why
 		}
 	}
 	return ""

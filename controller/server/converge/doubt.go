@@ -19,13 +19,16 @@ const RunToApply = "Run the job to apply the change."
 
 // Doubt is a reason why a host that has got a revision may differ from what that would write now.
 type Doubt struct {
-	Cause string // a sentence
+	// Cause is the typed reason. Its Kind is "" in the zero Doubt.
+	Cause model.Event
 	// Needs are the values that follow must have for a run to start by itself.
 	Needs []string
 	// Secrets are the names of those that have changed.
 	Secrets []string
 	// Wait says why no run may start whatever the job follows, or is "".
 	Wait string
+	// AwaitsTurn says that Wait is only an earlier job that is about to apply a shared secret.
+	AwaitsTurn bool
 	// Claimed says that Wait protects an acknowledged fix. That also holds for a host that has
 	// returned.
 	Claimed bool
@@ -44,6 +47,12 @@ type Doubt struct {
 	Groups []string
 }
 
+// Stands reports whether there is a doubt.
+func (d Doubt) Stands() bool { return d.Cause.Kind != "" }
+
+// Text describes the cause in a sentence.
+func (d Doubt) Text() string { return d.Cause.Text() + "." }
+
 // mayRest reports whether FollowRest applies to a change. Ordered jobs may share a secret, and a
 // host that rested would be locked out by those that already have the new value.
 func (d *decider) mayRest(doubt Doubt) bool {
@@ -60,30 +69,32 @@ func (d *decider) doubtAbout(c model.Convergence, applied revision.Applied) (_ D
 	if c.Cause == "" || !applied.Incomplete {
 		return Doubt{}, false
 	}
-	doubt := Doubt{Cause: c.Cause}
+	doubt := Doubt{Cause: model.Event{Kind: c.Cause}}
 	if !applied.Repeats && len(d.Follow) == 0 {
 		doubt.Wait = "The last run failed on the host. Run the job again."
 	}
 	return doubt, true
 }
 
-// doubtObstacle says why a run must not resolve a doubt, or returns "".
-func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
+// doubtObstacle says why a run must not resolve a doubt, or returns zero.
+func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) wait {
 	unfollowed := slices.ContainsFunc(doubt.Needs, func(input string) bool { return !slices.Contains(d.Follow, input) })
 	released := d.History.Released
 	hasOtherRevision := released != nil && released.Status == revision.Released && !applied.Of(released.ID)
 
 	switch {
+	case doubt.AwaitsTurn:
+		return wait{forTurn, doubt.Wait}
 	case doubt.Wait != "":
-		return doubt.Wait
+		return waitBecause(doubt.Wait)
 	case unfollowed:
-		return RunToApply
+		return waitBecause(RunToApply)
 	case d.Rollout != 0: // a host that changes after the plan would leave its wave
-		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
+		return waitBecause(fmt.Sprintf("Rollout %d is in progress.", d.Rollout))
 	case hasOtherRevision: // without a usable release, obstacle has the reason
-		return whyOtherRevision
+		return waitBecause(whyOtherRevision)
 	}
-	return ""
+	return wait{}
 }
 
 const adviceOffline = "Wait for its return, remove it, or run the jobs that share the secret."
@@ -113,34 +124,34 @@ func FollowObstacles(state State, f Facts) map[string]FollowObstacle {
 
 		hasNoAttemptLeft := !c.New && c.Failures >= MaxAttempts && d.lacks(c)
 		c.New = false // it has been configured, so windows apply
-		why := d.obstacle(c)
-		if why == whyOffline && !d.InWindow { // its return would change nothing
-			why = whyOutsideWindows
+		w := d.obstacle(c)
+		if w.kind == forHost && !d.InWindow { // its return would change nothing
+			w = outsideWindows
 		}
 
 		doubt := d.Doubts[host]
 		released := d.History.Released
 		keepsOtherRevision := released != nil && !applied.Of(released.ID) && !d.lacks(c)
 		waitsForUser := keepsOtherRevision || doubt.Blocked || doubt.Claimed
-		waitsAfterReturn := why == whyOffline && waitsForUser
-		if !d.lacks(c) && (why == "" || why == whyOutsideWindows || waitsAfterReturn) {
+		waitsAfterReturn := w.kind == forHost && waitsForUser
+		if !d.lacks(c) && (w.kind == forNothing || w.kind == forWindow || waitsAfterReturn) {
 			doubt.Needs = append(slices.Clone(doubt.Needs), model.FollowSecrets)
-			why = cmp.Or(d.doubtObstacle(doubt, applied), why)
+			w = cmp.Or(d.doubtObstacle(doubt, applied), w)
 		}
 		if hasNoAttemptLeft { // a changed secret gives it none
-			why = "The release has failed on the host. Run the job, or resume its convergence."
+			w = waitBecause("The release has failed on the host. Run the job, or resume its convergence.")
 		}
-		if why == "" {
+		if w.kind == forNothing {
 			continue
 		}
-		if why == whyOffline {
-			why += " " + adviceOffline
+		if w.kind == forHost {
+			w.why += " " + adviceOffline
 		}
 
 		isStuck := d.Held[host] != nil || applied.Open || stopped || waitsForUser || hasNoAttemptLeft
 		obstacles[host] = FollowObstacle{
-			Job: d.fullName(), Host: host, Why: why,
-			NeedsUser: isStuck && d.Rollout == 0, Window: why == whyOutsideWindows,
+			Job: d.fullName(), Host: host, Why: w.why,
+			NeedsUser: isStuck && d.Rollout == 0, Window: w.kind == forWindow,
 		}
 	}
 	return obstacles

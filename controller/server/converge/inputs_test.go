@@ -11,7 +11,11 @@ import (
 	"volant/controller/server/revision"
 )
 
-var rotated = Doubt{Cause: "The secret db changed.", Needs: []string{model.FollowSecrets}}
+func changeOf(c model.InputChange) model.Event {
+	return model.Event{Kind: model.ReasonInputChanged, Inputs: []model.InputChange{c}}
+}
+
+var rotated = Doubt{Cause: changeOf(model.InputChange{Kind: model.InputSecret, Name: "db"}), Needs: []string{model.FollowSecrets}}
 
 func TestChangedInputIsPendingUntilItIsFollowed(t *testing.T) {
 	j := converged(t, "w1", "w2")
@@ -36,7 +40,7 @@ func TestOrderedJobFollowsSecretWithoutRest(t *testing.T) {
 	j := converged(t, "w1", "w2")
 	j.Follow = []string{model.FollowInventory, model.FollowSecrets}
 	j.Others = map[string]Other{"infra/web": {}, "infra/lb": {After: []string{"infra/web"}}}
-	moved := Doubt{Cause: "The host joined the group beta.", Needs: []string{model.FollowInventory}}
+	moved := Doubt{Cause: changeOf(model.InputChange{Kind: model.InputOwnGroups, Gained: model.NamesOf([]string{"beta"}, 0)}), Needs: []string{model.FollowInventory}}
 	j.Doubts = map[string]Doubt{"w1": moved}
 	j.expect(0, "w1")
 	j.end()
@@ -70,7 +74,7 @@ func TestFollowedRunsRestAndObeyWindowsAndRefusals(t *testing.T) {
 	j.expect(time.Hour)
 	j.expectState("lb", model.ConvergencePending, "Rollout 7")
 	j.Rollout = 0
-	j.Doubts["lb"] = Doubt{Cause: "Group web lost w1.", Wait: "It is empty."}
+	j.Doubts["lb"] = Doubt{Cause: changeOf(model.InputChange{Kind: model.InputMembers, Name: "web", Lost: model.NamesOf([]string{"w1"}, 0)}), Wait: "It is empty."}
 	j.expect(time.Hour)
 	j.expectState("lb", model.ConvergencePending, "It is empty.")
 }
@@ -146,7 +150,7 @@ func TestHostThatAnnouncedItsDepartureLeavesADynamicInventoryAndConvergesIfItRet
 	j.expect(10 * time.Second)
 	j.expectState("ip-1", model.ConvergenceDeparted, "")
 	j.Left = nil
-	j.Doubts = map[string]Doubt{"ip-1": {Cause: "It has returned.", Wait: "The drift is acknowledged.", Claimed: true}}
+	j.Doubts = map[string]Doubt{"ip-1": {Cause: model.Event{Kind: model.ReasonReturned}, Wait: "The drift is acknowledged.", Claimed: true}}
 	j.expect(time.Minute)
 	j.expectState("ip-1", model.ConvergencePending, "acknowledged")
 	j.Doubts = nil
@@ -202,7 +206,7 @@ func TestJobWaitsOnEachHostForThoseThatComeFirst(t *testing.T) {
 		"after waits for a failed first run":  {[]string{web, base}, true, model.Convergence{State: model.ConvergenceFailed, New: true}, true},
 		"after ends with the success of base": {[]string{web, base}, true, model.Convergence{State: model.ConvergenceDone, New: true}, false},
 		"after ignores an unselected host":    {[]string{web, base}, true, model.Convergence{State: model.ConvergencePending, New: true, Unselected: true}, false},
-		"after ignores an unfollowed input":   {[]string{web, base}, true, model.Convergence{State: model.ConvergencePending, Cause: "x"}, false},
+		"after ignores an unfollowed input":   {[]string{web, base}, true, model.Convergence{State: model.ConvergencePending, Cause: model.ReasonInputChanged}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := newJob(t)

@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
 )
 
 // Other is the state of another converging job.
@@ -31,14 +29,8 @@ type Other struct {
 
 func (d *decider) fullName() string { return d.Project + "/" + d.Job }
 
-// The ends of the reasons of a host that waits for its turn.
-const (
-	comesFirst = " comes first on the host."
-	isRunning  = " is running on the host."
-
-	// GetsSecretFirst follows the name of an earlier job that is about to apply a shared secret.
-	GetsSecretFirst = " gets the secret first."
-)
+// after returns the wait for a job that is about to run on a host.
+func after(job string) wait { return wait{forTurn, "The job " + job + " comes first on the host."} }
 
 // ChangesSoon reports whether a first attempt is about to change a host that the job has configured
 // before. held says whether the host has a hold now, since its row may be older.
@@ -49,19 +41,18 @@ func ChangesSoon(c model.Convergence, held bool) bool {
 	}
 
 	isDue := c.State == model.ConvergenceRunning || c.Why == ""
-	awaitsTurn := strings.HasSuffix(c.Why, comesFirst) || strings.HasSuffix(c.Why, isRunning) || strings.HasSuffix(c.Why, GetsSecretFirst)
-	return isDue || awaitsTurn || strings.HasSuffix(c.Why, revision.WhyHeld)
+	return isDue || c.AwaitsTurn
 }
 
-// awaitedJob says which other job a host has to get first, or returns "".
-func (d *decider) awaitedJob(c model.Convergence) string {
+// awaitedJob says which other job a host has to get first, or returns zero.
+func (d *decider) awaitedJob(c model.Convergence) wait {
 	required := d.earlierJobs(d.fullName(), nil)
 	if doubt := d.Doubts[c.Host]; doubt.OtherMachine && len(required) > 0 { // the host may lack those jobs
-		return doubt.Wait
+		return waitBecause(doubt.Wait)
 	}
 	for _, name := range required {
-		if why := d.awaitRequired(c, name); why != "" {
-			return why
+		if w := d.awaitRequired(c, name); w.kind != forNothing {
+			return w
 		}
 	}
 
@@ -71,14 +62,14 @@ func (d *decider) awaitedJob(c model.Convergence) string {
 			break
 		}
 		if d.isAboutToRun(c, name) {
-			return "The job " + name + comesFirst
+			return after(name)
 		}
 	}
 
 	if job := d.Busy[c.Host]; job != "" {
-		return job + isRunning
+		return wait{forTurn, job + " is running on the host."}
 	}
-	return ""
+	return wait{}
 }
 
 // earlierJobs adds to order the jobs that a job comes after, directly or not, the earliest first.
@@ -125,20 +116,20 @@ func (d *decider) rowIn(name string, c model.Convergence) (_ model.Convergence, 
 	return row, known && !ofEarlierMachine && row.State != model.ConvergenceDeparted
 }
 
-// awaitRequired says why a host waits for a job that after names, or returns "".
-func (d *decider) awaitRequired(c model.Convergence, name string) string {
+// awaitRequired says why a host waits for a job that after names, or returns zero.
+func (d *decider) awaitRequired(c model.Convergence, name string) wait {
 	row, seen := d.rowIn(name, c)
 	if !seen {
-		return d.awaitListing(c, name)
+		return waitBecause(d.awaitListing(c, name))
 	}
 
 	switch {
 	case row.State == model.ConvergenceFailed && awaitsFirstRun(row):
-		return fmt.Sprintf("The job %s comes first, and has failed on the host.", name)
+		return waitBecause(fmt.Sprintf("The job %s comes first, and has failed on the host.", name))
 	case awaitsFirstRun(row) || d.isAboutToRun(c, name):
-		return "The job " + name + comesFirst
+		return after(name)
 	}
-	return ""
+	return wait{}
 }
 
 // awaitListing is awaitRequired for a job that has not seen the host. It may not select it.

@@ -68,8 +68,12 @@ type Convergence struct {
 	Replaced   bool  `json:"replaced,omitempty" doc:"The host is new, although the job has known its name before"`
 	Unselected bool  `json:"unselected,omitempty" doc:"The job's plays do not select the host"`
 
-	Cause    string `json:"cause,omitempty" doc:"Set if the host has had the released revision, and says why it may differ from it now"`
-	Doubtful bool   `json:"doubtful,omitempty" doc:"No run has looked at the host since that cause"`
+	// AwaitsTurn says that Why is only another job or a hold, so that a run may follow at any time.
+	AwaitsTurn bool `json:"awaits_turn,omitempty"`
+
+	// Cause is set if the host has had the released revision, and is why it may differ from it now.
+	Cause    ReasonKind `json:"cause,omitempty"`
+	Doubtful bool       `json:"doubtful,omitempty" doc:"No run has looked at the host since that cause"`
 
 	// Differs says that a converged host is shown as pending, and WithoutFinding that only Why
 	// explains that. They are never stored.
@@ -97,6 +101,6 @@ func (c Convergence) Waits() bool {
 // HasLeftPlays reports whether the job has configured the host, and no longer selects it. An
 // enrolled host keeps its stored state then, since it is still admitted to the job.
 func (c Convergence) HasLeftPlays() bool {
-	hasOtherCause := c.Cause != "" && string(c.Cause) != string(ReasonUnselected)
+	hasOtherCause := c.Cause != "" && c.Cause != ReasonUnselected
 	return c.Unselected && !c.New && !hasOtherCause && c.State != ConvergenceRunning
 }

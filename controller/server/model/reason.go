@@ -37,6 +37,9 @@ const (
 	ReasonOrderChanged     ReasonKind = "order_changed"
 	ReasonInputUnreadable  ReasonKind = "input_unreadable" // Names has a secret, unless it is the inventory
 	ReasonSecretExpired    ReasonKind = "secret_expired"
+	ReasonStoreExpired     ReasonKind = "store_expired" // Names has a lookup
+	ReasonInputsUnverified ReasonKind = "inputs_unverified"
+	ReasonUndoReverted     ReasonKind = "undo_reverted" // as ReasonUndone, once a commit has reverted the change
 	ReasonAgentLost        ReasonKind = "agent_lost"
 	ReasonAgentUnreachable ReasonKind = "agent_unreachable"
 	ReasonReconnected      ReasonKind = "reconnected"
@@ -64,6 +67,7 @@ const (
 	ReasonNeverApplied      ReasonKind = "never_applied"
 	ReasonChanges           ReasonKind = "changes"
 	ReasonLacksRelease      ReasonKind = "lacks_release"
+	ReasonDiffers           ReasonKind = "differs" // only in Convergence.Cause
 	ReasonUnverified        ReasonKind = "unverified"
 	ReasonInconclusive      ReasonKind = "inconclusive"
 	ReasonNoProof           ReasonKind = "no_proof"

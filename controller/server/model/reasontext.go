@@ -27,6 +27,7 @@ var reasonTexts = map[ReasonKind]string{
 
 	ReasonOrderChanged:     "A group has another order, and no check has shown yet whether that matters",
 	ReasonSecretExpired:    "A secret from a command may have changed since the last run or check. Add watch to the job to have it read every minute",
+	ReasonInputsUnverified: "The last run or check may have had other inputs than the present ones",
 	ReasonAgentLost:        "The resident agent is missing or was reinstalled, so the host may be another machine",
 	ReasonAgentUnreachable: "The agent is unreachable, so changes of the host are not seen",
 	ReasonReconnected:      "The host was unreachable, but has responded since",
@@ -51,6 +52,7 @@ var reasonTexts = map[ReasonKind]string{
 	ReasonNeverApplied:      "The job has not been applied to the host",
 	ReasonChanges:           "The project has changes that the host lacks",
 	ReasonLacksRelease:      "The host lacks the released revision",
+	ReasonDiffers:           "The host differs from the released revision",
 	ReasonUnverified:        "Nothing shows yet that the host still has the released revision",
 	ReasonInconclusive:      "The last check could not evaluate the host",
 	ReasonNoProof:           "No complete run or clean check shows that the host is in sync",
@@ -74,6 +76,10 @@ func (e Event) Text() string {
 		return e.undoText()
 	case ReasonOtherRun:
 		return fmt.Sprintf("Run %s has changed what this job manages: %s", e.Run, strings.Join(e.Names, ", "))
+	case ReasonUndoReverted:
+		return "Run " + e.Undo.Target + " was undone, and the project no longer has its change"
+	case ReasonStoreExpired:
+		return "A secret that the lookup " + strings.Join(e.Names, ", ") + " reads may have changed, since no run or check has read it for a day"
 	case ReasonInputChanged:
 		return e.inputsText()
 	case ReasonInputUnreadable:

@@ -25,8 +25,7 @@ func (e *evidence) allowsEmpty(group string) bool { return e.survey.allowsEmpty(
 
 // reportBlocked records or clears the failure of a job whose followed changes wait for a user.
 func (rc *Service) reportBlocked(ctx context.Context, e *evidence, f converge.Facts, state converge.State) error {
-	presentKnown := e.now.Inventory != nil && e.secrets.complete()
-	undecided := !presentKnown || f.Rollout != 0 // a rollout may apply the changes
+	undecided := !e.knowsPresent() || f.Rollout != 0 // a rollout may apply the changes
 	if undecided && len(e.job.Converge.Follow) > 0 {
 		return nil
 	}
@@ -55,7 +54,7 @@ func describeBlocked(doubts map[string]converge.Doubt, state converge.State) str
 
 	slices.Sort(hosts)
 	if doubt := doubts[hosts[0]]; doubt.Split {
-		return fmt.Sprintf("No change is followed on %s. %s: %s %s", model.HostList(hosts), hosts[0], doubt.Cause, doubt.Wait)
+		return fmt.Sprintf("No change is followed on %s. %s: %s %s", model.HostList(hosts), hosts[0], doubt.Text(), doubt.Wait)
 	}
 	return fmt.Sprintf("No change is followed on %s until a user acts. %s: %s", model.HostList(hosts), hosts[0], state[hosts[0]].Why)
 }

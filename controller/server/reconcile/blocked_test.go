@@ -34,7 +34,7 @@ func balancerEvidence(t *testing.T, groups map[string]string, ofRelease, ofJob [
 		job:     &jobs.Job{Converge: jobs.Converge{On: true, AllowEmpty: ofJob}},
 		sets:    map[string]store.RunInputSet{"1": {Digest: "1"}},
 		memory:  &jobMemory{snapshots: map[string]*inputs.Snapshot{"1": snapshot}},
-		results: map[string]store.HostResult{"lb": {Run: "1", Status: model.HostInSync}},
+		results: map[string]store.HostResult{"lb": resultOf("1", time.Time{}, model.HostInSync)},
 		history: revision.Derive([]revision.Event{{Request: 1, Revision: "r", Run: "1", Verdict: revision.Released, Applied: []string{"lb"}}}),
 	}
 	s := survey{inventory: &record.Listing{Hosts: hosts, Groups: groups}, allowEmpty: ofRelease}
@@ -56,12 +56,12 @@ func TestOnlyAnAllowedGroupIsFollowedWhenItBecomesEmpty(t *testing.T) {
 		"no longer allowed":         {undrained, drain, nil, "drain"},
 		"the backends":              {map[string]string{"drain": "1"}, drain, drain, "web"},
 	} {
-		doubt := balancerEvidence(t, c.groups, c.ofRelease, c.ofJob).assessInputs("lb", []string{model.FollowInventory}).doubt
+		doubt := balancerEvidence(t, c.groups, c.ofRelease, c.ofJob).doubtOf("lb", model.FollowInventory)
 		if c.refused != "" {
 			if !doubt.Blocked || !strings.Contains(doubt.Wait, "group "+c.refused+" has become empty") {
 				t.Errorf("%s: expected the group %s to block the host, got %+v", name, c.refused, doubt)
 			}
-		} else if doubt.Cause == "" || doubt.Blocked || doubt.Wait != "" || !slices.Equal(doubt.Groups, []string{"web"}) {
+		} else if !doubt.Stands() || doubt.Blocked || doubt.Wait != "" || !slices.Equal(doubt.Groups, []string{"web"}) {
 			t.Errorf("%s: expected a run that requires only the group web, got %+v", name, doubt)
 		}
 	}
@@ -73,10 +73,10 @@ func TestConfirmationDoesNotApplyRestoredGroups(t *testing.T) {
 		for _, checked := range []time.Time{{}, restored.Add(time.Second)} {
 			e := balancerEvidence(t, nil, nil, nil)
 			e.restore = model.Restore{At: restored, Confirmed: true}
-			e.rows = converge.State{"lb": {Enrolled: enrolled, Cause: causeRestored + "."}}
-			e.results["lb"] = store.HostResult{Run: "2", Status: model.HostPending, Started: checked}
+			e.rows = converge.State{"lb": {Enrolled: enrolled, Cause: model.ReasonRestored}}
+			e.results["lb"] = resultOf("2", checked, model.HostPending)
 
-			doubt := e.assessHost("lb", nil, nil).doubt
+			doubt := e.doubtOf("lb")
 			if waits := doubt.Wait == waitRestoredGroups; waits != enrolled {
 				t.Errorf("enrolled %t, checked at %v: expected only an enrolled host to wait, got %+v", enrolled, checked, doubt)
 			}
@@ -85,12 +85,12 @@ func TestConfirmationDoesNotApplyRestoredGroups(t *testing.T) {
 }
 
 func TestBlockedHostsAreDescribed(t *testing.T) {
-	doubt := balancerEvidence(t, nil, nil, nil).assessInputs("lb", []string{model.FollowSecrets}).doubt
-	if doubt.Cause == "" || doubt.Blocked {
+	doubt := balancerEvidence(t, nil, nil, nil).doubtOf("lb", model.FollowSecrets)
+	if !doubt.Stands() || doubt.Blocked {
 		t.Errorf("expected a change that the job does not follow to block nothing, got %+v", doubt)
 	}
 
-	waits := model.Convergence{State: model.ConvergencePending, Cause: "It changed.", Why: "It changed. Run the job."}
+	waits := model.Convergence{State: model.ConvergencePending, Cause: model.ReasonInputChanged, Why: "It changed. Run the job."}
 	state := converge.State{"a": waits, "b": waits, "c": {State: model.ConvergencePending, Why: "It lacks the release."}}
 	got := describeBlocked(map[string]converge.Doubt{"a": {}, "b": {Blocked: true}, "c": {Blocked: true}}, state)
 	if want := "No change is followed on b until a user acts. b: It changed. Run the job."; got != want {
@@ -98,29 +98,14 @@ func TestBlockedHostsAreDescribed(t *testing.T) {
 	}
 }
 
-func TestHostWithTheReleaseIsCheckedAfterAnUndoOnceItIsNotHeld(t *testing.T) {
-	e := evidenceAfter(t, []secretsRun{{db: "1", app: "1"}}, map[string]string{"db": "1", "app": "1"})
-	e.survey.revision = "r"
-	e.survey.ended = e.survey.ended.AddDate(1, 0, 0)
-	e.results["a"] = store.HostResult{Run: "2", Status: model.HostPending}
-
-	a := e.assessInputs("a", nil)
-	if !a.check || !e.canCheck("a", a, converge.Facts{}) {
-		t.Errorf("expected a check, got %+v", a)
-	}
-	if e.canCheck("a", a, converge.Facts{Held: map[string]*model.Hold{"a": {}}}) {
-		t.Error("expected no check of a held host")
-	}
-}
-
 func TestFailedRevisionBlocksAFollowedChange(t *testing.T) {
 	for members, blocked := range map[string]bool{"0-1": false, "1": true} {
 		e := balancerEvidence(t, map[string]string{"web": members, "drain": "1"}, nil, nil)
 		e.history = revision.Derive(append(e.history.Events, revision.Event{Request: 2, Revision: "bad", Run: "1", Incomplete: []string{"lb"}}))
-		e.results["lb"] = store.HostResult{Run: "1", Status: model.HostFailed}
+		e.results["lb"] = resultOf("1", time.Time{}, model.HostFailed)
 
-		doubt := e.assessHost("lb", []string{model.FollowInventory}, nil).doubt
-		if doubt.Cause != causeIncomplete+"." || doubt.Blocked != blocked {
+		doubt := e.doubtOf("lb", model.FollowInventory)
+		if doubt.Cause.Kind != model.ReasonPartOfOther || doubt.Blocked != blocked {
 			t.Errorf("members %s: expected blocked to be %t, got %+v", members, blocked, doubt)
 		}
 	}

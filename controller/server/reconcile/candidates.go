@@ -7,7 +7,6 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
 )
 
 // A canceled rollout or a limited run leaves hosts ahead of the release, and no run takes them
@@ -23,8 +22,8 @@ type candidateKey struct {
 
 // candidateState is how a host that is ahead of the release compares with that and the project.
 type candidateState struct {
-	unreleased bool           // it differs from the release
-	outdated   runindex.Cause // zero unless the project has changed since its last run
+	unreleased bool             // it differs from the release
+	outdated   model.ReasonKind // "" unless the project has changed since its last run
 }
 
 // readCandidates sets evidence.candidates. It leaves out the hosts of open requests, which may yet
@@ -67,7 +66,7 @@ func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) er
 			if state.unreleased, err = e.differsFromRelease(ctx, rb, key.applied, e.history.ByID(key.applied.Revision).Content); err != nil {
 				return err
 			}
-			if state.outdated, err = e.outdatedCause(ctx, rb, key); err != nil {
+			if state.outdated, err = e.outdatedKind(ctx, rb, key); err != nil {
 				return err
 			}
 		}
@@ -99,37 +98,37 @@ func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks
 	return !same, err
 }
 
-// outdatedCause returns the cause of a host if the job has changed in git since its last run or
-// check, or zero.
-func (e *evidence) outdatedCause(ctx context.Context, rb requests.Rollbacks, key candidateKey) (none runindex.Cause, _ error) {
+// outdatedKind returns the event of a host if the job has changed in git since its last run or
+// check, or "".
+func (e *evidence) outdatedKind(ctx context.Context, rb requests.Rollbacks, key candidateKey) (model.ReasonKind, error) {
 	if key.present == "" {
-		return none, nil
+		return "", nil
 	}
 	present, _, err := rb.Projects.Content(rb.Projects.Get(e.project))
 	if err != nil {
-		return none, err
+		return "", err
 	}
 	verified, err := e.verifiedContent(ctx, rb, key.applied.Revision, key.lastRun)
 	if err != nil {
-		return none, err
+		return "", err
 	}
 
 	isCurrent, err := rb.Equivalent(ctx, e.project, e.job.Name, key.lastRun, verified, present)
 	if isCurrent || err != nil {
-		return none, err
+		return "", err
 	}
 
 	if released := e.history.Released; released != nil {
 		isReverted, err := rb.Equivalent(ctx, e.project, e.job.Name, key.lastRun, released.Content, present)
 		if isReverted || err != nil {
-			return runindex.Cause{Text: causeWithdrawn, Status: model.HostPending}, err
+			return model.ReasonUnreleased, err
 		}
 	}
 	// Limited runs may be the usual ones of other jobs, and a commit alone changes no status there.
 	if !e.job.Converge.On {
-		return none, nil
+		return "", nil
 	}
-	return runindex.Cause{Text: causeOutdated, Status: model.HostUnknown}, nil
+	return model.ReasonOutdated, nil
 }
 
 // verifiedContent returns the content for which a host is in sync: that of its last run if that was

@@ -13,16 +13,16 @@ import (
 func (rc *Service) protectClaimedDrift(ctx context.Context, e *evidence, doubts map[string]converge.Doubt) error {
 	for host, row := range e.rows {
 		_, doubted := doubts[host]
-		if row.Unverified && !doubted && e.results[host].Status == model.HostDrifted {
-			doubts[host] = converge.Doubt{Cause: causeReturned + "."}
+		if row.Unverified && !doubted && e.results[host].Found() == model.HostDrifted {
+			doubts[host] = converge.Doubt{Cause: model.Event{Kind: model.ReasonReturned}}
 		}
 	}
 
 	anyDrifted := false
 	for host := range doubts {
-		anyDrifted = anyDrifted || e.results[host].Status == model.HostDrifted
+		anyDrifted = anyDrifted || e.results[host].Found() == model.HostDrifted
 	}
-	if !anyDrifted || !e.job.Converge.On {
+	if !anyDrifted {
 		return nil
 	}
 
@@ -36,7 +36,7 @@ func waitForClaims(doubts map[string]converge.Doubt, findings map[string]remedia
 		finding := findings[host]
 		if claim := finding.Claim(finding.Since); claim != "" && finding.Status == model.HostDrifted {
 			doubt.Wait = claim + " A run would overwrite it, so run the job when that is intended."
-			doubt.Claimed = true
+			doubt.Claimed, doubt.AwaitsTurn = true, false
 			doubts[host] = doubt
 		}
 	}

@@ -6,14 +6,11 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 )
 
 // The command of a secret may issue new credentials each time. So for a job without converge or
 // watch, the server only knows the value that the latest run or check has got, and not for long.
-
-const causeCommandSecret = "A secret from a command may have changed since the last run or check. Add watch to the job to have it read every minute"
 
 // commandSecretLifetime is how long such a value counts as the present one. The server caches the
 // output of a command for as long.
@@ -58,15 +55,31 @@ func (e *evidence) recordSecrets(names []string, now time.Time, changed func(nam
 	e.recorded = r
 }
 
-// unverifiedSecretOf returns the cause of a host that has got a secret whose present value is
-// unknown, or zero.
-func (e *evidence) unverifiedSecretOf(host string) runindex.Cause {
-	for _, name := range e.recorded.expired {
-		if e.hasSecret(host, name) {
-			return runindex.Cause{Text: causeCommandSecret, Status: model.HostUnknown}
-		}
+// expiredSecret is about a host that has got such a secret, if its present value is unknown.
+func expiredSecret(e *evidence, host string) model.Event {
+	hasGot := func(name string) bool { return e.hasSecret(host, name) }
+	return eventIf(slices.ContainsFunc(e.recorded.expired, hasGot), model.ReasonSecretExpired)
+}
+
+// storeLifetime is how long a secret that a lookup has read from a store counts as the present one.
+// A daily check keeps a host from exceeding it.
+const storeLifetime = 25 * time.Hour
+
+// expiredStore is about a host that has got such a secret. Only a run or a check can read it again.
+func expiredStore(e *evidence, host string) model.Event {
+	r := e.results[host]
+	if e.at.Sub(r.Started) < storeLifetime {
+		return model.Event{}
 	}
-	return runindex.Cause{}
+
+	lookups := e.snapshotOf(e.history.Hosts[host].Run).StoresOf(host)
+	if len(lookups) == 0 {
+		lookups = e.snapshotOf(r.Run).StoresOf(host)
+	}
+	if len(lookups) == 0 {
+		return model.Event{}
+	}
+	return model.Event{Kind: model.ReasonStoreExpired, Names: lookups[:1]}
 }
 
 // hasSecret reports whether a secret is among the inputs of a host.

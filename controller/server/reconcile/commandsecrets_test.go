@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -8,7 +9,6 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -18,20 +18,20 @@ func TestSecretFromACommandIsKnownOnlyFromRecentRuns(t *testing.T) {
 	}
 	byHost := map[string]string{"db": "0"}
 	release := visit{reads: got("1", byHost)}
-	unknown := runindex.Cause{Text: causeCommandSecret, Status: model.HostUnknown}
-	changed := runindex.Cause{Text: "The secret db changed", Status: model.HostPending}
+	unknown := []model.ReasonKind{model.ReasonSecretExpired}
+	changed := []model.ReasonKind{model.ReasonInputChanged}
 
 	for name, c := range map[string]struct {
 		visits []visit // one each hour
 		age    time.Duration
-		want   runindex.Cause
+		want   []model.ReasonKind
 	}{
-		"after a run":              {[]visit{release}, time.Second, runindex.Cause{}},
+		"after a run":              {[]visit{release}, time.Second, nil},
 		"a minute later":           {[]visit{release}, time.Minute, unknown},
-		"no task has read it":      {[]visit{{reads: got("1", nil)}}, time.Hour, runindex.Cause{}},
-		"after a check":            {[]visit{release, {reads: got("1", byHost), check: true}}, time.Second, runindex.Cause{}},
+		"no task has read it":      {[]visit{{reads: got("1", nil)}}, time.Hour, nil},
+		"after a check":            {[]visit{release, {reads: got("1", byHost), check: true}}, time.Second, nil},
 		"a check has a new value":  {[]visit{release, {reads: got("2", nil), check: true}}, time.Second, changed},
-		"the change does not fade": {[]visit{release, {reads: got("2", nil), check: true}}, time.Hour, changed},
+		"the change does not fade": {[]visit{release, {reads: got("2", nil), check: true}}, time.Hour, slices.Concat(changed, unknown)},
 	} {
 		e := evidenceOfVisits(t, c.visits)
 		e.job = &jobs.Job{}
@@ -44,8 +44,8 @@ func TestSecretFromACommandIsKnownOnlyFromRecentRuns(t *testing.T) {
 
 		e.recordSecrets([]string{"db"}, started.Add(c.age), func(string) time.Time { return time.Time{} })
 		e.setPresent(survey{}, secretReading{}, nil, nil)
-		if a := e.assessHost("a", nil, nil); a.cause != c.want {
-			t.Errorf("%s: expected %+v, got %+v", name, c.want, a.cause)
+		if got := e.kindsOf("a"); !slices.Equal(got, c.want) {
+			t.Errorf("%s: expected %+v, got %+v", name, c.want, got)
 		}
 	}
 }
@@ -54,8 +54,8 @@ func TestSecretFromACommandIsUnknownOnceAnotherJobHasGotAnotherValue(t *testing.
 	e := evidenceOfVisits(t, []visit{{reads: record.Reads{Secrets: map[string]string{inputs.VariableKey("db", "db"): "1"}, Variables: map[string]string{"db": "0"}}}})
 	now := e.sets["1"].Started.Add(time.Second)
 	e.recordSecrets([]string{"db"}, now, func(string) time.Time { return now })
-	if got := e.unverifiedSecretOf("a"); got.Status != model.HostUnknown {
-		t.Errorf("expected an unknown host, got %+v", got)
+	if got := expiredSecret(e, "a"); got.Kind != model.ReasonSecretExpired {
+		t.Errorf("expected an expired secret, got %+v", got)
 	}
 }
 
@@ -64,16 +64,34 @@ func TestHostIsUnknownWhileAnInputCannotBeRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		unlisted bool
 		failed   []string
-		want     model.HostStatus
+		want     model.ReasonKind
 	}{
-		"its secret":     {false, []string{"db"}, model.HostUnknown},
+		"its secret":     {false, []string{"db"}, model.ReasonInputUnreadable},
 		"another secret": {false, []string{"other"}, ""},
-		"the inventory":  {true, nil, model.HostUnknown},
+		"the inventory":  {true, nil, model.ReasonInputUnreadable},
 	} {
 		e := evidenceOfVisits(t, []visit{release})
 		e.setPresent(survey{unlisted: c.unlisted}, secretReading{failed: c.failed}, nil, nil)
-		if got := e.assessHost("a", nil, nil).cause; got.Status != c.want {
-			t.Errorf("%s: expected the status %q, got %+v", name, c.want, got)
+		if got := unreadableInput(e, "a"); got.Kind != c.want {
+			t.Errorf("%s: expected the event %q, got %+v", name, c.want, got)
+		}
+	}
+}
+
+func TestSecretFromALookupCountsForADay(t *testing.T) {
+	for name, c := range map[string]struct {
+		readers string
+		age     time.Duration
+		want    model.ReasonKind
+	}{
+		"before a daily check": {"0", 24 * time.Hour, ""},
+		"without one":          {"0", storeLifetime, model.ReasonStoreExpired},
+		"on another host":      {"1", storeLifetime, ""},
+	} {
+		e := evidenceOfVisits(t, []visit{{reads: record.Reads{Stores: map[string]string{"hashi_vault": c.readers}}}})
+		e.at = e.results["a"].Started.Add(c.age)
+		if got := expiredStore(e, "a"); got.Kind != c.want {
+			t.Errorf("%s: expected the event %q, got %+v", name, c.want, got)
 		}
 	}
 }

@@ -201,7 +201,11 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
 	f.Removed = e.removedHosts()
 	f.Unreleased = e.unreleasedHosts()
-	if f.Doubts, _, err = rc.actOn(ctx, e, *f); err != nil {
+	events, err := rc.storeEvents(ctx, e)
+	if err != nil {
+		return s, err
+	}
+	if f.Doubts, err = rc.doubts(ctx, e, events, f.Follow); err != nil {
 		return s, err
 	}
 	return s, secretSharing{rc.memoryOf, rc.Projects}.shareSecrets(ctx, e, f)

@@ -11,7 +11,6 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -21,20 +20,19 @@ type evidence struct {
 	job     *jobs.Job
 	jobID   int64 // in the index; 0 before its first run
 	memory  *jobMemory
-	private bool // see inputs.State.Private
+	at      time.Time // when it was read
+	private bool      // see inputs.State.Private
 
 	history   revision.History
 	rows      converge.State // nil unless it converges
 	results   map[string]store.HostResult
 	sets      map[string]store.RunInputSet // by run
 	restore   model.Restore
-	absent    []string // see absentSince; nil unless it converges
-	agentLost map[string]time.Time
-	unchecked map[string]runindex.Cause    // by host; see readWatchProblems
-	unwatched map[string]runindex.Cause    // likewise
+	absent    []string                     // see absentSince; nil unless it converges
+	watched   map[string]model.WatchStatus // the hosts with problems
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
-	undoing   map[string]runindex.Cause    // by host; see readUndoing
+	undoing   map[string]*model.Hold       // by host; nil unless an undo is running
 
 	candidates map[string]candidateState // by host; see readCandidates
 	differing  map[string]bool           // by host; see readDiffering
@@ -60,7 +58,8 @@ type jobMemory struct {
 	compared    inputs.State // what comparisons are with
 	comparisons map[comparisonKey]*inputs.Comparison
 	candidates  map[candidateKey]candidateState
-	differing   map[differingKey]differingHosts
+	differing   map[differingKey]bool
+	reverted    map[revertedKey]bool
 
 	// Of a job that converges: what was decided last.
 	decided   *converge.Other
@@ -92,7 +91,7 @@ func (rc *Service) memoryOf(name string) *jobMemory {
 // readEvidence reads the results of a job, which may be newer than its history.
 func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job, history revision.History, rows converge.State) (e *evidence, err error) {
 	name := project + "/" + j.Name
-	e = &evidence{project: project, job: j, memory: rc.memoryOf(name), history: history, rows: rows}
+	e = &evidence{project: project, job: j, memory: rc.memoryOf(name), history: history, rows: rows, at: rc.Now()}
 	e.private = rc.Settings.Current().Projects[project].HasJobAccess(j.Name)
 	if e.restore, err = rc.restoreOf(ctx, project, j.Name, history); err != nil {
 		return nil, err
@@ -103,7 +102,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if e.results, err = rc.DB.HostResults(ctx, e.jobID); err != nil {
 		return nil, err
 	}
-	if err := e.readWatchProblems(ctx, rc.DB.Reader, rc.Now()); err != nil {
+	if e.watched, err = watchProblems(ctx, rc.DB.Reader, project, j); err != nil {
 		return nil, err
 	}
 	maps.DeleteFunc(e.results, func(host string, _ store.HostResult) bool { return rows[host].State == model.ConvergenceDeparted })
@@ -173,14 +172,7 @@ func (e *evidence) readUndoing(ctx context.Context, db store.Reader) error {
 	}
 
 	holds, err := db.Holds(ctx, e.project, e.job.Name)
-	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !undos[h.Request] }))
-	e.undoing = map[string]runindex.Cause{}
-	for host, r := range e.results {
-		isInUndo := held[host] != nil || r.Cause == runindex.CauseUndoing // a commit may end the hold
-		if isInUndo {
-			e.undoing[host] = runindex.Cause{Text: runindex.CauseUndoing, Status: model.HostUnknown}
-		}
-	}
+	e.undoing = model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !undos[h.Request] }))
 	return err
 }
 

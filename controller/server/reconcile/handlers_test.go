@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -10,7 +11,6 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -41,11 +41,8 @@ func evidenceOfVisits(t *testing.T, visits []visit) *evidence {
 			Run: &record.Run{}, Hosts: &record.Hosts{Hosts: visitedHosts, Check: v.check}, State: record.StateOK,
 			End: &record.End{Hosts: []*record.HostRecap{{Host: "a", OK: 1, Ignored: v.ignored, Rescued: v.rescued}}},
 		}
-		var result store.HostResult
-		result.Run = string(rune('1' + i))
-		result.Status = model.HostInSync
+		result := resultOf(string(rune('1'+i)), time.Time{}, cmp.Or(v.found, model.HostInSync))
 		if v.found != "" {
-			result.Status = v.found
 			summary.End.Hosts[0].Changed = 1
 		}
 		s, err := inputs.Decode(inputs.EncodeAfter(&record.Report{Summary: summary, Reads: &v.reads}, earlier))
@@ -70,7 +67,7 @@ func evidenceOfVisits(t *testing.T, visits []visit) *evidence {
 
 func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 	const changed = "The secret db changed"
-	const ofHandler = changed + runindex.CauseOfHandler
+	const ofHandler = changed + ", and a handler or task that reads it has not succeeded since. Apply it by hand, acknowledge this finding, and run the job"
 	unread := func(digest string) record.Reads {
 		return record.Reads{Secrets: map[string]string{inputs.VariableKey("db", "db"): digest}}
 	}
@@ -146,9 +143,8 @@ func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
 	} {
 		e := evidenceOfVisits(t, c.visits)
 		e.setPresent(survey{}, secretReading{digests: map[string]string{"db": c.now}}, nil, nil)
-		a := e.assessInputs("a", []string{model.FollowSecrets})
-		if a.cause.Text != c.cause || a.doubt.Wait != c.wait || a.check {
-			t.Errorf("%s: expected the cause %q, the reason %q and no check, got %+v", name, c.cause, c.wait, a)
+		if cause, wait := textOf(inputEvent(e, "a")), e.doubtOf("a", model.FollowSecrets).Wait; cause != c.cause || wait != c.wait {
+			t.Errorf("%s: expected the cause %q and the reason %q, got %q and %q", name, c.cause, c.wait, cause, wait)
 		}
 	}
 }
@@ -167,24 +163,22 @@ func TestAnotherOrderIsCheckedBeforeItCounts(t *testing.T) {
 		visits []visit
 		now    record.Values
 		cause  string
-		check  bool
 	}{
-		"the same order":         {[]visit{release}, same, "", false},
-		"other positions only":   {[]visit{release}, record.Values{order: {"9": "1", "10": "2"}}, "", false},
-		"not read":               {[]visit{{}}, swapped, "", false},
-		"another order":          {[]visit{release}, swapped, causeUncheckedOrder, true},
-		"it makes no difference": {[]visit{release, {reads: reading(swapped), check: true}}, swapped, "", false},
-		"it makes a difference":  {[]visit{release, differs}, swapped, reordered, false},
-		"a command reads it":     {[]visit{release, {check: true}}, swapped, reordered, false},
-		"a run has applied it":   {[]visit{release, differs, {reads: reading(swapped), repeats: true}}, swapped, "", false},
+		"the same order":         {[]visit{release}, same, ""},
+		"other positions only":   {[]visit{release}, record.Values{order: {"9": "1", "10": "2"}}, ""},
+		"not read":               {[]visit{{}}, swapped, ""},
+		"another order":          {[]visit{release}, swapped, model.Event{Kind: model.ReasonOrderChanged}.Text()},
+		"it makes no difference": {[]visit{release, {reads: reading(swapped), check: true}}, swapped, ""},
+		"it makes a difference":  {[]visit{release, differs}, swapped, reordered},
+		"a command reads it":     {[]visit{release, {check: true}}, swapped, reordered},
+		"a run has applied it":   {[]visit{release, differs, {reads: reading(swapped), repeats: true}}, swapped, ""},
 	} {
 		e := evidenceOfVisits(t, c.visits)
 		listing := &record.Listing{Hosts: visitedHosts, Values: c.now}
 		e.setPresent(survey{inventory: listing, variables: []string{order}}, secretReading{}, nil, nil)
-		a := e.assessInputs("a", []string{model.FollowInventory})
-		waits := a.doubt.Wait == waitOrder // a run for each listing would never end
-		if a.cause.Text != c.cause || a.check != c.check || waits != (c.cause == reordered) {
-			t.Errorf("%s: expected the cause %q and a check: %t, got %+v", name, c.cause, c.check, a)
+		waits := e.doubtOf("a", model.FollowInventory).Wait == waitOrder // a run for each listing would never end
+		if cause := textOf(inputEvent(e, "a")); cause != c.cause || waits != (c.cause == reordered) {
+			t.Errorf("%s: expected the cause %q, got %q, and waiting: %t", name, c.cause, cause, waits)
 		}
 	}
 }
@@ -198,18 +192,18 @@ func TestVariableOfAHandlerIsComparedAfterLaterRuns(t *testing.T) {
 	for name, c := range map[string]struct {
 		second visit
 		now    string
-		want   model.HostStatus
+		want   model.ReasonKind
 	}{
-		"not confirmed": {visit{}, "2", model.HostPending},
+		"not confirmed": {visit{}, "2", model.ReasonInputChanged},
 		"confirmed":     {confirmed, "2", ""},
-		"changed again": {confirmed, "3", model.HostPending},
+		"changed again": {confirmed, "3", model.ReasonInputChanged},
 	} {
 		e := evidenceOfVisits(t, []visit{release, c.second})
 		e.sets["2"] = store.RunInputSet{Digest: "2", Started: time.Unix(1, 0)} // after the listing
 		listing := &record.Listing{Hosts: visitedHosts, Values: port(c.now)}
 		e.setPresent(survey{inventory: listing, variables: []string{"port"}}, secretReading{}, nil, nil)
-		if got := e.assessInputs("a", nil).cause; got.Status != c.want {
-			t.Errorf("%s: expected the status %q, got %+v", name, c.want, got)
+		if got := inputEvent(e, "a"); got.Kind != c.want {
+			t.Errorf("%s: expected the event %q, got %+v", name, c.want, got)
 		}
 	}
 }

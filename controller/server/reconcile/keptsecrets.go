@@ -71,8 +71,8 @@ func (s secretSharing) valuesToKeep(e *evidence, f converge.Facts) map[string]st
 	for name, digest := range e.now.Secrets {
 		kept := e.memory.kept[name]
 		present := secretValue{name, digest}
-		switch wait, _ := s.secretWait(f, present); {
-		case kept != "" && wait != "":
+		switch {
+		case kept != "" && s.secretWait(f, present).why != "":
 			wanted[name] = kept
 		case e.namesSecret(name) && isShared(present):
 			wanted[name] = digest
@@ -125,9 +125,9 @@ func (e *evidence) followWithKept(f converge.Facts, awaited map[string][]string)
 		}
 
 		applied := e.history.Hosts[host]
-		switch other := withKept.assessInputs(host, f.Follow).doubt; {
+		switch other := withKept.inputDoubt(host, inputEvent(&withKept, host), f.Follow); {
 		case other.Wait != "":
-		case other.Cause != "":
+		case other.Stands():
 			f.Doubts[host] = other
 		case applied.Incomplete && applied.Repeats: // the failed run is repeated
 			f.Doubts[host] = converge.Doubt{Cause: f.Doubts[host].Cause, Groups: f.Doubts[host].Groups}
@@ -166,7 +166,7 @@ func (s secretSharing) awaitRestoredSecrets(e *evidence, f *converge.Facts) {
 		}
 
 		wait := fmt.Sprintf(waitRestoredSecret, name)
-		if why, _ := s.secretWait(*f, secretValue{name, e.now.Secrets[name]}); why != "" {
+		if why := s.secretWait(*f, secretValue{name, e.now.Secrets[name]}).why; why != "" {
 			wait += " " + why
 		}
 		f.Wait = cmp.Or(f.Wait, wait)
@@ -183,7 +183,7 @@ func (e *evidence) mayHaveRotatedSinceBackup(name string, doubts map[string]conv
 			continue
 		}
 
-		isUnverified := doubts[host].Cause == causeRestored+"."
+		isUnverified := doubts[host].Cause.Kind == model.ReasonRestored
 		checkedPresent := e.hasSecret(host, name) && e.snapshotOf(r.Run).SecretDigest(name) == e.now.Secrets[name]
 		hasPresent := checkedPresent && r.Found() == model.HostInSync && !slices.Contains(doubts[host].Secrets, name)
 		if isUnverified || hasPresent {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/converge"
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -26,19 +25,17 @@ const reassessAfter = 10 * time.Minute
 
 // assessedState is what the assessment of a job depends on.
 type assessedState struct {
-	lastRun        string
-	commit         string // of the project
-	open           string // its open requests
-	restored       time.Time
-	lastEnrolled   int64 // a host under a known name leaves the listing as it is
-	agentsLost     int
-	uncheckedHosts int
-	unwatchedHosts int
-	unknownHosts   int   // by a cause, which the index may have set
-	lastMark       int64 // an acknowledgment may end a cause
-	inventory      *record.Listing
-	unlisted       bool
-	secrets        string
+	lastRun      string
+	commit       string // of the project
+	open         string // its open requests
+	restored     time.Time
+	lastEnrolled int64 // a host under a known name leaves the listing as it is
+	watched      problemCounts
+	unknownHosts int   // by a cause, which the index may have set
+	lastMark     int64 // an acknowledgment may end a cause
+	inventory    *record.Listing
+	unlisted     bool
+	secrets      string
 	// These say whether the inventory and the secrets were read after the last run.
 	inventoryIsNewer, secretsAreNewer bool
 }
@@ -119,15 +116,13 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		s = rc.surveyOf(ctx, order)
 	}
 	secrets := rc.secretsOf(ctx, project, j, m.secrets)
-	watched := evidence{project: project, job: j}
-	if err := watched.readWatchProblems(ctx, rc.DB.Reader, rc.Now()); err != nil {
+	watched, err := watchProblems(ctx, rc.DB.Reader, project, j)
+	if err != nil {
 		return err
 	}
 
 	state.commit = rc.Projects.Commit(project)
-	state.agentsLost = len(watched.agentLost)
-	state.uncheckedHosts = len(watched.unchecked)
-	state.unwatchedHosts = len(watched.unwatched)
+	state.watched = countProblems(watched, rc.Now())
 	state.inventory = s.inventory
 	state.unlisted = s.unlisted
 	state.inventoryIsNewer = s.valid.After(indexed.Started)
@@ -150,58 +145,24 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	}
 	defer m.forgetSnapshots()
 
-	f := converge.Facts{}
-	if f.Enrolled, err = rc.enrolledHosts(ctx, project, j, rc.enrolledInPass); err != nil {
+	enrolled, err := rc.enrolledHosts(ctx, project, j, rc.enrolledInPass)
+	if err != nil {
 		return err
-	}
-	if rc.Connected != nil {
-		f.Connected = rc.Connected()
 	}
 	m.hasInputs = len(e.sets) > 0
 
 	e.recordSecrets(commandSecrets(rc.Settings, j, m.secrets), rc.Now(), rc.Projects.SecretOutputChanged)
-	e.setPresent(s, rc.secretsOf(ctx, project, j, m.secrets), nil, f.Enrolled) // the evidence may name further secrets
-	_, wantsCheck, err := rc.actOn(ctx, e, f)
-	if err != nil {
+	e.setPresent(s, rc.secretsOf(ctx, project, j, m.secrets), nil, enrolled) // the evidence may name further secrets
+	if _, err := rc.storeEvents(ctx, e); err != nil {
 		return err
 	}
 
 	m.assessed = state
 	m.next = rc.Now().Add(reassessAfter)
-	if wantsCheck {
-		m.next = rc.Now().Add(converge.FollowRest)
-	}
 	if expires := e.recorded.expires; !expires.IsZero() && expires.Before(m.next) {
 		m.next = expires
 	}
 	return nil
-}
-
-// actOn assesses the hosts of a job, shows the result and requests checks. It returns the doubts.
-func (rc *Service) actOn(ctx context.Context, e *evidence, f converge.Facts) (doubts map[string]converge.Doubt, wantsCheck bool, _ error) {
-	rc.relist(e.project+"/"+e.job.Name, e.newerInventory())
-	rc.relist(e.project+"/"+e.job.Name, e.lastConfigured())
-	assessments, err := rc.assess(ctx, e, f.Follow)
-	if err != nil {
-		return nil, false, err
-	}
-	if err := rc.storeCauses(ctx, e, assessments); err != nil {
-		return nil, false, err
-	}
-
-	doubts = map[string]converge.Doubt{}
-	for host, a := range assessments {
-		if a.doubt.Cause != "" {
-			doubts[host] = a.doubt
-		}
-	}
-
-	if err := rc.protectClaimedDrift(ctx, e, doubts); err != nil {
-		return nil, false, err
-	}
-
-	wantsCheck, err = rc.requestChecks(ctx, e, assessments, f)
-	return doubts, wantsCheck, err
 }
 
 // forgetSnapshots frees the memory that only speeds up the next assessment.

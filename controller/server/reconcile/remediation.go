@@ -76,7 +76,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	wait := core.PollInterval
 	rc.enrolled = nil
 	due, rows, convergeErr := rc.convergeAll(ctx)
-	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx), rc.probeReturns(ctx))
+	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx), rc.noteReconnected(ctx), rc.probeReturns(ctx))
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(rc.Now()))
 	}

@@ -41,14 +41,14 @@ func (e *evidence) noteProgress(use secretUse, f converge.Facts, host string, va
 	if isComplete {
 		use.applied[value] = true
 	}
-	if isComplete && f.Doubts[host].Cause == "" { // a check may have shown that it needs no run
+	if isComplete && !f.Doubts[host].Stands() { // a check may have shown that it needs no run
 		use.applied[secretValue{value.name, e.now.Secrets[value.name]}] = true
 	}
 
 	progress := secretDue
 	isOffline := row.Misses > 0 || (row.Enrolled && f.Connected[host].IsZero())
 	switch {
-	case row.Failures > 0, !isComplete && e.results[host].Status == model.HostFailed:
+	case row.Failures > 0, !isComplete && e.results[host].Facts.Has(model.ReasonTaskFailed):
 		progress = secretFailed
 	case isOffline || hasObstacle:
 		progress = secretStalled
@@ -56,17 +56,24 @@ func (e *evidence) noteProgress(use secretUse, f converge.Facts, host string, va
 	use.progress[value.name] = max(use.progress[value.name], progress)
 }
 
-// secretWait says why a job must not follow a secret to its present value yet, or returns "".
-func (s secretSharing) secretWait(f converge.Facts, present secretValue) (why string, needsUser bool) {
+// secretDelay is why a job must not follow a secret to its present value yet. The zero value is none.
+type secretDelay struct {
+	why       string
+	needsUser bool
+	isTurn    bool // as converge.Doubt.AwaitsTurn
+}
+
+// secretWait returns the secretDelay of the job of f.
+func (s secretSharing) secretWait(f converge.Facts, present secretValue) secretDelay {
 	if o := s.sharedObstacle(f, present); o.Why != "" {
-		return fmt.Sprintf(waitSharedSecret, o.Host, o.Job, o.Why), o.NeedsUser
+		return secretDelay{why: fmt.Sprintf(waitSharedSecret, o.Host, o.Job, o.Why), needsUser: o.NeedsUser}
 	}
 
 	name := f.Project + "/" + f.Job
 	own := s.memoryOf(name).secretUse
 	hasFollowed := own.applied[present] && !own.values[present].requested
 	if hasFollowed || len(own.earlierDigests(present)) == 0 {
-		return "", false
+		return secretDelay{}
 	}
 
 	awaited, progress, isApplied := "", secretUnused, false
@@ -82,13 +89,13 @@ func (s secretSharing) secretWait(f converge.Facts, present secretValue) (why st
 
 	switch {
 	case progress == secretFailed:
-		return fmt.Sprintf(waitEarlierFailed, awaited), true
+		return secretDelay{why: fmt.Sprintf(waitEarlierFailed, awaited), needsUser: true}
 	case progress == secretDue:
-		return "The job " + awaited + converge.GetsSecretFirst, false
+		return secretDelay{why: "The job " + awaited + " gets the secret first.", isTurn: true}
 	case progress == secretStalled && !isApplied:
-		return fmt.Sprintf(waitEarlierAbsent, awaited), false
+		return secretDelay{why: fmt.Sprintf(waitEarlierAbsent, awaited)}
 	}
-	return "", false
+	return secretDelay{}
 }
 
 // reportSplitSecrets marks the hosts that cannot follow a value which an ordered job already has.
@@ -109,7 +116,7 @@ func (s secretSharing) reportSplitSecrets(f converge.Facts, present map[string]s
 		for host, o := range obstacles {
 			if doubt := f.Doubts[host]; slices.ContainsFunc(doubt.Secrets, isSplit) {
 				doubt.Wait = fmt.Sprintf(warnSplitSecret, other, o.Why)
-				doubt.Split = true
+				doubt.Split, doubt.AwaitsTurn = true, false
 				f.Doubts[host] = doubt
 			}
 		}

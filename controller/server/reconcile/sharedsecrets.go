@@ -78,7 +78,7 @@ func (e *evidence) secretUse(f converge.Facts, obstacles map[string]converge.Fol
 
 			// Once the job follows, waiting would lock out the hosts that it has reached.
 			obstacle := obstacles[host]
-			isUnreachable := !row.Enrolled && e.results[host].Status == model.HostUnreachable
+			isUnreachable := !row.Enrolled && e.results[host].Result().Has(model.ReasonUnreachable)
 			jobKeepsValue := hasValue && value.digest == kept
 			if obstacle.Why == "" && isUnreachable && jobKeepsValue {
 				obstacle = converge.FollowObstacle{Job: f.Project + "/" + f.Job, Host: host, Why: converge.WhyUnreachable}
@@ -151,16 +151,16 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 func (s secretSharing) awaitSharedSecrets(f converge.Facts, present map[string]string, own map[string]converge.FollowObstacle) map[string][]string {
 	awaited := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(present)) {
-		why, needsUser := s.secretWait(f, secretValue{name, present[name]})
-		if why == "" {
+		delay := s.secretWait(f, secretValue{name, present[name]})
+		if delay.why == "" {
 			continue
 		}
 		for host, doubt := range f.Doubts {
 			hasOwnObstacle := own[host].Why != "" || (doubt.Wait != "" && awaited[host] == nil)
 			if !hasOwnObstacle && slices.Contains(doubt.Secrets, name) {
 				awaited[host] = append(awaited[host], name)
-				doubt.Wait = why
-				doubt.Blocked = doubt.Blocked || needsUser
+				doubt.Wait, doubt.AwaitsTurn = delay.why, delay.isTurn
+				doubt.Blocked = doubt.Blocked || delay.needsUser
 				f.Doubts[host] = doubt
 			}
 		}

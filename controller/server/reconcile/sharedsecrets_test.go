@@ -81,18 +81,19 @@ func TestUnreleasedJobHasSecretUse(t *testing.T) {
 
 func TestKeptSecretOfBackupIsNotApplied(t *testing.T) {
 	for _, c := range []struct {
-		name, present, cause string
-		waits                bool
+		name, present string
+		cause         model.ReasonKind
+		waits         bool
 	}{
-		{"rotated since the backup", "new", causeRestored + ".", true},
-		{"not rotated", "old", causeRestored + ".", false},
-		{"rotated after a matching check", "new", "The secret pw changed.", false},
+		{"rotated since the backup", "new", model.ReasonRestored, true},
+		{"not rotated", "old", model.ReasonRestored, false},
+		{"rotated after a matching check", "new", model.ReasonInputChanged, false},
 	} {
 		e := &evidence{job: &jobs.Job{}, memory: &jobMemory{kept: map[string]string{"pw": "old"}}}
 		e.restore.At = time.Unix(2, 0)
 		e.history.Hosts = map[string]revision.Applied{"h": {Started: time.Unix(1, 0)}}
 		e.now.Secrets = map[string]string{"pw": c.present}
-		f := converge.Facts{Doubts: map[string]converge.Doubt{"h": {Cause: c.cause}}}
+		f := converge.Facts{Doubts: map[string]converge.Doubt{"h": {Cause: model.Event{Kind: c.cause}}}}
 
 		secretSharing{memoryOf: func(string) *jobMemory { return e.memory }}.awaitRestoredSecrets(e, &f)
 		if (f.Wait != "") != c.waits {

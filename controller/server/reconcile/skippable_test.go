@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"testing"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/inputs"
@@ -53,10 +54,7 @@ func evidenceAfter(t *testing.T, runs []secretsRun, now map[string]string) *evid
 		id := string(rune('1' + i))
 		e.sets[id] = store.RunInputSet{Digest: id}
 		e.memory.snapshots[id] = r.snapshot(t)
-		var result store.HostResult
-		result.Run = id
-		result.Status = model.HostInSync
-		e.results["a"] = result
+		e.results["a"] = resultOf(id, time.Time{}, model.HostInSync)
 		if r.check {
 			continue
 		}
@@ -89,9 +87,8 @@ func TestChangeThatASkippedTaskReadsWaitsForAFullRun(t *testing.T) {
 		"a full run":                {[]secretsRun{{db: "2", app: "1"}, {skips: true, db: "2", app: "2"}}, "2", "2", "", ""},
 	} {
 		e := evidenceAfter(t, append([]secretsRun{release}, c.later...), map[string]string{"db": c.db, "app": c.app})
-		a := e.assessInputs("a", []string{model.FollowSecrets})
-		if a.cause.Text != c.cause || a.doubt.Wait != c.wait {
-			t.Errorf("%s: expected the cause %q and the reason %q, got %q and %q", name, c.cause, c.wait, a.cause.Text, a.doubt.Wait)
+		if doubt := e.doubtOf("a", model.FollowSecrets); textOf(doubt.Cause) != c.cause || doubt.Wait != c.wait {
+			t.Errorf("%s: expected the cause %q and the reason %q, got %+v", name, c.cause, c.wait, doubt)
 		}
 	}
 }

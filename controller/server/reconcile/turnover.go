@@ -37,7 +37,7 @@ func (e *evidence) unverifiedGroups() []string {
 			return nil
 		}
 
-		differs := e.rows[host].Cause == causeRestored+"." && r.Found() != model.HostInSync
+		differs := e.rows[host].Cause == model.ReasonRestored && r.Found() != model.HostInSync
 		if differs || r.Started.Before(e.restore.At) {
 			for _, group := range read {
 				groups[group] = true

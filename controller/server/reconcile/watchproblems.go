@@ -4,41 +4,98 @@ import (
 	"context"
 	"time"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
+	"volant/controller/server/status"
 	"volant/controller/server/store"
 )
 
-// readWatchProblems notes which hosts have lost their agents, have a change that no check has
-// evaluated, or are unreachable.
-func (e *evidence) readWatchProblems(ctx context.Context, db store.Reader, now time.Time) error {
-	if !e.job.Watch.On {
+// watchProblems returns the watch statuses of a job that affect the statuses of their hosts.
+func watchProblems(ctx context.Context, db store.Reader, project string, j *jobs.Job) (map[string]model.WatchStatus, error) {
+	if !j.Watch.On {
+		return nil, nil
+	}
+
+	statuses, err := db.WatchProblems(ctx, project, j.Name)
+	byHost := map[string]model.WatchStatus{}
+	for _, s := range statuses {
+		if !s.AgentLost.IsZero() || s.Unchecked || s.Unreachable {
+			byHost[s.Host] = s
+		}
+	}
+	return byHost, err
+}
+
+// problemCounts changes when the result of watchProblems gives a host another event.
+type problemCounts struct{ lost, unchecked, unreachable int }
+
+func countProblems(watched map[string]model.WatchStatus, now time.Time) (n problemCounts) {
+	for _, s := range watched {
+		if !s.AgentLost.IsZero() {
+			n.lost++
+		}
+		if s.Unchecked {
+			n.unchecked++
+		}
+		if s.Unreachable && now.Sub(s.Updated) >= reconnectWithin {
+			n.unreachable++
+		}
+	}
+	return n
+}
+
+// lostAgent is about an agent that is missing or was reinstalled.
+func lostAgent(e *evidence, host string) model.Event {
+	return eventIf(e.results[host].Started.Before(e.watched[host].AgentLost), model.ReasonAgentLost)
+}
+
+// uncheckedChange is about a hint that no check has cleared.
+func uncheckedChange(e *evidence, host string) model.Event {
+	return eventIf(e.watched[host].Unchecked, model.ReasonUncheckedChange)
+}
+
+// unreachableAgent is about an agent that has failed to reconnect in the time of a reboot, if no run
+// has started on its host since.
+func unreachableAgent(e *evidence, host string) model.Event {
+	s, r := e.watched[host], e.results[host]
+	isKnown := r.Facts.Has(model.ReasonAgentUnreachable) // another error text renews s.Updated
+	staysAway := isKnown || e.at.Sub(s.Updated) >= reconnectWithin
+	return eventIf(s.Unreachable && !r.Started.After(s.Updated) && staysAway, model.ReasonAgentUnreachable)
+}
+
+// noteReconnected stores that the agents of unreachable hosts have connected since their last runs.
+func (rc *Service) noteReconnected(ctx context.Context) error {
+	missed, err := rc.DB.MissedResults(ctx)
+	if len(missed) == 0 {
+		return err
+	}
+	var connected map[string]time.Time
+	if rc.Connected != nil {
+		connected = rc.Connected()
+	}
+
+	byJob := map[int64][]string{}
+	for _, m := range missed {
+		if m.WatchedSince.After(m.Started) || connected[m.Host].After(m.Started) {
+			byJob[m.Job] = append(byJob[m.Job], m.Host)
+		}
+	}
+	if len(byJob) == 0 {
 		return nil
 	}
 
-	statuses, err := db.WatchProblems(ctx, e.project, e.job.Name)
-	e.agentLost = map[string]time.Time{}
-	e.unchecked = map[string]runindex.Cause{}
-	e.unwatched = map[string]runindex.Cause{}
-	for _, s := range statuses {
-		if !s.AgentLost.IsZero() {
-			e.agentLost[s.Host] = s.AgentLost
+	defer rc.Changed()
+	return rc.DB.Update(ctx, func(tx *store.Tx) error {
+		for job, hosts := range byJob {
+			err := tx.ChangeFactsOf(ctx, job, hosts, rc.Now(), func(_ string, f *status.Facts) {
+				if f.Last.Found == model.HostUnreachable { // a run may have ended meanwhile
+					f.Set(model.Event{Kind: model.ReasonReconnected, At: rc.Now()})
+				}
+			})
+			if err != nil {
+				return err
+			}
 		}
-		if s.Unchecked {
-			e.unchecked[s.Host] = runindex.Cause{Text: causeUncheckedChange, Status: model.HostUnknown}
-		}
-		if staysUnreachable(s, e.results[s.Host], now) {
-			e.unwatched[s.Host] = runindex.Cause{Text: causeUnwatched, Status: model.HostUnknown}
-		}
-	}
-	return err
-}
-
-// staysUnreachable reports whether a host has failed to reconnect, and has had no run since.
-func staysUnreachable(s model.WatchStatus, r store.HostResult, now time.Time) bool {
-	if !s.Unreachable || r.Started.After(s.Updated) {
-		return false
-	}
-	alreadyShown := r.Cause == causeUnwatched // another error text renews s.Updated
-	return alreadyShown || now.Sub(s.Updated) >= reconnectWithin
+		return nil
+	})
 }

@@ -5,29 +5,37 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/status"
 	"volant/controller/server/store"
 )
 
-func TestWatchedHostThatStaysUnreachable(t *testing.T) {
-	const timedOut = "The agent is unreachable: timeout."
+func TestWatchedHostThatStaysAwayIsUnreachable(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
-		problem, cause     string
+		unreachable, known bool
 		problemAge, runAge time.Duration
-		want               bool
+		want               model.HostStatus
 	}{
-		"crashed":         {timedOut, "", time.Minute, time.Hour, true},
-		"rebooting":       {timedOut, "", time.Second, time.Hour, false},
-		"another error":   {timedOut, causeUnwatched, time.Second, time.Hour, true},
-		"run since":       {timedOut, "", time.Hour, time.Minute, false},
-		"another problem": {"The host has no resident agent.", "", time.Minute, time.Hour, false},
+		"crashed":         {true, false, time.Minute, time.Hour, model.HostUnreachable},
+		"rebooting":       {true, false, time.Second, time.Hour, model.HostInSync},
+		"another error":   {true, true, time.Second, time.Hour, model.HostUnreachable},
+		"run since":       {true, false, time.Hour, time.Minute, model.HostInSync},
+		"another problem": {false, true, time.Minute, time.Hour, model.HostInSync},
 	} {
-		var result store.HostResult
-		result.Started = now.Add(-c.runAge)
-		result.Cause = c.cause
-		status := model.WatchStatus{Unreachable: c.problem == timedOut, Updated: now.Add(-c.problemAge)}
-		if got := staysUnreachable(status, result, now); got != c.want {
-			t.Errorf("%s: expected %t, got %t", name, c.want, got)
+		r := resultOf("1", now.Add(-c.runAge), model.HostInSync)
+		facts := r.Facts
+		if c.known {
+			r.Facts.Set(model.Event{Kind: model.ReasonAgentUnreachable})
+		}
+		e := &evidence{
+			at: now, results: map[string]store.HostResult{"h": r},
+			watched: map[string]model.WatchStatus{"h": {Unreachable: c.unreachable, Updated: now.Add(-c.problemAge)}},
+		}
+		if event := unreachableAgent(e, "h"); event.Kind != "" {
+			facts.Set(event)
+		}
+		if got := status.Of(status.Desired{}, facts).Status; got != c.want {
+			t.Errorf("%s: expected %s, got %s", name, c.want, got)
 		}
 	}
 }

@@ -182,8 +182,7 @@ func (rc outdatedChecks) revertIfRejected(ctx context.Context, check *model.Requ
 }
 
 // revertIfNotStarted ends the pending changes from the plan of a rollback that has ended without
-// starting. Hosts that were not In sync before it become Unknown, and are checked again if the
-// server checks the job by itself.
+// starting. Hosts that were not In sync before it become Unknown.
 func (rc outdatedChecks) revertIfNotStarted(ctx context.Context, plan *model.Request) error {
 	rollback, err := rc.DB.Request(ctx, plan.Options.PlanFor)
 	if rollback == nil || !rollback.Started.IsZero() {
@@ -199,17 +198,13 @@ func (rc outdatedChecks) revertIfNotStarted(ctx context.Context, plan *model.Req
 	}
 
 	defer rc.Changed()
-	recheck := rc.recheckOf(plan, hosts, "The rollback with the pending changes has ended without starting.")
 	released := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !hasRelease(history, host) })
 	return rc.DB.Update(ctx, func(tx *store.Tx) error {
 		if err := runindex.RevertPlan(ctx, tx, plan.Run, released, rc.Now()); err != nil {
 			return err
 		}
-		dropped, err := runindex.DropPending(ctx, tx, plan.Run, hosts, rc.Now())
-		if err != nil || !dropped || recheck == nil {
-			return err
-		}
-		return tx.AddRequest(ctx, recheck)
+		_, err := runindex.DropPending(ctx, tx, plan.Run, hosts, rc.Now())
+		return err
 	})
 }
 
@@ -231,7 +226,7 @@ func mayShowRejected(history revision.History, check *model.Request, rechecks bo
 
 // dropIfWithdrawn makes the status Unknown on hosts with pending changes from a check of another
 // commit than the project's present one. They must have the present commit, or the release if the
-// check may show a rejected change. If the server checks the job by itself, it checks them again.
+// check may show a rejected change.
 func (rc outdatedChecks) dropIfWithdrawn(ctx context.Context, check *model.Request, commit string) error {
 	if !hadEarlierCommit(check, commit) {
 		return nil
@@ -249,41 +244,11 @@ func (rc outdatedChecks) dropIfWithdrawn(ctx context.Context, check *model.Reque
 		outdated := hasCommit || (rejected && hasRelease(history, host))
 		return !outdated
 	})
-	if len(hosts) == 0 {
-		return nil
-	}
-
-	defer rc.Changed()
-	recheck := rc.recheckOf(check, hosts, "The commit with the pending changes is no longer on the project's branch, or no longer its latest.")
-	return rc.DB.Update(ctx, func(tx *store.Tx) error {
-		dropped, err := runindex.DropPending(ctx, tx, check.Run, hosts, rc.Now())
-		if err != nil || !dropped || recheck == nil { // another server may have been first
-			return err
-		}
-		return tx.AddRequest(ctx, recheck)
-	})
+	return rc.drop(ctx, check, hosts)
 }
 
 // checksByItself reports whether the server starts checks of a request's job.
 func (rc outdatedChecks) checksByItself(q *model.Request) bool {
 	_, j, err := rc.CurrentJob(q)
 	return err == nil && (j.Converge.On || j.DetectsDrift())
-}
-
-// recheckOf returns the request for a new check on some hosts, or nil if the job gets none.
-func (rc outdatedChecks) recheckOf(check *model.Request, hosts []string, reason string) *model.Request {
-	if !rc.checksByItself(check) {
-		return nil
-	}
-
-	q, err := rc.Requests.NewRequest(model.RunSpec{
-		Project: check.Project, Job: check.Job, Requester: model.Trigger(model.ByWatch),
-		Options: model.Options{Check: true, Hosts: hosts},
-		Reason:  reason,
-	}, nil)
-	if err != nil { // a prompt may need a value; the hosts stay Unknown until the next run
-		rc.Log.Warn("Requesting a check after a withdrawn commit failed", "project", check.Project, "job", check.Job, "error", err)
-		return nil
-	}
-	return q
 }
