@@ -40,7 +40,7 @@ type ConvergeOptions struct {
 
 func convergenceOf(c model.Convergence) Convergence {
 	return Convergence{
-		Project: c.Project, Job: c.Job, Host: c.Host, Status: c.State, Reason: c.Why, Cause: c.Cause, New: c.New,
+		Project: c.Project, Job: c.Job, Host: c.Host, Status: c.State, Reason: c.Why, Cause: c.CauseText(), New: c.New,
 		ArrivedAt: c.Arrived, ReadyAt: c.Since, FinishedAt: c.Finished, RetryAt: c.RetryAt, Revision: c.Revision, Request: c.Request, Run: c.Run,
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
@@ -55,8 +54,8 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 		must(t, err)
 		results, err := r.DB.HostResults(ctx, job)
 		must(t, err)
-		shown := runindex.Cause{Text: "The secret db changed" + runindex.CauseOfHandler, Status: model.HostPending}
-		must(t, r.History.SetCauses(ctx, job, results, map[string]runindex.Cause{"web1": shown}, *r.now))
+		shown := model.Event{Kind: model.ReasonInputChanged, Inputs: []model.InputChange{{Kind: model.InputSecret, Name: "db", Unread: true}}}
+		must(t, r.History.SetEvents(ctx, job, nil, map[string][]model.Event{"web1": {shown}}, results, *r.now))
 		ask(r.ana, t, r.Services, model.Options{})
 		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 1 {
 			t.Errorf("expected one change after a run without an acknowledgment, got %d", got)

@@ -7,7 +7,6 @@ import (
 
 	"volant/controller/server/backup"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
@@ -175,7 +174,7 @@ func TestNoRevisionListsAHostThatIsUnverifiedAfterARestore(t *testing.T) {
 		r.release("1")
 		r.expectShown("released [web1 web2] []")
 
-		row := model.Convergence{Project: "infra", Job: "site", Host: "web1", State: model.ConvergencePending, Cause: runindex.CauseRestored + "."}
+		row := model.Convergence{Project: "infra", Job: "site", Host: "web1", State: model.ConvergencePending, Cause: model.ReasonRestored}
 		must(t, r.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.SaveConvergence(t.Context(), row) }))
 		r.expectShown("released [web2] []")
 	})
@@ -190,7 +189,7 @@ func TestRunWithKeptSecretIsRefusedAfterRestore(t *testing.T) {
 		spec := model.RunSpec{Project: "infra", Job: "site"}
 		must(t, e.Requests.Rollbacks().RefuseSecretsOfBackup(ctx, spec))
 
-		row := model.Convergence{Project: "infra", Job: "site", Host: "h", State: model.ConvergencePending, Cause: runindex.CauseRestored + "."}
+		row := model.Convergence{Project: "infra", Job: "site", Host: "h", State: model.ConvergencePending, Cause: model.ReasonRestored}
 		must(t, e.DB.Update(ctx, func(tx *store.Tx) error { return tx.SaveConvergence(ctx, row) }))
 		err = e.Requests.Rollbacks().RefuseSecretsOfBackup(ctx, spec)
 		if err == nil || !strings.Contains(err.Error(), "either value of the secret db") {

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Converge says that hosts get the released revision of a job without a request. It is part of a Definition.
 type Converge struct {
@@ -80,12 +83,23 @@ type Convergence struct {
 	Differs        bool `json:"-"`
 	WithoutFinding bool `json:"-"`
 
+	// CauseDetail is the text of the host's event of the kind Cause, or "". It is never stored.
+	CauseDetail string `json:"-"`
+
 	// Version counts the changes of the stored row. It is 0 if there is none.
 	Version int64 `json:"-"`
 }
 
 // FullName returns PROJECT/JOB.
 func (c Convergence) FullName() string { return c.Project + "/" + c.Job }
+
+// CauseText describes Cause in a sentence, or returns "" if there is none.
+func (c Convergence) CauseText() string {
+	if c.Cause == "" {
+		return ""
+	}
+	return cmp.Or(c.CauseDetail, Event{Kind: c.Cause}.Text()) + "."
+}
 
 // HasRelease reports whether the host has got the released revision, even if its inputs have
 // changed since.

@@ -5,80 +5,12 @@ import (
 	"context"
 	"reflect"
 	"slices"
-	"time"
 
-	"volant/controller/server/converge"
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 )
-
-// repeatCheckAfter is the pause before a check that has not reached a host is repeated.
-const repeatCheckAfter = time.Minute
-
-// requestChecks requests one check of hosts whose assessments want one, if the job has converge or
-// watch. It reports whether any host wants one, now or later.
-func (rc *Service) requestChecks(ctx context.Context, e *evidence, assessments map[string]assessment, f converge.Facts) (wanted bool, _ error) {
-	if !e.job.Converge.On && !e.job.Watch.On {
-		return false, nil
-	}
-
-	name := e.project + "/" + e.job.Name
-	var hosts []string
-	for host, a := range assessments {
-		if !a.check {
-			continue
-		}
-		wanted = true
-		last, r := rc.Budget.LastSpent(name, host), e.results[host]
-		wasMissed := r.Started.Before(last) || r.Status == model.HostUnreachable
-		if e.canCheck(host, a, f) && (!wasMissed || rc.Now().Sub(last).Abs() >= repeatCheckAfter) {
-			hosts = append(hosts, host)
-		}
-	}
-	slices.Sort(hosts)
-	if hosts = rc.affordable(name, hosts); len(hosts) == 0 {
-		return wanted, nil
-	}
-
-	open, err := rc.DB.OpenRequestsOfJob(ctx, e.project, e.job.Name)
-	if err != nil || slices.ContainsFunc(open, delaysChecks) {
-		return true, err
-	}
-	_, _, err = rc.check(ctx, e.project, e.job.Name, hosts, true)
-	if model.Refusal(err) != "" {
-		return true, nil
-	}
-	return true, err
-}
-
-// canCheck reports whether a check would reach a host before a run does, and be of use.
-func (e *evidence) canCheck(host string, a assessment, f converge.Facts) bool {
-	_, enrolled := f.Enrolled[host]
-	if enrolled && f.Connected[host].IsZero() {
-		return false
-	}
-	if !e.job.Converge.On {
-		return true
-	}
-	if a.afterUndo && f.Held[host] != nil { // the undo explains its status while the hold lasts
-		return false
-	}
-
-	row := e.rows[host]
-	surveyed := e.history.Released == nil || !e.survey.ended.IsZero()
-	getsRun := row.State == model.ConvergenceRunning || (e.history.Lacks(host) && !a.doubt.Unchecked)
-	return surveyed && !getsRun
-}
-
-// delaysChecks reports whether an open request may give the hosts their inputs, or is such a check.
-func delaysChecks(q *model.Request) bool {
-	if q.Requester.Kind == model.ByWatch {
-		return true
-	}
-	return q.Options.Converge == nil && changesSoon(q)
-}
 
 // CheckHints requests a check of the first host and of those others that can share it, and returns
 // them. It returns none while another check comes first. If the check is refused, the error is a

@@ -31,8 +31,7 @@ type assessedState struct {
 	restored     time.Time
 	lastEnrolled int64 // a host under a known name leaves the listing as it is
 	watched      problemCounts
-	unknownHosts int   // by a cause, which the index may have set
-	lastMark     int64 // an acknowledgment may end a cause
+	unknownHosts int // those with events, which others may have stored
 	inventory    *record.Listing
 	unlisted     bool
 	secrets      string
@@ -46,10 +45,9 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	open, openErr := rc.DB.OpenRequests(ctx)
 	indexed, indexErr := rc.DB.IndexedJobs(ctx, 0)
 	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
-	marks, marksErr := rc.DB.Marks(ctx, rc.Now())
 	unknown, unknownErr := rc.DB.CountUnknownByCause(ctx)
 	lastEnrolled, enrolledErr := rc.DB.LastEnrollment(ctx)
-	if err := errors.Join(openErr, indexErr, restoreErr, marksErr, unknownErr, enrolledErr); err != nil {
+	if err := errors.Join(openErr, indexErr, restoreErr, unknownErr, enrolledErr); err != nil {
 		return err
 	}
 
@@ -60,10 +58,6 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	requests := map[string]string{}
 	for _, q := range open {
 		requests[q.FullName()] += fmt.Sprint(q.ID, q.State, q.Pipeline, " ")
-	}
-	lastMark := map[string]int64{}
-	for _, m := range marks {
-		lastMark[m.Key.Job] = max(lastMark[m.Key.Job], m.ID)
 	}
 
 	var failures error
@@ -83,7 +77,7 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 				return err
 			}
 			state := assessedState{
-				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown[job.ID], lastMark: lastMark[name],
+				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown[job.ID],
 			}
 			if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 				state.lastEnrolled = lastEnrolled

@@ -8,7 +8,6 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -67,7 +66,7 @@ func (rb Rollbacks) RefuseSecretsOfBackup(ctx context.Context, s model.RunSpec) 
 	}
 
 	rows, err := rb.DB.Convergences(ctx, s.Project, s.Job, "")
-	isUnverified := func(c model.Convergence) bool { return c.Cause == runindex.CauseRestored+"." }
+	isUnverified := func(c model.Convergence) bool { return c.Cause == model.ReasonRestored }
 	if !slices.ContainsFunc(rows, isUnverified) {
 		return err
 	}

@@ -69,8 +69,7 @@ func (h *History) Convergences(ctx context.Context, project, job, host string) (
 // contradictedConvergences returns the stored rows, with the hosts that differ as pending.
 func (h *History) contradictedConvergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
 	rows, err := h.db.Convergences(ctx, project, job, host)
-	isConverged := func(c model.Convergence) bool { return c.State == model.ConvergenceDone }
-	if err != nil || !slices.ContainsFunc(rows, isConverged) {
+	if err != nil || !slices.ContainsFunc(rows, model.Convergence.HasRelease) {
 		return rows, err
 	}
 
@@ -80,9 +79,14 @@ func (h *History) contradictedConvergences(ctx context.Context, project, job, ho
 	}
 	for i := range rows {
 		c := &rows[i]
-		why := whyNotConverged(results[store.JobHost{Job: c.FullName(), Host: c.Host}])
+		r := results[store.JobHost{Job: c.FullName(), Host: c.Host}]
+		if event, stands := r.Facts.Event(c.Cause); stands {
+			c.CauseDetail = event.Text()
+		}
+
+		why := whyNotConverged(r)
 		isAhead := c.Why != "" // nothing else gives a converged host a reason
-		if !isConverged(*c) || (why == "" && !isAhead) {
+		if c.State != model.ConvergenceDone || (why == "" && !isAhead) {
 			continue
 		}
 		c.State = model.ConvergencePending

@@ -117,7 +117,7 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 	}
 	omitted := map[string]bool{}
 	for _, c := range rows {
-		omitted[c.Host] = c.State == model.ConvergenceDeparted || c.Cause == CauseRestored+"."
+		omitted[c.Host] = c.State == model.ConvergenceDeparted || c.Cause == model.ReasonRestored
 	}
 	for host := range history.Earlier {
 		for _, r := range history.EarlierRejected(host) {

@@ -1,7 +1,6 @@
 package runindex
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -40,16 +39,4 @@ func finishedAt(run *store.IndexedRun) time.Time {
 		return run.Started
 	}
 	return run.Finished
-}
-
-// DriftedBefore returns the ids of the hosts whose drift a run has corrected.
-func DriftedBefore(ctx context.Context, db store.Reader, run string) (map[int64]bool, error) {
-	members, err := db.FirstStatusChange(ctx, run, model.HostDrifted, model.HostInSync)
-	hosts := map[int64]bool{}
-	for _, span := range parseRanges(members) {
-		for id := span[0]; id <= span[1]; id++ {
-			hosts[int64(id)] = true
-		}
-	}
-	return hosts, err
 }

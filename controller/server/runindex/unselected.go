@@ -44,9 +44,7 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 func showDeparted(rows []model.Convergence) {
 	for i := range rows {
 		c := &rows[i]
-		lacksRelease := c.Cause == ""
-		hasLeft := c.Unselected && !c.New && (lacksRelease || c.Cause == CauseUnselected+".")
-		if hasLeft && c.State != model.ConvergenceRunning {
+		if c.HasLeftPlays() {
 			c.State = model.ConvergenceDeparted
 			c.Why = ""
 			c.Cause = ""

@@ -67,9 +67,6 @@ type HostResult struct {
 	Reasons []model.Reason // as in status.Result
 	Since   time.Time      // of the status
 
-	Cause  string // unused
-	Caused bool   // unused
-
 	Facts status.Facts
 	// These are Facts.Last.Run, Facts.Last.At and Facts.Rebuilt.
 	Run              string

@@ -31,13 +31,6 @@ func (r Reader) StatusChanges(ctx context.Context, since time.Time) ([]StatusCha
 		WHERE at >= $1 OR state IN ('silent', 'answered') ORDER BY at, id`, since.UnixMilli())
 }
 
-// FirstStatusChange returns the members of the first change of a run from one status to another,
-// or "".
-func (r Reader) FirstStatusChange(ctx context.Context, run string, previous, status model.HostStatus) (string, error) {
-	return selectValue[string](ctx, r, "SELECT members FROM status_changes WHERE run = $1 AND previous = $2 AND state = $3 ORDER BY id LIMIT 1",
-		run, string(previous), string(status))
-}
-
 // FirstRunStarted returns when the oldest run started, or the zero time.
 func (r Reader) FirstRunStarted(ctx context.Context) (started time.Time, err error) {
 	err = r.each(ctx, func(rows *sql.Rows) error { return rows.Scan(unixMillis{&started}) }, "SELECT begun FROM runs ORDER BY id LIMIT 1")

@@ -135,7 +135,7 @@ func (p *views) convergence(ctx context.Context, rows []model.Convergence, back 
 			lacking.add(key, c.Host, c.Finished)
 		case model.ConvergenceRunning:
 			key := line("going", "Converging")
-			key.Why = cmp.Or(c.Why, c.Cause)
+			key.Why = cmp.Or(c.Why, c.CauseText())
 			key.Request, key.Run = c.Request, c.Run
 			lacking.add(key, c.Host, time.Time{})
 		case model.ConvergencePending:
@@ -143,7 +143,7 @@ func (p *views) convergence(ctx context.Context, rows []model.Convergence, back 
 				continue
 			}
 			key := line("waits", "Pending")
-			key.Why = cmp.Or(c.Why, strings.TrimSpace(c.Cause+" A run is about to start."))
+			key.Why = cmp.Or(c.Why, strings.TrimSpace(c.CauseText()+" A run is about to start."))
 			if c.Misses > 0 { // otherwise the run is that of an earlier revision
 				key.Request, key.Run = c.Request, c.Run
 			}
