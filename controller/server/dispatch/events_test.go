@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
