@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/change"
 	"volant/controller/record"
 	"volant/controller/server/inputs"
 	"volant/controller/server/model"
@@ -68,11 +69,11 @@ func (h *History) add(ctx context.Context, id string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRecord, err)
 	}
-	due, err := h.dueAfter(ctx, r)
+	extra, err := h.readExtra(ctx, r)
 	if err != nil {
 		return err
 	}
-	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r, due) }); err != nil {
+	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r, extra) }); err != nil {
 		return err
 	}
 	if h.projects.Facts != nil {
@@ -87,15 +88,26 @@ func (h *History) add(ctx context.Context, id string) error {
 	return nil
 }
 
+// extra is what is read from records besides the report, before the transaction begins.
+type extra struct {
+	due     map[string]*record.Due // see dueAfter
+	changes *change.Listing        // see listChanges
+}
+
+func (h *History) readExtra(ctx context.Context, r *record.Report) (extra, error) {
+	due, err := h.dueAfter(ctx, r)
+	return extra{due: due, changes: listChanges(r)}, err
+}
+
 // indexer writes one run to the index.
 type indexer struct {
 	tx        *store.Tx
 	revisions *revisionCache
 	report    *record.Report
 	run       *store.IndexedRun
-	recaps    []*record.HostRecap    // sorted by host, like the run's host set
-	hosts     map[string]int64       // ids by name
-	due       map[string]*record.Due // see dueAfter
+	recaps    []*record.HostRecap // sorted by host, like the run's host set
+	hosts     map[string]int64    // ids by name
+	extra
 
 	request *model.Request // nil unless a server has started the run for one of its jobs
 
@@ -118,8 +130,8 @@ type hostFinding struct {
 	finding *record.Finding
 }
 
-func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report, due map[string]*record.Due) (err error) {
-	x := &indexer{tx: tx, revisions: &h.revisions, report: r, due: due, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
+func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report, e extra) (err error) {
+	x := &indexer{tx: tx, revisions: &h.revisions, report: r, extra: e, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
 	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
 	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
 	x.run = indexedRun(r, x.recaps)
@@ -136,9 +148,9 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	type steps = []func(context.Context) error
 	theRun := steps{x.saveInventory, x.saveHostSets, x.saveJob, x.saveRun, x.noteRebuilt}
 	itsVisits := steps{x.evaluate, x.dropIdleVisits, x.noteStopped, x.saveInputs, x.saveFindings}
-	itsEvents := steps{x.noteFailures, x.noteDue, x.noteDrained, x.noteRevisions, x.noteSkipped, x.notePartialRun, x.saveFacts}
+	itsEvents := steps{x.noteFailures, x.noteDue, x.noteDrained, x.noteRevisions, x.noteSkipped, x.notePartialRun, x.noteDelegates, x.saveFacts}
 	earlierRuns := steps{x.saveReversals, x.finishUndo, x.revealDrift}
-	otherJobs := steps{x.noteAnswers, x.noteOvertakenMachines, x.saveMachines, x.noteAdhoc}
+	otherJobs := steps{x.noteAnswers, x.noteOvertakenMachines, x.saveMachines, x.noteAdhoc, x.noteOtherJobs}
 	for _, step := range slices.Concat(theRun, itsVisits, itsEvents, earlierRuns, otherJobs, steps{x.expireUpdates, x.saveUpdates}) {
 		if err := step(ctx); err != nil {
 			return err

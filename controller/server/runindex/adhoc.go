@@ -22,7 +22,7 @@ func (x *indexer) noteAdhoc(ctx context.Context) error {
 	}
 
 	changed := x.possiblyChanged()
-	if listing, err := change.List(x.report.Path); err == nil && listing.Incomplete == "" {
+	if listing := x.changes; listing != nil && listing.Incomplete == "" {
 		for _, h := range listing.Hosts {
 			if len(h.Steps) > 0 && !slices.ContainsFunc(h.Steps, mayWrite) {
 				delete(changed, h.Name)

@@ -23,11 +23,10 @@ func whyNotConverged(r store.HostResult) string {
 		return "A check has found drift on the host. Remediate it, or run the job."
 	case r.Status == model.HostFailed:
 		return "The last run did not complete on the host. Run the job."
-	case r.Found() != model.HostInSync && r.Found() != model.HostPending:
-		return ""
 	}
 
-	i := slices.IndexFunc(r.Reasons, func(reason model.Reason) bool { return reason.Kind != model.ReasonChanges })
+	harmless := []model.ReasonKind{model.ReasonChanges, model.ReasonUnreachable, model.ReasonInconclusive}
+	i := slices.IndexFunc(r.Reasons, func(reason model.Reason) bool { return !slices.Contains(harmless, reason.Kind) })
 	if i < 0 {
 		return ""
 	}

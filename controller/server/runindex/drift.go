@@ -27,16 +27,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	if len(hosts) == 0 {
 		return nil
 	}
-	changes, isIncidental := map[string][]*record.Finding{}, map[string]bool{}
-	for _, f := range x.report.Changed {
-		for _, host := range f.Hosts {
-			if incidental(f) {
-				isIncidental[host] = true
-			} else {
-				changes[host] = append(changes[host], f)
-			}
-		}
-	}
+	changes, isIncidental, restarts := x.changesByHost()
 	undone, err := x.undoneRuns(ctx)
 	if err != nil {
 		return err
@@ -83,6 +74,8 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 		}
 		failed := v.Found == model.HostUnknown
 		switch {
+		case len(findings) == 0 && restarts[host]:
+			continue
 		case len(findings) == 0 && isIncidental[host], failed && (baseline == nil || len(findings) == 0):
 			v.Found = model.HostUnknown
 			continue
@@ -114,7 +107,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			if err != nil {
 				return err
 			}
-			if c.pending(host, groups[host], f) && !driftedBefore(id, f) {
+			if c.pending(host, groups[host], x.asEvidence(f)) && !driftedBefore(id, f) {
 				x.pending[hostFinding{host, f}] = true
 			} else {
 				v.Found = model.HostDrifted
@@ -122,6 +115,38 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 		}
 	}
 	return nil
+}
+
+// changesByHost divides what a check would change. restarts has the hosts with a task that only
+// restarts or reloads, which is no difference, and otherwise only what that may trigger.
+func (x *indexer) changesByHost() (changes map[string][]*record.Finding, isIncidental, restarts map[string]bool) {
+	changes, isIncidental, restarts = map[string][]*record.Finding{}, map[string]bool{}, map[string]bool{}
+	unjudged := map[string]bool{}
+	for _, f := range x.report.Changed {
+		for _, host := range f.Hosts {
+			switch {
+			case !incidental(f):
+				changes[host] = append(changes[host], f)
+				continue
+			case f.OnlyRestarts && !f.Triggered:
+				restarts[host] = true
+			case f.Unjudged != "" && !f.Triggered:
+				unjudged[host] = true
+			}
+			isIncidental[host] = true
+		}
+	}
+	maps.DeleteFunc(restarts, func(host string, _ bool) bool { return unjudged[host] })
+	return changes, isIncidental, restarts
+}
+
+// asEvidence returns a finding without its inputs if its task is delegated. Such a task often runs
+// only for a new release, as when it drains the host, so equal arguments do not show drift.
+func (x *indexer) asEvidence(f *record.Finding) *record.Finding {
+	if f.Number < 1 || f.Number > len(x.report.Tasks) || !x.report.Tasks[f.Number-1].Delegated {
+		return f
+	}
+	return &record.Finding{Task: f.Task}
 }
 
 func groupsByHost(r *record.Report) map[string][]string {

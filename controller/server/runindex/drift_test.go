@@ -107,7 +107,7 @@ func TestCheckThatFailsOnTheSameTaskKeepsFailed(t *testing.T) {
 	failing(false, map[string]string{"web1": "Start", "web2": "Start"})
 	for range 2 {
 		failing(true, map[string]string{"web1": "Start", "web2": "Install", "web3": "Start"})
-		for name, want := range map[string]model.HostStatus{"web1": model.HostFailed, "web2": model.HostUnknown, "web3": model.HostUnknown} {
+		for name, want := range map[string]model.HostStatus{"web1": model.HostFailed, "web2": model.HostFailed, "web3": model.HostUnknown} {
 			if h, err := f.Host(t.Context(), name); err != nil || h.State != want || h.Jobs[0].Findings[0].Message != "no space" {
 				t.Fatalf("%s is %+v, %v; want it %s with the message of the failure", name, h, err, want)
 			}

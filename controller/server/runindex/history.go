@@ -1,5 +1,6 @@
-// Package runindex maintains the index of run records, and derives from it the status of hosts
-// and their findings. The records are the source of truth; the index can be rebuilt from them.
+// Package runindex maintains the index of run records, with the facts of hosts and their
+// findings. The records are the source of truth; the index can be rebuilt from them. It stores what
+// a run has found and the events that follow from it, and package status decides what they mean.
 //
 // A change that a check finds is compared with the host's baseline, the last run that applied the
 // job there or found the host in sync. That tells drift from pending changes. A run with a

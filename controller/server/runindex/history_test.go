@@ -42,6 +42,10 @@ func newFixture(t testing.TB) *fixture {
 	})
 	f := &fixture{t: t, db: db, next: time.Now().Add(-time.Hour).Truncate(time.Second)}
 	f.History = runindex.NewWithProjects(db, record.Dir(filepath.Join(dir, "records")), runindex.Projects{Own: func(name string) bool { return name != "" && name == f.own }})
+	t.Cleanup(func() { // whatever a test has done
+		f.t = t
+		f.expectRebuiltStatusesEqual()
+	})
 	return f
 }
 

@@ -122,7 +122,7 @@ func TestHostThatAnsweredIsNotUnreachable(t *testing.T) {
 	other.Playbook = "other.yml"
 	f.run(other)
 	f.states("after web1 answered another job", model.States{Hosts: 4, InSync: 2, Unreachable: 1, Unknown: 1})
-	f.expectFindings("the host's page", "unknown", "unknown ")
+	f.expectFindings("the host's page", "unknown", "unknown The host was unreachable, but has responded since")
 }
 
 func TestOnlyDriftedTasksNameWhoChangedTheHost(t *testing.T) {

@@ -16,7 +16,9 @@ import (
 const maxFindings = 2000
 
 // incidental reports whether a change says nothing about the host by itself.
-func incidental(f *record.Finding) bool { return f.Unjudged != "" || f.Triggered || f.OnlyRefreshes }
+func incidental(f *record.Finding) bool {
+	return f.Unjudged != "" || f.Triggered || f.OnlyRefreshes || f.OnlyRestarts
+}
 
 // saveFindings records what failed, was unreachable or changed.
 func (x *indexer) saveFindings(ctx context.Context) error {

@@ -141,8 +141,16 @@ func (x *indexer) noteReversal(ctx context.Context, v model.Reversal, target *st
 
 	remaining, unknown := setOf(v.ChangesRemain), setOf(v.UnknownEffects)
 	reached := model.Without(v.Hosts, slices.Sorted(slices.Values(v.NotReached)))
-	return x.tx.ChangeFactsOf(ctx, job, reached, finishedAt(x.run), func(host string, f *status.Facts) {
-		e.Undo.ChangesRemain, e.Undo.UnknownEffects = remaining[host], unknown[host]
+	ids, err := x.tx.HostIDs(ctx, reached)
+	if err != nil {
+		return err
+	}
+	c := store.FactsChange{Job: job, Hosts: slices.Collect(maps.Keys(ids)), At: finishedAt(x.run)}
+	if e.Kind == model.ReasonUndoFailed && job == x.run.JobID { // it may add a delegate to the job
+		c.Run = x.run
+	}
+	return x.tx.ChangeFacts(ctx, c, func(id int64, f *status.Facts) {
+		e.Undo.ChangesRemain, e.Undo.UnknownEffects = remaining[ids[id]], unknown[ids[id]]
 		x.recordUndo(f, e)
 	})
 }
@@ -150,15 +158,21 @@ func (x *indexer) noteReversal(ctx context.Context, v model.Reversal, target *st
 // recordUndo adds the event of a reversal, with the visit of the undo that it is of.
 func (x *indexer) recordUndo(f *status.Facts, e model.Event) {
 	v := status.Visit{Run: x.run.ID, At: x.run.Started, Kind: status.UndoVisit, Found: model.HostUnknown}
-	switch e.Kind {
-	case model.ReasonLockout:
+	switch isDelegate := f.Last.Run == "" || f.Last.Kind == status.DelegateVisit; {
+	case e.Kind == model.ReasonLockout:
 		f.Add(e)
 		return
-	case model.ReasonUndone:
+	case isDelegate && e.Kind == model.ReasonUndoFailed:
+		x.addDelegate(f)
+		f.Add(e)
+		return
+	case isDelegate: // it lacks nothing of the job
+		f.End(model.ReasonDelegated, model.ReasonUndoFailed, model.ReasonUndoing)
+		return
+	case e.Kind == model.ReasonUndone:
 		v.Found = model.HostPending
-	case model.ReasonUndoFailed:
+	case e.Kind == model.ReasonUndoFailed:
 		v.Found, v.Partial = model.HostFailed, true
-	default:
 	}
 	f.Record(v)
 	f.Add(e)

@@ -114,14 +114,14 @@ func (h *History) addShared(ctx context.Context, id string) error {
 	if err := h.archive.UploadFacts(ctx, r.Facts); err != nil {
 		return err
 	}
-	due, err := h.dueAfter(ctx, r)
+	extra, err := h.readExtra(ctx, r)
 	if err != nil {
 		return err
 	}
 	return h.write(ctx, func(tx *store.Tx) error {
 		first, err := tx.MarkRecordIndexed(ctx, id, at.Revision)
 		if err == nil && first {
-			err = h.index(ctx, tx, at.Dir, r, due)
+			err = h.index(ctx, tx, at.Dir, r, extra)
 		}
 		if err != nil {
 			return err

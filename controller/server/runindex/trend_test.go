@@ -90,7 +90,7 @@ func TestTrendFollowsRuns(t *testing.T) {
 		}
 		f.wantTrend(ctx, "db", now, "0/0/0", "0/0/1", "0/0/0", "0/0/1", "0/0/0")
 		f.wantTrend(only("shop"), "", now, "0/0/0", "2/0/0", "0/0/0", "1/0/0")
-		f.wantTrend(only("ops"), "", now, "0/0/0", "0/1/1", "0/0/1", "0/0/0") // it cannot see that db1 answered
+		f.wantTrend(only("ops"), "", now, "0/0/0", "0/1/1", "0/1/0", "0/1/1", "0/0/1", "0/0/0") // a status is the same for all who see it
 		f.wantTrend(only("none"), "", now)
 		f.wantTrend(ctx, "", f.next.Add(24*time.Hour-150*time.Minute), "0/1/0", "0/1/1", "0/0/1", "0/0/0", "1/0/0")
 		f.wantTimeline("web1", "ops/db In sync", "ops/db Failed", "ops/db In sync", "shop/site In sync", "shop/site Drifted", "shop/site In sync")

@@ -41,6 +41,7 @@ func TestRunThatEndsEarlySaysNothingAboutLaterTasks(t *testing.T) {
 
 func TestHostIsUnknownAfterARunThatWasStoppedThere(t *testing.T) {
 	const finding = "unknown The run ended before the host's last task"
+	const inconclusive = "unknown The last check could not evaluate the host"
 	f := newFixture(t)
 	complete := atCommit("1", nil)
 	stopped := complete
@@ -49,14 +50,14 @@ func TestHostIsUnknownAfterARunThatWasStoppedThere(t *testing.T) {
 	stoppedCheck.Check = true
 
 	f.run(stoppedCheck)
-	f.expectFindings("a stopped check of a new host", "unknown", finding)
+	f.expectFindings("a stopped check of a new host", "unknown", inconclusive)
 	f.run(complete)
 	f.run(stoppedCheck)
 	f.expectFindings("a stopped check", "ok")
 	f.run(stopped)
 	f.expectFindings("a stopped run", "unknown", finding)
 	f.run(stoppedCheck)
-	f.expectFindings("a stopped check after it", "unknown", finding)
+	f.expectFindings("a stopped check after it", "unknown", finding, inconclusive)
 	f.run(complete)
 	f.expectFindings("a complete run", "ok")
 }

@@ -16,6 +16,8 @@ const (
 	ApplyVisit VisitKind = "apply"
 	CheckVisit VisitKind = "check"
 	UndoVisit  VisitKind = "undo"
+	// DelegateVisit has changed a host that is not among the job's own, on behalf of others.
+	DelegateVisit VisitKind = "delegate"
 )
 
 // Visit is what one run of a job has found on a host. Its JSON is stored, and the other fields

@@ -18,7 +18,7 @@ type Rule struct {
 
 // Rules is the table. The first rule that applies decides.
 var Rules = []Rule{
-	{model.HostUnknown, "The host has left a job with `converge`, which then no longer counts it.", departed},
+	{model.HostUnknown, "The host has left a job with `converge`, or is a delegate whose change has ended, so the job does not count it.", departed},
 	{model.HostNew, "A run has found another machine under the host's name since the job's last run.", rebuilt},
 	{model.HostFailed, "The host's rollout has failed a gate, or its last convergence run has failed.", failedRelease},
 	{model.HostUnreachable, "The last run could not reach the host, or its watched agent is gone, and it has not responded since.", unreachable},
@@ -109,7 +109,12 @@ func (f Facts) eventsOf(status model.HostStatus, except model.ReasonKind) (event
 	return events
 }
 
-func departed(d Desired, _ Facts) []model.Event { return when(d.Departed, model.ReasonDeparted) }
+func departed(d Desired, f Facts) []model.Event {
+	if f.Last.Kind == DelegateVisit {
+		return when(len(f.Events) == 0, model.ReasonDeparted)
+	}
+	return when(d.Departed, model.ReasonDeparted)
+}
 
 func rebuilt(_ Desired, f Facts) []model.Event {
 	if !f.Last.At.Before(f.Rebuilt) {

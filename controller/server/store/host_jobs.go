@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
+	"maps"
 	"time"
 
 	"volant/controller/server/model"
@@ -113,8 +114,16 @@ func (r Reader) HostsAwaitingCheck(ctx context.Context, job int64) (map[string]H
 func (r Reader) hostResults(ctx context.Context, job int64, condition string) (map[string]HostResult, error) {
 	var d factsDecoder
 	scan := func(rows *sql.Rows, name *string, h *HostResult) error { return d.scanResult(rows, h, name) }
-	return selectKeyed(ctx, r, scan, "SELECT "+resultColumns+", o.name"+hostJobsWithInventories+
+	results, err := selectKeyed(ctx, r, scan, "SELECT "+resultColumns+", o.name"+hostJobsWithInventories+
 		" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult+condition, job)
+	maps.DeleteFunc(results, func(_ string, h HostResult) bool { return h.Facts.Last.Kind == status.DelegateVisit })
+	return results, err
+}
+
+// HostsWithEvent returns the hosts of a job that have an event of a kind.
+func (r Reader) HostsWithEvent(ctx context.Context, job int64, kind model.ReasonKind) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT o.name FROM host_jobs h JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND h.state <> 'ok' AND "+
+		r.matches("h.events", "$2"), job, containing(`"kind":"`+string(kind)+`"`))
 }
 
 // HostJob is a HostResult of any job.

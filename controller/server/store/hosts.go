@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,21 @@ func (r Reader) Host(ctx context.Context, name string) (*Host, error) {
 func (r Reader) HostNames(ctx context.Context, group string) (map[int64]string, error) {
 	f := r.hostFilter(group, "")
 	return selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
+}
+
+// HostIDs returns those of some names that are of hosts, by id.
+func (r Reader) HostIDs(ctx context.Context, names []string) (map[int64]string, error) {
+	byID := map[int64]string{}
+	for batch := range slices.Chunk(names, 1000) {
+		var f filter
+		addIn(&f, "name", batch)
+		found, err := selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(byID, found)
+	}
+	return byID, nil
 }
 
 // Hosts returns hosts in any order, without FirstSeen and the names of facts. group and a part

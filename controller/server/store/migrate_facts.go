@@ -50,6 +50,7 @@ UPDATE host_jobs SET last = '{"kind":"check","skipped":true}' WHERE run IN (SELE
 DROP INDEX host_jobs_silent;
 CREATE INDEX host_jobs_silent ON host_jobs (host, job) WHERE found = 'silent';
 CREATE TABLE job_resources (job BIGINT NOT NULL, resource TEXT NOT NULL, at BIGINT NOT NULL, PRIMARY KEY (job, resource)) $BY_KEY;
+CREATE INDEX job_resources_resource ON job_resources (resource);
 DROP TABLE leftovers;
 UPDATE runs SET state = 'cancelled' WHERE state = 'interrupted' AND id IN (SELECT run FROM requests WHERE cause = 'canceled')`
 

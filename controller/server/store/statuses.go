@@ -138,7 +138,7 @@ func (r *factsRow) decide(d status.Desired) error {
 	r.stored = storedFacts{
 		run: r.Last.Run, last: string(last), events: events, inventory: r.stored.inventory,
 		at: millisOrZero(r.Last.At), finding: r.Last.Finding, applied: millisOrZero(r.Applied), found: r.Last.Found,
-		state: result.Status, reasons: reasons, departed: d.Departed,
+		state: result.Status, reasons: reasons, departed: result.Has(model.ReasonDeparted),
 	}
 	return errors.Join(lastErr, eventsErr, err)
 }
@@ -245,21 +245,19 @@ func (tx *Tx) AdvanceSettledHosts(ctx context.Context, r *IndexedRun, v status.V
 		r.Started.UnixMilli(), r.ID, r.Inventory, string(last), v.Kind == status.ApplyVisit, r.JobID, r.HostSet)
 }
 
-// ChangeFactsOf is ChangeFacts for those of some named hosts that have a result in a job.
+// ChangeFactsOf is ChangeFacts for those of some named hosts that are a job's own.
 func (tx *Tx) ChangeFactsOf(ctx context.Context, job int64, hosts []string, now time.Time, change func(host string, f *status.Facts)) error {
-	names := map[int64]string{}
-	for batch := range slices.Chunk(hosts, factsBatch) {
-		var f filter
-		addIn(&f, "name", batch)
-		found, err := selectMap[int64, string](ctx, tx.Reader, "SELECT id, name FROM hosts"+f.where(), f.args...)
-		if err != nil {
-			return err
-		}
-		maps.Copy(names, found)
+	names, err := tx.HostIDs(ctx, hosts)
+	if err != nil {
+		return err
 	}
 
 	c := FactsChange{Job: job, Hosts: slices.Collect(maps.Keys(names)), At: now}
-	return tx.ChangeFacts(ctx, c, func(host int64, f *status.Facts) { change(names[host], f) })
+	return tx.ChangeFacts(ctx, c, func(host int64, f *status.Facts) {
+		if f.Last.Kind != status.DelegateVisit {
+			change(names[host], f)
+		}
+	})
 }
 
 // AddEvent adds an event to some hosts of a job. Without a time of its own, it happens now.

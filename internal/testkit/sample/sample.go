@@ -70,6 +70,7 @@ type Task struct {
 	On func(host string) Outcome
 	// Unjudged says that check mode cannot tell what the task would do.
 	Unjudged string
+	Delegate string // as in delegate_to
 }
 
 // Outcome is what a task did on a host.
@@ -83,6 +84,8 @@ type Outcome struct {
 	By      *events.Cause
 	Offline bool // see events.Counts
 	Rescued bool // of a failure
+	// OnlyRestarts is as in events.Outcome.
+	OnlyRestarts bool
 	// Fields are further fields of the result.
 	Fields map[string]any
 }
@@ -237,7 +240,7 @@ func (g *ActiveRun) Step() bool {
 		step.Took = 50 * time.Millisecond
 	}
 	t := g.task(step.Name, step.Action, step.Path)
-	t.Unjudged = step.Unjudged
+	t.Unjudged, t.DelegateTo = step.Unjudged, step.Delegate
 	g.bus.Event(events.TaskStart{Task: t})
 	n := 0
 	for _, h := range g.run.Hosts {
@@ -268,7 +271,7 @@ func (g *ActiveRun) outcome(host string, o Outcome, took time.Duration) *events.
 		v.Set("mode", "0644")
 		v.Set("diff", value.DictOf("before", o.Before, "after", o.After, "before_header", o.File, "after_header", o.File))
 	}
-	out := &events.Outcome{Value: v, Timing: events.Timing{Total: took}, Input: o.Input, ChangedBy: o.By}
+	out := &events.Outcome{Value: v, Timing: events.Timing{Total: took}, Input: o.Input, ChangedBy: o.By, OnlyRestarts: o.OnlyRestarts}
 	count := g.stats.Host(host)
 	switch o.Is {
 	case record.Failed:
