@@ -5,8 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"maps"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,7 +13,6 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // connects without migrating
 
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
