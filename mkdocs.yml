@@ -103,6 +103,7 @@ nav:
           - reference/drift.md
           - reference/watch.md
           - reference/remediation.md
+          - reference/automatic-runs.md
           - reference/converge.md
           - reference/inputs.md
           - reference/updates.md
@@ -181,3 +182,4 @@ nav:
           - adr/0020-watching.md
           - adr/0021-undo-transaction.md
           - adr/0022-inputs.md
+          - adr/0023-automatic-runs.md

@@ -10,6 +10,7 @@ import (
 type Action struct {
 	Name    string   // "" for the command without an action
 	Aliases []string // other names
+	Implied bool     // its name may be left out before an argument that names no action
 	Args    string   // as in the usage: "RUN FILE", "[NAME]" or "FILE..."
 	Options string   // long names without dashes, separated by spaces
 	Refuses string   // options that are an error even with an empty value
@@ -32,12 +33,16 @@ func (p *Page) FindAction(words []string) (found Action, rest []string) {
 	for {
 		word := strings.Join(words[:min(1, len(words))], "")
 		i := slices.IndexFunc(found.Actions, func(a Action) bool { return a.named(word) })
+		rest := words[min(1, len(words)):]
+		if i < 0 && word != "" {
+			i, rest = slices.IndexFunc(found.Actions, func(a Action) bool { return a.Implied }), words
+		}
 		if i < 0 {
 			return found, words
 		}
 		next := found.Actions[i]
 		next.Name = strings.TrimSpace(found.Name + " " + next.Name)
-		found, words = next, words[min(1, len(words)):]
+		found, words = next, rest
 	}
 }
 

@@ -22,7 +22,10 @@ var HostsCommand = &cli.Command{
 		Text:    []string{"Shows what the server's runs last found on each host. " + tokenText},
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: "on json group status search", Summary: "list the hosts (the default)"},
-			{Name: "show", Args: "HOST", Options: "on json", Summary: "show the status of each job on a host"},
+			{
+				Name: "show", Implied: true, Args: "HOST", Options: "on json", Summary: "show the status of each job on a host",
+				Text: "It also says why the host has that status, and what happens next. The word show may be left out.",
+			},
 			{Name: "facts", Args: "HOST", Options: "on json", Summary: "print the facts of a host as JSON"},
 			{Name: "enrolled", Options: "on json", Summary: "list the hosts with outbound agents", Text: "It requires the role administrator."},
 		},
@@ -40,6 +43,7 @@ type host struct {
 	LastSeen time.Time `json:"last_seen_at"`
 	Jobs     []struct {
 		Job, Status string
+		Summary     string
 		Since       time.Time
 		Run         string `json:"run_id"`
 		Removed     bool
@@ -131,6 +135,7 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 			text += "; the host has since left the job or was replaced"
 		}
 		d.add("Job "+j.Job, text)
+		d.add("  Summary", firstLine(j.Summary))
 		for _, f := range j.Findings {
 			d.add("  Cause", f.cause())
 		}

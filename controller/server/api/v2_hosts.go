@@ -8,6 +8,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/status"
 )
 
 // Host is a host as lists show it.
@@ -38,6 +39,26 @@ type HostJob struct {
 	Removed   bool          `json:"removed" doc:"The job no longer includes the host"`
 	Findings  List[Finding] `json:"findings"`
 	Truncated bool          `json:"findings_truncated" doc:"The run has further findings"`
+
+	Summary string       `json:"summary,omitempty" doc:"A sentence that says why the host has the status, and what happens next"`
+	Reasons List[string] `json:"reasons" doc:"The types of the reasons for the status, the deciding one first. Releases may add types"`
+	Next    NextStep     `json:"next,omitzero" doc:"Absent if the job no longer includes the host"`
+}
+
+// NextStep is what the server does next about a host in a job.
+type NextStep struct {
+	Action  string    `json:"action" enum:"nothing,check,apply,wait"`
+	Reason  string    `json:"reason" enum:"in_sync,not_in_job,user,rejected,doubt,converge,remediate,catch_up,request,offline,held,stopped,blocked"`
+	Request int64     `json:"request_id,omitempty" doc:"The request that the server waits for"`
+	DueAt   time.Time `json:"due_at,omitzero" doc:"The earliest start of an apply"`
+}
+
+func nextStepOf(s status.Step) NextStep {
+	next := NextStep{Action: string(s.Action), Reason: string(s.Kind), Request: s.Request}
+	if s.Action == status.Apply {
+		next.DueAt = s.At
+	}
+	return next
 }
 
 // HostInput names a host.
@@ -79,8 +100,17 @@ func (v *v2) hosts() {
 		if err != nil {
 			return nil, err
 		}
+		outlooks, err := v.Services.Reconciler.Outlooks(ctx, h)
+		if err != nil {
+			return nil, err
+		}
 		return &HostDetail{hostOf(&h.HostLine), h.FirstSeen, each(h.Jobs, func(j *runindex.HostJob) HostJob {
-			return HostJob{j.Job, hostStatuses[j.State], j.Since, j.Run, j.At, j.Removed, each(j.Findings, v.findingOf(ctx)), len(j.Omitted) > 0}
+			return HostJob{
+				Job: j.Job, Status: hostStatuses[j.State], Since: j.Since, Run: j.Run, StartedAt: j.At, Removed: j.Removed,
+				Findings: each(j.Findings, v.findingOf(ctx)), Truncated: len(j.Omitted) > 0,
+				Summary: outlooks[j.Job].Sentence, Next: nextStepOf(outlooks[j.Job].Step),
+				Reasons: each(j.Reasons, func(r model.Reason) string { return string(r.Kind) }),
+			}
 		})}, nil
 	})
 	respond(v, op("GET /hosts/{host}/facts", "get-facts", "Get the facts of a host"), func(ctx context.Context, in *HostInput) (json.RawMessage, error) {

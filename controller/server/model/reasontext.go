@@ -7,18 +7,20 @@ import (
 	"strings"
 )
 
-const unevaluatedText = "The check has skipped commands or other tasks, and no complete run shows that the host has had them. " +
-	"Run the job, or give its commands the option creates"
+const (
+	unevaluatedText   = "The check has skipped commands or other tasks, and no complete run shows that the host has had them"
+	unevaluatedAdvice = "Run the job, or give its commands the option creates"
+)
 
 // reasonTexts has the texts that need no details of their events.
 var reasonTexts = map[ReasonKind]string{
 	ReasonStopped:      "The run ended before the host's last task",
-	ReasonDrained:      "The host is still drained. Resume or undo its rollout if that has halted, or else run the job",
-	ReasonUndoKilled:   "An undo was killed, and may have changed the host. Repeat it, or check the job",
-	ReasonUndoReversed: "An undo was reversed. Check or run the job",
+	ReasonDrained:      "The host is still drained",
+	ReasonUndoKilled:   "An undo was killed, and may have changed the host",
+	ReasonUndoReversed: "An undo was reversed",
 	ReasonRejected:     "The host runs a rejected revision",
-	ReasonPartialRun:   "A run with launch options, or one that was killed, may have applied a part of another revision. Check or run the job",
-	ReasonDelegated:    "A run that did not complete has changed the host on behalf of others. Run the job",
+	ReasonPartialRun:   "A run with launch options, or one that was killed, may have applied a part of another revision",
+	ReasonDelegated:    "A run that did not complete has changed the host on behalf of others",
 	ReasonUnevaluated:  unevaluatedText,
 	ReasonUnapplied:    unevaluatedText,
 
@@ -26,12 +28,12 @@ var reasonTexts = map[ReasonKind]string{
 	ReasonOtherMachine: "Another job has found that the host may be another machine",
 
 	ReasonOrderChanged:     "A group has another order, and no check has shown yet whether that matters",
-	ReasonSecretExpired:    "A secret from a command may have changed since the last run or check. Add watch to the job to have it read every minute",
+	ReasonSecretExpired:    "A secret from a command may have changed since the last run or check",
 	ReasonInputsUnverified: "The last run or check may have had other inputs than the present ones",
 	ReasonAgentLost:        "The resident agent is missing or was reinstalled, so the host may be another machine",
 	ReasonAgentUnreachable: "The agent is unreachable, so changes of the host are not seen",
 	ReasonReconnected:      "The host was unreachable, but has responded since",
-	ReasonUncheckedChange:  "A watched resource has changed, but the check has not evaluated its task. Run the job",
+	ReasonUncheckedChange:  "A watched resource has changed, but the check has not evaluated its task",
 	ReasonReturned:         "The host was out of the inventory, so it may be another machine",
 	ReasonRejoined:         "The host was out of the groups that the job selects, so it may have changed",
 	ReasonUnselected:       "The host has left the groups that the job selects",
@@ -40,8 +42,8 @@ var reasonTexts = map[ReasonKind]string{
 	ReasonRestored:         "The server was restored from a backup, so the host may have another revision",
 	ReasonWithdrawn:        "The last check was of a change that the project no longer has",
 	ReasonPlanAbandoned:    "The last check was the plan of a change that will not be applied",
-	ReasonOutdated:         "The host has an unreleased revision, and the job has changed since. Check or run the job",
-	ReasonUnreleased:       "The host has an unreleased change that the project no longer has. Run the job",
+	ReasonOutdated:         "The host has an unreleased revision, and the job has changed since",
+	ReasonUnreleased:       "The host has an unreleased change that the project no longer has",
 	ReasonPartOfOther:      "The host may have a part of another revision, whose run or undo is incomplete",
 
 	ReasonDeparted:          "The host has left the job",
@@ -60,8 +62,42 @@ var reasonTexts = map[ReasonKind]string{
 	ReasonChecked:           "The last check found no difference",
 }
 
-// Text describes an event or a reason, without a final period. No decision may depend on it.
+// reasonAdvice says what a user can do about the kinds that need more than their status suggests.
+var reasonAdvice = map[ReasonKind]string{
+	ReasonUnevaluated:     unevaluatedAdvice,
+	ReasonUnapplied:       unevaluatedAdvice,
+	ReasonDrained:         "Resume or undo its rollout if that has halted, or else run the job",
+	ReasonUndoKilled:      "Repeat it, or check the job",
+	ReasonUndoReversed:    "Check or run the job",
+	ReasonPartialRun:      "Check or run the job",
+	ReasonDelegated:       "Run the job",
+	ReasonSecretExpired:   "Add watch to the job to have it read every minute",
+	ReasonUncheckedChange: "Run the job",
+	ReasonOutdated:        "Check or run the job",
+	ReasonUnreleased:      "Run the job",
+}
+
+// Text is Cause followed by Advice, without a final period. No decision may depend on these texts.
 func (e Event) Text() string {
+	if advice := e.Advice(); advice != "" {
+		return e.Cause() + ". " + advice
+	}
+	return e.Cause()
+}
+
+// Advice says what a user can do about an event or a reason, without a final period, or is "".
+func (e Event) Advice() string {
+	switch {
+	case e.awaitsOnlyHandlers():
+		return "Apply it by hand, acknowledge this finding, and run the job"
+	case e.Undo.State == "left_alone":
+		return "Roll the job back, or undo the rollout with an override"
+	}
+	return reasonAdvice[e.Kind]
+}
+
+// Cause describes an event or a reason in one sentence, without a final period.
+func (e Event) Cause() string {
 	switch e.Kind {
 	case ReasonTaskFailed:
 		if len(e.Names) == 0 {
@@ -98,13 +134,17 @@ func (e Event) AwaitsHandler() bool {
 	return slices.ContainsFunc(e.Inputs, func(c InputChange) bool { return c.Unread })
 }
 
+func (e Event) awaitsOnlyHandlers() bool {
+	return len(e.Inputs) > 0 && !slices.ContainsFunc(e.Inputs, func(c InputChange) bool { return !c.Unread })
+}
+
 func (e Event) inputsText() string {
 	if len(e.Inputs) == 0 {
 		return "An input of the job has changed"
 	}
 	text := DescribeInputs(e.Inputs)
-	if !slices.ContainsFunc(e.Inputs, func(c InputChange) bool { return !c.Unread }) {
-		text += ", and a handler or task that reads it has not succeeded since. Apply it by hand, acknowledge this finding, and run the job"
+	if e.awaitsOnlyHandlers() {
+		text += ", and a handler or task that reads it has not succeeded since"
 	}
 	return text
 }
@@ -126,7 +166,7 @@ func (e Event) undoText() string {
 	case "":
 		return "An undo did not finish"
 	case "left_alone":
-		return fmt.Sprintf("Rollout %d failed, and its undo left the host alone. Roll the job back, or undo the rollout with an override", e.Request)
+		return fmt.Sprintf("Rollout %d failed, and its undo left the host alone", e.Request)
 	}
 
 	var details []string

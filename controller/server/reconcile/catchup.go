@@ -5,19 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/scheduler"
+	"volant/controller/server/status"
 )
 
 const (
 	// catchUpInterval is how long reconnected hosts are collected into a run.
 	catchUpInterval = 5 * time.Second
-	// maxCatchUpHosts bounds such a run, so that hundreds of hosts that reconnect together take turns.
+	// maxCatchUpHosts bounds such a run, so that many hosts that reconnect together take turns.
 	maxCatchUpHosts = 50
 )
 
@@ -39,7 +40,7 @@ func (rc *Service) catchUp(ctx context.Context) error {
 
 	for project, j := range rc.AllJobs {
 		for _, schedule := range scheduler.CatchUps(project, j, pauses) {
-			err := rc.catchUpOn(ctx, schedule, connected)
+			err := rc.catchUpOn(ctx, j, schedule, connected)
 			if why := model.Refusal(err); why != "" { // the next call tries again
 				rc.Log.Debug("A catch-up run was postponed", "project", project, "job", j.Name, "reason", why)
 			} else if err != nil {
@@ -51,19 +52,26 @@ func (rc *Service) catchUp(ctx context.Context) error {
 }
 
 // catchUpOn requests the run of one schedule on the connected hosts that have missed it.
-func (rc *Service) catchUpOn(ctx context.Context, schedule scheduler.CatchUp, connected map[string]time.Time) error {
+func (rc *Service) catchUpOn(ctx context.Context, j *jobs.Job, schedule scheduler.CatchUp, connected map[string]time.Time) error {
 	run, s := schedule.Run, schedule.Run.Spec()
 	missed, err := rc.DB.UnreachableHosts(ctx, s.FullName(), rc.Now().Add(-schedule.Within))
-	if len(missed) == 0 || err != nil {
+	hosts := reconnected(missed, connected)
+	if len(hosts) == 0 || err != nil {
 		return err
 	}
-	held, err := rc.DB.HeldHosts(ctx, s.Project, s.Job)
-	if err != nil {
-		return err
-	}
-	maps.DeleteFunc(missed, func(host string, _ time.Time) bool { return slices.Contains(held, host) })
 
-	hosts := rc.affordable(s.FullName(), reconnected(missed, connected))
+	p, policiesErr := rc.readPolicies(ctx, s.Project, j, "", rc.enrolledInPass)
+	id, idErr := rc.DB.JobID(ctx, s.FullName())
+	results, err := rc.DB.HostResults(ctx, id)
+	if err = cmp.Or(err, idErr, policiesErr); err != nil {
+		return err
+	}
+	hosts = slices.DeleteFunc(hosts, func(host string) bool {
+		r, inJob := results[host]
+		return !inJob || p.next(host, r).Kind != status.StepCatchUp
+	})
+
+	hosts = rc.affordable(s.FullName(), hosts)
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -72,9 +80,9 @@ func (rc *Service) catchUpOn(ctx context.Context, schedule scheduler.CatchUp, co
 	return err
 }
 
-// RequestCatchUp requests the run of a schedule on hosts that have missed it, and returns the number
-// of the request. The error has a refusal if the job has another open request, or the run must not
-// start.
+// RequestCatchUp requests the run of a schedule on hosts that have missed it, and returns the
+// number of the request. The error has a refusal if the job has another open request, or the run
+// must not start.
 func (rc *Service) RequestCatchUp(ctx context.Context, run model.ScheduledRun) (int64, error) {
 	q, err := rc.Requests.NewRequest(run.Spec(), nil)
 	if err != nil {

@@ -3,14 +3,77 @@ package reconcile
 import (
 	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"slices"
+	"time"
 
 	"volant/controller/server/core"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
+	"volant/controller/server/status"
+	"volant/controller/server/store"
+	"volant/internal/panics"
 )
+
+// repeatCheckAfter is the pause before a check that has not reached a host is repeated.
+const repeatCheckAfter = time.Minute
+
+// checkDoubts requests the checks that events await, one for all hosts of a job that can share it.
+func (rc *Service) checkDoubts(ctx context.Context) (failures error) {
+	for project, j := range rc.AllJobs {
+		if j.Watch.On || j.Converge.On {
+			failures = errors.Join(failures, panics.Catch(func() error { return rc.checkDoubtsOf(ctx, project, j) }))
+		}
+	}
+	return failures
+}
+
+func (rc *Service) checkDoubtsOf(ctx context.Context, project string, j *jobs.Job) error {
+	name := project + "/" + j.Name
+	id, err := rc.DB.JobID(ctx, name)
+	if id == 0 {
+		return err
+	}
+	if results, err := rc.DB.HostsAwaitingCheck(ctx, id); len(results) == 0 || err != nil {
+		return err
+	}
+	if decides, err := rc.assesses(ctx, project); !decides { // each server has a budget of its own
+		return err
+	}
+
+	// The results are read after the requests, so that they have the checks that have just ended.
+	p, policiesErr := rc.readPolicies(ctx, project, j, "", rc.enrolledInPass)
+	results, err := rc.DB.HostsAwaitingCheck(ctx, id)
+	if err = cmp.Or(err, policiesErr); err != nil {
+		return err
+	}
+	var hosts []string
+	for host, r := range results {
+		if p.next(host, r).Action == status.Check && !rc.awaitsRepetition(name, host, r) {
+			hosts = append(hosts, host)
+		}
+	}
+	slices.Sort(hosts)
+	if hosts = rc.affordable(name, hosts); len(hosts) == 0 {
+		return nil
+	}
+
+	if _, _, err = rc.check(ctx, project, j.Name, hosts, true); model.Refusal(err) != "" {
+		return nil // the host's page shows it
+	}
+	return err
+}
+
+// awaitsRepetition reports whether the last check that was requested for the events of a host has
+// not reached it, and was a short time ago.
+func (rc *Service) awaitsRepetition(job, host string, r store.HostResult) bool {
+	requested := rc.Budget.LastSpent(job, host)
+	isNewer := func(reason model.Reason) bool { return reason.Check && reason.At.After(requested) }
+	return rc.Now().Sub(requested).Abs() < repeatCheckAfter && !slices.ContainsFunc(r.Reasons, isNewer)
+}
 
 // CheckHints requests a check of the first host and of those others that can share it, and returns
 // them. It returns none while another check comes first. If the check is refused, the error is a
@@ -21,23 +84,31 @@ func (rc *Service) CheckHints(ctx context.Context, project, job string, hosts []
 
 // check is CheckHints, or the same for hosts that are in doubt.
 func (rc *Service) check(ctx context.Context, project, job string, hosts []string, inDoubt bool) (request int64, taken []string, err error) {
-	s := model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByWatch), Reason: "Watched resources may have changed."}
-	if inDoubt {
-		s.Reason = "The hosts may differ from what the job would write now."
+	q, taken, err := rc.checkOf(ctx, project, job, hosts, inDoubt)
+	if model.Refusal(err) != "" {
+		rc.Budget.Spend(project+"/"+job, taken) // otherwise each pass would try again
 	}
-	if s.Options, err = rc.sharedOptions(ctx, project, job, hosts); err != nil {
-		return 0, nil, err
-	}
-
-	q, err := rc.newCheck(ctx, s, inDoubt)
 	if err != nil {
-		rc.Budget.Spend(s.FullName(), s.Options.Hosts) // otherwise each pass would try again
-		return 0, s.Options.Hosts, err
+		return 0, taken, err
 	}
 	if err := rc.request(ctx, []*model.Request{q}, nil); err != nil {
 		return 0, nil, core.Ignore(err, errWaits)
 	}
 	return q.ID, q.Options.Hosts, nil
+}
+
+// checkOf returns the request that check adds. After a refusal, it still returns the hosts that
+// would have shared it.
+func (rc *Service) checkOf(ctx context.Context, project, job string, hosts []string, inDoubt bool) (q *model.Request, shared []string, err error) {
+	s := model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByWatch), Reason: "Watched resources may have changed."}
+	if inDoubt {
+		s.Reason = "The hosts may differ from what the job would write now."
+	}
+	if s.Options, err = rc.sharedOptions(ctx, project, job, hosts); err != nil {
+		return nil, nil, err
+	}
+	q, err = rc.newCheck(ctx, s, inDoubt)
+	return q, s.Options.Hosts, err
 }
 
 // sharedOptions returns the first host with the variables of its revision or else of its last run,

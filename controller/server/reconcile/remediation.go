@@ -98,7 +98,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 			wait = min(wait, next.Sub(rc.Now()))
 		}
 	}
-	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx), rc.catchUp(ctx))
+	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx), rc.catchUp(ctx), rc.checkDoubts(ctx))
 
 	// Each pass reads all hosts, so a large fleet has fewer passes, each with more changes.
 	rest := max(minRest, 4*time.Since(started), time.Duration(rows)*restPerRow)

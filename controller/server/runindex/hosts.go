@@ -43,6 +43,7 @@ type HostJob struct {
 	Reasons  []model.Reason // as in status.Result
 	Since    time.Time
 	At       time.Time
+	Missed   time.Time // as from store.HostResult.Missed
 	Run      string
 	Removed  bool // the job no longer includes the host
 	Findings []*Finding
@@ -75,7 +76,7 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 	}
 	host := &Host{HostLine: *lines[0], FirstSeen: row.FirstSeen, Convergences: convergences}
 	for _, r := range s.results {
-		j := &HostJob{Job: s.jobs[r.Job].Name, State: r.Status, Reasons: r.Reasons, Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
+		j := &HostJob{Job: s.jobs[r.Job].Name, State: r.Status, Reasons: r.Reasons, Since: r.Since, At: r.Started, Missed: r.Missed(), Run: r.Run, Removed: r.Removed}
 		if h.projects.isRemoved(s.jobs[r.Job]) {
 			j.Removed, j.JobRemoved = true, true
 		}

@@ -77,6 +77,14 @@ type HostResult struct {
 // Found is status.Facts.Found.
 func (h HostResult) Found() model.HostStatus { return h.Facts.Found() }
 
+// Missed returns the start of the last run if that could not reach the host, or zero.
+func (h HostResult) Missed() time.Time {
+	if h.Found() != model.HostUnreachable {
+		return time.Time{}
+	}
+	return h.Started
+}
+
 // Result returns the status with its reasons.
 func (h HostResult) Result() status.Result {
 	return status.Result{Status: h.Status, Reasons: h.Reasons}

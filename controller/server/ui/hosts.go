@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/reconcile"
 	"volant/controller/server/runindex"
 	"volant/controller/server/updates"
 	"volant/internal/py/value"
@@ -27,7 +28,8 @@ type hostPage struct {
 	Watching   hostWatching
 	Updates    []*updates.Host
 	Automatic  remediations
-	Remediate  map[string]string // addresses by job
+	Outlooks   map[string]reconcile.Outlook // by job
+	Remediate  map[string]string            // addresses by job
 	RejectedBy func(job string) int64
 
 	Convergence  convergence
@@ -72,6 +74,9 @@ func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil {
 		page.Automatic, err = p.remediations(r.Context(), "", "", name, hostURL(name))
+	}
+	if err == nil {
+		page.Outlooks, err = p.Services.Reconciler.Outlooks(r.Context(), h)
 	}
 	if err == nil {
 		page.Watching, err = p.hostWatching(r.Context(), h)
