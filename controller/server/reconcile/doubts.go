@@ -72,7 +72,7 @@ func (e *evidence) doubtAbout(host string, events []model.Event, follow []string
 		return because(model.ReasonUnselected, converge.Doubt{Unchecked: true, Wait: "The job no longer runs on it."})
 	case ofInputs.Stands():
 		return ofInputs
-	case e.differing[host]:
+	case e.checkedRelease[host] && r.Found() == model.HostPending:
 		return because(model.ReasonDiffers, converge.Doubt{Wait: waitForUser})
 	}
 	return converge.Doubt{}
@@ -132,7 +132,8 @@ func (e *evidence) differsAfterRestore(host string, checked map[string]string) b
 	}
 
 	r := e.results[host]
-	return r.Found() != model.HostInSync || checked[r.Run] != applied.Revision
+	isOfItsRevision := checked[r.Run] == applied.Revision || e.checkedRelease[host]
+	return r.Found() != model.HostInSync || !isOfItsRevision
 }
 
 const waitRestoredGroups = "It reads groups, and enrolled hosts have the groups and variables of the backup. Correct those, and run the job."

@@ -67,6 +67,14 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 	stores := func(kind model.ReasonKind) func(*evidence) {
 		return func(e *evidence) { e.results["h"] = resultOf("1", ran, model.HostInSync, model.Event{Kind: kind}) }
 	}
+	checksAfterRestore := func(ofRelease bool) func(*evidence) {
+		return func(e *evidence) {
+			e.restore.At = ran.Add(time.Minute)
+			e.rows["h"] = model.Convergence{Cause: model.ReasonRestored}
+			e.results["h"] = resultOf("2", later, model.HostInSync)
+			e.checkedRelease = map[string]bool{"h": ofRelease}
+		}
+	}
 	isSelectedAgain := func(e *evidence) {
 		stores(model.ReasonUnselected)(e)
 		e.survey.selected = []string{"h"}
@@ -76,21 +84,23 @@ func TestHostIsDoubtedAfterWhatItsLastRunCannotKnow(t *testing.T) {
 		edit         func(*evidence)
 		event, doubt model.ReasonKind
 	}{
-		"nothing":                  {func(*evidence) {}, "", ""},
-		"a restore":                {func(e *evidence) { e.restore.At = later }, "", model.ReasonRestored},
-		"a lost agent":             {watches(model.WatchStatus{AgentLost: later}), model.ReasonAgentLost, model.ReasonAgentLost},
-		"an unchecked change":      {watches(model.WatchStatus{Unchecked: true}), model.ReasonUncheckedChange, ""},
-		"another machine":          {stores(model.ReasonOtherMachine), "", model.ReasonOtherMachine},
-		"an ad hoc command":        {stores(model.ReasonAdhoc), "", ""},
-		"other groups":             {stores(model.ReasonUnselected), model.ReasonUnselected, model.ReasonUnselected},
-		"its groups again":         {isSelectedAgain, model.ReasonRejoined, ""},
-		"a short absence":          {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later} }, model.ReasonReturned, model.ReasonReturned},
-		"its first listing":        {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later, New: true} }, "", ""},
-		"a failure of a newer one": {failsWith("b", model.HostFailed), "", model.ReasonPartOfOther},
-		"a stop of a newer one":    {failsWith("b", model.HostUnknown), "", model.ReasonPartOfOther},
-		"a check after that":       {checkedAfterFailure, model.ReasonPartOfOther, model.ReasonPartOfOther},
-		"a failure of the release": {failsWith("a", model.HostFailed), "", ""},
-		"tags on a rejected one":   {hasTagsOnRejected, "", model.ReasonRejected},
+		"nothing":                   {func(*evidence) {}, "", ""},
+		"a restore":                 {func(e *evidence) { e.restore.At = later }, "", model.ReasonRestored},
+		"a check of a newer commit": {checksAfterRestore(false), "", model.ReasonRestored},
+		"an equivalent check":       {checksAfterRestore(true), "", ""},
+		"a lost agent":              {watches(model.WatchStatus{AgentLost: later}), model.ReasonAgentLost, model.ReasonAgentLost},
+		"an unchecked change":       {watches(model.WatchStatus{Unchecked: true}), model.ReasonUncheckedChange, ""},
+		"another machine":           {stores(model.ReasonOtherMachine), "", model.ReasonOtherMachine},
+		"an ad hoc command":         {stores(model.ReasonAdhoc), "", ""},
+		"other groups":              {stores(model.ReasonUnselected), model.ReasonUnselected, model.ReasonUnselected},
+		"its groups again":          {isSelectedAgain, model.ReasonRejoined, ""},
+		"a short absence":           {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later} }, model.ReasonReturned, model.ReasonReturned},
+		"its first listing":         {func(e *evidence) { e.rows["h"] = model.Convergence{Arrived: later, New: true} }, "", ""},
+		"a failure of a newer one":  {failsWith("b", model.HostFailed), "", model.ReasonPartOfOther},
+		"a stop of a newer one":     {failsWith("b", model.HostUnknown), "", model.ReasonPartOfOther},
+		"a check after that":        {checkedAfterFailure, model.ReasonPartOfOther, model.ReasonPartOfOther},
+		"a failure of the release":  {failsWith("a", model.HostFailed), "", ""},
+		"tags on a rejected one":    {hasTagsOnRejected, "", model.ReasonRejected},
 	} {
 		e := &evidence{
 			job: &jobs.Job{}, memory: &jobMemory{}, history: revision.Derive([]revision.Event{release}), rows: converge.State{},

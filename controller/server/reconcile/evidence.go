@@ -35,7 +35,8 @@ type evidence struct {
 	undoing   map[string]*model.Hold       // by host; nil unless an undo is running
 
 	candidates map[string]candidateState // by host; see readCandidates
-	differing  map[string]bool           // by host; see readDiffering
+	// checkedRelease has the hosts with the release whose last run is a check of it, where that matters.
+	checkedRelease map[string]bool
 
 	recorded recordedSecrets // see recordSecrets
 
@@ -55,11 +56,11 @@ type jobMemory struct {
 	variables, secrets []string
 	snapshots          map[string]*inputs.Snapshot // by digest
 
-	compared    inputs.State // what comparisons are with
-	comparisons map[comparisonKey]*inputs.Comparison
-	candidates  map[candidateKey]candidateState
-	differing   map[differingKey]bool
-	reverted    map[revertedKey]bool
+	compared      inputs.State // what comparisons are with
+	comparisons   map[comparisonKey]*inputs.Comparison
+	candidates    map[candidateKey]candidateState
+	releaseChecks map[releaseCheckKey]bool
+	reverted      map[revertedKey]bool
 
 	// Of a job that converges: what was decided last.
 	decided   *converge.Other
@@ -116,7 +117,7 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if err := e.readCandidates(ctx, rc.Requests.Rollbacks()); err != nil {
 		return nil, err
 	}
-	if err := e.readDiffering(ctx, rc.Requests.Rollbacks()); err != nil {
+	if err := e.readReleaseChecks(ctx, rc.Requests.Rollbacks()); err != nil {
 		return nil, err
 	}
 
