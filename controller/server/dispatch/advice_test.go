@@ -53,9 +53,7 @@ func TestPlanOfARollbackThatNeverStartsLeavesNoPendingChanges(t *testing.T) {
 		r.push("plan: true, approve: leads")
 		rollback := r.rollBack("")
 		r.plan(nil)
-		// The rig's plans have no digests that would show a change of the project.
-		storetest.Exec(t, r.DB, "UPDATE host_jobs SET state = $1 WHERE state = $2", string(model.HostPending), string(model.HostDrifted))
-		storetest.Exec(t, r.DB, "UPDATE status_changes SET state = $1 WHERE state = $2", string(model.HostPending), string(model.HostDrifted))
+		r.showPlanAsPending()
 		r.reconciles(t)
 		r.expectStatus(t, model.HostPending)
 

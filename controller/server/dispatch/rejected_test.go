@@ -131,9 +131,7 @@ func TestPlanOfARejectedRolloutLeavesUntouchedHostsInSync(t *testing.T) {
 				t.Errorf("%s: expected %s to be %s, got %s", when, name, want, host.State)
 			}
 		}
-		// The rig's plans have no digests that would show a change of the project.
-		storetest.Exec(t, s.DB, "UPDATE host_jobs SET state = $1 WHERE state = $2", string(model.HostPending), string(model.HostDrifted))
-		storetest.Exec(t, s.DB, "UPDATE status_changes SET state = $1 WHERE state = $2", string(model.HostPending), string(model.HostDrifted))
+		s.showPlanAsPending()
 
 		s.wave("web1")
 		s.verdict = model.GateFailed

@@ -1,12 +1,14 @@
 package dispatch
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
@@ -69,7 +71,9 @@ func TestCheckThatSkipsCommandsNeedsACompleteRun(t *testing.T) {
 		r.record(r.running(), hosts, hosts[1:])
 		expectAfterCheck(model.HostInSync, model.HostUnknown)
 
-		must(t, r.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.NoteRestore(t.Context(), *r.now) }))
+		must(t, r.DB.Update(t.Context(), func(tx *store.Tx) error {
+			return errors.Join(tx.NoteRestore(t.Context(), *r.now), runindex.MarkRestored(t.Context(), tx, *r.now))
+		}))
 		expectAfterCheck(model.HostUnknown, model.HostUnknown)
 
 		r.push("plan: true")

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -61,7 +62,7 @@ func TestPlanOfAJobThatNeverRanLeavesConfiguredHostsInSync(t *testing.T) {
 }
 
 func TestPendingChangesEndWithTheirCommit(t *testing.T) {
-	for keys, checks := range map[string]int{"": 0, remediated: 1} {
+	for keys, checks := range map[string]int{"": 0, remediated: 0, "watch: true, ": 1} {
 		storetest.Simulate(t, func(t *testing.T) {
 			e, ana, _, push := inGit(t, keys+"tags: old")
 			applied := e.Projects.Commit("infra")
@@ -81,7 +82,9 @@ func TestPendingChangesEndWithTheirCommit(t *testing.T) {
 			pass()
 			pass()
 			e.expectStatus(t, model.HostUnknown)
-			if n := storetest.Value[int](t, e.DB, "SELECT count(*) FROM requests WHERE reason LIKE '%no longer on the%'"); n != checks {
+			open, err := e.DB.OpenRequests(t.Context())
+			must(t, err)
+			if n := len(slices.DeleteFunc(open, func(q *model.Request) bool { return q.Options.IsComparison() })); n != checks {
 				t.Errorf("with %q: expected %d new checks, got %d", keys, checks, n)
 			}
 		})

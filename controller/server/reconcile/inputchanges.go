@@ -95,7 +95,7 @@ func (e *evidence) awaitsHandler(host string, in hostInputs) bool {
 // isRecorded reports whether the inputs that a host has got are known. A run with tags may have read
 // one without applying it everywhere.
 func (e *evidence) isRecorded(host string, in hostInputs) bool {
-	mayHavePart := e.history.Hosts[host].PartOf != "" && in.check == nil && e.results[host].Facts.Last.Partial
+	mayHavePart := e.history.Hosts[host].PartOf != "" && e.results[host].Found() != model.HostInSync
 	return (in.applied != nil && !mayHavePart) || in.check != nil
 }
 

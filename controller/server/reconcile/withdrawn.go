@@ -247,8 +247,8 @@ func (rc outdatedChecks) dropIfWithdrawn(ctx context.Context, check *model.Reque
 	return rc.drop(ctx, check, hosts)
 }
 
-// checksByItself reports whether the server starts checks of a request's job.
+// checksByItself reports whether the server checks the hosts of a request's job that are in doubt.
 func (rc outdatedChecks) checksByItself(q *model.Request) bool {
 	_, j, err := rc.CurrentJob(q)
-	return err == nil && (j.Converge.On || j.DetectsDrift())
+	return err == nil && (j.Converge.On || j.Watch.On)
 }

@@ -100,6 +100,9 @@ func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier,
 			}
 		}
 		byHost[host] = inputs.Earlier{Run: byRun[run], Confirmed: confirmed[host]}
+		if v := x.visits[host]; v != nil && confirmed[host] {
+			v.Confirmed = true
+		}
 	}
 	return byHost, nil
 }

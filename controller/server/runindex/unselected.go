@@ -68,7 +68,8 @@ func (h *History) withUnselected(ctx context.Context, rows []model.Convergence, 
 		if matches(project, l.Project) && matches(job, l.Job) && matches(host, l.Host) {
 			why := fmt.Sprintf("Rollback %d did not select the host, so it still has the rejected revision. Clean it up, and release the hold.", l.Rollback)
 			pending[[3]string{l.Project, l.Job, l.Host}] = model.Convergence{
-				Project: l.Project, Job: l.Job, Host: l.Host, State: model.ConvergencePending, Why: why, Unselected: true,
+				Project: l.Project, Job: l.Job, Host: l.Host, State: model.ConvergencePending, Why: why,
+				Unselected: true, Cause: model.ReasonRejected,
 			}
 		}
 	}

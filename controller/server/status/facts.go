@@ -38,6 +38,8 @@ type Visit struct {
 	Unevaluated []string `json:"unevaluated,omitempty"`
 	// KeptInputs says that a run may have got other inputs than the present ones.
 	KeptInputs bool `json:"kept_inputs,omitempty"`
+	// Confirmed says that a user has acknowledged the inputs that await a handler.
+	Confirmed bool `json:"-"`
 	// FromSync says that the host was in sync until this check found pending changes. Record sets it.
 	FromSync bool `json:"from_sync,omitempty"`
 }
@@ -62,7 +64,7 @@ func (v Visit) ends(e model.Event) bool {
 	case k.ending == byContact:
 		return true
 	case v.Kind == ApplyVisit:
-		mayLackInputs := e.Kind == model.ReasonInputChanged && (v.KeptInputs || e.AwaitsHandler())
+		mayLackInputs := e.Kind == model.ReasonInputChanged && (v.KeptInputs || (e.AwaitsHandler() && !v.Confirmed))
 		return v.completed() && !mayLackInputs
 	case k.ending == byTasks && len(e.Names) > 0:
 		return !slices.ContainsFunc(e.Names, func(task string) bool { return slices.Contains(v.Unevaluated, task) })
