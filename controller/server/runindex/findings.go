@@ -105,12 +105,15 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 	slices.SortFunc(open, func(a, b named) int { return CompareNames(a.host, b.host) })
 	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
 	for _, r := range open {
-		for _, reason := range r.Reasons {
-			isDifference := reason.Run != "" && slices.Contains(differences, reason.Kind)
+		reasons := slices.DeleteFunc(slices.Clone(r.Reasons), followsFromDesired)
+		shown := *r.HostJob
+		for _, reason := range reasons {
+			shown.Status = reasons[0].Status
 			switch {
-			case isDifference && r.Status.Differs() && c.addChanges(r.HostJob, changes[r.Run], s):
-			case reason.Status == r.Status && !followsFromDesired(reason):
-				c.addReason(*r.HostJob, reason, byID[reason.Finding])
+			case reason.Status != shown.Status, shown.Status == model.HostInSync:
+			case slices.Contains(differences, reason.Kind) && c.addChanges(&shown, changes[r.Run], s):
+			default:
+				c.addReason(shown, reason, byID[reason.Finding])
 			}
 		}
 	}

@@ -124,17 +124,13 @@ func (x *indexer) saveFacts(ctx context.Context) error {
 	if x.run.JobID == 0 || len(x.visits)+len(x.notes) == 0 {
 		return nil
 	}
-	removed, err := x.tx.RemovedHosts(ctx, x.run.JobID)
-	if err != nil {
-		return err
-	}
 
 	settled := x.newVisit()
 	var unsettled []int64
 	changing := map[int64]string{}
 	for _, r := range x.recaps {
 		id, v := x.hosts[r.Host], x.visits[r.Host]
-		staysInSync := v != nil && v.Found == model.HostInSync && !v.Partial && x.before[id].Settled && !removed[id] && x.notes[r.Host] == nil
+		staysInSync := v != nil && v.Found == model.HostInSync && !v.Partial && x.before[id].Settled && x.before[id].Counted && x.notes[r.Host] == nil
 		if staysInSync {
 			settled.Skipped = settled.Skipped || v.Skipped
 		} else {
@@ -160,7 +156,7 @@ func (x *indexer) saveFacts(ctx context.Context) error {
 			return err
 		}
 	}
-	return x.removeOtherHosts(ctx, removed)
+	return x.removeOtherHosts(ctx)
 }
 
 // record applies the visit and the notes of a host.
@@ -180,8 +176,7 @@ func (x *indexer) record(host string, f *status.Facts) {
 }
 
 // removeOtherHosts ends the results of the hosts that a run on the whole inventory did not have.
-// removedBefore are those that had left earlier.
-func (x *indexer) removeOtherHosts(ctx context.Context, removedBefore map[int64]bool) error {
+func (x *indexer) removeOtherHosts(ctx context.Context) error {
 	r := x.report
 	hadAllHosts := r.Variant.IsZero() && r.Hosts != nil && r.Limit == "" && len(r.UnreadInventory) == 0 && !r.State.Bad()
 	if x.visits == nil || x.run.HostSet == 0 || !hadAllHosts {
@@ -190,14 +185,23 @@ func (x *indexer) removeOtherHosts(ctx context.Context, removedBefore map[int64]
 	if err := x.tx.SaveCompleteRun(ctx, x.run.JobID, x.run.Inventory, x.run.Started); err != nil {
 		return err
 	}
+
+	others := maps.Clone(x.before)
+	for host := range x.visits {
+		delete(others, x.hosts[host])
+	}
+	maps.DeleteFunc(others, func(_ int64, before store.BriefResult) bool { return !before.Counted })
+	if len(others) == 0 {
+		return nil
+	}
 	removed, err := x.tx.RemovedHosts(ctx, x.run.JobID)
 	if err != nil {
 		return err
 	}
 
 	changes := transitions{}
-	for host := range removed {
-		if before, known := x.before[host]; known && !removedBefore[host] {
+	for host, before := range others {
+		if removed[host] {
 			changes.add(host, before.Status, "")
 		}
 	}

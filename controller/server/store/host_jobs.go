@@ -196,13 +196,14 @@ type BriefResult struct {
 	Status, Found model.HostStatus
 	Run           string
 	Settled       bool // it is in sync, and has no events
+	Counted       bool // the job includes the host
 }
 
 // BriefResults returns the results of a job by host, also those that are not current.
 func (r Reader) BriefResults(ctx context.Context, job int64) (map[int64]BriefResult, error) {
 	return selectKeyed(ctx, r, func(rows *sql.Rows, host *int64, h *BriefResult) error {
-		return rows.Scan(host, &h.Status, &h.Found, &h.Run, &h.Settled)
-	}, "SELECT host, state, found, run, state = 'ok' AND events = '' FROM host_jobs WHERE job = $1", job)
+		return rows.Scan(host, &h.Status, &h.Found, &h.Run, &h.Settled, &h.Counted)
+	}, "SELECT h.host, h.state, h.found, h.run, h.state = 'ok' AND h.events = '', "+countedResult+hostJobsWithInventories+" WHERE h.job = $1", job)
 }
 
 // UnreachableHosts returns the hosts that a job's last run could not reach, with the start of
