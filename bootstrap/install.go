@@ -192,7 +192,7 @@ func (c *Client) accept(info *AgentInfo, out Output) error {
 		return hostError(KindStart, err, "The agent on this host sent an invalid response: %v", err)
 	case rep.BadSettings:
 		return hostError(KindStart, errBadSettings, "The agent on this host %s", clip(rep.Error, 500))
-	case strings.HasPrefix(rep.Error, "starting the agent"):
+	case rep.NotResident:
 		return hostError(KindStart, ErrNotResident, "The agent on this host did not start: %s", clip(rep.Error, 500))
 	case rep.Error != "":
 		return hostError(KindStart, nil, "The agent on this host did not start: %s", clip(rep.Error, 500))

@@ -46,6 +46,9 @@ type Change struct {
 	// Observed says that no module described the change: it happened while the sub-task ran.
 	Observed bool   `cbor:"6,keyasint,omitempty" json:"observed,omitempty"`
 	Note     string `cbor:"7,keyasint,omitempty" json:"note,omitempty"`
+	// Untracked says of a program that it has ended, and that only its effects outside the tracked
+	// directories are unknown.
+	Untracked bool `cbor:"8,keyasint,omitempty" json:"untracked,omitempty"`
 }
 
 // Unnamed returns what may be recorded of the change of a task with no_log.

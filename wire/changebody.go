@@ -17,6 +17,7 @@ func (c *Change) append(b []byte) []byte {
 	f.TextAlways(5, string(c.Reversal))
 	f.Bool(6, c.Observed)
 	f.Text(7, c.Note)
+	f.Bool(8, c.Untracked)
 	return f.B
 }
 
@@ -37,6 +38,8 @@ func (c *Change) parse(p *Parser) error {
 			return p.Bool(&c.Observed)
 		case 7:
 			return shortText(p, &c.Note)
+		case 8:
+			return p.Bool(&c.Untracked)
 		}
 		return p.Skip()
 	})

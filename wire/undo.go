@@ -286,6 +286,17 @@ const (
 	UndoKept UndoAction = "kept"
 )
 
+// UndoDetail classifies the Reason of an UndoItem.
+type UndoDetail string
+
+// The details.
+const (
+	DetailHoldsKept      UndoDetail = "holds_kept"      // a directory stays for an entry that stays
+	DetailPackageRecords UndoDetail = "package_records" // the files of the package manager stay
+	DetailWouldStop      UndoDetail = "would_stop"      // in a preview: the undo would stop the process
+	DetailNoUndoData     UndoDetail = "no_undo_data"    // the change may or may not be in place
+)
+
 // UndoItem is the result of undoing one change.
 type UndoItem struct {
 	Change Change     `cbor:"1,keyasint" json:"change"`
@@ -307,6 +318,8 @@ type UndoItem struct {
 	// Cause is set if the item stops the host, or would without the request's options. Reason has
 	// the evidence, and Status says what an override does with the item.
 	Cause UndoCause `cbor:"10,keyasint,omitempty" json:"cause,omitempty"`
+	// Detail is set for the few kinds of Reason that reports treat in their own way.
+	Detail UndoDetail `cbor:"11,keyasint,omitempty" json:"detail,omitempty"`
 }
 
 // Blame is the last change of a file that a store knows.

@@ -67,6 +67,7 @@ const (
 type Unwatched struct {
 	Resource Resource `cbor:"1,keyasint" json:"resource"`
 	Reason   string   `cbor:"2,keyasint" json:"reason"`
+	Denied   bool     `cbor:"3,keyasint,omitempty" json:"denied,omitempty"` // root could watch it
 }
 
 // Hint is the whole status of a set, so a newer one replaces an older one and none needs an

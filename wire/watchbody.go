@@ -85,7 +85,7 @@ func (h Hint) Printable() Hint {
 		h.Changed = append(h.Changed, short(r))
 	}
 	for _, u := range unwatched[:min(len(unwatched), MaxHintExcluded)] {
-		h.Unwatched = append(h.Unwatched, Unwatched{Resource: short(u.Resource), Reason: PrintableText(u.Reason, maxHintText)})
+		h.Unwatched = append(h.Unwatched, Unwatched{Resource: short(u.Resource), Reason: PrintableText(u.Reason, maxHintText), Denied: u.Denied})
 	}
 	return h
 }
@@ -216,6 +216,7 @@ func (u *Unwatched) append(b []byte) []byte {
 	f.key(1)
 	f.B = u.Resource.append(f.B)
 	f.TextAlways(2, u.Reason)
+	f.Bool(3, u.Denied)
 	return f.B
 }
 
@@ -226,6 +227,8 @@ func (u *Unwatched) parse(p *Parser) error {
 			return u.Resource.parse(p)
 		case 2:
 			return shortText(p, &u.Reason)
+		case 3:
+			return p.Bool(&u.Denied)
 		}
 		return p.Skip()
 	})

@@ -146,6 +146,8 @@ type Reply struct {
 	Error     string `json:"error,omitempty"`   // why it could not be done; the fields above are then empty
 	// BadSettings says that Error is due to the request, and that a running agent was left alone.
 	BadSettings bool `json:"bad_settings,omitempty"`
+	// NotResident says that Error is about starting the agent, so a transient one may still work.
+	NotResident bool `json:"not_resident,omitempty"`
 }
 
 // WriteReply writes r as the agent does: a newline, so that a prompt left by a

@@ -45,7 +45,7 @@ func (c *enrolCmd) Run() error {
 		rep, err = c.enrol(ctx, req)
 	}
 	if err != nil {
-		rep = enrol.Reply{Error: err.Error(), BadSettings: errors.Is(err, home.ErrListenSettings)}
+		rep = enrol.Reply{Error: err.Error(), BadSettings: errors.Is(err, home.ErrListenSettings), NotResident: errors.Is(err, home.ErrStart)}
 	}
 	return enrol.WriteReply(os.Stdout, rep)
 }

@@ -12,6 +12,7 @@ type Collector struct {
 	line       record.Changes
 	storeBytes int64
 	program    wire.Change // the last one
+	offHost    bool        // as in record.Changes
 	uncovered  string      // why a sub-task that may have acted left no undo data
 	certain    bool        // and it did act, whatever changed_when says
 }
@@ -38,6 +39,13 @@ func (c *Collector) Add(user string, reported *wire.Changes) {
 // lost, or if certain is set.
 func (c *Collector) Uncovered(reason string, certain bool) {
 	c.uncovered, c.certain = reason, c.certain || certain
+	c.offHost = false
+}
+
+// UncoveredOffHost is Uncovered for what ran on the controller or in an action plugin.
+func (c *Collector) UncoveredOffHost(reason string, certain bool) {
+	c.Uncovered(reason, certain)
+	c.offHost = true
 }
 
 // Lost notes that the result of a sub-task did not arrive from an agent that keeps undo data.
@@ -101,7 +109,7 @@ func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending
 	}
 
 	if c.certain || end.Changed || end.Lost {
-		l.NotUndoable = c.uncovered
+		l.NotUndoable, l.OffHost = c.uncovered, c.offHost
 	}
 	if len(l.Changes) == 0 && l.Omitted == 0 && l.NotUndoable == "" {
 		return

@@ -22,6 +22,8 @@ type Listing struct {
 	// Incomplete says why the record may lack changes, such as a killed controller. Every host with
 	// Logins may then have changes that only its store knows.
 	Incomplete string
+	// Killed says that Incomplete is only for the missing end of the run.
+	Killed bool
 	// Hosts are those with Steps or Logins, sorted by name.
 	Hosts []*Host
 	// Reversed has the hosts on which a run, by its ID, was reverted after a lockout, or undone so
@@ -59,6 +61,7 @@ type Step struct {
 	Omitted     int           `json:"omitted,omitempty"`      // further changes that only the host's store has
 	NotUndoable string        `json:"not_undoable,omitempty"` // why the task left no undo data
 	Private     bool          `json:"no_log,omitempty"`       // the changes have no names
+	OffHost     bool          `json:"-"`                      // see record.Changes
 	Action      string        `json:"-"`                      // of the task, as written
 	Command     string        `json:"-"`                      // see record.Changes
 	ReadsOnly   bool          `json:"-"`
@@ -168,8 +171,8 @@ func newLister() *lister {
 	}
 }
 
-// Killed is Listing.Incomplete for a run that did not write its end.
-const Killed = "the controller stopped before the run ended, so its last changes may be missing"
+// killed is Listing.Incomplete for a run that did not write its end.
+const killed = "the controller stopped before the run ended, so its last changes may be missing"
 
 func (l *lister) host(name string) *Host {
 	if l.hosts[name] == nil {
@@ -183,12 +186,12 @@ func (l *lister) add(line record.Line) {
 	switch line := line.(type) {
 	case *record.Run:
 		if !l.ended {
-			l.Incomplete = Killed
+			l.Incomplete, l.Killed = killed, true
 		}
 		l.process, l.ended = l.process+1, false
 	case *record.Hosts:
 		if l.started && l.Tracked != (line.Undo != "") {
-			l.Incomplete = "a part of the run used a release that does not record changes"
+			l.Incomplete, l.Killed = "a part of the run used a release that does not record changes", false
 		}
 		l.started, l.Tracked = true, l.Tracked || line.Undo != ""
 	case *record.Play:
@@ -234,7 +237,7 @@ func (l *lister) add(line record.Line) {
 	case *record.End:
 		l.ended = true
 		if line.Lost > 0 {
-			l.Incomplete = "a part of the record could not be written"
+			l.Incomplete, l.Killed = "a part of the record could not be written", false
 		}
 	}
 }
@@ -262,7 +265,7 @@ func (l *lister) task(line *record.Task) {
 func (l *lister) step(line *record.Changes) {
 	h := l.host(line.Host)
 	if l.weight > maxWeight/4*3 {
-		l.Incomplete = "the run has too many changes to list them all"
+		l.Incomplete, l.Killed = "the run has too many changes to list them all", false
 		return
 	}
 	l.weight += 150 + len(line.User) + len(line.NotUndoable) + len(line.Command)
@@ -275,13 +278,13 @@ func (l *lister) step(line *record.Changes) {
 		l.sets[line.Set] = line.Changes
 	default:
 		if line.Changes = l.sets[line.Set]; line.Changes == nil {
-			l.Incomplete = "a part of the record is missing"
+			l.Incomplete, l.Killed = "a part of the record is missing", false
 		}
 	}
 	l.steps++
 	h.Steps = append(h.Steps, Step{
 		User: line.User, Changes: line.Changes, Omitted: line.Omitted, NotUndoable: line.NotUndoable, Private: line.Private,
-		Command: line.Command, ReadsOnly: line.ReadsOnly,
+		Command: line.Command, ReadsOnly: line.ReadsOnly, OffHost: line.OffHost,
 		batch: len(l.Batches), id: line.Task, order: l.steps, process: l.process,
 	})
 }
@@ -289,9 +292,9 @@ func (l *lister) step(line *record.Changes) {
 func (l *lister) finish(running bool) *Listing {
 	switch {
 	case running:
-		l.Incomplete = "the run is still in progress"
+		l.Incomplete, l.Killed = "the run is still in progress", false
 	case !l.ended, l.process < 0:
-		l.Incomplete = Killed
+		l.Incomplete, l.Killed = killed, true
 	}
 	l.Tracked = l.Tracked || !l.started // it changed nothing
 	l.Hosts = slices.SortedFunc(maps.Values(l.hosts), func(a, b *Host) int { return cmp.Compare(a.Name, b.Name) })

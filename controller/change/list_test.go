@@ -157,7 +157,7 @@ func TestLoginIsInTheFileAfterWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	login.BecomeFlags = "-p " + record.Hidden
-	want := &Listing{Tracked: true, Incomplete: Killed, Hosts: []*Host{
+	want := &Listing{Tracked: true, Incomplete: killed, Killed: true, Hosts: []*Host{
 		{Name: "web1", Logins: []Login{{login, "web1.test"}}}, {Name: "web2", Logins: []Login{{login, "web2.test"}}},
 	}}
 	if diff := cmp.Diff(want, list, cmp.AllowUnexported(Listing{})); diff != "" {

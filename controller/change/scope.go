@@ -57,6 +57,8 @@ type Options struct {
 type Tracker struct {
 	// Off says why the run keeps no undo data; "" if it does. Its changes are still recorded, as not undoable.
 	Off string
+	// Disabled says that this is because of the setting undo.
+	Disabled bool
 
 	opt   Options
 	scope wire.UndoScope // the fields that all sub-tasks share
@@ -71,7 +73,7 @@ type Tracker struct {
 func NewTracker(opt Options) (*Tracker, error) {
 	t := &Tracker{opt: opt}
 	if !opt.Config.Bool("VOLANT_UNDO") {
-		t.Off = ReasonOff
+		t.Off, t.Disabled = ReasonOff, true
 		return t, nil
 	}
 	s, err := ReadSettings(opt.Config)

@@ -209,9 +209,10 @@ func (e *Examiner) tryShellBecome(ctx context.Context, c *bootstrap.Client, beco
 		return &ShellBecome{HasDirectory: hasDirectory}
 	}
 	text := err.Error()
+	fault, isFault := errors.AsType[*wire.Fault](err)
 	return &ShellBecome{
 		Error:           e.Text(text),
-		MissingPassword: strings.HasPrefix(text, "Missing "),
+		MissingPassword: isFault && fault.Code == wire.FaultPassword && become.Password == "",
 		NeedsTerminal:   strings.Contains(text, "tty") || strings.Contains(text, "terminal"),
 	}
 }

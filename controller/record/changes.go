@@ -42,6 +42,15 @@ func Opaque(action string) bool {
 	return !slices.Contains(transparent, action) && !strings.HasSuffix(action, "_facts") && !strings.HasSuffix(action, "_info")
 }
 
+// validDetail drops a detail that no agent of this release sends.
+func validDetail(d wire.UndoDetail) wire.UndoDetail {
+	switch d {
+	case wire.DetailHoldsKept, wire.DetailPackageRecords, wire.DetailWouldStop, wire.DetailNoUndoData:
+		return d
+	}
+	return ""
+}
+
 // validChange replaces an unknown kind or reversal by one that promises nothing.
 func validChange(c wire.Change) wire.Change {
 	if !changeKinds[c.Kind] {

@@ -16,6 +16,7 @@ func (r *Recorder) Lockout(l *Lockout) {
 	for i := range l.Items {
 		it := &l.Items[i]
 		it.Change, it.Status = secrets.Change(it.Change), wire.UndoStatus(secrets.keptTo(string(it.Status), maxChangeText))
+		it.Detail = validDetail(it.Detail)
 		it.Task, it.Reason = secrets.keptTo(it.Task, maxChangeText), secrets.keptTo(it.Reason, maxChangeText)
 	}
 	for i, text := range l.Warnings {

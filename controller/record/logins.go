@@ -30,6 +30,7 @@ type Login struct {
 	BecomeFlags  string `json:"become_flags,omitempty"`
 	// NotUndoable says why sub-tasks of this login keep no undo data, if that is known before connecting.
 	NotUndoable string `json:"not_undoable,omitempty"`
+	OffHost     bool   `json:"off_host,omitempty"` // as in Changes
 }
 
 // PlayRef names a play of a playbook file.

@@ -139,6 +139,7 @@ func Parse(raw []byte) (Line, error) {
 	if run, ok := line.(*Run); ok && run.Version > Version {
 		return nil, fmt.Errorf("%w: its format version is %d, and this release supports versions up to %d", errLaterRelease, run.Version, Version)
 	}
+	upgrade(line)
 	return line, nil
 }
 

@@ -53,6 +53,9 @@ type (
 		Omitted int  `json:"omitted,omitempty"`
 		// NotUndoable says why a task that changed the host, or may have, left no undo data.
 		NotUndoable string `json:"not_undoable,omitempty"`
+		// OffHost says with NotUndoable that the task ran on the controller or in an action plugin,
+		// as a call of an API does. It then only has effects.
+		OffHost bool `json:"off_host,omitempty"`
 		// Command is the command line of the task, and ReadsOnly says that it changes nothing.
 		Command   string `json:"command,omitempty"`
 		ReadsOnly bool   `json:"reads_only,omitempty"`

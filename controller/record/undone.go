@@ -10,7 +10,7 @@ import (
 // maxOmittedIn bounds Undone.OmittedIn.
 const maxOmittedIn = 200
 
-// NoUndoData begins the reason of an item that may or may not still be in place.
+// NoUndoData begins the reason of an item with wire.DetailNoUndoData.
 const NoUndoData = "the host has no undo data of this change"
 
 // UndoData is the name of an external item that stands for changes whose undo data is missing.
@@ -158,7 +158,7 @@ func (r *Recorder) Undone(l *Undone) {
 				continue
 			}
 			if it.Private {
-				it.Change, it.Reason = it.Change.Unnamed(), ""
+				it.Change, it.Reason, it.Detail = it.Change.Unnamed(), "", ""
 			}
 			c := secrets.Change(it.Change)
 			if size > maxChangeBytes {
@@ -170,7 +170,7 @@ func (r *Recorder) Undone(l *Undone) {
 			keep[i] = &wire.UndoItem{
 				Change: c, Task: secrets.keptTo(it.Task, maxChangeText), Status: it.Status, Reason: secrets.keptTo(it.Reason, maxChangeText),
 				Action: wire.UndoAction(secrets.keptTo(string(it.Action), maxChangeText)), Harmless: it.Harmless,
-				Cause: wire.UndoCause(secrets.keptTo(string(it.Cause), maxChangeText)),
+				Cause: wire.UndoCause(secrets.keptTo(string(it.Cause), maxChangeText)), Detail: validDetail(it.Detail),
 			}
 			size += 120 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note) + len(keep[i].Task) + len(keep[i].Reason) + len(keep[i].Action)
 		}

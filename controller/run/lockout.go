@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"volant/controller/change"
 	"volant/controller/change/lockout"
 	"volant/controller/fleet"
 	"volant/controller/record"
@@ -22,7 +21,7 @@ func (q *Request) checkLockout() error {
 	switch {
 	case q.RevertOnLockout == 0 || q.Check || reason == "":
 		return nil
-	case reason == change.ReasonOff:
+	case q.Changes != nil && q.Changes.Disabled:
 		reason = "the setting undo is off"
 	}
 	return &usererr.Error{Kind: usererr.Options, Msg: "--revert-on-lockout requires undo data, but " + reason + "."}

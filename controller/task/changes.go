@@ -76,6 +76,7 @@ func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.Lo
 	}
 	key := record.LoginKey{Host: h.targetName()}
 	if key.NotUndoable = h.runner.noUndoData(t); key.NotUndoable != "" {
+		key.OffHost = t.Local
 		return h.runner.opt.Changes.Recorder().Login(key, func(*record.LoginKey) {})
 	}
 	ssh := &t.Fleet.SSH
@@ -193,7 +194,12 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 	switch {
 	case reason != "":
 		changed := out.Result.Dict != nil && IsChanged(out.Result.Dict) || out.Then.Dict != nil && IsChanged(out.Then.Dict)
-		c.Uncovered(reason, changed && task.Async == 0 && !alwaysChanged[actions.Short(task.Module)])
+		certain := changed && task.Async == 0 && !alwaysChanged[actions.Short(task.Module)]
+		if h.target != nil && h.target.Local {
+			c.UncoveredOffHost(reason, certain)
+		} else {
+			c.Uncovered(reason, certain)
+		}
 	case fault != nil && out.Changes == nil:
 		c.Lost(h.becomeUser(ctx), actions.Short(task.Module))
 	}
@@ -246,7 +252,7 @@ func (it *item) recordChanges(res *value.Dict, status events.Status) {
 	switch {
 	case !end.Changed || it.keywords.check:
 	case it.foreign && !c.ran:
-		c.Uncovered(change.ReasonPlugin, false)
+		c.UncoveredOffHost(change.ReasonPlugin, false)
 	case actions.Short(it.resolved) == "reboot" && c.ran:
 		c.Rebooted()
 	}

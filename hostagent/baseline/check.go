@@ -48,6 +48,7 @@ const NotRunning = "it was not running"
 type Failure struct {
 	Name, Reason string
 	Worked       bool // see Expected
+	Stopped      bool // the Reason is NotRunning
 }
 
 // Check describes one examination of a host.
@@ -123,7 +124,8 @@ func Find(services []system.ServiceStatus, name string) *system.ServiceStatus {
 func (c *Check) examine(services []system.ServiceStatus, ports []system.Port, seen []progress, elapsed time.Duration) (failures []Failure, waiting bool) {
 	for i := range c.Expected {
 		want := &c.Expected[i]
-		reason, grace := c.problem(want, Find(services, want.Name), ports, &seen[i])
+		now := Find(services, want.Name)
+		reason, grace := c.problem(want, now, ports, &seen[i])
 		switch {
 		case reason == "", seen[i].dismissed:
 		case elapsed < min(max(grace, c.Grace), c.Patience):
@@ -131,16 +133,20 @@ func (c *Check) examine(services []system.ServiceStatus, ports []system.Port, se
 		case c.EndedUnrelated != nil && c.EndedUnrelated(want):
 			seen[i].dismissed = true
 		default:
-			failures = append(failures, Failure{Name: want.Name, Reason: reason, Worked: want.Worked})
+			failures = append(failures, Failure{Name: want.Name, Reason: reason, Worked: want.Worked, Stopped: !want.Unmanaged && hasEnded(now)})
 		}
 	}
 	return failures, waiting
 }
 
+func hasEnded(s *system.ServiceStatus) bool {
+	return s.Condition == system.ServiceStopped || s.Condition == system.ServiceAbsent
+}
+
 // problem returns what is wrong with a service, and until when it may still recover.
 func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []system.Port, seen *progress) (reason string, grace time.Duration) {
 	mayIdle := want.OnDemand && !want.Started
-	ended := now.Condition == system.ServiceStopped || now.Condition == system.ServiceAbsent
+	ended := hasEnded(now)
 	restarted := seen.invocation != "" && seen.invocation != now.Unit.Invocation && now.Unit.Restarts > 0
 	if restarted || now.Condition == system.ServiceCrashed {
 		seen.crashed = time.Now()

@@ -233,7 +233,7 @@ func (c *comparison) reading() func(context.Context) ([]system.ServiceStatus, []
 func (c *comparison) describe(f Failure) string {
 	u := Find(c.current, f.Name)
 	reason := f.Reason
-	if reason == NotRunning && c.booted && !u.Unit.Wanted {
+	if f.Stopped && c.booted && !u.Unit.Wanted {
 		reason = "it is not enabled, so the boot did not start it"
 	}
 	return fmt.Sprintf("The service %s does not work: %s.", shownName(f.Name), reason)

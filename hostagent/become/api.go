@@ -41,6 +41,8 @@ func newPlan(p Params, argv []string) (*plan, error) {
 type Error struct {
 	Msg     string // such as "Missing sudo password"; fit to be a task's msg
 	Timeout bool   // no prompt and no success in time: ansible-core counts this host as unreachable
+	// MissingPassword and WrongPassword say that the method has refused the user for that.
+	MissingPassword, WrongPassword bool
 	// NoProgram is set when the user cannot run the agent's program from any directory.
 	NoProgram bool
 	// Exited is set when the become command ended before the worker began. ansible-core

@@ -20,5 +20,5 @@ func explainPAMDenial(err error, pl *plan, answered bool) error {
 	if answered {
 		cause = "Incorrect "
 	}
-	return &Error{Msg: cause + pl.Method + " password, or PAM has locked or denied the account", Stderr: e.Stderr}
+	return &Error{Msg: cause + pl.Method + " password, or PAM has locked or denied the account", Stderr: e.Stderr, MissingPassword: !answered, WrongPassword: answered}
 }

@@ -249,7 +249,7 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 			case sawPrompt, sawTerminalPrompt:
 				switch {
 				case answered:
-					return fail(&Error{Msg: "Incorrect " + pl.Method + " password"})
+					return fail(&Error{WrongPassword: true, Msg: "Incorrect " + pl.Method + " password"})
 				case p.Password == "":
 					return timedOut() // it asks and there is no answer: nothing else will come
 				}
@@ -259,9 +259,9 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 				}
 				timer.Reset(timeout)
 			case sawWrong:
-				return fail(&Error{Msg: "Incorrect " + pl.Method + " password"})
+				return fail(&Error{WrongPassword: true, Msg: "Incorrect " + pl.Method + " password"})
 			case sawMissing:
-				return fail(&Error{Msg: "Missing " + pl.Method + " password"})
+				return fail(&Error{MissingPassword: true, Msg: "Missing " + pl.Method + " password"})
 			case sawEnd:
 				w, err := w.ended(pl, &preamble, signs)
 				if e := (*Error)(nil); cfg.Local && errors.As(err, &e) {
@@ -316,9 +316,9 @@ func (w *process) ended(pl *plan, preamble *bytes.Buffer, signs <-chan sign) (*p
 		case s := <-signs: // standard error may have been read later than standard output
 			switch s {
 			case sawWrong:
-				return nil, &Error{Msg: "Incorrect " + pl.Method + " password", Stderr: e.Stderr}
+				return nil, &Error{WrongPassword: true, Msg: "Incorrect " + pl.Method + " password", Stderr: e.Stderr}
 			case sawMissing:
-				return nil, &Error{Msg: "Missing " + pl.Method + " password", Stderr: e.Stderr}
+				return nil, &Error{MissingPassword: true, Msg: "Missing " + pl.Method + " password", Stderr: e.Stderr}
 			}
 			continue
 		default:

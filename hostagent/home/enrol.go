@@ -51,7 +51,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	}
 	// Some SSH servers admit such an account, but the agent would refuse every handshake.
 	if err := ownLoginAllowed(time.Now().Unix() / 86400); err != nil {
-		return nil, false, fmt.Errorf("starting the agent: %w", err)
+		return nil, false, fmt.Errorf("%w: %w", ErrStart, err)
 	}
 	if err := h.Open(); err != nil {
 		return nil, false, err

@@ -88,17 +88,20 @@ func (h Home) start(ctx context.Context, exe string) error {
 	return launch(ctx, h, command)
 }
 
+// ErrStart says that the agent's program runs on the host, but not as a resident agent.
+var ErrStart = errors.New("starting the agent")
+
 // launch runs the command of an agent, and waits until that reports on a pipe that it listens.
 func launch(ctx context.Context, h Home, command []string) error {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return fmt.Errorf("starting the agent: %w", err)
+		return fmt.Errorf("%w: %w", ErrStart, err)
 	}
 	defer r.Close() //nolint:errcheck // nothing was written
 	err = h.detach(command[0], append(command[1:], "--ready-fd", "3"), w)
 	_ = w.Close()
 	if err != nil {
-		return fmt.Errorf("starting the agent: %w", err)
+		return fmt.Errorf("%w: %w", ErrStart, err)
 	}
 
 	stop := context.AfterFunc(ctx, func() { _ = r.SetReadDeadline(time.Now()) })
@@ -109,9 +112,9 @@ func launch(ctx context.Context, h Home, command []string) error {
 	case line == "ready":
 		return nil
 	case line != "":
-		return fmt.Errorf("starting the agent: %s", line)
+		return fmt.Errorf("%w: %s", ErrStart, line)
 	}
-	return fmt.Errorf("starting the agent: it exited before it started listening; see its log in %s", h.Path("log"))
+	return fmt.Errorf("%w: it exited before it started listening; see its log in %s", ErrStart, h.Path("log"))
 }
 
 // detach starts a process in a session of its own. It writes to the log, and inherits no other

@@ -38,7 +38,7 @@ func Call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) *wire.L
 	reply, err := call(ctx, cfg, r)
 	if err != nil {
 		e, ok := errors.AsType[*become.Error](err)
-		return &wire.LockoutReply{Error: err.Error(), Rejected: ok && r.Become.Password != "" && (e.Exited || strings.Contains(e.Msg, "password"))}
+		return &wire.LockoutReply{Error: err.Error(), Rejected: ok && r.Become.Password != "" && (e.Exited || e.WrongPassword || e.MissingPassword)}
 	}
 	if r.Op == wire.LockoutArm {
 		reply.Tracked = []string{"/etc"}

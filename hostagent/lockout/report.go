@@ -132,7 +132,7 @@ func public(it wire.UndoItem) wire.UndoItem {
 
 	it.Change = it.Change.Unnamed()
 	if it.Reason != "" {
-		it.Reason = "the task has no_log"
+		it.Reason, it.Detail = "the task has no_log", ""
 	}
 	return it
 }

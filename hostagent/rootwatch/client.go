@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"volant/hostagent/become"
-	"volant/hostagent/watch"
 	"volant/internal/unixsock"
 	"volant/internal/wait"
 	"volant/wire"
@@ -106,7 +105,7 @@ func merge(own, root wire.Hint, denied int) wire.Hint {
 		}
 	}
 	if covered == denied {
-		list := slices.DeleteFunc(slices.Clone(own.Unwatched), func(u wire.Unwatched) bool { return u.Reason == watch.ReasonDenied })
+		list := slices.DeleteFunc(slices.Clone(own.Unwatched), func(u wire.Unwatched) bool { return u.Denied })
 		list = append(list, root.Unwatched...)
 		own.Unwatched = list[:min(len(list), wire.MaxHintExcluded, own.NotWatched)]
 	}

@@ -14,7 +14,7 @@ func TestMergeCountsEachResourceOnce(t *testing.T) {
 	task, large := wire.Unwatched{Reason: "a task"}, wire.Unwatched{Resource: b, Reason: "too large"}
 	own := wire.Hint{
 		Serial: 1, Changed: []wire.Resource{a}, Watched: 5, NotWatched: 3,
-		Unwatched: []wire.Unwatched{{Resource: a, Reason: watch.ReasonDenied}, {Resource: b, Reason: watch.ReasonDenied}, task},
+		Unwatched: []wire.Unwatched{{Resource: a, Reason: watch.ReasonDenied, Denied: true}, {Resource: b, Reason: watch.ReasonDenied, Denied: true}, task},
 	}
 	for name, c := range map[string]struct{ root, want wire.Hint }{
 		"all": {

@@ -69,7 +69,7 @@ func tryRoot(ctx context.Context, exe string, b *wire.Become, t *hosttrial.Resul
 
 	t.BecomeError = err.Error()
 	if e, ok := errors.AsType[*become.Error](err); ok {
-		t.BecomeWaited = e.Timeout || strings.HasPrefix(e.Msg, "Missing ")
+		t.BecomeWaited = e.Timeout || e.MissingPassword
 		if e.Exited {
 			t.BecomeError = cmp.Or(strings.TrimSpace(e.Stderr), strings.TrimSpace(e.Stdout), e.Msg)
 		}

@@ -28,6 +28,8 @@ type serviceAction struct {
 	// Added says that no entry of the run asks for it. Reason then says what does.
 	Added  bool   `cbor:"3,keyasint,omitempty"`
 	Reason string `cbor:"4,keyasint,omitempty"`
+	// CachesLinks marks a verbReport that a reload settles.
+	CachesLinks bool `cbor:"5,keyasint,omitempty"`
 }
 
 // loads reports whether the service reads its files.

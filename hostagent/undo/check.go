@@ -103,7 +103,7 @@ func (t *transaction) concernsDaemon(s *system.ServiceStatus) bool {
 func (t *transaction) foresee(down []system.ServiceStatus) {
 	for _, s := range down {
 		if !t.does(s.Name, verbStart, verbRestart) {
-			t.Failures = append(t.Failures, baseline.Failure{Name: s.Name, Reason: baseline.NotRunning})
+			t.Failures = append(t.Failures, baseline.Failure{Name: s.Name, Reason: baseline.NotRunning, Stopped: true})
 		}
 	}
 }
@@ -160,7 +160,7 @@ func (t *transaction) checkFinished(ctx context.Context) {
 			continue
 		}
 		if verb, _ := system.LastJob(ctx, v.Name); verb != verbStop && baseline.LostPort(s.beforeRun, system.ReadRunning()) {
-			t.Failures = append(t.Failures, baseline.Failure{Name: v.Name, Reason: baseline.NotRunning})
+			t.Failures = append(t.Failures, baseline.Failure{Name: v.Name, Reason: baseline.NotRunning, Stopped: true})
 		}
 	}
 }

@@ -55,6 +55,8 @@ type entry struct {
 	Unproven bool `cbor:"50,keyasint,omitempty"`
 	// LacksState says that files which belong with this one changed unsaved. See toolState.
 	LacksState bool `cbor:"51,keyasint,omitempty"`
+	// Doubt classifies Note.
+	Doubt doubt `cbor:"52,keyasint,omitempty"`
 	// Rules is set once a run has started a firewall.
 	Rules *liveRules `cbor:"59,keyasint,omitempty"`
 	// Times is set in the entry of kindTimes.
@@ -132,7 +134,7 @@ func (e *entry) unchanged() bool {
 func (e *entry) change() wire.Change {
 	return wire.Change{
 		Kind: e.Kind, Name: clip(e.Name), Before: clip(e.Before.Summary), After: clip(e.After.Summary),
-		Reversal: e.Reversal, Observed: e.Observed, Note: clip(e.Note),
+		Reversal: e.Reversal, Observed: e.Observed, Note: clip(e.Note), Untracked: e.Doubt == doubtUntracked,
 	}
 }
 

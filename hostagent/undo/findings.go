@@ -13,7 +13,6 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
-	"volant/hostagent/undo/observe"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/usage"
 	"volant/wire"
@@ -178,11 +177,7 @@ func (p *plan) findingOf(e *entry, chain []*entry) decide.Finding {
 // isRecorded reports whether a change is known to be the run's, and is of a place that undo covers.
 // The others are listed like the unknown effects of a command.
 func (e *entry) isRecorded() bool {
-	if !e.Observed || e.Reversal != wire.ReversalNone {
-		return true
-	}
-	// A log has only the text of why a change was given up.
-	return e.Note != unproven && e.Note != vanishedOperand && !strings.Contains(e.Note, observe.ByOther)
+	return !e.Observed || e.Reversal != wire.ReversalNone || e.Doubt == noDoubt
 }
 
 // addFilledDirectories finds the configuration that somebody has since put into the run's new

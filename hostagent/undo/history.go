@@ -227,6 +227,7 @@ func (h *history) decrypt(keys [][]byte) error {
 		s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool { return e == nil })
 		s.takeTimes()
 		for _, e := range s.entries {
+			e.upgrade()
 			e.step, e.settled = s, ended || e.Observed
 			if !ended && e.Intent != nil {
 				e.After = e.Intent.State

@@ -118,6 +118,9 @@ func (t *transaction) readJournal() bool {
 	if !ok || t.h.cbor.Unmarshal(only.plain, &plain) != nil || !t.h.decode(f, plain.Key, only, &t.journal) {
 		return false
 	}
+	for i := range t.Unresolved.Actions {
+		t.Unresolved.Actions[i].upgrade()
+	}
 	return time.Since(st.ModTime()) < openFor
 }
 

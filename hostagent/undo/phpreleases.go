@@ -15,9 +15,6 @@ import (
 	"volant/wire"
 )
 
-// cachesLinks begins the reason of a verbReport that a reload settles.
-const cachesLinks = "it may still serve the run's release: "
-
 // resolvedScript matches the setting with which nginx gives PHP a path without links.
 var resolvedScript = lazyregexp.New(`(?m)^[^#\n]*SCRIPT_FILENAME\s+"?\$realpath_root`)
 
@@ -53,7 +50,7 @@ func (s *services) refreshPHP(ctx context.Context) {
 		case obstacle == "" && (len(links) > 0 || s.plan.restoresPHP()):
 			s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReload, Added: true, Reason: "it caches scripts and the targets of links"})
 		case len(links) > 0:
-			s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReport, Added: true, Reason: cachesLinks + obstacle})
+			s.added = append(s.added, serviceAction{Name: v.Name, Verb: verbReport, Added: true, CachesLinks: true, Reason: "it may still serve the run's release: " + obstacle})
 			for _, link := range links {
 				s.leaveRelease(link, v.Name)
 			}
@@ -74,7 +71,7 @@ func (p *plan) restoresPHP() bool {
 // dropReloaded forgets the cached links of the services that were reloaded since, or will be.
 func (u *unresolved) dropReloaded(ctx context.Context, planned []serviceAction) {
 	u.Actions = slices.DeleteFunc(u.Actions, func(a serviceAction) bool {
-		if !strings.HasPrefix(a.Reason, cachesLinks) {
+		if !a.CachesLinks {
 			return false
 		}
 		return hasAction(planned, a.Name, verbReload) || system.LastReload(ctx, a.Name).After(time.Unix(0, u.Time))

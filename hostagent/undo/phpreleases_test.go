@@ -38,7 +38,7 @@ func TestLinkThatNginxResolvesIsNotCached(t *testing.T) {
 }
 
 func TestReloadSettlesOnlyCachedLinks(t *testing.T) {
-	u := unresolved{Actions: []serviceAction{{Name: "php-fpm", Reason: cachesLinks}, {Name: "php-fpm", Reason: stillRuns}}}
+	u := unresolved{Actions: []serviceAction{{Name: "php-fpm", CachesLinks: true}, {Name: "php-fpm", Reason: stillRuns}}}
 	u.dropReloaded(t.Context(), []serviceAction{{Name: "php-fpm", Verb: verbReload}})
 	if len(u.Actions) != 1 || u.Actions[0].Reason != stillRuns {
 		t.Errorf("expected only the need for a restart, got %+v", u.Actions)

@@ -161,15 +161,18 @@ func (r *Recorder) program(ctx context.Context, c resource.Change) {
 	}
 	const why = "effects outside tracked directories are unknown"
 	if !r.handler {
-		r.report(c, why)
+		r.reportChange(wire.Change{Kind: c.Kind, Name: clip(c.Name), Reversal: wire.ReversalNone, Note: why, Untracked: true})
 	} else if r.latest[subject{c.Kind, c.Name}] == nil {
-		r.put(r.add(&entry{Kind: c.Kind, Name: c.Name, Reversal: wire.ReversalNone, Note: why, Command: r.command, settled: true}))
+		r.put(r.add(&entry{Kind: c.Kind, Name: c.Name, Reversal: wire.ReversalNone, Note: why, Doubt: doubtUntracked, Command: r.command, settled: true}))
 	}
 }
 
 // report adds a change that is not written to the log. The controller knows whether it counts.
 func (r *Recorder) report(c resource.Change, why string) {
-	change := wire.Change{Kind: c.Kind, Name: clip(c.Name), Reversal: wire.ReversalNone, Note: why}
+	r.reportChange(wire.Change{Kind: c.Kind, Name: clip(c.Name), Reversal: wire.ReversalNone, Note: why})
+}
+
+func (r *Recorder) reportChange(change wire.Change) {
 	if len(r.reported) < wire.MaxChanges && !slices.Contains(r.reported, change) {
 		r.reported = append(r.reported, change)
 	}
@@ -264,9 +267,7 @@ func (r *Recorder) holds(c resource.Change) bool {
 	return err != nil || !c.Tree && st.Size() <= maxHeld
 }
 
-const notSavedPrefix = "the old state was not saved: "
-
-func notSaved(err error) string { return notSavedPrefix + err.Error() }
+func notSaved(err error) string { return "the old state was not saved: " + err.Error() }
 
 // expect notes the content that a file is about to get. Without it, a crash leaves a conflict.
 func (r *Recorder) expect(e *entry, source string) {

@@ -146,8 +146,9 @@ func (s *services) newerWords(v *system.ServiceStatus) (words []string) {
 	return words
 }
 
-// lastingDifference gives a service time to follow its files. It returns what then still differs.
-func (t *transaction) lastingDifference(ctx context.Context, r *baseline.Reloaded) string {
+// lastingDifference gives a service time to follow its files. It returns what then still differs,
+// and whether that is because the service has rejected the reload.
+func (t *transaction) lastingDifference(ctx context.Context, r *baseline.Reloaded) (_ string, rejected bool) {
 	startsOther := slices.ContainsFunc(t.Actions, func(a serviceAction) bool { return a.starts() && a.Name != r.Name })
 	began := time.Now()
 	for {
@@ -159,7 +160,7 @@ func (t *transaction) lastingDifference(ctx context.Context, r *baseline.Reloade
 		case len(r.Workers) > 0 && r.Rejected(nginxWorkers(usage.Processes(), r.Name)):
 			difference = rejectedReload
 		default:
-			return ""
+			return "", false
 		}
 
 		limit := t.store.settle
@@ -168,7 +169,7 @@ func (t *transaction) lastingDifference(ctx context.Context, r *baseline.Reloade
 			limit = baseline.Patience
 		}
 		if time.Since(began) >= limit || !pause(ctx, compareEvery) {
-			return difference
+			return difference, len(list) == 0
 		}
 	}
 }
@@ -192,7 +193,7 @@ func (t *transaction) restartAfterReloads(ctx context.Context) error {
 			r.Workers = nil
 		}
 
-		difference := t.lastingDifference(ctx, r)
+		difference, _ := t.lastingDifference(ctx, r)
 		if difference == "" || ctx.Err() != nil || t.services.riskOfRestart(ctx, r.Name) != "" {
 			continue
 		}
@@ -237,14 +238,14 @@ func (t *transaction) reportDifferences(ctx context.Context) {
 			t.Unresolved.Differing = append(t.Unresolved.Differing, *r)
 			continue
 		}
-		reason := t.lastingDifference(ctx, r)
+		reason, rejected := t.lastingDifference(ctx, r)
 		if reason == "" {
 			continue
 		}
 
 		t.Unresolved.Differing = append(t.Unresolved.Differing, *r)
 		what := "addresses"
-		if reason == rejectedReload {
+		if rejected {
 			what = "settings"
 		}
 		if risk := t.services.riskOfRestart(ctx, r.Name); risk != "" && !t.does(r.Name, verbRestart) {

@@ -98,7 +98,7 @@ func (p dataSurvey) addLinkedData(ctx context.Context, it *decide.Item, first *e
 	}
 
 	switch {
-	case (it.New || first.Note == vanishedOperand) && p.replacesMovedData(ctx, it, r):
+	case (it.New || first.Doubt == doubtVanished) && p.replacesMovedData(ctx, it, r):
 		it.Add(newerData("it leads to data that may have been moved from here to " + target))
 	case !it.New && p.losesData(ctx, it.Name, r):
 		it.Add(newerData("it leads to " + target + ", which may have newer data"))
@@ -221,7 +221,7 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 
 // movedAway reports whether a command of the run has moved or removed a path, which is still gone.
 func (p dataSurvey) movedAway(path string) bool {
-	vanished := func(e *entry) bool { return e.Note == vanishedOperand }
+	vanished := func(e *entry) bool { return e.Doubt == doubtVanished }
 	return slices.ContainsFunc(p.sim.chains[subject{wire.ChangeFile, path}], vanished) && missing(path)
 }
 

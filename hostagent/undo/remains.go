@@ -250,7 +250,7 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 		return
 	}
 	add := func(c wire.Change, reason string, harmless bool) {
-		c.Reversal, c.Note = wire.ReversalNone, ""
+		c.Reversal, c.Note, c.Untracked = wire.ReversalNone, "", false
 		u.items = append(u.items, wire.UndoItem{
 			Change: c, Task: clip(s.entries[i].Task), Private: s.entries[i].Private, Status: wire.UndoNotReversed, Reason: reason, Harmless: harmless,
 		})
@@ -272,6 +272,7 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 	}
 	if first := slices.IndexFunc(u.h.steps, func(s *step) bool { return slices.ContainsFunc(s.entries, (*entry).installs) }); u.h.steps[first] == s {
 		add(wire.Change{Kind: wire.ChangeExternal, Name: "package records"}, "the package manager keeps its own files in "+strings.Join(system.PackageRecords(), ", "), true)
+		u.items[len(u.items)-1].Detail = wire.DetailPackageRecords
 	}
 	for _, c := range own {
 		_, known := u.chains[subject{c.Kind, c.Name}]

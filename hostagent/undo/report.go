@@ -79,6 +79,7 @@ func (u *undoer) reportPlanned(p *plan, e *entry) {
 func (u *undoer) reportKept(p *plan, e *entry) {
 	action, item := p.action(e), u.report(e, outcome{err: errUnchanged})
 	item.Status, item.Reason, item.Harmless = wire.UndoNotReversed, clip(action.Reason), action.Harmless
+	item.Detail = action.Detail
 	if p.host.Items[p.index[e.subject()]].Kept {
 		item.Action = wire.UndoKept
 	}

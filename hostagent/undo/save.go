@@ -87,8 +87,10 @@ func (r *Recorder) saveDurably(ctx context.Context, c resource.Change, to *inten
 	switch e := r.latest[s]; {
 	case e == nil:
 		return errors.New("a link in its path has changed")
+	case e.unsaved != nil:
+		return errors.New(e.unsaved.Error()) // its class would change the item's status
 	case e.Reversal == wire.ReversalNone:
-		return errors.New(strings.TrimPrefix(e.Note, notSavedPrefix))
+		return errors.New(e.Note)
 	}
 	return r.out.log.sync()
 }

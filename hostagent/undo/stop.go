@@ -28,11 +28,11 @@ func (s *Store) StopRun(ctx context.Context, req *wire.UndoRequest, opt Options)
 	}
 	defer d.close()
 
-	report := func(p proc.Process, reason string) {
+	report := func(p proc.Process, reason string, detail wire.UndoDetail) {
 		change := wire.Change{Kind: wire.ChangeExternal, Name: fmt.Sprintf("process %d (%s)", p.PID, p.Name), Reversal: wire.ReversalNone}
 		known := slices.ContainsFunc(items, func(it wire.UndoItem) bool { return it.Change == change })
 		if !known && len(items) < maxGroups {
-			items = append(items, wire.UndoItem{Change: change, Status: wire.UndoNotReversed, Reason: reason})
+			items = append(items, wire.UndoItem{Change: change, Status: wire.UndoNotReversed, Reason: reason, Detail: detail})
 		}
 	}
 
@@ -50,10 +50,10 @@ func (s *Store) StopRun(ctx context.Context, req *wire.UndoRequest, opt Options)
 		case manager < 0 && g.Handler && req.Handlers && g.mayBeService(req.Killed): // the handler restarts it
 			spared[g.ID] = true
 		case manager >= 0, g.mayBeService(req.Killed || req.Lockout):
-			report(g.members[0], "the run started it, and it still runs")
+			report(g.members[0], "the run started it, and it still runs", "")
 			spared[g.ID] = true
 		case opt.Check:
-			report(g.members[0], "the run started it, and the undo would stop it")
+			report(g.members[0], "the run started it, and the undo would stop it", wire.DetailWouldStop)
 		default:
 			due = append(due, g)
 		}
@@ -63,10 +63,10 @@ func (s *Store) StopRun(ctx context.Context, req *wire.UndoRequest, opt Options)
 		if !req.Lockout {
 			return nil, fmt.Errorf("process %d (%s) of the run cannot be stopped; undo the run again when it has ended", p.PID, p.Name)
 		}
-		report(p, "the run started it, and it cannot be stopped")
+		report(p, "the run started it, and it cannot be stopped", "")
 	}
 	for _, g := range due {
-		report(g.members[0], "it was still running and was stopped; its effects are unknown")
+		report(g.members[0], "it was still running and was stopped; its effects are unknown", "")
 	}
 	return items, nil
 }

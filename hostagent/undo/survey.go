@@ -244,7 +244,7 @@ func (p *plan) addOtherStores() {
 				p.foreseen[e] = outcome{err: errSuperseded}
 			}
 		case !it.Stays():
-			it.Add(decide.Finding{Reason: kept.Reason, Stays: true, Harmless: kept.Harmless})
+			it.Add(decide.Finding{Reason: kept.Reason, Detail: kept.Detail, Stays: true, Harmless: kept.Harmless})
 		}
 	}
 }

@@ -306,7 +306,7 @@ func (t *transaction) describeFailure(f baseline.Failure) string {
 	if t.leftDown(f.Name) {
 		return "it has not worked since an earlier undo of this run: " + f.Reason
 	}
-	if f.Reason == baseline.NotRunning {
+	if f.Stopped {
 		return "it ran before the run and is still down"
 	}
 	return "it ran before the run and is still down: " + f.Reason

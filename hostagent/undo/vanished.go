@@ -49,7 +49,7 @@ func (r *Recorder) noteOperands(ctx context.Context) {
 			continue
 		}
 		e.Before, _ = r.kinds.of(e).Read(ctx, e.Name, nil) // what cannot be read is not reported
-		e.giveUp(vanishedOperand)
+		e.giveUpFor(doubtVanished, vanishedOperand)
 		w.operands = append(w.operands, e)
 	}
 }

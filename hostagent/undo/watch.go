@@ -194,6 +194,9 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 		e.LacksState = o.Kind == wire.ChangeFile && !packaged && toolState{r}.lacksState(o.Name)
 		e.Unproven = doubtful[s] && r.scope.Armed && mayLockOut(s)
 		switch kind, saved := r.kinds.of(e), r.saved[s]; {
+		case o.ByOther:
+			e.giveUpFor(doubtByOther, o.Unrestorable)
+			e.Unknown = o.Before.Equal(o.After)
 		case o.Unrestorable != "":
 			e.giveUp(o.Unrestorable)
 			e.Unknown = o.Before.Equal(o.After)
@@ -202,7 +205,7 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 		case e.Packaged:
 			e.giveUp("packages changed during the task")
 		case doubtful[s] && !e.Unproven:
-			e.giveUp(unproven)
+			e.giveUpFor(doubtUnproven, unproven)
 		case kind == nil:
 			e.giveUp("the agent cannot restore it")
 		case saved != nil && saved.Reversal != wire.ReversalNone && saved.Before.Equal(e.Before):

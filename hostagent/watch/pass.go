@@ -114,10 +114,12 @@ func (p *pass) compare(ctx context.Context, e *entry) reading {
 	}
 	retry := e.retry
 	e.due, e.retry, e.Reason = time.Time{}, 0, ""
+	e.Denied = false
 	if reason, ok := errors.AsType[unwatched](r.err); ok {
 		e.Reason = string(reason)
 	} else if errors.Is(r.err, fs.ErrPermission) { // losing or gaining access is a change
 		e.Reason, r.state = ReasonDenied, sum(ReasonDenied)
+		e.Denied = true
 	} else if r.err != nil {
 		reason, ok := errors.AsType[failure](r.err)
 		if !ok {

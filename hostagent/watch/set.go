@@ -43,6 +43,7 @@ type entry struct {
 	// Late says that it changed between its task and the registration, so the run did not see Base.
 	Late    bool `cbor:"8,keyasint,omitempty"`
 	Shallow bool `cbor:"9,keyasint,omitempty"`
+	Denied  bool `cbor:"10,keyasint,omitempty"` // root could watch it
 
 	repeats int // registrations in a row before this one that were Late
 	marks   []*mark
@@ -73,7 +74,7 @@ func (s *set) status() *status {
 		if e.differs() && len(h.Changed) < wire.MaxHintChanged {
 			h.Changed = append(h.Changed, shown)
 		}
-		if e.Reason == ReasonDenied || passwordsHidden && e.Resource.Kind == wire.ChangeUser && e.Reason == "" {
+		if e.Denied || (passwordsHidden && e.Resource.Kind == wire.ChangeUser && e.Reason == "") {
 			st.denied = append(st.denied, e.Resource)
 		}
 		if e.Reason == "" {
@@ -82,7 +83,7 @@ func (s *set) status() *status {
 		}
 		h.NotWatched++
 		if len(h.Unwatched) < wire.MaxHintExcluded {
-			h.Unwatched = append(h.Unwatched, wire.Unwatched{Resource: shown, Reason: e.Reason})
+			h.Unwatched = append(h.Unwatched, wire.Unwatched{Resource: shown, Reason: e.Reason, Denied: e.Denied})
 		}
 	}
 	return st

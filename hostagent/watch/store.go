@@ -56,6 +56,9 @@ func decode(data []byte) *set {
 	if err != nil || !ok || mode.Unmarshal(body, s) != nil || slices.Contains(s.Entries, nil) {
 		return nil
 	}
+	for _, e := range s.Entries { // releases up to 0.5.0 stored only the text
+		e.Denied = e.Denied || e.Reason == "permission denied"
+	}
 	return s
 }
 

@@ -452,7 +452,7 @@ func becomeFault(ctx context.Context, err error) *wire.Outcome {
 			"module_stdout", be.Stdout, "module_stderr", be.Stderr, "rc", int64(be.Code))}}
 	case errors.As(err, &be) && be.Timeout:
 		return subtask.Fault(wire.FaultSilent, false, err)
-	case errors.As(err, &be) && strings.Contains(be.Msg, "password"):
+	case errors.As(err, &be) && (be.MissingPassword || be.WrongPassword):
 		return subtask.Fault(wire.FaultPassword, false, err)
 	}
 	return subtask.Fault(wire.FaultBecome, false, err)

@@ -109,7 +109,7 @@ func (a *agreement) begin(plans [][]wire.UndoItem) {
 func (a *agreement) add(from int, it wire.UndoItem) {
 	if k := keyOf(it.Change); !a.decided[k] {
 		a.decided[k] = true
-		kept := wire.UndoItem{Change: wire.Change{Kind: k.kind, Name: k.name}, Status: it.Status, Reason: it.Reason, Harmless: it.Harmless, Cause: it.Cause}
+		kept := wire.UndoItem{Change: wire.Change{Kind: k.kind, Name: k.name}, Status: it.Status, Reason: it.Reason, Harmless: it.Harmless, Cause: it.Cause, Detail: it.Detail}
 		a.verdicts = append(a.verdicts, verdict{kept, from})
 	}
 }

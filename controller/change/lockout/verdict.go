@@ -191,7 +191,7 @@ func whyKept(it wire.UndoItem) string {
 
 // commonReason is whyKept without the entry for which a directory stays.
 func commonReason(it wire.UndoItem) string {
-	if strings.HasPrefix(it.Reason, "it contains ") {
+	if it.Detail == wire.DetailHoldsKept {
 		it.Reason = "an entry stays"
 	}
 	return whyKept(it)

@@ -53,9 +53,6 @@ type Sources struct {
 	Secrets map[string]string
 }
 
-// SecretPrefix starts the difference that Stale returns for one of Sources.Secrets.
-const SecretPrefix = "the secret "
-
 // Each extra variable may be a secret, whose digest is slow. More than namedVariables share one.
 const (
 	namedVariables = 16
@@ -176,7 +173,13 @@ func withLock(digest string) string {
 
 // Stale names the inputs of the plan that differ in s, in sentences without a final period.
 // Hosts that are outside the plan count only if they are new and within its limit.
-func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
+func (p *Plan) Stale(k *Key, s *Sources) []string {
+	differences, _ := p.StaleWithSecrets(k, s)
+	return differences
+}
+
+// StaleWithSecrets is Stale, and also reports whether one of Sources.Secrets has changed.
+func (p *Plan) StaleWithSecrets(k *Key, s *Sources) (differences []string, secretChanged bool) {
 	add := func(format string, args ...any) { differences = append(differences, fmt.Sprintf(format, args...)) }
 	was, now := &p.Inputs, s.inputs(k)
 	if was.Release != now.Release {
@@ -208,7 +211,8 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 		case !ok:
 			add("extra variable %s is missing; pass it again with -e", name)
 		case s.Secrets[name] != "":
-			add(SecretPrefix+"%s changed", s.Secrets[name])
+			add("the secret %s changed", s.Secrets[name])
+			secretChanged = true
 		default:
 			add("extra variable %s changed", name)
 		}
@@ -225,7 +229,7 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 				add("the groups or variables of host %s changed", h.Name)
 			}
 		}
-		return differences
+		return differences, secretChanged
 	}
 	for _, name := range p.Report.Hosts {
 		switch digest, ok := now.Hosts[name]; {
@@ -243,7 +247,7 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 		patterns := slices.DeleteFunc(slices.Clone(all), func(p string) bool { return p[0] == '@' })
 		if len(patterns) < len(all) && !slices.ContainsFunc(patterns, func(p string) bool { return p[0] != '!' && p[0] != '&' }) ||
 			slices.ContainsFunc(patterns, func(p string) bool { return strings.HasPrefix(p, "&@") }) {
-			return differences
+			return differences, secretChanged
 		}
 		hosts, _ = s.Inventory.Match(patterns...)
 	}
@@ -252,5 +256,5 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 			add("host %s is new", h.Name)
 		}
 	}
-	return differences
+	return differences, secretChanged
 }

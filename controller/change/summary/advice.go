@@ -36,7 +36,7 @@ func hostsWith(results []*record.Undone, matches func(*record.Undone) bool) (nam
 // Acts reports whether the undo of a preview would change anything on its host.
 func Acts(u *record.Undone) bool {
 	acts := func(it wire.UndoItem) bool {
-		return it.Status == wire.UndoRestored || strings.HasSuffix(it.Reason, stopsProcess)
+		return it.Status == wire.UndoRestored || it.Detail == wire.DetailWouldStop
 	}
 	return u.State != record.HostLeftAlone && (u.Omitted > 0 || slices.ContainsFunc(u.Items, acts))
 }

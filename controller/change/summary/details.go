@@ -10,13 +10,8 @@ import (
 	"volant/wire"
 )
 
-// Texts of agents.
-const (
-	notMounted     = "not mounted"
-	unknownEffects = "effects outside tracked directories are unknown"
-	stopsProcess   = "the undo would stop it"
-	packageRecords = "the package manager keeps its own files"
-)
+// notMounted is the state of a mount point without a file system.
+const notMounted = "not mounted"
 
 // Commands has the command lines of a host by task and program.
 type Commands map[[2]string][]string
@@ -50,7 +45,7 @@ func HostLines(u *record.Undone, all bool) (lines []Line) {
 	items := slices.Clone(u.Items)
 	for i, it := range items {
 		if u.Stops(it) { // Causes has the evidence
-			items[i].Reason, items[i].Change.Note = "", ""
+			items[i].Reason, items[i].Detail, items[i].Change.Note = "", "", ""
 		}
 	}
 	items = slices.DeleteFunc(items, func(it wire.UndoItem) bool { return u.Stops(it) && it.Change.Name == record.UndoData })
@@ -65,7 +60,7 @@ func HostLines(u *record.Undone, all bool) (lines []Line) {
 		if l.Section == Notes && !all {
 			continue
 		}
-		if l.Reason == unknownEffects { // the heading says it
+		if l.Change.Untracked && l.Reason == l.Change.Note { // the heading says it
 			l.Reason = ""
 		}
 		for _, text := range texts {

@@ -16,7 +16,7 @@ func TestHeadingWithoutUndoData(t *testing.T) {
 }
 
 func TestChangeWithoutUndoDataIsUnknown(t *testing.T) {
-	it := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/a"}, Status: wire.UndoNotReversed, Reason: record.NoUndoData}
+	it := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/a"}, Status: wire.UndoNotReversed, Reason: record.NoUndoData, Detail: wire.DetailNoUndoData}
 	got := Text(&record.Undone{State: record.HostNotUndoable, Items: []wire.UndoItem{it}}, Style{Format: "%s %s"})
 	if !strings.Contains(got, "state unknown file /etc/a") {
 		t.Errorf("got %q", got)

@@ -80,7 +80,7 @@ func summarizeKept(lines []Line) (out []Line) {
 
 // staysAsParent reports whether a directory stays only for an entry that has a line too.
 func staysAsParent(l Line) bool {
-	return strings.HasPrefix(l.Reason, "it contains ") && strings.HasSuffix(l.Reason, ", which stays")
+	return l.Detail == wire.DetailHoldsKept
 }
 
 // commonDirectory returns the longest path that is, or contains, both of two absolute paths.
@@ -106,8 +106,8 @@ func summarizeNotes(lines []Line) (out []Line) {
 	for _, l := range lines {
 		place, known := places[l.Reason]
 		switch {
-		case l.Section == Notes && strings.HasPrefix(l.Reason, packageRecords):
-			l.Reason = packageRecords
+		case l.Section == Notes && l.Detail == wire.DetailPackageRecords:
+			l.Reason = "the package manager keeps its own files"
 			out = append(out, l)
 		case !isLink(l) || counts[l.Reason] < minKept:
 			out = append(out, l)

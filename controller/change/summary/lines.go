@@ -85,7 +85,10 @@ func fold(items []wire.UndoItem) (lines []Line) {
 		l := &lines[i]
 		if it.Status == wire.UndoRestored || l.Status == it.Status {
 			l.Status, l.Change.Before = it.Status, c.Before
-			l.Action, l.Reason = cmp.Or(it.Action, l.Action), cmp.Or(it.Reason, l.Reason)
+			l.Action = cmp.Or(it.Action, l.Action)
+			if it.Reason != "" {
+				l.Reason, l.Detail = it.Reason, it.Detail
+			}
 		}
 		if followsPackage(it) { // as when a purge deletes a file that a later task had edited
 			l.Change.Before, l.Change.Reversal = c.Before, c.Reversal
@@ -107,7 +110,7 @@ func relate(lines []Line) {
 		if l.Section != Done {
 			l.Reason = cmp.Or(l.Reason, l.Change.Note)
 		} else if !strings.HasPrefix(l.Did, "not ") && l.Action != wire.UndoLocked {
-			l.Reason = ""
+			l.Reason, l.Detail = "", ""
 		}
 		isPackage := l.Change.Kind == wire.ChangePackage && l.Status == wire.UndoRestored
 		if isPackage || l.Did == string(wire.UndoStopped) {

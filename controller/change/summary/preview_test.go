@@ -12,6 +12,10 @@ import (
 
 func TestPreviewOfAMixedHostShowsWhatMatters(t *testing.T) {
 	const done, left, directory = wire.UndoRestored, wire.UndoNotReversed, "0755 root:root, directory"
+	program := item(left, wire.ChangeProgram, "sh", "", "")
+	program.Change.Note, program.Change.Untracked = "effects outside tracked directories are unknown", true
+	parent := with(item(left, wire.ChangeFile, "/srv/releases/2", "", directory), "", "it contains /srv/releases/2/env, which stays")
+	parent.Detail = wire.DetailHoldsKept
 	u := &record.Undone{
 		State:    record.HostConflict,
 		Commands: []record.UndoneCommand{{Task: "T", Program: "sh", Text: "./migrate up\n"}},
@@ -20,9 +24,9 @@ func TestPreviewOfAMixedHostShowsWhatMatters(t *testing.T) {
 			item(done, wire.ChangeMount, "/data", notMounted, "tmpfs (rw)"),
 			with(item(done, wire.ChangeUser, "bob", "", "uid 1000"), wire.UndoLocked, "its login is disabled"),
 			item(done, wire.ChangeRestart, "app", "running", "running"),
-			with(item(left, wire.ChangeProgram, "sh", "", ""), "", unknownEffects),
+			program,
 			with(item(wire.UndoConflict, wire.ChangeFile, "/srv/releases/2/env", "", "new"), "", "it changed"),
-			with(item(left, wire.ChangeFile, "/srv/releases/2", "", directory), "", "it contains /srv/releases/2/env, which stays"),
+			parent,
 		},
 	}
 	for i := range 35 {
@@ -82,7 +86,8 @@ func TestLinksOfARemovedPackageAreOneNote(t *testing.T) {
 		note(wire.ChangeFile, fmt.Sprintf("/etc/rc%d.d/S01app", level), `root:root, link to "../init.d/app"`, "it remains")
 	}
 	note(wire.ChangeFile, "/etc/app.conf", "new", "it remains")
-	note(wire.ChangeExternal, "package records", "", packageRecords+" in /var/lib/dpkg")
+	note(wire.ChangeExternal, "package records", "", "the package manager keeps its own files in /var/lib/dpkg")
+	u.Items[len(u.Items)-1].Detail = wire.DetailPackageRecords
 
 	const want = `Notes:
   kept 7 files in /etc: it remains

@@ -83,7 +83,7 @@ func Text(u *record.Undone, s Style) string {
 			section, indent = l.Section, "  "
 			line("", heading(u, section))
 		}
-		if strings.HasPrefix(l.Reason, record.NoUndoData) { // an earlier undo may have reversed it
+		if l.Detail == wire.DetailNoUndoData { // an earlier undo may have reversed it
 			l.Did = "state unknown"
 		}
 		if s.Check && l.Change.Kind == wire.ChangeFile && l.Did == string(wire.UndoPurged) {

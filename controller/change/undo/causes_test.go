@@ -21,8 +21,8 @@ func TestWhichChangesOfTheRecordCannotBeReversed(t *testing.T) {
 	}{
 		"a command":                  {step: change.Step{Changes: never(wire.ChangeProgram, "sh")}},
 		"a reboot":                   {step: change.Step{Changes: never(wire.ChangeExternal, "reboot")}},
-		"a task on the controller":   {step: change.Step{NotUndoable: change.ReasonLocal}},
-		"an action plugin":           {step: change.Step{NotUndoable: change.ReasonPlugin}},
+		"a task on the controller":   {step: change.Step{NotUndoable: change.ReasonLocal, OffHost: true}},
+		"an action plugin":           {step: change.Step{NotUndoable: change.ReasonPlugin, OffHost: true}},
 		"a task without an agent":    {step: change.Step{NotUndoable: change.ReasonAgentless}, want: true},
 		"a removed home directory":   {step: change.Step{Changes: never(wire.ChangeExternal, wire.HomeRemoval+"/home/a")}, want: true},
 		"a file without its store":   {step: change.Step{User: "app", Changes: []wire.Change{file}}, want: true},

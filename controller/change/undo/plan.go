@@ -170,7 +170,7 @@ func load(s *record.Summary) (*Plan, error) {
 	p := &Plan{Summary: s, Incomplete: list.Incomplete, listing: list, hosts: map[string]*hostPlan{}, dir: s.Dir}
 	for _, h := range list.Hosts {
 		p.hosts[h.Name] = &hostPlan{name: h.Name, steps: h.Steps, logins: h.Logins, unsure: list.Incomplete != ""}
-		if list.Incomplete != change.Killed { // the record of a killed run names the task that was running
+		if !list.Killed { // the record of a killed run names the task that was running
 			p.hosts[h.Name].lost = list.Incomplete
 		}
 	}

@@ -88,7 +88,11 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 			case c.Reversal != wire.ReversalNone:
 				reversible = true
 				if !kept {
-					add(u.staying(s, c, u.whyNoData(s), true))
+					it := u.staying(s, c, u.whyNoData(s), true)
+					if u.unread == nil {
+						it.Detail = wire.DetailNoUndoData
+					}
+					add(it)
 				}
 			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last
 			case (!s.Private && !strings.Contains(c.Name, record.Hidden)) || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
@@ -97,7 +101,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 		}
 		if s.NotUndoable != "" {
 			task := wire.Change{Kind: wire.ChangeExternal, Name: "task", Reversal: wire.ReversalNone}
-			add(u.staying(s, task, s.NotUndoable, changesHost(s.NotUndoable)))
+			add(u.staying(s, task, s.NotUndoable, !s.OffHost))
 		}
 		if s.Omitted > 0 && !kept && !slices.Contains(u.awaited, s.User) {
 			u.noteGap(u.whyNoData(s))
@@ -114,7 +118,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 		u.noteGap(fmt.Sprintf("the record has changes of %d tasks, but the host has undo data of only %d", expected, stored))
 	}
 	for _, l := range u.hostPlan.logins {
-		if u.unsure && changesHost(l.NotUndoable) {
+		if u.unsure && !l.OffHost {
 			u.noteGap(l.NotUndoable)
 		} else if u.unsure {
 			u.note(l.NotUndoable)
@@ -144,12 +148,6 @@ func isLost(c wire.Change, hasStore bool) bool {
 		return strings.HasPrefix(c.Name, wire.HomeRemoval)
 	}
 	return c.Kind != wire.ChangeProgram && !hasStore
-}
-
-// changesHost reports whether a task without undo data acted on the host itself. One that ran on
-// the controller, such as a call of an API, only has effects.
-func changesHost(notUndoable string) bool {
-	return notUndoable != change.ReasonLocal && notUndoable != change.ReasonPlugin
 }
 
 // whyNoData says why no store has the changes of a step. A store reports expired data itself.
@@ -211,7 +209,7 @@ func (u *hostUndo) excuseCacheUpdates(items []wire.UndoItem) {
 
 // runsApt reports whether a change is a run of apt that has ended.
 func runsApt(c wire.Change) bool {
-	named := (c.Name == "apt-get" || c.Name == "apt") && strings.Contains(c.Note, "outside tracked directories")
+	named := (c.Name == "apt-get" || c.Name == "apt") && c.Untracked
 	return c.Kind == wire.ChangeProgram && named
 }
 

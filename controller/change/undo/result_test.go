@@ -12,7 +12,7 @@ import (
 func TestHarmlessLeftoversLeaveAHostUndone(t *testing.T) {
 	account := wire.Change{Kind: wire.ChangeUser, Name: "postfix", Reversal: wire.ReversalNone, Observed: true}
 	conffile := wire.Change{Kind: wire.ChangeFile, Name: "/etc/postfix/main.cf", Reversal: wire.ReversalNone, Observed: true}
-	aptGet := wire.Change{Kind: wire.ChangeProgram, Name: "apt-get", Reversal: wire.ReversalNone, Note: "effects outside tracked directories are unknown"}
+	aptGet := wire.Change{Kind: wire.ChangeProgram, Name: "apt-get", Reversal: wire.ReversalNone, Untracked: true}
 	step := func(action string, changes ...wire.Change) change.Step {
 		return change.Step{Task: "T", Action: action, Changes: changes}
 	}

@@ -2,7 +2,6 @@ package playbookcmd
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"volant/controller/change/plan"
@@ -32,13 +31,13 @@ func secretsByVariable(digests string) map[string]string {
 func (p *runner) staleInputs(key *plan.Key, sources *plan.Sources) error {
 	digests, _ := p.Getenv(jobenv.SecretDigests)
 	sources.Secrets = secretsByVariable(digests)
-	differences := p.applying.plan.Stale(key, sources)
+	differences, secretChanged := p.applying.plan.StaleWithSecrets(key, sources)
 	if len(differences) == 0 {
 		return nil
 	}
 
 	_, isStage := p.Getenv(jobenv.PartOfPlan)
-	if isStage && slices.ContainsFunc(differences, func(d string) bool { return strings.HasPrefix(d, plan.SecretPrefix) }) {
+	if isStage && secretChanged {
 		return staleWith(adviceAfterRotation, differences)
 	}
 	return stale(differences...)

@@ -109,7 +109,7 @@ func (b *alertBatch) resolve(ctx context.Context, tx *store.Tx) (statuses []mode
 		}
 		var resolved bool
 		if resolved, err = tx.AlertsResolved(ctx, q); resolved {
-			_, err = requests.Transition(ctx, tx, q, queue.Cancel, requests.Because(model.CauseCanceled, resolvedMessage))
+			_, err = requests.Transition(ctx, tx, q, queue.Cancel, requests.Because(model.CauseResolved, resolvedMessage))
 			err = cmp.Or(err, auth.Audit(ctx, tx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+resolvedMessage))
 		}
 	}
@@ -202,7 +202,7 @@ func reopenAlert(ctx context.Context, tx *store.Tx, s *model.AlertStatus, now ti
 	}
 	q, err := tx.Request(ctx, s.Request)
 	s.Result = ""
-	if q == nil || !q.State.Open() && q.Started.IsZero() && q.Error == resolvedMessage {
+	if q == nil || q.Cause == model.CauseResolved {
 		s.Request = 0
 	}
 	return err

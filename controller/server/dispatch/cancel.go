@@ -58,6 +58,7 @@ func (dq *Queue) stop(ctx context.Context, q *model.Request, cause model.Cause, 
 	err := dq.Requests.Apply(ctx, q, queue.Interrupt, func(next *model.Request) {
 		next.Cause = cause
 		next.Error = message
+		next.TimedOut = q.TimedOut
 		next.Interrupts++
 		if own {
 			next.InterruptsSent = next.Interrupts
@@ -110,7 +111,7 @@ func (dq *Queue) enforceLimits(ctx context.Context, q *model.Request) {
 	}
 }
 
-// exceeded names the limit of r that a run has exceeded, or returns "".
+// exceeded names the limit of r that a run has exceeded, or returns "". It sets q.TimedOut.
 func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) (why string) {
 	started := q.Started
 	if l := dq.Executor.Processes.Get(q); !l.Started.IsZero() {
@@ -120,7 +121,8 @@ func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) 
 		r.Timeout = cmp.Or(r.Timeout, watchTimeout)
 	}
 	if r.Timeout > 0 && dq.Now().Sub(started) > r.Timeout {
-		return executor.TimeoutReason + " of " + r.Timeout.String()
+		q.TimedOut = true
+		return "it exceeded the timeout of " + r.Timeout.String()
 	}
 
 	if p := q.Options.Parent; p != nil && p.Kind == model.StageSlice {

@@ -32,6 +32,7 @@ func TestUndoOfAReplacedRolloutHoldsAndRejectsNothing(t *testing.T) {
 			t.Errorf("expected four hosts that are left alone, got %+v", n)
 		}
 		r.expectHeld(t, "after the undo")
+		r.expectHostStatus("web1", model.HostInSync)
 		if got := r.rollBack("").Content.Commit; got != earlier {
 			t.Errorf("expected %s to stay a release, got a rollback to %s", earlier, got)
 		}

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -68,14 +67,11 @@ func (e Linux) Await(q *model.Request) bool {
 	}
 }
 
-// TimeoutReason is part of the error of a request that was stopped for its timeout.
-const TimeoutReason = "it exceeded the timeout"
-
 // Interrupt implements System.
 func (e Linux) Interrupt(q *model.Request, child *os.Process) error {
 	if q.Cause == model.CauseStopped {
 		limit := jobenv.MaxFailuresSignal
-		if strings.Contains(q.Error, TimeoutReason) {
+		if q.TimedOut {
 			limit = jobenv.TimeoutSignal
 		}
 		_ = e.signal(q, child, limit) // it only selects the message

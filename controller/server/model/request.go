@@ -30,6 +30,7 @@ const (
 	CauseRejected    Cause = "rejected"     // by an approver
 	CauseExpired     Cause = "expired"      // nobody approved it in time, or before its project changed
 	CauseSuperseded  Cause = "superseded"   // another request does its work
+	CauseResolved    Cause = "resolved"     // its alerts were resolved before it started
 	CauseNotAdmitted Cause = "not_admitted" // the rules do not allow it, or its options are invalid
 	CauseStartFailed Cause = "start_failed" // the process did not start or left no record
 	CauseStopped     Cause = "stopped"      // by the job's timeout or stop_above
@@ -82,6 +83,8 @@ type Request struct {
 	Run     string // the ID of its record
 
 	Interrupts, InterruptsSent int64
+	// TimedOut says with CauseStopped that the limit was the timeout. It is not stored.
+	TimedOut bool
 
 	Attempt  int   // 1, and higher for retries
 	MayRetry bool  // decided at the start

@@ -46,6 +46,7 @@ type Unwatched struct {
 	Kind   string `json:"kind"`
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
+	Denied bool   `json:"denied,omitempty" doc:"A root watcher would watch it"`
 }
 
 // Remediation makes a request repair drift with the content of an earlier run of its job.

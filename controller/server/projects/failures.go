@@ -47,6 +47,7 @@ func (s *state) setErrors(r results) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := *s.current
+	p.awaitsFetch = false
 	p.Errors, p.Outdated = nil, false
 	for _, kind := range model.FailureKinds {
 		if text := r[kind].Message; text != "" {

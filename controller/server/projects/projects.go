@@ -37,13 +37,13 @@ type Project struct {
 	text         []byte   // the volant.yml that has Jobs
 	requirements []string // files, relative to Path
 	branches     string   // see WithBranches
+
+	awaitsFetch bool // the first fetch has neither succeeded nor failed
 }
 
 // rereadAfter is the least time for which a directory is cached while its volant.yml is
 // unchanged. The files that it names may come and go.
 const rereadAfter = 5 * time.Second
-
-const firstFetch = "The first fetch has not finished."
 
 // List returns all projects, sorted by name.
 func (m *Manager) List() (out []*Project) {
@@ -69,7 +69,7 @@ func (s *state) get() *Project {
 	case s.Git == "":
 		s.current = &Project{Name: s.name}
 	default:
-		s.current = &Project{Name: s.name, Errors: []string{firstFetch}}
+		s.current = &Project{Name: s.name, Errors: []string{"The first fetch has not finished."}, awaitsFetch: true}
 		if commit := s.linkedCommit(); commit != "" {
 			s.current = s.readCommit(commit)
 		}
@@ -82,7 +82,7 @@ func (s *state) get() *Project {
 func (m *Manager) NeverValid(ctx context.Context, name string) (bool, error) {
 	s := m.state(name)
 	p := s.get()
-	if p.text != nil || p.Commit != "" || slices.Contains(p.Errors, firstFetch) {
+	if p.text != nil || p.Commit != "" || p.awaitsFetch {
 		return false, nil
 	}
 

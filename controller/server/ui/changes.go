@@ -46,7 +46,8 @@ var changeLabels = map[string]statusLabel{
 // changeLabel returns one of changeLabels. check is whether an undo is only a preview.
 func changeLabel(state any, check bool) statusLabel {
 	l := cmp.Or(changeLabels[fmt.Sprint(state)], statusLabel{"none", "Not listed"})
-	if check && slices.Contains([]string{"Undone", "Partly undone", "Left alone"}, l.Word) {
+	predicted := []record.UndoState{record.HostUndone, record.HostPartlyUndone, record.HostLeftAlone}
+	if check && slices.Contains(predicted, record.UndoState(fmt.Sprint(state))) {
 		l.Word = "Would be " + strings.ToLower(l.Word)
 	}
 	return l

@@ -25,7 +25,7 @@ type hostWatch struct {
 
 // NeedsRoot reports whether a root watcher would watch more.
 func (w hostWatch) NeedsRoot() bool {
-	return !w.Root && slices.ContainsFunc(w.Unwatched, func(u model.Unwatched) bool { return strings.Contains(u.Reason, "permission denied") })
+	return !w.Root && slices.ContainsFunc(w.Unwatched, func(u model.Unwatched) bool { return u.Denied })
 }
 
 func (p *fleetPages) hostWatching(ctx context.Context, h *runindex.Host) (out hostWatching, err error) {

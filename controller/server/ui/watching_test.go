@@ -21,7 +21,7 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 		s.add(sample.Run{Job: "infra/" + job, Request: 1, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
 	}
 	statuses := []model.WatchStatus{{
-		Host: "web1", Watched: 7, NotWatched: 3, DelayedUntil: time.Now(), Unwatched: []model.Unwatched{{Kind: "file", Name: "/root/<b>", Reason: "permission denied"}},
+		Host: "web1", Watched: 7, NotWatched: 3, DelayedUntil: time.Now(), Unwatched: []model.Unwatched{{Kind: "file", Name: "/root/<b>", Reason: "permission denied", Denied: true}},
 	}}
 	for _, host := range sample.Names("db", 25) {
 		statuses = append(statuses, model.WatchStatus{Host: host, Problem: "<i>no route"})

@@ -43,7 +43,7 @@ func (j *job) status(name string, b *budget.Budget, now time.Time) *model.WatchS
 			s.DelayedUntil = b.PausedUntil(j.String(), name).UTC().Truncate(time.Second)
 		}
 		for _, u := range hint.Unwatched[:min(len(hint.Unwatched), wire.MaxHintExcluded)] {
-			s.Unwatched = append(s.Unwatched, model.Unwatched{Kind: clip(string(u.Resource.Kind)), Name: clip(u.Resource.Name), Reason: clip(u.Reason)})
+			s.Unwatched = append(s.Unwatched, model.Unwatched{Kind: clip(string(u.Resource.Kind)), Name: clip(u.Resource.Name), Reason: clip(u.Reason), Denied: u.Denied})
 		}
 	}
 	return s

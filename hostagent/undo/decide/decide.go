@@ -44,7 +44,7 @@ func (o Options) judge(it *Item) (action Action, stops bool) {
 	var shown Finding
 	if len(it.Findings) > 0 {
 		shown = slices.MinFunc(it.Findings, func(a, b Finding) int { return cmp.Compare(o.rank(a), o.rank(b)) })
-		action.Cause, action.Reason = shown.Cause, shown.Reason
+		action.Cause, action.Reason, action.Detail = shown.Cause, shown.Reason, shown.Detail
 	}
 	if it.Kept {
 		action.Verb = Keep
@@ -129,7 +129,11 @@ func (d *decision) leaveHolders(i int) {
 	leave := func(key Key, format string) {
 		holder, ok := d.findNew(key.Kind, key.Name)
 		if ok && d.plan.Items[holder].Verb == Restore && !d.Items[holder].Packaged {
-			d.add(holder, Note(fmt.Sprintf(format, d.describe(i))))
+			note := Note(fmt.Sprintf(format, d.describe(i)))
+			if key.Kind == wire.ChangeFile {
+				note.Detail = wire.DetailHoldsKept
+			}
+			d.add(holder, note)
 			d.leaveHolders(holder)
 		}
 	}

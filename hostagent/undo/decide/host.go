@@ -61,6 +61,7 @@ type Finding struct {
 	// Cause is empty for a finding that stops nothing.
 	Cause  wire.UndoCause
 	Reason string
+	Detail wire.UndoDetail
 	// Stays says that not even an override restores the item.
 	Stays bool
 	// Harmless says that the host counts as undone although the item stays.
@@ -133,7 +134,7 @@ type Item struct {
 // Add adds a finding, unless the item has one that differs only in its reason.
 func (it *Item) Add(f Finding) {
 	same := func(other Finding) bool {
-		other.Reason = f.Reason
+		other.Reason, other.Detail = f.Reason, f.Detail
 		return other == f
 	}
 	if !slices.ContainsFunc(it.Findings, same) {
@@ -191,9 +192,10 @@ const (
 // Action is a decision with its reason.
 type Action struct {
 	Verb Verb
-	// Cause and Harmless are those of wire.UndoItem.
+	// Cause, Detail and Harmless are those of wire.UndoItem.
 	Cause    wire.UndoCause
 	Reason   string
+	Detail   wire.UndoDetail
 	Harmless bool
 	// Lock says that a new user who stays loses its login and groups.
 	Lock bool

@@ -42,12 +42,13 @@ func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) [
 		if !differ(before, after) || t.belowUnread(s, path) {
 			continue
 		}
-		o := resource.Observation{Kind: wire.ChangeFile, Name: path, Unrestorable: cmp.Or(overlap.all, s.obstacle(path, before, after, foreign))}
+		why, byOther := s.obstacle(path, before, after, foreign)
+		o := resource.Observation{Kind: wire.ChangeFile, Name: path, Unrestorable: cmp.Or(overlap.all, why), ByOther: byOther && overlap.all == ""}
 		if o.Unrestorable == "" && overlap.shared && t.shared(s, path) {
 			o.Unrestorable = overlapped
 		}
 		if who, ok := foreign[path]; ok && who != inferred { // the inference does not cover this process's own writes
-			o.Foreign, o.Unrestorable = true, ByOther+who
+			o.Foreign, o.ByOther, o.Unrestorable = true, true, ByOther+who
 		}
 		o.Anonymous = t.anonymous(path)
 		o.Directory = t.stateBefore(s, filepath.Dir(path))
@@ -145,27 +146,28 @@ func (t *tree) belowUnread(s *span, path string) bool {
 	return false
 }
 
-// obstacle says why a change cannot be restored, or is "".
-func (s *span) obstacle(path string, before, after *entry, foreign map[string]string) string {
+// obstacle says why a change cannot be restored, or is "". byOther is as in
+// resource.Observation.
+func (s *span) obstacle(path string, before, after *entry, foreign map[string]string) (why string, byOther bool) {
 	if withinAny(path, s.remounted) {
-		return "a file system was mounted or unmounted there, or the tracked directory was moved"
+		return "a file system was mounted or unmounted there, or the tracked directory was moved", false
 	}
 	for at, below := path, ""; at != below; at, below = filepath.Dir(at), at {
 		if who, ok := foreign[at]; ok {
-			return ByOther + who
+			return ByOther + who, true
 		}
 	}
 	if before != nil && before.unread != "" {
-		return before.unread
+		return before.unread, false
 	}
 	if before != nil && before.read.partial {
-		return notKept
+		return notKept, false
 	}
 	if after == nil {
-		return ""
+		return "", false
 	}
 	if user := s.tree.user; user != 0 && int64(after.uid) != user && (before == nil || before.id.Ino != after.id.Ino) {
-		return ByOther + " (of another user)"
+		return ByOther + " (of another user)", true
 	}
-	return after.unread
+	return after.unread, false
 }

@@ -152,6 +152,8 @@ type Observation struct {
 	Load func() ([]byte, error)
 	// Unrestorable says why the change is only reported. It is empty for one that can be reversed.
 	Unrestorable string
+	// ByOther says that this is because another process or user may have made the change.
+	ByOther bool
 	// Foreign says that another process wrote the file, so that even a described change of it must stay.
 	Foreign bool
 	// Anonymous says that the kernel did not tell which process made the change.
