@@ -127,9 +127,15 @@ func TestResumedWaveKeepsItsSuccesses(t *testing.T) {
 
 func TestWaveWithFailedHostsIsNotCalledSucceeded(t *testing.T) {
 	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
-	wave := model.Stage{Kind: model.StageWave, State: model.StageSucceeded, Hosts: []string{"a"}, Attempts: []model.Attempt{{Failed: []string{"a"}}}}
+	wave := model.Stage{Kind: model.StageWave, State: model.StageSucceeded, Hosts: []string{"a", "b"}, Attempts: []model.Attempt{{Failed: []string{"a"}}}}
 	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineRollout, State: model.PipelineRunning, Stages: []model.Stage{wave}})
 	s.expect("/pipelines/1", "Failures tolerated")
+
+	wave.Hosts = []string{"a"}
+	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineRollout, State: model.PipelineRunning, Stages: []model.Stage{wave}})
+	if page := s.get("/pipelines/2", http.StatusOK); strings.Contains(page, "Failures tolerated") || !strings.Contains(page, ">Failed<") {
+		t.Errorf("expected a wave without a successful host to have failed, got %s", page)
+	}
 }
 
 func TestListsMarkAPipelineInCheckMode(t *testing.T) {
