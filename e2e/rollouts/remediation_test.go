@@ -72,6 +72,55 @@ func TestEditIsFoundAndRepaired(t *testing.T) {
 	s.shows("/api/v2/hosts/h1", `"status":"pending`)
 }
 
+// TestEditAfterARollbackIsRepaired leaves the rejected commit as the newest one.
+func TestEditAfterARollbackIsRepaired(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	l := harness.NewLab(t, "process", "1")
+	conf := l.File("hosts/app.conf", "")
+	const job = "jobs:\n  site: {playbook: site.yml, inventory: hosts, watch: true, %s}\n"
+	s := &site{t: t, git: gittest.New(t)}
+	s.commit(map[string]string{
+		"volant.yml": fmt.Sprintf(job, ""),
+		"hosts":      read(t, l.Inventory()),
+		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Configure, template: {src: app.j2, dest: '" + conf + "'}}\n",
+	})
+	s.serve(l, "")
+	for _, version := range []string{"released\n", "rejected\n"} {
+		s.shows(strings.Replace(s.rollOut(version), "pipelines", "requests", 1), `"status":"finished"`)
+	}
+	var rollback struct{ ID int64 }
+	s.call("jobs/infra/site/rollback", "{}", &rollback)
+	s.shows(fmt.Sprint("/api/v2/requests/", rollback.ID), `"status":"finished"`)
+	s.shows("/api/v2/hosts/h1", `"next":{"action":"nothing","reason":"in_sync"}`)
+
+	l.File("hosts/app.conf", "edited\n")
+	s.shows("/hosts/h1", "A check has found that the host has changed; correct the project or roll the job back")
+	s.shows("/hosts/h1", "&#43;released")
+
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 1h}")})
+	s.sync()
+	s.shows("/api/v2/hosts/h1", `"reasons":["drift"],"next":{"action":"apply","reason":"remediate","due_at":`)
+	s.expectOutput("the server will repair the drift after the grace period.", "hosts", "h1")
+
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "")})
+	s.sync()
+	s.shows("/api/v2/hosts/h1", `"reason":"rejected"`)
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s}")})
+	s.sync()
+	s.shows("/api/v2/hosts/h1", `"summary":"The last check found no difference; nothing needs to be done."`)
+	if got := read(t, conf); got != "released\n" {
+		t.Errorf("expected the released content, got %q", got)
+	}
+
+	// A check that a user or a schedule requests has the rejected commit.
+	s.call("jobs/infra/site/launch", `{"check": true}`, nil)
+	s.shows("/api/v2/requests?status=finished", "Pending changes may hide drift")
+	l.File("hosts/app.conf", "edited again\n")
+	testwait.Until(t, "the released content is restored", func() bool { return read(t, conf) == "released\n" })
+	s.shows("/api/v2/hosts/h1", `"reason":"in_sync"`)
+}
+
 // TestRemediation repairs drift while a commit is pending, until the drift has returned too often.
 func TestRemediation(t *testing.T) {
 	harness.SystemTier(t)

@@ -38,6 +38,9 @@ func (o *actionOptions) start(p *cli.Process, all any, args []string) (*remote, 
 		return nil, cli.UsageError("%q is not a valid argument of %s %s", names[0], p.Name, action)
 	}
 	o.Action = action
+	if len(names) > 0 { // it is the first word if the action was left out
+		o.Name = names[0]
+	}
 	return o.connect(p)
 }
 

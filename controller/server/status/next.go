@@ -62,7 +62,7 @@ type Attempt struct {
 type Policy struct {
 	// Checks says that the job has watch or converge.
 	Checks bool
-	// CheckRefusal describes why the job admits no check, as when it needs a secret answer, or is "".
+	// CheckRefusal describes why the job admits no check, such as a secret prompt, or is "".
 	CheckRefusal string
 	// Converge is set if the host lacks the release or its inputs, and the job has converge or a
 	// rollback has left the host out.
@@ -72,7 +72,8 @@ type Policy struct {
 	// CatchUp says that the host has missed the last run, and a schedule repeats that for it.
 	CatchUp bool
 
-	// Unadmitted says that a converging job has yet to configure the machine, and so may not trust it.
+	// Unadmitted says that a converging job has yet to configure the machine, which a check would
+	// give the job's secrets.
 	Unadmitted bool
 	Offline    bool  // its outbound agent is not connected
 	Held       bool  // after an undo, a rollback, a lockout or a failed gate
