@@ -135,7 +135,7 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 			text += "; the host has since left the job or was replaced"
 		}
 		d.add("Job "+j.Job, text)
-		d.add("  Summary", firstLine(j.Summary))
+		d.add("  Summary", j.Summary)
 		for _, f := range j.Findings {
 			d.add("  Cause", f.cause())
 		}
