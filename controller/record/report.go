@@ -115,6 +115,8 @@ type TaskReport struct {
 	// Outcomes has a character for each host of the play, in its order. Trailing hosts
 	// without one may be left out.
 	Outcomes []byte `json:"-"`
+	// ByCondition has the hosts of Outcomes.ByCondition.
+	ByCondition map[string]bool `json:"-"`
 
 	delegate string // unless a result names another
 	noLog    bool
@@ -323,6 +325,13 @@ func (b *Builder) outcomes(l *Outcomes) {
 			b.out.Weight++
 		}
 		t.Outcomes[i] = l.Outcomes[i]
+	}
+	for _, i := range Numbers(l.ByCondition, len(b.play.Hosts)) {
+		if t.ByCondition == nil {
+			t.ByCondition = map[string]bool{}
+		}
+		t.ByCondition[b.play.Hosts[i]] = true
+		b.weigh(30)
 	}
 	s, sum := l.Spent, &b.out.Spent
 	if s != nil {

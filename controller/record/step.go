@@ -24,6 +24,8 @@ type step struct {
 	wall     time.Duration
 	spent    events.Timing
 
+	byCondition []int // see Outcomes
+
 	items  []string // a text for each host that ended
 	labels []any    // of the items, on hosts that have the usual ones
 	other  map[string][]json.RawMessage
@@ -213,6 +215,9 @@ func (r *Recorder) result(e events.Result) {
 	s.outcomes, s.took = padded(s.outcomes, at+1), padded(s.took, at+1)
 	s.outcomes[at], s.took[at] = c, tookChar(e.Timing.Total)
 	s.last = at
+	if c == Skipped && e.Task.Check && e.Task.Unjudged != "" && skippedByCondition(e.Outcome.Value) {
+		s.byCondition = append(s.byCondition, at)
+	}
 	r.progress.set(e.Task.ID, at, c)
 	s.items = append(s.items, string(loop.items))
 	if !s.shareLabels(loop.labels) {
@@ -227,6 +232,27 @@ func (r *Recorder) result(e events.Result) {
 	s.spent.Wire += t.Wire
 	s.spent.Host += t.Host
 	s.spent.Barrier += t.Barrier + t.Queue
+}
+
+// skippedByCondition reports whether a real run would also have skipped a task, or all of its items.
+func skippedByCondition(result *value.Dict) bool {
+	if result == nil {
+		return false
+	}
+	if condition, has := result.Get("false_condition"); has {
+		return !strings.Contains(value.Str(condition), "check_mode")
+	}
+
+	items, isLoop := result.Lookup("results").(*value.List)
+	if !isLoop {
+		return false
+	}
+	for _, item := range items.Items {
+		if itemResult, _ := item.(*value.Dict); !skippedByCondition(itemResult) {
+			return false
+		}
+	}
+	return true
 }
 
 // padding is what padded appends.
@@ -395,6 +421,7 @@ func (r *Recorder) endStep() {
 		return
 	}
 	l := &Outcomes{Task: s.task.ID, Outcomes: string(s.outcomes), Took: string(s.took), At: r.at(), Wall: s.wall.Milliseconds(), Spent: spentOf(s.spent)}
+	l.ByCondition = Ranges(s.byCondition)
 	for _, items := range s.items {
 		if items != "" {
 			// The hosts share these labels, so a secret of any of them is hidden.

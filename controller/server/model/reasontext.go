@@ -22,7 +22,6 @@ var reasonTexts = map[ReasonKind]string{
 	ReasonPartialRun:   "A run with launch options, or one that was killed, may have applied a part of another revision",
 	ReasonDelegated:    "A run that did not complete has changed the host on behalf of others",
 	ReasonUnevaluated:  unevaluatedText,
-	ReasonUnapplied:    unevaluatedText,
 
 	ReasonAdhoc:        "An ad hoc command may have changed the host",
 	ReasonOtherMachine: "Another job has found that the host may be another machine",
@@ -106,6 +105,11 @@ func (e Event) Cause() string {
 		return fmt.Sprintf("The task %q failed", e.Names[0])
 	case ReasonHandlersDue:
 		return "These handlers are due until a user runs the job: " + strings.Join(e.Names, ", ")
+	case ReasonUnapplied:
+		if len(e.Names) == 0 {
+			return unevaluatedText
+		}
+		return fmt.Sprintf("The check has skipped commands or other tasks, such as %q, and no complete run shows that the host has had them", e.Names[0])
 	case ReasonGateFailed:
 		return fmt.Sprintf("Rollout %d failed a gate", e.Request)
 	case ReasonUndone, ReasonUndoFailed, ReasonLockout:

@@ -147,3 +147,28 @@ func TestRestartIsNoDifference(t *testing.T) {
 	f.run(check)
 	f.states("after a check with a reload", model.States{Hosts: 4, InSync: 3, Drifted: 1})
 }
+
+func TestCommandWithAFalseConditionIsNoDoubt(t *testing.T) {
+	skipped := func(condition string) sample.Outcome {
+		o := sample.Outcome{Is: record.Skipped}
+		if condition != "" {
+			o.Fields = map[string]any{"false_condition": condition}
+		}
+		return o
+	}
+	conditions := map[string][2]string{
+		"db1":  {"not data.stat.exists", "initdb is changed"},
+		"web1": {"", "initdb is changed"},
+		"web2": {"not ansible_check_mode", "initdb is changed"},
+	}
+	check := sample.Run{Job: "p/site", Check: true, Hosts: four[:3], Tasks: []sample.Task{{Name: "Configure"}}}
+	for i, name := range []string{"Initialize", "Load"} {
+		check.Tasks = append(check.Tasks, sample.Task{Name: name, Unjudged: "a command", On: func(host string) sample.Outcome { return skipped(conditions[host][i]) }})
+	}
+
+	f := newFixture(t)
+	f.run(check)
+	f.expectStatus("with only false conditions", "p/site", "db1", model.HostInSync)
+	f.expectStatus("with a condition about check mode", "p/site", "web2", model.HostUnknown)
+	f.expectFindings("with a command that check mode skips", "unknown", "unknown "+model.Event{Kind: model.ReasonUnapplied, Names: []string{"Initialize"}}.Text())
+}

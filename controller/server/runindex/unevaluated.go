@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"volant/controller/record"
@@ -23,13 +24,15 @@ func (x *indexer) noteSkipped(ctx context.Context) error {
 		}
 		for host, outcome := range t.ByHost {
 			if v := x.visits[host]; v != nil && outcome == record.Skipped {
-				v.Skipped = true
+				v.Skipped = v.Skipped || !t.ByCondition[host]
 				if v.Found == model.HostInSync {
 					skipped[host] = append(skipped[host], t)
 				}
 			}
 		}
 	}
+	// A false condition may rest on the result of a skipped command. Without one, it is reliable.
+	maps.DeleteFunc(skipped, func(host string, _ []*record.TaskReport) bool { return !x.visits[host].Skipped })
 	if len(skipped) == 0 {
 		return nil
 	}
@@ -44,17 +47,21 @@ func (x *indexer) noteSkipped(ctx context.Context) error {
 		hasRelease := history.Released != nil && applied.Of(history.Released.ID)
 		isIncomplete := applied.Incomplete || (applied.PartOf != "" && !hasRelease)
 		wasInSync := x.before[x.hosts[host]].Status == model.HostInSync
-		if !hasRun || edited[host] || (isIncomplete && !wasInSync) {
-			x.addEvent(host, model.Event{Kind: model.ReasonUnapplied})
+		task := edited[host]
+		if !hasRun || (isIncomplete && !wasInSync) {
+			task = skipped[host][0]
+		}
+		if task != nil {
+			x.addEvent(host, model.Event{Kind: model.ReasonUnapplied, Names: []string{clipped(task.Name, maxTitle)}})
 		}
 	}
 	return err
 }
 
-// hostsWithEditedTasks returns the hosts for which a file that can affect a skipped task has
-// changed since their last run. It returns none for the plan of a request, which lists those tasks
+// hostsWithEditedTasks returns, by host, a skipped task that a file can affect which has changed
+// since the host's last run. It returns none for the plan of a request, which lists those tasks
 // itself and may never be applied.
-func (x *indexer) hostsWithEditedTasks(ctx context.Context, skipped map[string][]*record.TaskReport, history revision.History) (map[string]bool, error) {
+func (x *indexer) hostsWithEditedTasks(ctx context.Context, skipped map[string][]*record.TaskReport, history revision.History) (map[string]*record.TaskReport, error) {
 	if x.request == nil || x.isPlan() {
 		return nil, nil
 	}
@@ -73,7 +80,7 @@ func (x *indexer) hostsWithEditedTasks(ctx context.Context, skipped map[string][
 	now := contentOf(x.report)
 	now.run = x.run
 	groups := groupsByHost(x.report)
-	edited := map[string]bool{}
+	edited := map[string]*record.TaskReport{}
 	for id, hosts := range hostsByRun {
 		var c *comparison // stays nil if the run was deleted, so any file may have changed
 		run, err := x.tx.RunContent(ctx, id)
@@ -87,9 +94,12 @@ func (x *indexer) hostsWithEditedTasks(ctx context.Context, skipped map[string][
 			continue
 		}
 		for _, host := range hosts {
-			edited[host] = c == nil || slices.ContainsFunc(skipped[host], func(t *record.TaskReport) bool {
-				return c.pending(host, groups[host], &record.Finding{Task: t.Name, Path: t.Path})
+			i := slices.IndexFunc(skipped[host], func(t *record.TaskReport) bool {
+				return c == nil || c.pending(host, groups[host], &record.Finding{Task: t.Name, Path: t.Path})
 			})
+			if i >= 0 {
+				edited[host] = skipped[host][i]
+			}
 		}
 	}
 	return edited, nil
