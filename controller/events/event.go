@@ -296,6 +296,9 @@ type Outcome struct {
 	// Target is a keyed digest of the action and its arguments without the content, if the action
 	// determines all content of one file. Otherwise it is "".
 	Target string
+	// Kept is the path of a file that the task manages and has not had to change, or "". It is set
+	// only together with Input, and not for a task whose names are hidden.
+	Kept string
 	// OnlyRestarts means that the task or item restarts or reloads a service, and changes nothing
 	// else.
 	OnlyRestarts bool

@@ -132,6 +132,8 @@ type (
 		// Inputs has the hosts that had each part of an events.Outcome.Input or a Target, as
 		// Ranges of Hosts.Hosts. Only runs that a server starts or receives have it.
 		Inputs map[string]string `json:"inputs,omitempty"`
+		// Kept has the sorted paths that are an events.Outcome.Kept on some host.
+		Kept []string `json:"kept,omitempty"`
 	}
 	// Playbook begins a playbook.
 	Playbook struct {

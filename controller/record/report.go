@@ -25,7 +25,8 @@ type Report struct {
 	Health         []Health // in order
 	// Files and Inputs are those of the Files line.
 	Files, Inputs map[string]string
-	Reads         *Reads // nil unless a server has started the run
+	Kept          []string // of the same line
+	Reads         *Reads   // nil unless a server has started the run
 	// Updates joins the lines of that type. It is nil unless the run collects updates.
 	Updates *Updates
 	// Stopping are the hosts that were running tasks when the run was interrupted, and have not
@@ -247,6 +248,8 @@ func (b *Builder) Line(l Line) {
 		if b.out.Files == nil {
 			b.out.Files, b.out.Inputs = map[string]string{}, map[string]string{}
 		}
+		b.out.Kept = append(b.out.Kept, l.Kept...)
+		b.weigh(16*len(l.Kept), l.Kept...)
 		for digest, hosts := range l.Inputs {
 			b.out.Inputs[digest] = hosts
 			b.weigh(100, digest, hosts)

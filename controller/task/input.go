@@ -123,6 +123,27 @@ func (in *Inputs) target(action, delegate string, args *value.Dict, opened []str
 	return events.TargetPrefix + hex.EncodeToString(sum[:8])
 }
 
+// fileActions are the actions that manage the file that their arguments name.
+var fileActions = []string{"assemble", "blockinfile", "copy", "file", "get_url", "ini_file", "lineinfile", "replace", "template"}
+
+// keptFile returns the Outcome.Kept of an item that has run.
+func (it *item) keptFile(res *value.Dict) string {
+	isHidden := it.keywords.noLog || it.hidesNames(it.out.Mark)
+	if it.args.Dict == nil || res == nil || isHidden || IsChanged(res) || !slices.Contains(fileActions, actions.Short(it.resolved)) {
+		return ""
+	}
+
+	// The result has the name of the file if the argument is its directory, or starts with ~.
+	for _, d := range []*value.Dict{res, it.args.Dict} {
+		for _, key := range []string{"dest", "path", "name", "destfile"} {
+			if name, _ := d.Str(key); path.IsAbs(name) {
+				return path.Clean(name)
+			}
+		}
+	}
+	return ""
+}
+
 // testsChanged reports whether a condition asks if another task changed something.
 func testsChanged(condition any) bool {
 	text, _ := value.Text(plain(condition))

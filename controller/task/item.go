@@ -120,6 +120,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {
 		o.Input = it.input(in)
 		o.Target = in.target(actions.Short(it.resolved), it.delegate, it.args.Dict, it.used.opened)
+		o.Kept = it.keptFile(res)
 	}
 	o.OnlyRestarts = o.Status == events.OK && onlyRestarts(it.resolved, it.args.Dict, res)
 	if x.runner.opt.Explain && o.Status == events.OK {

@@ -14,6 +14,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // content tracks the files that a run has read. With it, later runs can tell whether a host or the
@@ -27,14 +28,16 @@ type content struct {
 	more  bool // than are kept: then nothing is said about any
 
 	// What follows belongs to the goroutine of the events.
-	hosts  map[string]int   // places in the inventory; nil if inputs are not recorded
-	inputs map[string][]int // the hosts that had each part of an events.Outcome.Input
+	hosts  map[string]int    // places in the inventory; nil if inputs are not recorded
+	inputs map[string][]int  // the hosts that had each part of an events.Outcome.Input
+	kept   map[string]string // the first host of each events.Outcome.Kept
 }
 
 // Bounds of the files and inputs that are kept. Further inputs are left out.
 const (
 	maxContent = 20_000
 	maxInputs  = 100_000
+	maxKept    = 5000
 )
 
 // Inputs returns what tasks need to report their input, or nil if it cannot be recorded.
@@ -50,13 +53,20 @@ func (c *Recording) Inputs(j *run.Project) *run.Inputs {
 
 // Event implements events.Callback.
 func (c *content) Event(e events.Event) {
-	var host, input, target string
+	var host, input, target, kept string
 	switch e := e.(type) {
 	case events.Item:
-		host, input, target = e.Host, e.Input, e.Target
+		host, input, target, kept = e.Host, e.Input, e.Target, e.Kept
 	case events.Result:
-		host, input, target = e.Host, e.Input, e.Target
+		host, input, target, kept = e.Host, e.Input, e.Target, e.Kept
 	}
+	if kept != "" && c.kept[kept] == "" && len(c.kept) < maxKept {
+		if c.kept == nil {
+			c.kept = map[string]string{}
+		}
+		c.kept[kept] = host
+	}
+
 	name, digest, ok := strings.Cut(input, "/")
 	place, known := c.hosts[host]
 	if !ok || !known {
@@ -73,6 +83,17 @@ func (c *content) Event(e events.Event) {
 			c.inputs[part] = append(had, place)
 		}
 	}
+}
+
+// keptFiles returns record.Files.Kept. It leaves out the paths that a record would mask or shorten.
+func (c *content) keptFiles(secrets *record.Secrets) (paths []string) {
+	for path, host := range c.kept {
+		if secrets.Change(wire.Change{Kind: wire.ChangeFile, Name: path}, host).Name == path {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 // read notes a file at its first reading.

@@ -366,6 +366,7 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 		}
 	}
 	if l := c.content.line(c.key, env.Dir, c.sources); l != nil {
+		l.Kept = c.content.keptFiles(c.r.Secrets)
 		c.r.Line(l)
 	}
 	if l := c.inputs.line(); l != nil {

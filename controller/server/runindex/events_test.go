@@ -74,6 +74,17 @@ func TestAnotherJobsChangeNeedsACheck(t *testing.T) {
 	f.expectStatus("after a check", "p/site", "web1", model.HostDrifted)
 }
 
+func TestAnotherJobsChangeOfAFileThatWasRightNeedsACheck(t *testing.T) {
+	f := newFixture(t)
+	converged := site([]string{"web1"}, nil)
+	converged.Job, converged.Lines = "p/site", []record.Line{&record.Files{Kept: []string{"/etc/motd"}}}
+	f.run(converged)
+	f.expectStatus("after its run", "p/site", "web1", model.HostInSync)
+
+	f.run(changing("p/app", "web1", wire.Change{Kind: wire.ChangeFile, Name: "/etc/motd"}))
+	f.expectStatus("after its file was overwritten", "p/site", "web1", model.HostUnknown)
+}
+
 func TestDelegateHasAStatusWhileItsChangeIsOpen(t *testing.T) {
 	deploy := func(end sample.Outcome) sample.Run {
 		return sample.Run{

@@ -13,8 +13,9 @@ import (
 	"volant/wire"
 )
 
-// The resources of a job are those that its modules have changed on any host. A run of another job
-// that changes one of them may have overwritten what the job manages, so a check must decide.
+// The resources of a job are those that its modules have changed on any host, and the files that
+// they have found right. A run of another job that changes one of them may have overwritten what
+// the job manages, so a check must decide.
 
 // maxResourceNames bounds the names in an event.
 const maxResourceNames = 3
@@ -97,15 +98,20 @@ func (x *indexer) changedResources() (byHost map[string]map[string]bool, managed
 // noteOtherJobs stores the resources of the run's job, and tells other jobs about changes of theirs.
 func (x *indexer) noteOtherJobs(ctx context.Context) error {
 	project, job := x.serverJob()
-	if job == "" || x.run.JobID == 0 || x.run.Check || x.run.State == record.StateRunning {
+	if job == "" || x.run.JobID == 0 || x.run.State == record.StateRunning {
 		return nil
 	}
 	byHost, managed := x.changedResources()
-	if len(byHost) == 0 {
-		return nil
+	for _, path := range x.report.Kept {
+		managed[clipped(path, maxTitle)] = true
 	}
-	if err := x.tx.AddJobResources(ctx, x.run, slices.Sorted(maps.Keys(managed))); err != nil {
-		return err
+	if len(managed) > 0 {
+		if err := x.tx.AddJobResources(ctx, x.run, slices.Sorted(maps.Keys(managed))); err != nil {
+			return err
+		}
+	}
+	if x.run.Check || len(byHost) == 0 {
+		return nil
 	}
 
 	all := map[string]bool{}

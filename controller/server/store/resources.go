@@ -12,7 +12,7 @@ import (
 // maxJobResources bounds the resources of a job, which may write to a new directory in each run.
 const maxJobResources = 20_000
 
-// AddJobResources stores that a run has changed resources of its job. Beyond maxJobResources, the
+// AddJobResources stores that a run has found resources of its job. Beyond maxJobResources, the
 // older ones are forgotten, except those of the first run, which has configured the hosts.
 func (tx *Tx) AddJobResources(ctx context.Context, run *IndexedRun, resources []string) error {
 	for batch := range slices.Chunk(resources[:min(len(resources), maxJobResources)], 500) {
