@@ -91,6 +91,10 @@ type Facts struct {
 	// Unreleased has the hosts that keep a newer revision which differs from the released one.
 	Unreleased map[string]bool
 
+	// Checked has the hosts whose last run is a check of the release that has evaluated every task,
+	// and has found no difference.
+	Checked map[string]bool
+
 	Doubts map[string]Doubt
 	// Follow has the inputs that both the job and its release follow.
 	Follow []string
@@ -162,6 +166,7 @@ func Decide(before State, f Facts) Decision {
 		}
 
 		isDue := d.advance(&c)
+		c.Checked = c.Waits() && c.Cause == "" && d.Checked[host]
 		d.State[host] = c
 		if isDue {
 			due = append(due, c)

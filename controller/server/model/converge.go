@@ -74,6 +74,8 @@ type Convergence struct {
 	// AwaitsTurn says that Why is only another job or a hold, so that a run may follow at any time.
 	AwaitsTurn bool `json:"awaits_turn,omitempty"`
 
+	// Checked says that the host waits for the release, although a check has found all of it there.
+	Checked bool `json:"checked,omitempty"`
 	// Cause is set if the host has had the released revision, and is why it may differ from it now.
 	Cause    ReasonKind `json:"cause,omitempty"`
 	Doubtful bool       `json:"doubtful,omitempty" doc:"No run has looked at the host since that cause"`

@@ -63,7 +63,7 @@ func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) er
 			state, known = e.memory.candidates[key]
 		}
 		if !known {
-			if state.unreleased, err = e.differsFromRelease(ctx, rb, key.applied, e.history.ByID(key.applied.Revision).Content); err != nil {
+			if state.unreleased, err = e.differsFromRelease(ctx, rb, rb.Equivalent, key.applied, e.history.ByID(key.applied.Revision).Content); err != nil {
 				return err
 			}
 			if state.outdated, err = e.outdatedKind(ctx, rb, key); err != nil {
@@ -77,9 +77,12 @@ func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) er
 	return nil
 }
 
+// equivalence is requests.Rollbacks.Equivalent or SamePlays.
+type equivalence func(ctx context.Context, project, job, run string, a, b model.Content) (bool, error)
+
 // differsFromRelease reports whether the release of a converging job has other variables or files
 // than a run had with some content.
-func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks, applied revision.Applied, content model.Content) (bool, error) {
+func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks, equivalent equivalence, applied revision.Applied, content model.Content) (bool, error) {
 	released := e.history.Released
 	if released == nil || !e.job.Converge.On {
 		return false, nil
@@ -94,7 +97,7 @@ func (e *evidence) differsFromRelease(ctx context.Context, rb requests.Rollbacks
 	if hasSameVariables := applied.Of(revision.ID(spec)); !hasSameVariables {
 		return true, nil
 	}
-	same, err := rb.Equivalent(ctx, e.project, e.job.Name, applied.Run, spec.Content, released.Content)
+	same, err := equivalent(ctx, e.project, e.job.Name, applied.Run, spec.Content, released.Content)
 	return !same, err
 }
 

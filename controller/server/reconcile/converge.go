@@ -201,6 +201,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
 	f.Removed = e.removedHosts()
 	f.Unreleased = e.unreleasedHosts()
+	f.Checked = e.provenHosts
 	events, err := rc.storeEvents(ctx, e)
 	if err != nil {
 		return s, err

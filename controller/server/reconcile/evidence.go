@@ -37,6 +37,7 @@ type evidence struct {
 	candidates map[string]candidateState // by host; see readCandidates
 	// checkedRelease has the hosts with the release whose last run is a check of it, where that matters.
 	checkedRelease map[string]bool
+	provenHosts    map[string]bool // see converge.Facts.Checked
 
 	recorded recordedSecrets // see recordSecrets
 

@@ -6,52 +6,74 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
+	"volant/controller/server/status"
 )
 
 // A check of a newer commit says little about whether a host holds the release. A check of the
-// release decides that, if it has found pending changes or follows a restore.
+// release decides that, if it has found pending changes, follows a restore, or is of a host that
+// waits for the release.
 
 // releaseCheckKey has all that the result of checksRelease depends on.
-type releaseCheckKey struct{ run, release string }
+type releaseCheckKey struct {
+	run, release string
+	clean        bool
+}
 
-// readReleaseChecks sets evidence.checkedRelease.
+// readReleaseChecks sets evidence.checkedRelease and evidence.provenHosts.
 func (e *evidence) readReleaseChecks(ctx context.Context, rb requests.Rollbacks) (err error) {
 	if !e.job.Converge.On {
 		return nil
 	}
 
 	byRun := map[releaseCheckKey]bool{}
-	e.checkedRelease = map[string]bool{}
+	e.checkedRelease, e.provenHosts = map[string]bool{}, map[string]bool{}
 	for host, r := range e.results {
 		matters := r.Found() == model.HostPending || e.rows[host].Cause == model.ReasonRestored
-		if !matters || !hasRelease(e.history, host) {
+		matters = matters && hasRelease(e.history, host)
+		mayProve := e.history.Released != nil && e.waitsAfterCleanCheck(host)
+		if !matters && !mayProve {
 			continue
 		}
 
-		key := releaseCheckKey{r.Run, e.history.Released.ID}
+		key := releaseCheckKey{r.Run, e.history.Released.ID, r.Found() == model.HostInSync}
 		isOfRelease, known := byRun[key]
 		if !known {
 			isOfRelease, known = e.memory.releaseChecks[key]
 		}
 		if !known {
-			if isOfRelease, err = e.checksRelease(ctx, rb, r.Run); err != nil {
+			if isOfRelease, err = e.checksRelease(ctx, rb, key); err != nil {
 				return err
 			}
 		}
 		byRun[key] = isOfRelease
-		e.checkedRelease[host] = isOfRelease
+		e.checkedRelease[host] = isOfRelease && matters
+		e.provenHosts[host] = isOfRelease && mayProve
 	}
 	e.memory.releaseChecks = byRun
 	return nil
 }
 
-// checksRelease reports whether a run is a check of the release, or of an equivalent revision.
-func (e *evidence) checksRelease(ctx context.Context, rb requests.Rollbacks, run string) (bool, error) {
-	q, err := rb.DB.RequestOfRun(ctx, run)
+// waitsAfterCleanCheck reports whether a host waits for the release, and its last run is a check
+// that has evaluated every task without a difference. A restore may have lost the host's run.
+func (e *evidence) waitsAfterCleanCheck(host string) bool {
+	row, last := e.rows[host], e.results[host].Facts.Last
+	isClean := last.Kind == status.CheckVisit && last.Found == model.HostInSync && !last.Partial && !last.Skipped
+	ofEarlierMachine := (row.Enrolled || row.Replaced) && last.At.Before(row.Arrived)
+	return row.Waits() && isClean && !ofEarlierMachine
+}
+
+// checksRelease reports whether a run is a check of the release, or of an equivalent revision. A
+// newer inventory file may explain a difference, but takes nothing from a check that has found none.
+func (e *evidence) checksRelease(ctx context.Context, rb requests.Rollbacks, key releaseCheckKey) (bool, error) {
+	q, err := rb.DB.RequestOfRun(ctx, key.run)
 	if q == nil || !q.Options.Check || q.Options.Undo != nil {
 		return false, err
 	}
 
-	differs, err := e.differsFromRelease(ctx, rb, revision.Applied{Revision: revision.ID(q.RunSpec), Run: run}, q.Content)
+	equivalent := rb.Equivalent
+	if key.clean {
+		equivalent = rb.SamePlays
+	}
+	differs, err := e.differsFromRelease(ctx, rb, equivalent, revision.Applied{Revision: revision.ID(q.RunSpec), Run: key.run}, q.Content)
 	return !differs, err
 }

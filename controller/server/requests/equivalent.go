@@ -18,6 +18,16 @@ import (
 // project, as before a commit and after its revert. The files are those that run and the job's last
 // run have read. It is false if either content is gone.
 func (rb Rollbacks) Equivalent(ctx context.Context, project, job, run string, a, b model.Content) (bool, error) {
+	return rb.equivalent(ctx, project, job, run, a, b, true)
+}
+
+// SamePlays is Equivalent, except that the job's inventory sources may differ, as when a commit
+// adds a host.
+func (rb Rollbacks) SamePlays(ctx context.Context, project, job, run string, a, b model.Content) (bool, error) {
+	return rb.equivalent(ctx, project, job, run, a, b, false)
+}
+
+func (rb Rollbacks) equivalent(ctx context.Context, project, job, run string, a, b model.Content, withInventory bool) (bool, error) {
 	if a == b {
 		return true, nil
 	}
@@ -47,6 +57,9 @@ func (rb Rollbacks) Equivalent(ctx context.Context, project, job, run string, a,
 		files = slices.AppendSeq(files, maps.Keys(report.Files))
 	}
 	files = slices.Compact(slices.Sorted(slices.Values(files)))
+	if !withInventory {
+		files = model.Without(files, slices.Sorted(slices.Values(runspec.Values(j.Inventory))))
+	}
 
 	firstDigest, firstErr := rb.Projects.FilesDigest(first, files)
 	secondDigest, secondErr := rb.Projects.FilesDigest(second, files)

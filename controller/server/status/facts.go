@@ -210,6 +210,6 @@ func DesiredOf(c model.Convergence) Desired {
 		return Desired{Departed: true}
 	}
 
-	lacks := c.Waits() && !c.Doubtful
+	lacks := c.Waits() && !c.Doubtful && !c.Checked
 	return Desired{Lacks: lacks, New: lacks && c.New, Unverified: c.Waits() && c.Doubtful, Failed: c.State == model.ConvergenceFailed}
 }
