@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,8 +28,28 @@ func (w *world) commit(quality string, jobs ...string) {
 		w.must(os.WriteFile(filepath.Join(w.git.Dir, job+".yml"), []byte(playbook(job, v)), 0o600))
 		w.head[job] = v
 	}
+	w.commitAll(string(v))
+}
+
+func (w *world) commitAll(message string) {
 	w.git.Git("add", "--all")
-	w.git.Git("commit", "--quiet", "--message", string(v))
+	w.git.Git("commit", "--quiet", "--message", message)
+	w.disturb()
+}
+
+// publish commits the work tree, and lets the server fetch it.
+func (w *world) publish(message string) {
+	w.commitAll(message)
+	w.must(w.server.Projects.Sync(w.t.Context(), project))
+	w.index.Changes.Add()
+}
+
+// reinstate commits an earlier version of a job, which reverts all later ones.
+func (w *world) reinstate(job string, v version) {
+	w.note("the project returns to version %s of %s", v, job)
+	w.must(os.WriteFile(filepath.Join(w.git.Dir, job+".yml"), []byte(playbook(job, v)), 0o600))
+	w.head[job] = v
+	w.publish("Return to " + string(v))
 }
 
 // revert reverts the last commit, which has changed a released job.
@@ -36,6 +57,7 @@ func (w *world) revert(job string) {
 	w.note("the last commit is reverted")
 	w.git.Git("revert", "--no-edit", "HEAD")
 	w.head[job], _ = w.released(job)
+	w.disturb()
 	w.must(w.server.Projects.Sync(w.t.Context(), project))
 	w.index.Changes.Add()
 }
@@ -77,23 +99,42 @@ func (w *world) run(job string) {
 	w.skipped.Add(int64(core.DoubleClickWithin))
 	q, err := w.server.Requests.Submit(w.ana(), project, job, model.Options{}, "")
 	if w.accepted(err, "ana runs %s", job) {
-		w.attempts[job] = append(w.attempts[job], &attempt{request: q.ID, version: w.head[job], commit: q.Content.Commit})
+		w.attempts[job] = append(w.attempts[job], &attempt{request: q.ID, version: w.head[job], commit: q.Content.Commit, inventory: w.staticInventory()})
+	}
+}
+
+// staticInventory returns the inventory of the newest commit, or nil unless it is static.
+func (w *world) staticInventory() inventory {
+	if !w.rules.static {
+		return nil
+	}
+	return maps.Clone(w.inventory)
+}
+
+// runOn requests a job on one host. Its newest version is released.
+func (w *world) runOn(job, host string) {
+	_, err := w.server.Requests.Submit(w.ana(), project, job, model.Options{Limit: host}, "")
+	if w.accepted(err, "ana runs %s on %s", job, host) {
+		w.last(job).extended = true
 	}
 }
 
 // check requests a check of a job. It has the newest commit.
 func (w *world) check(job string) {
+	w.skipped.Add(int64(core.DoubleClickWithin))
 	_, err := w.server.Requests.Submit(w.ana(), project, job, model.Options{Check: true}, "")
 	w.accepted(err, "ana checks %s", job)
 }
 
 // act takes an action on the rollout of an attempt.
 func (w *world) act(a *attempt, action model.PipelineAction) bool {
+	w.disturb()
 	return w.accepted(w.server.Rollouts.Act(w.ana(), a.request, action, "A reason."), "ana: %s rollout %d", action, a.request)
 }
 
 // undoLast undoes the last attempt of a job.
 func (w *world) undoLast(job string) bool {
+	w.disturb()
 	a := w.last(job)
 	q := w.request(a.request)
 	if q.Pipeline != "" {
@@ -106,7 +147,9 @@ func (w *world) undoLast(job string) bool {
 }
 
 // rollBack rolls a job back to the last release of another version than that of its last attempt.
-func (w *world) rollBack(job string) bool {
+func (w *world) rollBack(job string) bool { return w.rollBackWith(job, requests.RollbackOptions{}) }
+
+func (w *world) rollBackWith(job string, o requests.RollbackOptions) bool {
 	var replaced []version
 	for _, to := range slices.Backward(w.attempts[job]) {
 		if !to.releases() || to.version == w.last(job).version {
@@ -114,13 +157,16 @@ func (w *world) rollBack(job string) bool {
 			continue
 		}
 
+		w.disturb()
 		w.skipped.Add(int64(core.DoubleClickWithin))
-		q, err := w.server.Requests.Rollbacks().RollBack(w.ana(), project, job, to.commit, requests.RollbackOptions{}, "")
-		if !w.accepted(err, "ana rolls %s back to %s", job, to.version) {
+		q, err := w.server.Requests.Rollbacks().RollBack(w.ana(), project, job, to.commit, o, "")
+		if !w.accepted(err, "ana rolls %s back to %s with %+v", job, to.version, o) {
 			return false
 		}
 		replaced = slices.DeleteFunc(replaced, func(v version) bool { return v == to.version })
-		w.attempts[job] = append(w.attempts[job], &attempt{request: q.ID, version: to.version, commit: to.commit, replaces: replaced})
+		w.attempts[job] = append(w.attempts[job], &attempt{
+			request: q.ID, version: to.version, commit: to.commit, replaces: replaced, skipsUnreachable: o.SkipUnreachable, inventory: w.staticInventory(),
+		})
 		return true
 	}
 	return false
@@ -141,6 +187,7 @@ func (w *world) rotate() {
 		return nil
 	}))
 	w.changed = time.Now()
+	w.disturb()
 }
 
 // crash stops the server for a while. Runs continue.

@@ -1,7 +1,6 @@
 package truth
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,17 +13,15 @@ import (
 
 // overwrite changes a file of some jobs on a host.
 func (w *world) overwrite(host string, jobs ...string) {
-	w.note("the release of %v is overwritten on %s", jobs, host)
 	for _, job := range jobs {
-		f := maps.Clone(w.machines[host].files[job])
-		f[release] = "edited"
-		w.write(w.machines[host], job, f)
+		w.edit(host, job, release)
 	}
 }
 
 // recordAdhoc records an ad hoc command on a host.
 func (w *world) recordAdhoc(project string, outcome byte, host string, lines ...record.Line) {
 	w.note("an ad hoc command of %s runs on %s", project, host)
+	w.disturb()
 	id, err := sample.Write(string(w.index.Records()), sample.Run{
 		Begun: w.now(), Command: "adhoc", Job: project + "/adhoc", Hosts: []string{host}, Lines: lines,
 		Tasks: []sample.Task{{Name: "copy", Took: time.Millisecond, On: func(string) sample.Outcome { return sample.Outcome{Is: outcome} }}},

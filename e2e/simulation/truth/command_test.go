@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,8 @@ type command struct {
 
 	job       string
 	version   version
+	skipTags  []string // each task has its name as a tag
+	tasks     []task   // without those
 	password  string
 	plan      *plan.Plan             // that it applies
 	due       map[string]*record.Due // from earlier runs
@@ -35,6 +38,10 @@ type command struct {
 func (c *command) name() string           { return c.args[0] }
 func (c *command) has(option string) bool { return slices.Contains(c.args, option) }
 func (c *command) checks() bool           { return c.has("--check") }
+
+func (c *command) hasTask(name string) bool {
+	return slices.ContainsFunc(c.tasks, func(t task) bool { return t.name == name })
+}
 
 // options returns the values of an option.
 func (c *command) options(name string) (values []string) {
@@ -57,21 +64,36 @@ func (c *command) file(path string) string {
 
 func (c *command) lines(path string) []string { return strings.Fields(c.file(path)) }
 
-// parseCommand reads a command. all has the hosts of both sources.
-func parseCommand(cmd *exec.Cmd, passed []string, all inventory) (c *command, err error) {
+// parseCommand reads a command. all has the hosts of the sources that are not in the checkout.
+func parseCommand(cmd *exec.Cmd, passed []string, r rules, all inventory) (c *command, err error) {
 	c = &command{args: cmd.Args[1:], env: map[string]string{}, passed: passed, dir: cmd.Dir}
 	for _, variable := range cmd.Env {
 		name, value, _ := strings.Cut(variable, "=")
 		c.env[name] = value
 	}
 
-	sources := c.options("--inventory")
+	sources, skipped := c.options("--inventory"), c.options("--skip-tags")
+	if c.name() == "apply" {
+		if c.plan, err = plan.Decode([]byte(c.file(c.args[1]))); err != nil {
+			return nil, err
+		}
+		skipped = c.plan.Options.SkipTags
+	}
 	readsScript := slices.Contains(sources, script)
 	readsEnrolled := slices.ContainsFunc(sources, func(source string) bool { return source != script })
 	c.inventory = maps.Clone(all)
 	maps.DeleteFunc(c.inventory, func(_ string, e entry) bool {
 		return (e.enrolled() && !readsEnrolled) || (!e.enrolled() && !readsScript)
 	})
+	if i := slices.IndexFunc(sources, func(source string) bool { return filepath.Base(source) == hostsFile }); i >= 0 {
+		path := sources[i]
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(c.dir, path)
+		}
+		if c.inventory, err = readInventory(path); err != nil {
+			return nil, err
+		}
+	}
 
 	switch c.name() {
 	case "playbook", "plan":
@@ -81,9 +103,6 @@ func parseCommand(cmd *exec.Cmd, passed []string, all inventory) (c *command, er
 		}
 		c.job = jobs[i]
 	case "apply":
-		if c.plan, err = plan.Decode([]byte(c.file(c.args[1]))); err != nil {
-			return nil, err
-		}
 		c.job = strings.TrimSuffix(c.plan.Options.Playbooks[0], ".yml")
 	case "adhoc": // only to list all hosts
 		c.hosts = c.inventory.members("all")
@@ -93,6 +112,8 @@ func parseCommand(cmd *exec.Cmd, passed []string, all inventory) (c *command, er
 		return c, nil
 	}
 
+	c.skipTags = skipped
+	c.tasks = slices.DeleteFunc(r.tasks(c.job), func(t task) bool { return slices.Contains(skipped, t.name) })
 	c.hosts = c.inventory.members(pattern(c.job))
 	if slices.ContainsFunc(c.args, func(arg string) bool { return strings.HasPrefix(c.file(arg), "- hosts: all") }) {
 		c.hosts = c.inventory.members("all")
@@ -202,8 +223,16 @@ func (c *command) reads(readers []string, machines map[string]string) (*record.R
 
 	if len(readers) > 0 {
 		ranges := n.ranges(readers)
-		for _, name := range only(tasks[c.job], []string{secret, zone, port}) {
-			r.Variables[name] = ranges
+		for _, t := range c.tasks {
+			if slices.Contains([]string{secret, zone, port}, t.name) {
+				r.Variables[t.name] = ranges
+			}
+			if t.delegate != "" {
+				r.Peers = map[string]string{t.delegate: ranges}
+			}
+		}
+		if c.checks() && c.hasTask(register) { // the check has not evaluated one of its readers
+			delete(r.Variables, zone)
 		}
 		if c.job == lb {
 			r.Variables[port] = ranges
@@ -214,7 +243,11 @@ func (c *command) reads(readers []string, machines map[string]string) (*record.R
 			}
 		}
 	}
-	r.Values = n.values(c.inventory, slices.Collect(maps.Keys(r.Variables)))
+	names := slices.Collect(maps.Keys(r.Variables))
+	if c.hasTask(register) {
+		names = append(names, zone)
+	}
+	r.Values = n.values(c.inventory, names)
 	return r, nil
 }
 

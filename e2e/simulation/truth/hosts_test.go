@@ -5,6 +5,8 @@ import (
 	"crypto/ed25519"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -19,16 +21,20 @@ type machine struct {
 	id      string
 	created time.Time
 	online  bool
-	files   map[string]files   // by job
-	before  map[*process]files // its undo data
-	had     map[string]bool    // the jobs that have ever written to it
-	rebuilt bool               // it has the name and the keys of an earlier machine
-	seenBy  map[string]bool    // the jobs that have had a sign of this machine
+	files   map[string]files    // by directory
+	edits   map[*process][]edit // its undo data
+	had     map[string]bool     // the jobs that have ever written to it
+	rebuilt bool                // it has the name and the keys of an earlier machine
+	seenBy  map[string]bool     // the jobs that have had a sign of this machine
 	// lastWord has the jobs whose last run on it was a check that has missed it or has found that
 	// another version would change it. That status stays until the next run.
 	lastWord map[string]bool
-	// missedRollbacks counts, by job, the rollbacks that have left a rejected version on it.
-	missedRollbacks map[string]int
+
+	// The rest is by job too. edited says that someone else has written one of the job's files, and
+	// unseen that this was by hand and that no run of the job has evaluated it yet.
+	edited, unseen map[string]bool
+	proof          map[string]*process // see world.noteProof
+	skipped        map[string]bool     // the last check has skipped a command
 
 	reloadFails bool
 	unloaded    map[string]bool // the jobs whose service has not loaded its files
@@ -40,8 +46,9 @@ func (m *machine) disguised() bool { return m.rebuilt && len(m.seenBy) == 0 }
 func (w *world) newMachine() *machine {
 	return &machine{
 		id: digest(w.next()), created: w.now(), online: true,
-		files: map[string]files{}, before: map[*process]files{}, had: map[string]bool{}, seenBy: map[string]bool{},
-		lastWord: map[string]bool{}, missedRollbacks: map[string]int{}, unloaded: map[string]bool{},
+		files: map[string]files{}, edits: map[*process][]edit{}, had: map[string]bool{}, seenBy: map[string]bool{},
+		lastWord: map[string]bool{}, unloaded: map[string]bool{},
+		edited: map[string]bool{}, unseen: map[string]bool{}, proof: map[string]*process{}, skipped: map[string]bool{},
 	}
 }
 
@@ -69,14 +76,45 @@ func (w *world) change(do func()) {
 	defer w.mu.Unlock()
 	do()
 	w.changed = time.Now()
+	w.disturb()
 }
 
-func (w *world) write(m *machine, job string, f files) {
-	w.change(func() { m.files[job] = f })
-	m.had[job] = true
+// read returns the content of a file.
+func (w *world) read(at place) (text string, exists bool) {
+	if m := w.machines[at.host]; m != nil {
+		text, exists = m.files[at.dir][at.name]
+	}
+	return text, exists
 }
 
-// arrive adds a new machine to the dynamic inventory.
+// write writes a file, or removes it.
+func (w *world) write(at place, text string, exists bool) {
+	m := w.machines[at.host]
+	f := files{}
+	maps.Copy(f, m.files[at.dir])
+	f[at.name] = text
+	if !exists {
+		delete(f, at.name)
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m.files[at.dir] = f
+	w.changed = time.Now()
+}
+
+// byHand is the content of a file that someone has edited.
+const byHand = "edited"
+
+// edit changes a file of a job by hand.
+func (w *world) edit(host, job, name string) {
+	w.note("the %s of %s is edited on %s", name, job, host)
+	w.write(place{host, job, name}, byHand, true)
+	w.machines[host].edited[job] = true
+	w.disturb()
+}
+
+// arrive adds a new machine to the dynamic or the static inventory.
 func (w *world) arrive(host, group string) {
 	w.note("%s appears in the group %s", host, group)
 	m := w.newMachine()
@@ -85,6 +123,10 @@ func (w *world) arrive(host, group string) {
 		w.machines[host] = m
 		w.inventory[host] = entry{group: group, variables: variables}
 	})
+	if w.rules.static {
+		w.must(os.WriteFile(filepath.Join(w.git.Dir, hostsFile), []byte(w.inventory.text()), 0o600))
+		w.publish("Add " + host)
+	}
 }
 
 // enroll adds a new machine whose link admits it to the jobs of its group.
@@ -196,10 +238,14 @@ func (w *world) rebuild(host string) {
 func (w *world) empty(host string) {
 	w.note("%s is emptied", host)
 	w.change(func() { clear(w.machines[host].files) })
+	for _, job := range jobs {
+		w.machines[host].edited[job] = true
+	}
 }
 
 // reportLostAgent does the work of the watch service.
 func (w *world) reportLostAgent(host string) {
+	w.disturb()
 	w.update(func(ctx context.Context, tx *store.Tx) error {
 		if err := runindex.NoteLostAgents(ctx, tx, project+"/"+base, map[string]time.Time{host: w.now()}, w.now()); err != nil {
 			return err

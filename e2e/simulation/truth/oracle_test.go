@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -41,6 +40,12 @@ type attempt struct {
 	commit  string
 	// replaces has the versions that a rollback rejects when it starts.
 	replaces []version
+	// skipsUnreachable says that the hosts that a rollback leaves out get it on their return.
+	skipsUnreachable bool
+	// inventory is the static one that it has, or nil.
+	inventory inventory
+	// extended says that a limited run has given its version to a new host.
+	extended bool
 
 	open      bool
 	succeeded bool
@@ -122,6 +127,18 @@ func (w *world) observe() {
 	}
 }
 
+// inRelease reports whether the release of a job can know a host. A static inventory is a part of
+// the revision.
+func (w *world) inRelease(job, host string) bool {
+	for _, a := range slices.Backward(w.attempts[job]) {
+		if a.releases() && w.rules.static {
+			_, listed := a.inventory[host]
+			return listed
+		}
+	}
+	return !w.rules.static
+}
+
 // mismatch says how a host differs from what its job would write now, or returns "".
 func (w *world) mismatch(job, host string) string {
 	var held files
@@ -141,21 +158,41 @@ func (w *world) mismatch(job, host string) string {
 		inv = maps.Clone(inv)
 		maps.DeleteFunc(inv, func(member string, _ entry) bool { return !listed[member] && !w.serves(member) })
 	}
-	wanted := render(job, v, host, inv, w.password)
+	if job == lb && w.rules.static { // it has the inventory of the release, or of a later attempt
+		for _, a := range slices.Backward(w.attempts[job]) {
+			inv = a.inventory
+			if a.releases() || w.difference(job, host, v, inv) == "" {
+				break
+			}
+		}
+	}
+	return w.difference(job, host, v, inv)
+}
+
+// difference says how a host differs from what a version of its job would write, or returns "".
+func (w *world) difference(job, host string, v version, inv inventory) string {
+	wanted := w.rules.render(job, v, host, inv, w.password)
 	if job == lb && !w.rules.shared {
 		wanted[secret] = ""
 	}
-	for _, name := range tasks[job] {
-		if text, exists := held[name]; !exists {
-			return fmt.Sprintf("it has no %s", name)
-		} else if text != wanted[name] {
-			return fmt.Sprintf("its %s is %.200q instead of %.200q", name, text, wanted[name])
+	for _, t := range w.rules.tasks(job) {
+		switch text, exists := w.read(t.place(job, host, v)); {
+		case !t.lasts():
+		case !exists:
+			return fmt.Sprintf("it has no %s", t.name)
+		case text != wanted[t.name]:
+			return fmt.Sprintf("its %s is %.200q instead of %.200q", t.name, text, wanted[t.name])
 		}
 	}
 	if w.machines[host].unloaded[job] {
 		return "its service has not loaded the files"
 	}
 	return ""
+}
+
+// drained returns the web hosts that the balancer has out of service.
+func (w *world) drained() []string {
+	return filter(w.inventory.members(web), func(host string) bool { return w.machines[balancer].files[members][host] == down })
 }
 
 // serves reports whether a load balancer has no reason to leave out a web host.
@@ -186,7 +223,7 @@ func (w *world) claims(host string, fleet map[string]model.HostStatus) map[strin
 		if i >= 0 && page.Jobs[i].State == model.HostInSync && !page.Jobs[i].Removed {
 			claims[job] = append(claims[job], "In sync")
 		}
-		if fleet[host] == model.HostInSync && (i >= 0 || job != tools) {
+		if fleet[host] == model.HostInSync && (i >= 0 || (job != tools && w.inRelease(job, host))) {
 			claims[job] = append(claims[job], "In sync in Fleet")
 		}
 	}
@@ -218,17 +255,29 @@ func (w *world) eachClaim(jobs []string, visit func(job, host string, claims []s
 	}
 }
 
-// requireTruth ends the test if a good status of some jobs is false.
+// requireTruth fails the test if a good status of some jobs is false, or if a host that is proven
+// to be good has another status.
 func (w *world) requireTruth(jobs ...string) {
 	w.t.Helper()
 	w.note("the truth is checked")
 	w.eachClaim(jobs, func(job, host string, claims []string) {
 		mismatch := w.mismatch(job, host)
-		if mismatch != "" && len(claims) > 0 {
-			w.t.Errorf("expected %s not to be %q in the job %s, since %s%s", host, claims, job, mismatch, w.context(job, host))
+		if *showHistory {
+			w.note("  = %s %s holds %t: %s", job, host, mismatch == "", w.why(job, host))
+		}
+		if w.machines[host].unseen[job] { // nothing can have told the server
+			return
+		}
+		if len(claims) > 0 {
+			w.judge(&w.inSync, job, host, mismatch != "", "expected %s not to be %q in the job %s, since %s%s", host, claims, job, mismatch, w.context(job, host))
+		}
+		if drained := w.drained(); job == lb && len(drained) > 0 {
+			w.saw("drained host", true)
+			w.judge(&w.inSync, web, host, slices.Contains(claims, "In sync in Fleet"), "expected %s not to be In sync in Fleet, since it has drained %s", host, drained)
 		}
 		w.saw("outdated host", mismatch != "")
 		w.checkCandidate(job, host, claims)
+		w.checkAlarm(job, host, claims)
 	})
 	w.stopIfFailed()
 }
@@ -245,10 +294,10 @@ func (w *world) checkCandidate(job, host string, claims []string) {
 	}
 
 	if slices.Contains(claims, "converged") {
-		w.t.Errorf("expected %s not to be converged in the job %s, since it has %s and the release is %s", host, job, held, released)
+		w.judge(&w.inSync, job, host, true, "expected %s not to be converged in the job %s, since it has %s and the release is %s", host, job, held, released)
 	}
 	if len(claims) > 0 && held != w.head[job] {
-		w.t.Errorf("expected %s not to be %q in the job %s, since it has %s and the project has %s", host, claims, job, held, w.head[job])
+		w.judge(&w.inSync, job, host, true, "expected %s not to be %q in the job %s, since it has %s and the project has %s", host, claims, job, held, w.head[job])
 	}
 }
 
@@ -273,19 +322,18 @@ func (w *world) requireProgress() {
 	w.t.Helper()
 	w.eachClaim([]string{base, web, lb}, func(job, host string, claims []string) {
 		m := w.machines[host]
-		if !m.online || !w.untroubled(job) || !w.admitted(job, host) {
+		if !m.online || !w.untroubled(job) || !w.admitted(job, host) || !w.inRelease(job, host) {
 			return
 		}
 
-		// Simulated tasks do not show that they replace files, so only a user ends leftovers.
-		hasLeftovers := m.missedRollbacks[job] > 0 && strings.Contains(w.why(job, host), runindex.CauseLeftovers)
-		awaitsUser := m.lastWord[job] || hasLeftovers
+		// Only a user repairs drift, since no job has remediate.
+		awaitsUser := m.lastWord[job] || (m.edited[job] && w.mismatch(job, host) != "")
 
 		v, _ := w.released(job)
 		if held := m.files[job].version(); held != v {
 			w.t.Errorf("expected %s to get version %s of %s, got %q: %s", host, v, job, held, w.why(job, host))
 		} else if w.rules.follow[job] && !awaitsUser && len(only(claims, []string{"In sync", "converged"})) < 2 {
-			w.t.Errorf("expected %s to be In sync and converged in the job %s, got %q: %s", host, job, claims, w.why(job, host))
+			w.judge(&w.alarms, job, host, true, "expected %s to be In sync and converged in the job %s, got %q: %s", host, job, claims, w.why(job, host))
 		}
 		w.saw("required progress", true)
 	})
@@ -311,6 +359,9 @@ func (w *world) why(job, host string) (text string) {
 			if len(j.Findings) > 0 {
 				text += fmt.Sprintf(" %q", j.Findings[0].Task)
 			}
+			for _, r := range j.Reasons {
+				text += " " + string(r.Kind)
+			}
 			text += "; "
 		}
 	}
@@ -323,7 +374,7 @@ func (w *world) why(job, host string) (text string) {
 }
 
 func (w *world) stopIfFailed() {
-	if w.t.Failed() {
+	if w.t.Failed() && !w.counts {
 		w.t.FailNow()
 	}
 }
@@ -339,12 +390,6 @@ func (w *world) checkStart(p *process) {
 		p.baseKnew[m] = !m.rebuilt || m.seenBy[base]
 	}
 	p.inRollout = q.Options.Parent != nil
-	p.rollback = q.Options.Rollback != nil && !p.checks()
-	for _, host := range p.hosts {
-		if m := w.machines[host]; m != nil && p.rollback {
-			m.missedRollbacks[p.job]++ // until the process reaches it
-		}
-	}
 	kind := p.name()
 	if kind == "playbook" && p.checks() {
 		kind = "check"
@@ -353,7 +398,10 @@ func (w *world) checkStart(p *process) {
 	w.started[fmt.Sprintf("%s of %s by %s", kind, p.job, q.Requester.Kind)]++
 	w.mu.Unlock()
 
-	if p.job == tools && !byUser {
+	p.rollback = q.Options.Rollback != nil
+	completesRollback := q.Options.Converge != nil && w.last(tools).skipsUnreachable
+	w.saw("return of a host that a rollback has left out", p.job == tools && completesRollback)
+	if p.job == tools && !byUser && !completesRollback {
 		w.t.Errorf("expected no run of a job without converge or watch, got request %d by %s", q.ID, q.Initiator())
 	}
 	if w.unconfirmed[p.job] {
@@ -370,7 +418,7 @@ const listedWithin = 30 * time.Second
 // checkWrite checks a change that a process is about to make.
 func (w *world) checkWrite(p *process, host string, m *machine) {
 	obeysOrder := p.converges() && !p.inRollout // a rollback returns hosts that a user's rollout has changed
-	if p.job == web && obeysOrder && !m.had[base] && p.baseKnew[m] {
+	if p.job == web && obeysOrder && !m.had[base] && p.baseKnew[m] && w.inRelease(base, host) {
 		w.t.Errorf("expected base to run before web on %s, got request %d: %s", host, p.request, w.why(base, host))
 	}
 	if !w.rules.follow[lb] {
@@ -405,7 +453,7 @@ func (w *world) checkListed(host string, m *machine, converged time.Time) {
 		return
 	}
 
-	for _, balancer := range filter(w.inventory.members(lb), w.reachable) {
+	if w.reachable(balancer) {
 		if !w.machines[balancer].files[lb].backendHosts()[host] {
 			w.t.Errorf("expected %s to list %s within %s of its convergence: %s", balancer, host, listedWithin, w.why(lb, balancer))
 		}

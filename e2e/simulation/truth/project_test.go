@@ -25,24 +25,45 @@ const (
 
 	// script is the dynamic inventory. Simulated processes know its output without running it.
 	script = "cloud.sh"
-	secret = "password"
+	// hostsFile is the static inventory.
+	hostsFile = "hosts.ini"
+	secret    = "password"
+	// balancer is the host of the group lb.
+	balancer = "lb1"
 )
 
 var jobs = []string{base, web, lb, tools}
 
-// rules are the keys of volant.yml in one history.
+// rules are the keys of volant.yml in one history, and what its playbooks have.
 type rules struct {
 	enrolled, dynamic bool            // the sources of the inventory
 	follow            map[string]bool // by job
 	onFailure         string          // of the rollout of web, or "" if it has none
 	watch             bool            // of base
 	shared            bool            // lb has the secret too, and web comes after it
+	static            bool            // the only source of the inventory is a file of the project
+
+	reloads    bool   // web has a task that always reloads its service
+	links      bool   // web unpacks each version into a directory, and points a link to it
+	migration  string // what convergence does with the run_once command of web, or "" if it has none
+	delegates  bool   // web takes a host out of the balancer while it gets another version
+	sharedFile bool   // base and tools write the same file
+	commands   bool   // tools has a command
 }
+
+// The values of rules.migration, as options of converge.
+const (
+	repeatMigration = "run_once: true"
+	skipMigration   = "skip_tags: [" + migrate + "]"
+)
 
 func (r rules) yaml() string {
 	var sources []string
 	if r.dynamic {
 		sources = append(sources, script)
+	}
+	if r.static {
+		sources = append(sources, hostsFile)
 	}
 	if r.enrolled {
 		sources = append(sources, "volant.enrolled")
@@ -51,10 +72,17 @@ func (r rules) yaml() string {
 	text := "jobs:\n"
 	for _, job := range jobs {
 		keys := []string{"playbook: " + job + ".yml", "inventory: [" + strings.Join(sources, ", ") + "]"}
+		var options []string
+		if r.follow[job] {
+			options = append(options, "follow: [inventory, secrets]")
+		}
+		if job == web && r.migration != "" {
+			options = append(options, r.migration)
+		}
 		switch {
 		case job == tools:
-		case r.follow[job]:
-			keys = append(keys, "converge: {follow: [inventory, secrets]}")
+		case options != nil:
+			keys = append(keys, "converge: {"+strings.Join(options, ", ")+"}")
 		default:
 			keys = append(keys, "converge: true")
 		}
@@ -128,49 +156,41 @@ func (inv inventory) members(group string) []string {
 	})
 }
 
-// files is what a job has written on a machine. Each file has a task of its name.
-type files map[string]string
-
-// The names of the files. Two of them are also those of inventory variables.
-const (
-	release  = "release"
-	role     = "role"
-	zone     = "zone"
-	port     = "port"
-	backends = "backends"
-)
-
-// tasks has the files of each job, in the order in which it writes them.
-var tasks = map[string][]string{
-	base:  {release, role, zone},
-	web:   {release, secret, port},
-	lb:    {release, secret, backends},
-	tools: {release, secret, zone},
-}
-
-// render is the playbooks: it returns what a job writes on a host.
-func render(job string, v version, host string, inv inventory, password string) files {
-	f := files{}
-	for _, name := range tasks[job] {
-		switch name {
-		case release:
-			f[name] = string(v)
-		case secret:
-			f[name] = password
-		case role:
-			f[name] = inv[host].group
-		case zone, port:
-			f[name] = inv[host].variables[name]
-		case backends:
-			var list []string
-			for _, member := range inv.members(web) {
-				list = append(list, member+":"+inv[member].variables[port])
-			}
-			f[name] = strings.Join(list, " ")
+// text returns the inventory as a static file.
+func (inv inventory) text() (text string) {
+	for _, host := range inv.members("all") {
+		text += "[" + inv[host].group + "]\n" + host
+		for _, name := range slices.Sorted(maps.Keys(inv[host].variables)) {
+			text += " " + name + "=" + inv[host].variables[name]
 		}
+		text += "\n"
 	}
-	return f
+	return text
 }
+
+// readInventory reverses inventory.text.
+func readInventory(path string) (inventory, error) {
+	text, err := os.ReadFile(path)
+	inv := inventory{}
+	var group string
+	for line := range strings.Lines(string(text)) {
+		words := strings.Fields(line)
+		if strings.HasPrefix(line, "[") {
+			group = strings.Trim(words[0], "[]")
+			continue
+		}
+		e := entry{group: group, variables: map[string]string{}}
+		for _, word := range words[1:] {
+			name, value, _ := strings.Cut(word, "=")
+			e.variables[name] = value
+		}
+		inv[words[0]] = e
+	}
+	return inv, err
+}
+
+// files is a directory of a machine. Each job has one of its name. It is replaced, never modified.
+type files map[string]string
 
 func (f files) version() version { return version(f[release]) }
 

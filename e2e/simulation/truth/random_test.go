@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/e2e/simulation"
 )
 
@@ -16,6 +18,8 @@ var (
 	firstSeed = flag.Uint64("truth.seed", 1, "the seed of the first history")
 	histories = flag.Uint64("truth.runs", 3, "the number of histories")
 	rounds    = flag.Int("truth.rounds", 6, "how often a history settles")
+
+	showHistory = flag.Bool("truth.show", false, "print each history, with all statuses")
 )
 
 // enoughHistories is the number from which a test must reach all situations.
@@ -25,6 +29,8 @@ const enoughHistories = 100
 var situations = []string{
 	"outdated host", "required progress", "listed in time", "failed gate", "crash during a run", "departure during a run", "departure during a rollout",
 	"rollout that is succeeded", "rollout that is halted", "rollout that is undone", "rollout that is rolled_back", "leave",
+	"migration", "drained host", "file that another job has overwritten", "limited run on a new host", "host that stays down",
+	"alarm that a check has ended", "alarm that a run has ended",
 }
 
 func TestRandomHistories(t *testing.T) {
@@ -36,33 +42,62 @@ func TestRandomHistories(t *testing.T) {
 			seeds.Required = append(seeds.Required, a.name)
 		}
 	}
-	simulation.RunSeeds(t, seeds, runHistory)
+	var sum totals
+	simulation.RunSeeds(t, seeds, func(t *testing.T, seed uint64) map[string]bool { return runHistory(t, seed, &sum) })
+	t.Logf("%d histories: %d false In sync in %d judgments, and %d lasting false alarms in %d judgments",
+		*histories, sum.falseInSync.Load(), sum.inSync.Load(), sum.falseAlarms.Load(), sum.alarms.Load())
+}
+
+// totals has the scores of all histories. An error counts once for each history, job and host.
+type totals struct{ inSync, falseInSync, alarms, falseAlarms atomic.Int64 }
+
+func (sum *totals) add(s *score) {
+	sum.inSync.Add(int64(s.inSync.judged))
+	sum.falseInSync.Add(int64(len(s.inSync.wrong)))
+	sum.alarms.Add(int64(s.alarms.judged))
+	sum.falseAlarms.Add(int64(len(s.alarms.wrong)))
 }
 
 // history is a world with random actions. The host lb1 and at least two web hosts stay.
 type history struct {
 	*world
 	random *rand.Rand
+	dead   string // a host that is down until the user clears the obstacles, or ""
 }
 
 func (h history) chance(percent int) bool { return h.random.IntN(100) < percent }
 
 func pick[T any](h history, list ...T) T { return list[h.random.IntN(len(list))] }
 
-func runHistory(t *testing.T, seed uint64) map[string]bool {
-	h := history{random: rand.New(rand.NewPCG(seed, 0))}
-	r := pick(h, rules{enrolled: true}, rules{dynamic: true}, rules{enrolled: true, dynamic: true})
-	r.follow = map[string]bool{base: h.chance(60), web: h.chance(60), lb: h.chance(70)}
+func (h history) pickRules() rules {
+	r := pick(h, rules{enrolled: true}, rules{dynamic: true}, rules{enrolled: true, dynamic: true}, rules{static: true})
+	// A static inventory changes only with a release, which leaves lb nothing to follow.
+	r.follow = map[string]bool{base: h.chance(60), web: h.chance(60), lb: h.chance(70) && !r.static}
 	r.onFailure = pick(h, "", "halt", "halt", "undo", "rollback")
 	r.watch = h.chance(40)
-	h.world = newWorld(t, r, seed)
-	defer h.close()
+	r.reloads, r.links, r.delegates = h.chance(50), h.chance(50), h.chance(50)
+	r.sharedFile, r.commands = h.chance(50), h.chance(50)
+	r.migration = pick(h, "", "", repeatMigration, skipMigration)
+	return r
+}
 
-	h.addHost("lb1", lb)
+func runHistory(t *testing.T, seed uint64, sum *totals) map[string]bool {
+	h := history{random: rand.New(rand.NewPCG(seed, 0))}
+	h.world = newWorld(t, h.pickRules(), seed)
+	h.counts = true
+	defer h.close()
+	defer sum.add(&h.score)
+
+	h.addHost(balancer, lb)
 	for range 3 {
 		h.addHost(fmt.Sprint("host", h.next()), web)
 	}
 	h.releaseAll()
+	if h.chance(25) {
+		h.dead = pick(h, h.inventory.members(web)...)
+		h.setOnline(h.dead, false)
+		h.saw("host that stays down", true)
+	}
 	for range *rounds {
 		if h.backup == nil && h.chance(15) {
 			h.backUp()
@@ -73,11 +108,17 @@ func runHistory(t *testing.T, seed uint64) map[string]bool {
 		}
 		h.settle()
 		h.requireTruth(base, web, lb)
+		h.requireSameAfterRebuild()
+		if h.chance(20) {
+			h.clearAlarms()
+		}
 	}
 	h.end()
+	h.clearAlarms()
 
 	if h.clearObstacles() {
 		h.end()
+		h.clearAlarms()
 	}
 	return h.seen
 }
@@ -97,6 +138,7 @@ var actions = []action{
 	{"rebuild", 5, history.rebuilding},
 	{"group change", 5, history.groupChange},
 	{"variable change", 6, history.variableChange},
+	{"manual edit", 4, history.editing},
 	{"rotation", 7, func(h history) bool { h.rotate(); return true }},
 	{"release", 18, history.release},
 	{"rerun", 5, history.rerun},
@@ -135,9 +177,11 @@ func (h history) addHost(host, group string) {
 	}
 }
 
-// onHost calls do with a random host other than lb1 that meets a condition, if there is one.
+// onHost calls do with a random host other than lb1 and the dead one that meets a condition, if there is one.
 func (h history) onHost(possible func(string) bool, do func(string)) bool {
-	hosts := filter(h.inventory.members("all"), func(host string) bool { return host != "lb1" && h.machines[host] != nil && possible(host) })
+	hosts := filter(h.inventory.members("all"), func(host string) bool {
+		return host != balancer && host != h.dead && h.machines[host] != nil && possible(host)
+	})
 	if len(hosts) > 0 {
 		do(pick(h, hosts...))
 	}
@@ -153,12 +197,46 @@ func (h history) arrival() bool {
 	if len(h.inventory) >= 8 {
 		return false
 	}
-	h.addHost(fmt.Sprint("host", h.next()), pick(h, web, web, web, db))
+	host := fmt.Sprint("host", h.next())
+	h.addHost(host, pick(h, web, web, web, db))
+	if h.rules.static {
+		h.introduce(host)
+	}
 	return true
 }
 
+// introduce runs some jobs for a new host of a static inventory, on it or on all hosts.
+func (h history) introduce(host string) {
+	limited := h.chance(50)
+	for _, job := range jobs {
+		selected := pattern(job) == "all" || pattern(job) == h.inventory[host].group
+		switch {
+		case !h.repeatable(job) || h.chance(25):
+		case !limited:
+			h.run(job)
+		case selected:
+			h.runOn(job, host)
+			h.saw("limited run on a new host", true)
+		}
+	}
+}
+
+// editing edits a file, which the user usually finds with a check.
+func (h history) editing() bool {
+	job := pick(h, base, web, tools)
+	name := map[string]string{base: role, web: port, tools: zone}[job]
+	hasFile := func(host string) bool { return h.machines[host].files[job][name] != "" }
+	return h.onHost(hasFile, func(host string) {
+		h.edit(host, job, name)
+		h.machines[host].unseen[job] = true
+		if h.chance(70) {
+			h.check(job)
+		}
+	})
+}
+
 func (h history) departure() bool {
-	return h.onHost(h.spare, func(host string) {
+	return !h.rules.static && h.onHost(h.spare, func(host string) {
 		h.saw("departure during a run", slices.ContainsFunc(h.alive(), func(p *process) bool { return slices.Contains(p.hosts, host) }))
 		h.saw("departure during a rollout", h.last(web).open && h.rules.onFailure != "")
 		if h.inventory[host].enrolled() && h.reachable(host) && h.chance(60) {
@@ -181,13 +259,13 @@ func (h history) comeback() bool {
 func (h history) rebuilding() bool { return h.onHost(h.spare, h.rebuild) }
 
 func (h history) groupChange() bool {
-	return h.onHost(h.spare, func(host string) {
+	return !h.rules.static && h.onHost(h.spare, func(host string) {
 		h.move(host, except([]string{web, db}, []string{h.inventory[host].group})[0])
 	})
 }
 
 func (h history) variableChange() bool {
-	return h.onHost(func(string) bool { return true }, func(host string) { h.setVariable(host, pick(h, zone, port, "unused")) })
+	return !h.rules.static && h.onHost(func(string) bool { return true }, func(host string) { h.setVariable(host, pick(h, zone, port, "unused")) })
 }
 
 // busy reports whether the user still waits for a request of a job.
@@ -210,11 +288,17 @@ func (h history) release() bool {
 // rerun runs a job again whose newest version is released, as after a rotation.
 func (h history) rerun() bool {
 	job := pick(h, jobs...)
-	if last := h.last(job); h.busy(job) || !last.releases() || last.version != h.head[job] {
+	if !h.repeatable(job) {
 		return false
 	}
 	h.run(job)
 	return true
+}
+
+// repeatable reports whether the newest version of a job is released, and nothing waits.
+func (h history) repeatable(job string) bool {
+	last := h.last(job)
+	return !h.busy(job) && last.releases() && last.version == h.head[job]
 }
 
 func (h history) checkJob() bool {
@@ -222,11 +306,11 @@ func (h history) checkJob() bool {
 	return true
 }
 
-// undoing undoes a release that has brought a new version.
+// undoing undoes a release that has brought a new version, and is all that hosts have it from.
 func (h history) undoing() bool {
 	job := pick(h, web, web, base)
 	list := h.attempts[job]
-	if len(list) < 2 || h.busy(job) || !h.last(job).releases() {
+	if len(list) < 2 || h.busy(job) || !h.last(job).releases() || h.last(job).extended {
 		return false
 	}
 	if slices.ContainsFunc(list[:len(list)-1], func(a *attempt) bool { return a.version == h.last(job).version }) {
@@ -269,8 +353,9 @@ func (h history) restoring() bool {
 }
 
 func (h history) rollingBack() bool {
-	job := pick(h, web, web, web, base)
-	return !h.busy(job) && h.rollBack(job)
+	job := pick(h, web, web, web, base, tools)
+	skips := job == tools && h.chance(70) // a job with converge always does
+	return !h.busy(job) && h.rollBackWith(job, requests.RollbackOptions{SkipUnreachable: skips})
 }
 
 func (h history) confirming() bool {

@@ -1,7 +1,6 @@
 package truth
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/e2e/simulation"
 )
 
@@ -37,9 +37,7 @@ var scripts = []struct {
 	{"enrollment under a known name after a restore", rules{enrolled: true}, enrollAgainUnconfirmed},
 	{"rebuild just before a retry", rules{dynamic: true, follow: followAll, watch: true}, rebuildBeforeRetry},
 	{"undo that puts a manual edit back", rules{dynamic: true, follow: followAll, onFailure: "halt"}, func(w *world) {
-		edited := maps.Clone(w.machines["web2"].files[web])
-		edited[port] = "edited"
-		w.write(w.machines["web2"], web, edited)
+		w.edit("web2", web, port)
 		w.check(web)
 		w.settle()
 		w.push(web, good)
@@ -96,7 +94,7 @@ var scripts = []struct {
 		w.expectRollout(model.PipelineRolledBack)
 		w.expectHeld(web, "web1", "web2")
 		w.settle()
-		w.expect(len(w.claims("web1", nil)[web]) == 0, "no good status for a canary whose changes were not recorded")
+		w.expect(len(w.claims("web1", nil)[web]) == 2, "the canary to be In sync and converged")
 		w.expect(len(w.claims("web2", nil)[web]) == 2, "the other host to be In sync and converged")
 		w.rotate()
 		w.settle()
@@ -232,6 +230,17 @@ var scripts = []struct {
 	{"host that an ad hoc command changes", rules{enrolled: true}, changeByAdhocCommand},
 	{"host that is configured", rules{enrolled: true}, configureHost},
 	{"host that a plain job has not verified after a restore", rules{dynamic: true}, restorePlainJob},
+	{"check of a host whose run a restore has lost", rules{static: true}, func(w *world) {
+		w.backUp()
+		w.rebuild("web2")
+		w.arrive("db1", db)
+		w.run(base)
+		w.finishRequests()
+		w.restore()
+		w.check(base)
+		w.settle()
+		w.expectStatus(base, "web2", model.HostInSync)
+	}},
 	{"host that left after the backup", rules{enrolled: true, follow: followAll}, restoreDepartedHost},
 	{"changed inventory", rules{dynamic: true}, changeInventory},
 	{"changed inventory that is followed", rules{dynamic: true, follow: followAll}, changeInventory},
@@ -263,6 +272,7 @@ var scripts = []struct {
 		w.expect(w.status(web, "web2") == model.HostDrifted, "a check in the job without watch")
 		w.releaseAll()
 	}},
+	{"rollback while a host is down", rules{dynamic: true}, rollBackWithoutHost},
 	{"failed handler in a plain job", rules{dynamic: true}, func(w *world) { failHandler(w, tools) }},
 	{"failed handler in a converging job", rules{dynamic: true}, func(w *world) { failHandler(w, web) }},
 	{"restore after a release", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
@@ -334,6 +344,19 @@ func failHandler(w *world, job string) {
 	w.expect(w.status(job, "web2") == model.HostInSync, "the next run to bring the host in sync")
 }
 
+// rollBackWithoutHost rolls back a job without converge, whose host gets the release on its return.
+func rollBackWithoutHost(w *world) {
+	w.push(tools, good)
+	w.finishRequests()
+	w.setOnline("web2", false)
+	w.expect(w.rollBackWith(tools, requests.RollbackOptions{SkipUnreachable: true}), "the rollback to be accepted")
+	w.finishRequests()
+	w.requireTruth(tools)
+	w.setOnline("web2", true)
+	w.settle()
+	w.expectHeld(tools, "web1", "web2")
+}
+
 // status returns the status that the page of a host shows for a job.
 func (w *world) status(job, host string) model.HostStatus {
 	page, err := w.index.Host(w.t.Context(), host)
@@ -374,9 +397,9 @@ func TestScriptedHistories(t *testing.T) {
 	}
 }
 
-// add adds a host to the dynamic inventory if there is one, and enrolls it otherwise.
+// add adds a host to the dynamic or the static inventory if there is one, and enrolls it otherwise.
 func (w *world) add(host, group string) {
-	if w.rules.dynamic {
+	if w.rules.dynamic || w.rules.static {
 		w.arrive(host, group)
 	} else {
 		w.enroll(host, group)
@@ -392,6 +415,7 @@ func (w *world) end() {
 	w.skip()
 	w.requireTruth(jobs...)
 	w.requireProgress()
+	w.requireSameAfterRebuild()
 }
 
 // awaitPlan waits until a plan has started.

@@ -24,12 +24,12 @@ func (w *world) holdWeb() {
 // expectPassword checks that the load balancer and some web hosts can talk to each other.
 func (w *world) expectPassword(want string, hosts ...string) {
 	w.t.Helper()
-	balancer := w.machines["lb1"].files[lb]
-	w.expect(balancer[secret] == want, "lb1 to have "+want)
-	w.expect(len(balancer.backendHosts()) == len(hosts), "other backends than "+balancer[backends])
+	front := w.machines["lb1"].files[lb]
+	w.expect(front[secret] == want, "lb1 to have "+want)
+	w.expect(len(front.backendHosts()) == len(hosts), "other backends than "+front[backends])
 	for _, host := range hosts {
 		w.expect(w.machines[host].files[web][secret] == want, host+" to have "+want)
-		w.expect(balancer.backendHosts()[host], "lb1 to list "+host)
+		w.expect(front.backendHosts()[host], "lb1 to list "+host)
 	}
 }
 
@@ -73,13 +73,13 @@ func runAutomaticallyWhileSecretWaits(w *world) {
 	w.expect(w.request(q.ID).State == model.RequestFinished, "the schedule to run")
 	w.expectPassword(shared, "web1", "web2")
 
-	balancer := w.machines["lb1"]
-	balancer.reloadFails = true
+	front := w.machines["lb1"]
+	front.reloadFails = true
 	w.leave("web2")
-	w.await("the reload to fail", func() bool { return balancer.unloaded[lb] })
-	balancer.reloadFails = false
+	w.await("the reload to fail", func() bool { return front.unloaded[lb] })
+	front.reloadFails = false
 	w.settle()
-	w.expect(!balancer.unloaded[lb], "the failed run to be repeated")
+	w.expect(!front.unloaded[lb], "the failed run to be repeated")
 	w.expectPassword(shared, "web1")
 
 	w.run(lb)
@@ -87,7 +87,7 @@ func runAutomaticallyWhileSecretWaits(w *world) {
 	w.must(err)
 	w.expect(len(warnings) == 1 && strings.Contains(warnings[0], "new value of the secret"), "the request to warn")
 	w.finishRequests()
-	w.expect(balancer.files[lb][secret] == w.password, "the run of a user to apply the secret")
+	w.expect(front.files[lb][secret] == w.password, "the run of a user to apply the secret")
 	w.settle()
 	w.requireTruth(web, lb)
 	w.expectFailure(web, "infra/lb already has the new value")
@@ -132,10 +132,10 @@ func (w *world) expectFailure(job, want string) {
 func failToFollowSecret(w *world) {
 	w.settle()
 	shared := w.password
-	balancer := w.machines["lb1"]
-	balancer.reloadFails = true
+	front := w.machines["lb1"]
+	front.reloadFails = true
 	w.rotate()
-	w.await("the reload to fail", func() bool { return balancer.unloaded[lb] })
+	w.await("the reload to fail", func() bool { return front.unloaded[lb] })
 	w.wait(5 * time.Second)
 	w.crash(time.Second)
 	w.enroll("web3", web)
@@ -145,8 +145,8 @@ func failToFollowSecret(w *world) {
 	}
 	w.expectFailure(web, "comes first, and has failed")
 
-	balancer.reloadFails = false
-	w.await("the reload to succeed", func() bool { return !balancer.unloaded[lb] })
+	front.reloadFails = false
+	w.await("the reload to succeed", func() bool { return !front.unloaded[lb] })
 	w.settle()
 	w.expectPassword(w.password, "web1", "web2", "web3")
 }

@@ -37,6 +37,7 @@ type world struct {
 	omitsChanges bool // from the records of runs
 
 	facts
+	score
 	t         *testing.T
 	rules     rules
 	durations *rand.Rand // of runs
@@ -49,6 +50,7 @@ type world struct {
 	backup    *backup
 
 	runs     map[string]*process // by ID
+	migrated map[version]bool    // in the database of the web hosts
 	recorded int
 	serial   int // of the last machine, version, secret or value
 	seen     map[string]bool
@@ -59,6 +61,7 @@ type world struct {
 	start     time.Time
 	skipped   atomic.Int64 // how far the wall clock is ahead of the monotonic one
 	simulated atomic.Int64 // the CPU time of the simulated processes
+	epoch     atomic.Int64 // see disturb
 
 	mu        sync.Mutex // held to change the rest, and by other goroutines to read it
 	inventory inventory
@@ -70,14 +73,17 @@ type world struct {
 // newWorld returns a server with a git project, and without hosts or releases.
 func newWorld(t *testing.T, r rules, seed uint64) *world {
 	w := &world{
-		facts: newFacts(), t: t, rules: r, durations: rand.New(rand.NewPCG(seed, 1)), git: gittest.New(t), settings: settings.Defaults(), dir: t.TempDir(),
-		runs: map[string]*process{}, seen: map[string]bool{}, events: make(chan func()), closed: make(chan struct{}), start: time.Now(),
+		facts: newFacts(), score: newScore(), t: t, rules: r, durations: rand.New(rand.NewPCG(seed, 1)), git: gittest.New(t), settings: settings.Defaults(), dir: t.TempDir(),
+		runs: map[string]*process{}, migrated: map[version]bool{}, seen: map[string]bool{}, events: make(chan func()), closed: make(chan struct{}), start: time.Now(),
 		inventory: inventory{}, machines: map[string]*machine{}, processes: map[int64]*process{}, started: map[string]int{},
 	}
 	w.note("%+v", r)
 	w.settings.Projects = map[string]settings.Project{project: {Git: "file://" + w.git.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"hotfix"}}}
 	w.must(os.WriteFile(filepath.Join(w.git.Dir, script), []byte("#!/bin/sh\n"), 0o700))
 	w.must(os.WriteFile(filepath.Join(w.git.Dir, "volant.yml"), []byte(r.yaml()), 0o600))
+	if r.static {
+		w.must(os.WriteFile(filepath.Join(w.git.Dir, hostsFile), nil, 0o600))
+	}
 	w.commit(good, jobs...)
 
 	w.must(os.Mkdir(filepath.Join(w.dir, datadir.Records), 0o700))
@@ -103,7 +109,7 @@ func (w *world) close() {
 		}
 		close(p.exited)
 	}
-	if w.t.Failed() {
+	if w.t.Failed() || *showHistory {
 		w.t.Log("the history:\n" + strings.Join(w.log, "\n"))
 	}
 	w.must(w.db.Close())

@@ -34,6 +34,7 @@ type Run struct {
 	Commit    string
 	Limit     string
 	Check     bool
+	SkipTags  []string
 	Hosts     []string
 	Others    []string // hosts of the inventory on which it does not run
 	// AllHosts replaces Others. It has the whole inventory in its order, so Groups and Variables
@@ -75,7 +76,7 @@ type Task struct {
 
 // Outcome is what a task did on a host.
 type Outcome struct {
-	Is      byte   // as in records; 0 is ok
+	Is      byte   // as in records; 0 is ok, and record.None leaves the host out
 	Message string // also of an error
 	File    string // that was changed, from Before to After
 	Before  string
@@ -160,7 +161,7 @@ func Begin(dir string, run Run) (*ActiveRun, error) {
 	g.r.Line(&record.Hosts{
 		HostVariables: variables, PortableVariables: portable, Variables: run.ExtraVars, Offline: run.Offline,
 		Playbooks: []string{run.Playbook}, Inventory: []string{run.Inventory}, Hosts: inventory, Groups: groups, Check: run.Check, Limit: run.Limit,
-		Tags: []string{"all"}, Shown: record.Shown{Callback: "default", Columns: 79},
+		Tags: []string{"all"}, SkipTags: run.SkipTags, Shown: record.Shown{Callback: "default", Columns: 79},
 	})
 	if run.Commit != "" {
 		g.r.Line(&record.Source{Commit: run.Commit, Branch: "main"})
@@ -250,6 +251,9 @@ func (g *ActiveRun) Step() bool {
 		var o Outcome
 		if step.On != nil {
 			o = step.On(h)
+		}
+		if o.Is == record.None {
+			continue
 		}
 		n++
 		g.bus.Event(events.Result{Host: h, Task: t, Outcome: g.outcome(h, o, step.Took)})
