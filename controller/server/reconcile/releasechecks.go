@@ -63,7 +63,7 @@ func (e *evidence) waitsAfterCleanCheck(host string) bool {
 }
 
 // checksRelease reports whether a run is a check of the release, or of an equivalent revision. A
-// newer inventory file may explain a difference, but takes nothing from a check that has found none.
+// newer inventory file may explain a difference, but takes nothing from a clean check.
 func (e *evidence) checksRelease(ctx context.Context, rb requests.Rollbacks, key releaseCheckKey) (bool, error) {
 	q, err := rb.DB.RequestOfRun(ctx, key.run)
 	if q == nil || !q.Options.Check || q.Options.Undo != nil {

@@ -107,7 +107,7 @@ func (w *world) alarmed(job string) []string {
 	return hosts
 }
 
-// troubledJobs returns the present jobs in which the page of a host has another status than In sync.
+// troubledJobs returns the present jobs in which the page of a host does not say In sync.
 func (w *world) troubledJobs(host string) (names []string) {
 	page, err := w.index.Host(w.t.Context(), host)
 	w.must(err)

@@ -177,7 +177,8 @@ func (h history) addHost(host, group string) {
 	}
 }
 
-// onHost calls do with a random host other than lb1 and the dead one that meets a condition, if there is one.
+// onHost calls do with a random host that meets a condition, if there is one. It leaves out
+// lb1 and the dead host.
 func (h history) onHost(possible func(string) bool, do func(string)) bool {
 	hosts := filter(h.inventory.members("all"), func(host string) bool {
 		return host != balancer && host != h.dead && h.machines[host] != nil && possible(host)
