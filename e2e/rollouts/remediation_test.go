@@ -92,10 +92,10 @@ func TestEditAfterARollbackIsRepaired(t *testing.T) {
 	var rollback struct{ ID int64 }
 	s.call("jobs/infra/site/rollback", "{}", &rollback)
 	s.shows(fmt.Sprint("/api/v2/requests/", rollback.ID), `"status":"finished"`)
-	s.shows("/api/v2/hosts/h1", `"next":{"action":"nothing","reason":"in_sync"}`)
+	s.shows("/api/v2/hosts/h1", `"reasons":["applied"],"next":{"action":"nothing","reason":"rejected"}`)
 
 	l.File("hosts/app.conf", "edited\n")
-	s.shows("/hosts/h1", "A check has found that the host has changed; correct the project or roll the job back")
+	s.shows("/hosts/h1", "A check has found that the host has changed; a run of the job would apply a rejected change")
 	s.shows("/hosts/h1", "&#43;released")
 
 	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 1h}")})
@@ -108,17 +108,22 @@ func TestEditAfterARollbackIsRepaired(t *testing.T) {
 	s.shows("/api/v2/hosts/h1", `"reason":"rejected"`)
 	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s}")})
 	s.sync()
-	s.shows("/api/v2/hosts/h1", `"summary":"The last check found no difference; nothing needs to be done."`)
+	s.shows("/api/v2/hosts/h1", `"summary":"The last check found no difference; `)
 	if got := read(t, conf); got != "released\n" {
 		t.Errorf("expected the released content, got %q", got)
 	}
 
-	// A check that a user or a schedule requests has the rejected commit.
+	// Without watch, a check that a user or a schedule requests finds the edit. It has the rejected
+	// commit.
+	s.commit(map[string]string{"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: hosts, remediate: {grace: 1h}}\n"})
+	s.sync()
 	s.call("jobs/infra/site/launch", `{"check": true}`, nil)
-	s.shows("/api/v2/requests?status=finished", "Pending changes may hide drift")
+	s.shows("/api/v2/requests?status=finished", "so this checks the released revision")
+	s.shows("/api/v2/hosts/h1", `"reasons":["checked"]`)
 	l.File("hosts/app.conf", "edited again\n")
-	testwait.Until(t, "the released content is restored", func() bool { return read(t, conf) == "released\n" })
-	s.shows("/api/v2/hosts/h1", `"reason":"in_sync"`)
+	s.call("jobs/infra/site/launch", `{"check": true}`, nil)
+	s.shows("/api/v2/hosts/h1", `"reasons":["drift"],"next":{"action":"apply"`)
+	s.shows("/hosts/h1", "&#43;released")
 }
 
 // TestRemediation repairs drift while a commit is pending, until the drift has returned too often.

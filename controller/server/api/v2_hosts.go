@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/server/model"
+	"volant/controller/server/reconcile"
 	"volant/controller/server/runindex"
 	"volant/controller/server/status"
 )
@@ -100,7 +101,7 @@ func (v *v2) hosts() {
 		if err != nil {
 			return nil, err
 		}
-		outlooks, err := v.Services.Reconciler.Outlooks(ctx, h)
+		outlooks, err := v.outlooks(ctx, h)
 		if err != nil {
 			return nil, err
 		}
@@ -127,6 +128,13 @@ func (v *v2) hosts() {
 		}
 		return h.Packages, nil
 	})
+}
+
+func (v *v2) outlooks(ctx context.Context, h *runindex.Host) (map[string]reconcile.Outlook, error) {
+	if v.Services == nil {
+		return nil, nil
+	}
+	return v.Services.Reconciler.Outlooks(ctx, h)
 }
 
 func (v *v2) host(ctx context.Context, name string) (*runindex.Host, error) {

@@ -100,7 +100,7 @@ func (rc *Service) check(ctx context.Context, project, job string, hosts []strin
 // checkOf returns the request that check adds. After a refusal, it still returns the hosts that
 // would have shared it.
 func (rc *Service) checkOf(ctx context.Context, project, job string, hosts []string, inDoubt bool) (q *model.Request, shared []string, err error) {
-	s := model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByWatch), Reason: "Watched resources may have changed."}
+	s := model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByWatch), Reason: "Watched resources may have changed, or are not watched yet."}
 	if inDoubt {
 		s.Reason = "The hosts may differ from what the job would write now."
 	}

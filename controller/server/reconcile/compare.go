@@ -49,7 +49,11 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 	}
 
 	open, err := rc.DB.OpenRequestsOfJob(ctx, check.Project, check.Job)
-	if err != nil || slices.ContainsFunc(open, changesSoon) { // the hosts may get another revision
+	changesHosts := func(q *model.Request) bool {
+		startsNext := q.ID == check.Options.PlanFor && q.State == model.RequestQueued
+		return startsNext || changesSoon(q)
+	}
+	if err != nil || slices.ContainsFunc(open, changesHosts) {
 		return false, err
 	}
 
@@ -57,6 +61,12 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 	history, err := rc.History.Revisions(ctx, check.Project, check.Job)
 	if err = cmp.Or(err, hostsErr); err != nil {
 		return false, err
+	}
+
+	if check.Options.PlanFor == 0 { // the changes of a plan stand until its request ends
+		if hosts, done, err = rc.replaceRejectedCheck(ctx, check, hosts, history); !done {
+			return false, err
+		}
 	}
 
 	byRevision := map[string][]string{}
@@ -92,6 +102,33 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 		}
 	}
 	return true, nil
+}
+
+// replaceRejectedCheck requests a check of the release for hosts that have it, if a check has
+// compared them with a rejected change. A comparison would leave that change as their pending one,
+// and as the diff of their drift. It returns the other hosts. done is as in compareCheck.
+func (rc *Service) replaceRejectedCheck(ctx context.Context, check *model.Request, hosts []string, history revision.History) (others []string, done bool, _ error) {
+	if history.Released == nil || history.Released.ID == revision.ID(check.RunSpec) {
+		return hosts, true, nil
+	}
+	s := model.RunSpec{
+		Project: check.Project, Job: check.Job, Requester: model.Trigger(model.ByWatch), Options: model.Options{Hosts: hosts},
+		Reason: "The newest commit has a rejected change, so this checks the released revision.",
+	}
+	all, err := rc.checkOfRelease(ctx, s, false)
+	if all == nil || err != nil {
+		return hosts, err == nil, err
+	}
+
+	s.Options.Hosts = rc.affordable(s.FullName(), all.Options.Hosts)
+	q, err := rc.checkOfRelease(ctx, s, false)
+	if q == nil || err != nil {
+		return nil, false, err
+	}
+	if err := rc.request(ctx, []*model.Request{q}, nil); err != nil {
+		return nil, false, core.Ignore(err, errWaits)
+	}
+	return model.Without(hosts, all.Options.Hosts), len(q.Options.Hosts) == len(all.Options.Hosts), nil
 }
 
 // requestComparison adds a request. It returns store.ErrRequestChanged if a server has done so.

@@ -26,7 +26,7 @@ const (
 	StepDone      StepKind = "in_sync"
 	StepNotInJob  StepKind = "not_in_job"
 	StepUser      StepKind = "user"     // no policy covers the status
-	StepRejected  StepKind = "rejected" // likewise, and a run would apply a rejected change
+	StepRejected  StepKind = "rejected" // a run would apply a rejected change
 	StepDoubt     StepKind = "doubt"
 	StepConverge  StepKind = "converge"
 	StepRemediate StepKind = "remediate"
@@ -108,14 +108,14 @@ func Next(r Result, p Policy) Step {
 		return p.Remediate.step(StepRemediate)
 	case p.Converge != nil:
 		return p.Converge.step(StepConverge)
-	case r.Status == model.HostInSync:
-		return Step{Action: Nothing, Kind: StepDone}
-	case p.Checks && isAway: // its return is an event
+	case p.Checks && isAway && r.Status != model.HostInSync: // its return is an event
 		return Step{Action: Wait, Kind: StepOffline}
-	case p.Held:
-		return Step{Action: Wait, Kind: StepHeld}
 	case p.Rejected && r.Status != model.HostUnreachable:
 		return Step{Action: Nothing, Kind: StepRejected}
+	case p.Held:
+		return Step{Action: Wait, Kind: StepHeld}
+	case r.Status == model.HostInSync:
+		return Step{Action: Nothing, Kind: StepDone}
 	}
 	return Step{Action: Nothing, Kind: StepUser}
 }

@@ -13,13 +13,13 @@ import (
 var stepTexts = map[StepKind]string{
 	StepDone:      "nothing needs to be done",
 	StepNotInJob:  "the job no longer runs on it",
-	StepRejected:  "correct the project or roll the job back, since a run would apply a rejected change",
+	StepRejected:  "a run of the job would apply a rejected change, so correct or revert that commit",
 	StepDoubt:     "the server will check the host",
 	StepConverge:  "the server will apply the released revision",
 	StepRemediate: "the server will repair the drift after the grace period",
 	StepCatchUp:   "the server will repeat the scheduled run that the host has missed",
 	StepOffline:   "the server waits for the host to return",
-	StepHeld:      "the job is held on the host until a user releases the hold",
+	StepHeld:      "runs of the job leave the host out until its hold ends",
 	StepStopped:   "automatic runs have stopped until a user resumes them",
 }
 
@@ -44,6 +44,10 @@ func Sentence(r Result, s Step) string {
 		// Convergence starts the text of its obstacle with the reason.
 		obstacle := strings.TrimPrefix(s.Obstacle, reason.Text()+". ")
 		next = "no automatic run starts now: " + clause(obstacle)
+	case StepRejected:
+		if r.Has(model.ReasonRejected) || r.Has(model.ReasonGateFailed) { // the host has that change
+			next += ", or roll the job back"
+		}
 	case StepUser:
 		if next = clause(reason.Advice()); next == "" {
 			next = adviceByStatus[r.Status]
