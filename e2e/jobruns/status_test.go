@@ -57,7 +57,7 @@ func (s statusSite) has(host, status string) {
 
 func TestHostThatACommitAddsShowsItsDriftBeforeTheRelease(t *testing.T) {
 	s := newStatusSite(t, "converge: true", "managed", map[string]string{}, new(atomic.Int64))
-	s.says("/api/v2/hosts/a", `"converged"`)
+	s.says("/api/v2/convergence?host=a", `"converged"`)
 	commit := commitFiles(t, s.repository, map[string]string{"hosts": "a ansible_connection=local\nb ansible_connection=local\n"})
 	s.post("ana", "/jobs/infra", url.Values{})
 	s.says("/jobs", commit[:7])
@@ -69,7 +69,7 @@ func TestHostThatACommitAddsShowsItsDriftBeforeTheRelease(t *testing.T) {
 
 	s.run(map[string]any{})
 	s.has("b", "in_sync")
-	s.says("/api/v2/hosts/b", `"converged"`)
+	s.says("/api/v2/convergence?host=b", `"converged"`)
 }
 
 const storeLookup = `from ansible.plugins.lookup import LookupBase
@@ -90,6 +90,8 @@ func TestRotationBehindALookupIsFoundAfterADay(t *testing.T) {
 	ahead.Store(int64(25 * time.Hour))
 	s.has("a", "unknown")
 	s.says("/hosts/a", "the lookup team_secret")
+
+	ahead.Store(0) // a run has the real clock
 	s.run(map[string]any{"check": true})
 	s.has("a", "drifted")
 }

@@ -36,3 +36,27 @@ jobs:
 		t.Errorf("expected only the converging job to change the host, got the files %q", files)
 	}
 }
+
+// TestWatchedHostIsUnreachableUntilItReturns starts no run after the return.
+func TestWatchedHostIsUnreachableUntilItReturns(t *testing.T) {
+	l := harness.ParallelHost(t)
+	s := &site{t: t, git: gittest.New(t)}
+	s.commit(map[string]string{
+		"volant.yml": "jobs: {watched: {playbook: site.yml, inventory: hosts, watch: true}}\n",
+		"site.yml":   "- {hosts: all, gather_facts: false, tasks: [{copy: {content: managed, dest: /home/deploy/watched}}]}\n",
+		"hosts":      read(t, l.Inventory()),
+	})
+	s.serve(l, "")
+	s.sync()
+	s.run("watched")
+	s.shows("/jobs/infra/watched", "1 host watched")
+
+	powerOff(l, "h1")
+	s.awaitText("/api/v2/hosts/h1", `"reasons":["agent_unreachable"]`)
+	s.shows("/api/v2/hosts/h1", `{"name":"h1","status":"unreachable"`)
+	s.run("watched")
+	s.awaitText("/api/v2/hosts/h1", `"reasons":["unreachable"`)
+
+	powerOn(l)
+	s.awaitText("/api/v2/hosts/h1", `{"name":"h1","status":"in_sync"`)
+}

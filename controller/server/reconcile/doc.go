@@ -6,8 +6,8 @@
 //   - Convergence gives the released revision to the hosts that lack it. A background survey
 //     lists the hosts. Servers may see different ones, so only one decides for a project.
 //   - An assessment finds what has happened to a host since its last run, in every job: changed
-//     inputs, a rebuilt machine, a lost agent or a restore. It stores that as events, which are also
-//     an input of convergence.
+//     inputs, a lost agent or a return to the inventory. It stores that as typed events, and
+//     decides no status. Convergence takes its doubts from them.
 //   - Remediation repeats on a drifted host what was last applied there, and then checks the
 //     host. Every server decides.
 //   - A comparison checks the applied revision where pending changes may hide drift.
