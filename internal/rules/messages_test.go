@@ -42,7 +42,6 @@ var readsMessages = map[string]string{
 	"controller/record/cause.go":               notYetTyped,
 	"controller/record/upgrade.go":             ofEarlierRelease,
 	"controller/server/model/run.go":           ofAnsible,
-	"controller/server/reconcile/converge.go":  notYetTyped,
 	"controller/server/store/migrate_facts.go": ofEarlierRelease,
 	"controller/server/ui/funcs.go":            notYetTyped,
 	"controller/server/ui/run.go":              ofAnsible,

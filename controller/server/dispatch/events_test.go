@@ -26,8 +26,8 @@ func TestRevertOfAnUndoneRunEndsItsPendingChanges(t *testing.T) {
 	})
 }
 
-// showPlanAsPending turns the drift that a plan has found on hosts in sync into pending changes. The
-// rig's plans have no digests that would show a change of the project.
+// showPlanAsPending turns the drift that a plan has found on hosts in sync into pending changes.
+// The rig's plans have no digests that would show a change of the project.
 func (r *rig) showPlanAsPending() {
 	r.t.Helper()
 	ctx := r.t.Context()

@@ -314,14 +314,6 @@ func Summary(changes []Change) []model.InputChange {
 	return model.FirstInputs(slices.CompactFunc(all, func(a, b model.InputChange) bool { return reflect.DeepEqual(a, b) }))
 }
 
-// Describe names the first of some changes, or returns "" for none.
-func Describe(changes []Change) string {
-	if len(changes) == 0 {
-		return ""
-	}
-	return model.DescribeInputs(Summary(changes))
-}
-
 // difference compares two sorted lists.
 func difference(was, now []string) (gained, lost []string) {
 	if slices.Equal(was, now) {

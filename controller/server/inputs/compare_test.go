@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 )
 
 // world is an inventory with secrets. Its digests are the values themselves.
@@ -128,7 +129,7 @@ func TestChangesConcernOnlyTheHostsThatReadThem(t *testing.T) {
 
 		comparison := applied.Compare(w.state())
 		for _, host := range []string{"lb", "a", "b", "db"} {
-			if got := Describe(comparison.Changes(host)); got != c.want[host] {
+			if got := describe(comparison.Changes(host)); got != c.want[host] {
 				t.Errorf("%s: expected the cause %q on %s, got %q", name, c.want[host], host, got)
 			}
 		}
@@ -208,7 +209,15 @@ func TestPrivateCausesNameOnlyTheHostsOfTheRun(t *testing.T) {
 	w.groups["web"] = []string{"a", "c"}
 	now := w.state()
 	now.Private = true
-	if got := Describe(applied.Compare(now).Changes("lb")); got != "Group web gained 1 other host and lost b" {
+	if got := describe(applied.Compare(now).Changes("lb")); got != "Group web gained 1 other host and lost b" {
 		t.Errorf("expected only b to be named, got %q", got)
 	}
+}
+
+// describe returns the text of some changes, or "" for none.
+func describe(changes []Change) string {
+	if len(changes) == 0 {
+		return ""
+	}
+	return model.DescribeInputs(Summary(changes))
 }

@@ -37,7 +37,7 @@ func TestStoredValuesOfHandlersOpen(t *testing.T) {
 	w.variables["workers"] = map[string]string{"a": "4"}
 	const want = "The secret db password changed; the inventory variable workers changed"
 	others, unread := SplitUnread(s.Compare(w.state()).Changes("a"))
-	if len(others) > 0 || Describe(unread) != want {
+	if len(others) > 0 || describe(unread) != want {
 		t.Errorf("expected only %q, got %v and %v", want, unread, others)
 	}
 }
@@ -79,7 +79,7 @@ func TestGroupsAndPeersThatOnlyHandlersReadAreTakenOver(t *testing.T) {
 		listing, _ := now.listing()
 		state := now.state()
 		state.Inventory = NewInventory(listing, s.Variables())
-		if others, unread := SplitUnread(s.Compare(state).Changes("lb")); len(others) > 0 || Describe(unread) != want {
+		if others, unread := SplitUnread(s.Compare(state).Changes("lb")); len(others) > 0 || describe(unread) != want {
 			t.Errorf("expected only %q, got %v and %v", want, unread, others)
 		}
 

@@ -52,7 +52,7 @@ func (c *Comparison) presentValue(host string, in input) (digest string, known b
 	return byHost[host], known
 }
 
-// changeOfOthers returns the change of a held value about other hosts, or zero if it is the same now.
+// changeOfOthers returns the change of a held value about other hosts, or zero.
 func (c *Comparison) changeOfOthers(v heldValue) Change {
 	name := v.input.name
 	lines := strings.FieldsFunc(v.value, func(r rune) bool { return r == '\n' })

@@ -25,8 +25,8 @@ type knownRejection struct {
 	rejected *revision.Revision
 }
 
-// Advise returns a reason why a host of PROJECT/JOB waits. If running the job would apply a rejected
-// change, it adds that and the safe step.
+// Advise returns a reason why a host of PROJECT/JOB waits. If running the job would apply a
+// rejected change, it adds that and the safe step.
 func (rc *Service) Advise(ctx context.Context, name, reason string) (string, error) {
 	if reason == "" {
 		return "", nil

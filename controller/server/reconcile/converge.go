@@ -422,21 +422,17 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 	}
 
 	indexed, indexErr := rc.DB.RunsByID(ctx, []string{q.Run})
-	if run := indexed[q.Run]; run != nil && q.Cause != model.CauseServerLost && endedWithError(run) {
+	allOffline := run.Offline > 0 && run.Offline == len(names)
+	if run := indexed[q.Run]; run != nil && q.Cause != model.CauseServerLost && endedWithError(run, allOffline) {
 		r.Failure = cmp.Or(r.Failure, "The run ended with an error.")
 	}
 	return r, errors.Join(err, indexErr)
 }
 
-// endedWithError reports whether a run failed as a whole, unless that is because its hosts are offline or have left the inventory.
-func endedWithError(run *model.Run) bool {
-	if run.State != record.StateFailed || run.Error == "" {
-		return false
-	}
-
-	hostsOffline := run.Error == record.AllOffline
-	hostsGone := strings.Contains(run.Error, "leaves us with no hosts to target")
-	return !hostsOffline && !hostsGone
+// endedWithError reports whether a run failed as a whole, unless that is because its hosts are
+// offline or have left the inventory.
+func endedWithError(run *model.Run, allOffline bool) bool {
+	return run.State == record.StateFailed && run.Error != "" && !allOffline && !run.MatchedNoHosts()
 }
 
 // storeConvergence carries out a decision. added has a request for each of its batches.

@@ -35,7 +35,7 @@ type evidence struct {
 	undoing   map[string]*model.Hold       // by host; nil unless an undo is running
 
 	candidates map[string]candidateState // by host; see readCandidates
-	// checkedRelease has the hosts with the release whose last run is a check of it, where that matters.
+	// checkedRelease has hosts whose last run is a check of their release.
 	checkedRelease map[string]bool
 	provenHosts    map[string]bool // see converge.Facts.Checked
 

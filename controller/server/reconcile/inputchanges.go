@@ -92,8 +92,8 @@ func (e *evidence) awaitsHandler(host string, in hostInputs) bool {
 	return len(in.unread) > 0 && !e.history.Hosts[host].Incomplete
 }
 
-// isRecorded reports whether the inputs that a host has got are known. A run with tags may have read
-// one without applying it everywhere.
+// isRecorded reports whether the inputs that a host has got are known. A run with tags may have
+// read one without applying it everywhere.
 func (e *evidence) isRecorded(host string, in hostInputs) bool {
 	mayHavePart := e.history.Hosts[host].PartOf != "" && e.results[host].Found() != model.HostInSync
 	return (in.applied != nil && !mayHavePart) || in.check != nil

@@ -137,13 +137,13 @@ func TestAbsentHostsAreNotAnErrorOfAConvergenceRun(t *testing.T) {
 		{record.StateFailed, "the role was not found", true},
 		{record.StateFailed, "", false},
 		{record.StateFailed, record.AllOffline, false},
-		{record.StateFailed, "--limit leaves us with no hosts to target.", false},
+		{record.StateFailed, model.NoTargetError, false},
 		{record.StateInterrupted, "killed", false},
 	} {
 		var run model.Run
 		run.State = c.state
 		run.Error = c.message
-		if got := endedWithError(&run); got != c.want {
+		if got := endedWithError(&run, c.message == record.AllOffline); got != c.want {
 			t.Errorf("%s with %q: got endedWithError = %t, want %t", c.state, c.message, got, c.want)
 		}
 	}

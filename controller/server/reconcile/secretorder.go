@@ -56,7 +56,7 @@ func (e *evidence) noteProgress(use secretUse, f converge.Facts, host string, va
 	use.progress[value.name] = max(use.progress[value.name], progress)
 }
 
-// secretDelay is why a job must not follow a secret to its present value yet. The zero value is none.
+// secretDelay is why a job must not follow a secret to its present value yet. It may be zero.
 type secretDelay struct {
 	why       string
 	needsUser bool

@@ -54,8 +54,8 @@ func uncheckedChange(e *evidence, host string) model.Event {
 	return eventIf(e.watched[host].Unchecked, model.ReasonUncheckedChange)
 }
 
-// unreachableAgent is about an agent that has failed to reconnect in the time of a reboot, if no run
-// has started on its host since.
+// unreachableAgent is about an agent that has failed to reconnect in the time of a reboot, if no
+// run has started on its host since.
 func unreachableAgent(e *evidence, host string) model.Event {
 	s, r := e.watched[host], e.results[host]
 	isKnown := r.Facts.Has(model.ReasonAgentUnreachable) // another error text renews s.Updated

@@ -9,7 +9,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// MissedResult is a host that is unreachable in a job of the server, because its last run missed it.
+// MissedResult is a host that is unreachable because the last run of a server's job missed it.
 type MissedResult struct {
 	Job     int64
 	Host    string
