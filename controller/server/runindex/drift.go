@@ -14,7 +14,8 @@ import (
 // A change that check mode finds is compared with the host's baseline: the last run that
 // applied the job there or found the host in sync, and that no undo has taken back.
 //
-//	no baseline                                    new
+//	no baseline, and no other job has one          new
+//	no baseline in this job alone                  pending
 //	the project changed what this task would do    pending
 //	a secret, group or variable that it read did   pending
 //	the database was restored since                pending
@@ -53,6 +54,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	groups := groupsByHost(x.report)
 	comparisons := map[*store.IndexedRun]*comparison{}
 	var successful map[int64]*store.IndexedRun // read on demand
+	var configured map[int64]bool              // likewise
 	compareWith := func(baseline *store.IndexedRun) (c *comparison, err error) {
 		if comparisons[baseline] != nil {
 			return comparisons[baseline], nil
@@ -79,11 +81,16 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 		case len(findings) == 0 && isIncidental[host], failed && (baseline == nil || len(findings) == 0):
 			v.Found = model.HostUnknown
 			continue
-		case baseline == nil && len(undone[id]) > 0:
-			v.Found = model.HostPending
-			continue
 		case baseline == nil:
+			if configured == nil {
+				if configured, err = x.tx.HostsConfiguredByOthers(ctx, x.run.JobID); err != nil {
+					return err
+				}
+			}
 			v.Found = model.HostNew
+			if configured[id] || len(undone[id]) > 0 {
+				v.Found = model.HostPending
+			}
 			continue
 		case len(findings) == 0: // the record has no results
 			findings = []*record.Finding{{}}

@@ -183,3 +183,12 @@ func TestCommandWithAFalseConditionIsNoDoubt(t *testing.T) {
 	f.expectStatus("with a condition about check mode", "p/site", "web2", model.HostUnknown)
 	f.expectFindings("with a command that check mode skips", "unknown", "unknown "+model.Event{Kind: model.ReasonUnapplied, Names: []string{"Initialize"}}.Text())
 }
+
+func TestFirstCheckOfAnotherJobLeavesAConfiguredHostPending(t *testing.T) {
+	f := newFixture(t)
+	f.run(site([]string{"web1"}, nil))
+	check := site([]string{"web1", "web2"}, outcomes{"web1": changed, "web2": changed})
+	check.Playbook, check.Check = "patch.yml", true
+	f.run(check)
+	f.states("after the first check", model.States{Hosts: 2, Pending: 1, New: 1})
+}

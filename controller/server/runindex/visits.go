@@ -97,7 +97,7 @@ func (x *indexer) dropUnappliedPlan(ctx context.Context) error {
 	maps.DeleteFunc(x.visits, func(host string, v *status.Visit) bool {
 		_, known := x.before[x.hosts[host]]
 		_, hasOtherJob := slices.BinarySearch(configured, x.hosts[host])
-		return !known && hasOtherJob && (v.Found == model.HostNew || v.Found == model.HostUnknown)
+		return !known && hasOtherJob && (v.Found.Differs() || v.Found == model.HostUnknown)
 	})
 	return nil
 }

@@ -24,7 +24,7 @@ var Rules = []Rule{
 	{model.HostUnreachable, "The last run could not reach the host, or its watched agent is gone, and it has not responded since.", unreachable},
 	{model.HostFailed, "A task or an undo has failed, a lockout timer was not disarmed, a handler is due, or the host is still drained.", failed},
 	{model.HostDrifted, "The last check has found a difference in a task that is the same as when the host got it.", drifted},
-	{model.HostNew, "The last check has found a difference and the job was never applied there, or the host has yet to converge.", neverApplied},
+	{model.HostNew, "The last check has found a difference on a host that no job has configured, or the host has yet to converge.", neverApplied},
 	{model.HostPending, "The last check has found only differences that follow from changes that the project still has.", changed},
 	{model.HostPending, "The host runs a rejected or withdrawn revision, a run was undone, or an input has changed.", pending},
 	{model.HostPending, "The host lacks the released revision of a job with `converge`.", lacksRelease},

@@ -106,6 +106,12 @@ func (r Reader) HostsWithJobs(ctx context.Context) ([]int64, error) {
 	return selectAll(ctx, r, scanValue[int64], "SELECT DISTINCT host FROM host_jobs ORDER BY host")
 }
 
+// HostsConfiguredByOthers returns the hosts whose present machine another job has configured.
+func (r Reader) HostsConfiguredByOthers(ctx context.Context, job int64) (map[int64]bool, error) {
+	return selectMap[int64, bool](ctx, r, "SELECT DISTINCT h.host, TRUE"+hostJobsWithInventories+
+		" WHERE h.job <> $1 AND h.at >= h.rebuilt AND (h.applied > h.rebuilt OR h.found IN ('ok', 'drifted')) AND "+currentResult, job)
+}
+
 // HostFacts returns the named hosts with only Name, Facts and Packages. These are empty unless
 // the owner has the same.
 func (r Reader) HostFacts(ctx context.Context, owner model.Owner, names []string) (hosts []Host, err error) {
