@@ -170,7 +170,7 @@ func TestProjectsAreIsolated(t *testing.T) {
 	f.start()
 	f.during(theirs, "Take a while")
 	f.post("ana", theirs+"/cancel", nil)
-	f.until(theirs, "interrupted")
+	f.until(theirs, ">Canceled<")
 	for project, home := range homes {
 		st, err := os.Stat(filepath.Join(home, ".local", "state", "volant"))
 		if err != nil || st.Mode().Perm() != 0o700 {

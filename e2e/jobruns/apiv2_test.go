@@ -52,8 +52,8 @@ func TestAPIFollowsAndCancelsRun(t *testing.T) {
 	await("event: finished")
 	var run struct{ Status string }
 	call("/runs/"+request.Run, "", &run)
-	if run.Status != "interrupted" {
-		t.Errorf("want the status interrupted, got %s", run.Status)
+	if run.Status != "canceled" {
+		t.Errorf("want the status canceled, got %s", run.Status)
 	}
 	testwait.Until(t, "a finished request", func() bool { call("/requests/1", "", &request); return request.Status == "finished" })
 	if request.Cause != "canceled" {

@@ -236,7 +236,7 @@ func TestRunOutlivesServer(t *testing.T) {
 		t.Errorf("the list of jobs does not show it:\n%s", body)
 	}
 	f.post("ana", at+"/cancel", nil)
-	f.until(at, "interrupted")
+	f.until(at, ">Canceled<")
 }
 
 // TestOnShowsRemoteRun runs a job on the server from the command line, which shows the output as for a local run.
@@ -295,7 +295,7 @@ func TestPauseHoldsRequests(t *testing.T) {
 	f.post("ana", "/pause", nil)
 	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
-	f.until(at, "interrupted")
+	f.until(at, ">Canceled<")
 	_ = cmd.Wait() // its code is looked at
 	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown(), "Waiting: ana has paused all runs: the network is being mended") {
 		t.Errorf("the terminal ends with %d:\n%s", code, shown())
@@ -326,7 +326,7 @@ func TestRequesterCannotApprove(t *testing.T) {
 	f.post("ben", at+"/approve", nil)
 	f.during(at, "Take a while")
 	f.post("ben", at+"/cancel", nil)
-	f.until(at, "interrupted")
+	f.until(at, ">Canceled<")
 }
 
 // TestRemoved: the request of a user who has since been removed does not start.
@@ -357,5 +357,5 @@ func TestJobObeysWindows(t *testing.T) {
 	at, _ := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}, "reason": {"the site is down"}})
 	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
-	f.until(at, "interrupted")
+	f.until(at, ">Canceled<")
 }

@@ -64,7 +64,7 @@ func TestWebhookReportsFailures(t *testing.T) {
 	at := run("slow")
 	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
-	f.until(at, "interrupted")
+	f.until(at, ">Canceled<")
 	at = run("endless")
 	wait("infra/endless failed: The server ended it: it exceeded the timeout of 1s.")
 	if _, page := f.get("ana", at); strings.Contains(page, "User interrupted") || !strings.Contains(page, "exceeded the timeout of its job") {

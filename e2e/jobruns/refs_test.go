@@ -132,5 +132,5 @@ func TestRefsAndReload(t *testing.T) {
 	f.await("/jobs", "the project to be gone", func(_, body string) bool { return !strings.Contains(body, "/jobs/infra/site") })
 	f.says("/api/v2/requests/"+path.Base(at), `"status":"running"`)
 	f.post("ana", at+"/cancel", nil)
-	f.until(at, "interrupted")
+	f.until(at, ">Canceled<")
 }

@@ -67,6 +67,6 @@ func TestReloadChangesUser(t *testing.T) {
 		t.Errorf("expected a socket of the relay for the new user: %v", err)
 	}
 	f.post("ana", slow+"/cancel", nil)
-	f.until(slow, "interrupted")
+	f.until(slow, ">Canceled<")
 	testwait.Until(t, "the processes of the runs to end", func() bool { return exec.Command("pgrep", "-u", name("a")+","+name("b")).Run() != nil })
 }

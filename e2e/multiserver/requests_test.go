@@ -85,7 +85,7 @@ func (u *team) restartWithBacklog() {
 	u.awaitCommit(n)
 
 	u.cancel(n, canceled) // needs the process that the earlier server started
-	if q := u.Ends(canceled, "interrupted"); q.Retry != 0 {
+	if q := u.Ends(canceled, "cancelled"); q.Retry != 0 {
 		u.t.Errorf("expected no retry of a canceled run, got %+v", q)
 	}
 	release()
@@ -135,7 +135,7 @@ func (u *team) shareRequests() {
 		for i, requester := range servers {
 			id, _ := u.startHeld(requester, "infra/site")
 			u.cancel(servers[1-i], id)
-			if q := u.Ends(id, "interrupted"); q.Retry != 0 {
+			if q := u.Ends(id, "cancelled"); q.Retry != 0 {
 				u.t.Errorf("expected no retry of a canceled run, got %+v", q)
 			}
 		}

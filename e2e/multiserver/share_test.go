@@ -47,7 +47,7 @@ func TestServersShareAccess(t *testing.T) {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
 	s.must(a.call(fmt.Sprintf("/api/v2/requests/%d/cancel", held), "{}", nil))
-	if q := s.Ends(held, "interrupted"); q.Retry != 0 || q.text != "Canceled by ana." {
+	if q := s.Ends(held, "cancelled"); q.Retry != 0 || q.text != "Canceled by ana." {
 		t.Errorf("cancelled through another server: %+v", q)
 	}
 	s.Ends(next, "changed")
