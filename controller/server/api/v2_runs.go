@@ -228,6 +228,9 @@ func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
 	out.Request = 0
 	if q != nil {
 		out.Request, out.Reason, out.Answers = q.ID, q.Reason, answersOf(q.RunSpec)
+		if q.Cause == model.CauseCanceled && out.Status == runStatuses[record.StateInterrupted] { // the record does not know the cause
+			out.Status = runStatuses[record.StateCancelled]
+		}
 	}
 	return out, nil
 }
