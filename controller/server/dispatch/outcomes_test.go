@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/pipeline"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/wire"
 )
 
 func TestUndoOfAReplacedRolloutHoldsAndRejectsNothing(t *testing.T) {
@@ -125,4 +126,30 @@ func TestCanceledRunIsNotInterrupted(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRollbackDoesNotNameWhatAnUndoHasRemoved(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		good := r.release("1")
+		create := func(version string) (commit, run string) {
+			commit = r.push("", "play.yml", "- hosts: all # "+version)
+			ask(r.ana, t, r.Services, model.Options{})
+			created := wire.Change{Kind: wire.ChangeFile, Name: "/srv/" + version, After: "directory", Reversal: wire.ReversalExact}
+			return commit, r.record(r.running(), bothHosts, nil, &record.Changes{Host: "web1", Changes: []wire.Change{created}})
+		}
+		_, run := create("2")
+		_, err := r.Requests.Undo(r.ana, undoOf(run), "")
+		must(t, err)
+		r.undo(run, record.HostUndone)
+		bad, _ := create("3")
+
+		planned := r.rollBack("").Options.Rollback
+		if want := "from " + model.ShortCommit(bad) + " to " + model.ShortCommit(good); planned.Direction() != want || len(planned.Replaces) != 2 {
+			t.Errorf("expected a rollback %s that rejects both revisions, got %s, %+v", want, planned.Direction(), planned.Replaces)
+		}
+		if want := []model.Leftover{{Kind: "file", Name: "/srv/3"}}; !slices.Equal(planned.Leftovers, want) {
+			t.Errorf("expected the leftovers %v, got %v", want, planned.Leftovers)
+		}
+	})
 }

@@ -28,6 +28,7 @@ type ReplacedRevision struct {
 	ID      string  `json:"id"`
 	Content Content `json:"content"`
 	Run     string  `json:"run,omitempty" doc:"A run that applied it"`
+	Gone    bool    `json:"gone,omitempty" doc:"It is not released and no host runs it, as after an undo. The rollback only keeps it from returning"`
 }
 
 // Leftover is a file, a package or an account that a run created.
@@ -56,6 +57,13 @@ func (r *Rollback) OtherCommits() (commits []string) {
 	return commits
 }
 
+// RemovedCommits is OtherCommits without those of revisions that are gone.
+func (r *Rollback) RemovedCommits() []string {
+	present := *r
+	present.Replaces = slices.DeleteFunc(slices.Clone(r.Replaces), func(replaced ReplacedRevision) bool { return replaced.Gone })
+	return present.OtherCommits()
+}
+
 // KeepsCommit reports whether the rollback replaces only revisions of its own commit, such as those
 // with other prompt values.
 func (r *Rollback) KeepsCommit() bool { return len(r.Replaces) > 0 && len(r.OtherCommits()) == 0 }
@@ -63,7 +71,7 @@ func (r *Rollback) KeepsCommit() bool { return len(r.Replaces) > 0 && len(r.Othe
 // Direction says from which commits to which one the rollback goes.
 func (r *Rollback) Direction() string {
 	var from []string
-	for _, commit := range r.OtherCommits() {
+	for _, commit := range r.RemovedCommits() {
 		from = append(from, ShortCommit(commit))
 	}
 

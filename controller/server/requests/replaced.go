@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"volant/controller/change/plan"
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
@@ -50,7 +51,13 @@ func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, 
 		if err != nil { // the record may have been deleted
 			continue
 		}
-		keeps := func(host string) bool { return hadRelease[host] && history.Hosts[host].Revision != r.Revision }
+		undone, err := rb.undoneHosts(ctx, q.Run)
+		if err != nil {
+			return err
+		}
+		keeps := func(host string) bool {
+			return hadRelease[host] && history.Hosts[host].Revision != r.Revision && !undone[host]
+		}
 		for _, g := range changes.Groups {
 			l := model.Leftover{Kind: string(g.Kind), Name: g.Name}
 			created := slices.Contains(leftoverKinds, g.Kind) && g.Name != "" && g.Before == "" && g.After != ""
@@ -60,6 +67,18 @@ func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, 
 		}
 	}
 	return nil
+}
+
+// undoneHosts returns the hosts on which an undo has removed all that a run created.
+func (rb Rollbacks) undoneHosts(ctx context.Context, run string) (map[string]bool, error) {
+	reversals, err := rb.History.LaterReversals(ctx, run)
+	undone := map[string]bool{}
+	for _, v := range reversals {
+		for _, host := range v.StandingHosts() {
+			undone[host] = undone[host] || (!v.Check && v.State == string(record.HostUndone))
+		}
+	}
+	return undone, err
 }
 
 // replacedIndex returns the place in r.Replaces of the revision that a request has run, or -1.

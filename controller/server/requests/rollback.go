@@ -150,7 +150,7 @@ func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (
 
 	r := &model.Rollback{Release: target.Request, Revision: target.Revision.ID, Commit: was.Content.Commit}
 	for _, replaced := range history.ReplacedBy(target) {
-		r.Replaces = append(r.Replaces, model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content})
+		r.Replaces = append(r.Replaces, model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content, Gone: history.IsGone(replaced)})
 	}
 	if err := rb.replaceLostRelease(ctx, r, was, history); err != nil {
 		return s, err

@@ -77,6 +77,16 @@ func (h History) ReplacedBy(target Release) (replaced []*Revision) {
 	return replaced
 }
 
+// IsGone reports whether a revision is not the released one, and no host has it or a part of it.
+func (h History) IsGone(r *Revision) bool {
+	for host := range h.Earlier {
+		if slices.Contains(h.EarlierRejected(host), r) {
+			return false
+		}
+	}
+	return r != h.Released && len(r.Hosts) == 0
+}
+
 // All returns Revisions and the revisions of Releases, the latest first.
 func (h History) All() []*Revision {
 	all := slices.Clone(h.Revisions)
