@@ -2,6 +2,8 @@ package run
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"volant/controller/strategy"
 	"volant/controller/watch"
@@ -21,7 +23,9 @@ func (r *Prepared) watch(opt *strategy.Options) (register func(context.Context, 
 	opt.Managed = tracker
 	_, ownTags := p.Getenv(jobenv.WatchOwnTags)
 	// A resumed run does not repeat the tasks that had ended.
-	whole := !q.Check && r.journal.past == nil && q.StartAt == "" && !q.Step && (ownTags || len(q.Tags)+len(q.SkipTags) == 0)
+	whole := r.journal.past == nil && q.StartAt == "" && !q.Step && (ownTags || len(q.Tags)+len(q.SkipTags) == 0)
+	list, _ := p.Getenv(jobenv.WatchUndone)
+	undone := slices.Sorted(strings.SplitSeq(list, "\n"))
 	root := wire.RootNone
 	if asked, _ := p.Getenv(jobenv.WatchAsRoot); asked != "" && q.Check {
 		root = wire.RootUpdate
@@ -32,7 +36,10 @@ func (r *Prepared) watch(opt *strategy.Options) (register func(context.Context, 
 	return func(ctx context.Context, runner *strategy.Runner, err error) {
 		warning := tracker.Register(ctx, watch.Options{
 			Scope: scope, Root: root, Masker: p.Masker, Log: p.debugLog(),
-			Complete: func(host string) bool { return whole && err == nil && runner.Completed(host) },
+			Complete: func(host string) bool {
+				_, isUndone := slices.BinarySearch(undone, host)
+				return whole && (!q.Check || isUndone) && err == nil && runner.Completed(host)
+			},
 		})
 		if warning != nil && ctx.Err() == nil {
 			p.tell().Warning(warning)

@@ -50,7 +50,7 @@ func (t *Tracker) Lost(name string) {
 type Options struct {
 	Scope string         // see wire.WatchKey
 	Root  wire.RootWatch // RootNone removes the job's set from a root watcher that has it
-	// Complete reports whether the run has applied the whole job on a host.
+	// Complete reports whether the resources of the run replace those that a host watches.
 	Complete func(host string) bool
 	Masker   *masking.Masker // may be nil
 	Log      *slog.Logger    // may be nil

@@ -1,6 +1,7 @@
 package rollouts
 
 import (
+	"fmt"
 	"testing"
 
 	"volant/e2e/harness"
@@ -59,4 +60,39 @@ func TestWatchedHostIsUnreachableUntilItReturns(t *testing.T) {
 
 	powerOn(l)
 	s.awaitText("/api/v2/hosts/h1", `{"name":"h1","status":"in_sync"`)
+}
+
+func TestReleaseDirectoryThatAnUndoRemovesIsNoLongerWatched(t *testing.T) {
+	l := harness.ParallelHost(t)
+	s := &site{t: t, git: gittest.New(t)}
+	release := func(version string) {
+		s.commit(map[string]string{
+			"volant.yml": "jobs: {site: {playbook: site.yml, inventory: hosts, watch: true}}\n",
+			"site.yml":   "- {hosts: all, gather_facts: false, tasks: [{file: {path: /home/deploy/release-" + version + ", state: directory}}]}\n",
+			"hosts":      read(t, l.Inventory()),
+		})
+	}
+	release("1")
+	s.serve(l, "")
+	s.sync()
+	s.run("site")
+	s.shows("/jobs/infra/site", "1 host watched")
+	release("2")
+	s.sync()
+	s.run("site")
+
+	var host struct {
+		Jobs []struct {
+			Run string `json:"run_id"`
+		}
+	}
+	s.call("hosts/h1", "", &host)
+	var undo struct{ ID int64 }
+	s.call("runs/"+host.Jobs[0].Run+"/undo", "{}", &undo)
+	s.awaitText(fmt.Sprint("/api/v2/requests/", undo.ID), `"status":"finished"`)
+	s.awaitText("/api/v2/hosts/h1", `"reasons":["checked"]`)
+
+	l.MustExec("h1", "rmdir /home/deploy/release-1")
+	s.awaitText("/api/v2/hosts/h1", `"reasons":["drift"]`)
+	s.awaitText("/api/v2/hosts/h1/watches", `"watched_count":1,`)
 }

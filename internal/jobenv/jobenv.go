@@ -127,6 +127,9 @@ const (
 	WatchOwnTags = "VOLANT_WATCH_OWN_TAGS"
 )
 
+// WatchUndone has the hosts, one on each line, on which a check replaces what is watched.
+const WatchUndone = "VOLANT_WATCH_UNDONE"
+
 // NoInstall is the environment variable that is set for a check that must leave no program on a
 // host without an agent.
 const NoInstall = "VOLANT_NO_INSTALL"

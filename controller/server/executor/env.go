@@ -176,5 +176,38 @@ func (e *Executor) WatchEnviron(ctx context.Context, s model.RunSpec) ([]string,
 	if d := s.Definition; len(d.Tags)+len(d.SkipTags) > 0 && !o.Variant() && o.Plan == nil { // a plan has its own tags
 		environ = append(environ, jobenv.WatchOwnTags+"=true")
 	}
+	if !o.Check || err != nil {
+		return environ, err
+	}
+
+	undone, err := e.undoneHosts(ctx, s)
+	if undone != "" {
+		environ = append(environ, jobenv.WatchUndone+"="+undone)
+	}
 	return environ, err
+}
+
+// undoneHosts returns the value of jobenv.WatchUndone. Those hosts still watch what the undone run
+// managed. No check would reach the task of a release directory that the undo has removed, so its
+// hint would stay.
+func (e *Executor) undoneHosts(ctx context.Context, s model.RunSpec) (string, error) {
+	const maxBytes = 100_000 // Linux allows 128 KiB for a variable
+	ctx = model.Unrestricted(ctx)
+	job, err := e.DB.JobID(ctx, s.FullName())
+	if err != nil {
+		return "", err
+	}
+	results, err := e.DB.HostsAfterUndo(ctx, job)
+
+	hosts := s.Options.Hosts
+	if len(hosts) == 0 {
+		hosts = slices.Sorted(maps.Keys(results))
+	}
+	var list strings.Builder
+	for _, host := range hosts {
+		if _, isUndone := results[host]; isUndone && list.Len()+len(host) < maxBytes {
+			list.WriteString(host + "\n")
+		}
+	}
+	return list.String(), err
 }

@@ -119,6 +119,15 @@ func (r Reader) HostsAwaitingCheck(ctx context.Context, job int64) (map[string]H
 	return r.hostResults(ctx, job, ` AND h.state <> 'ok' AND h.reasons LIKE '%"check":true%'`)
 }
 
+// HostsAfterUndo is HostResults for the hosts that no run or check has completed since an undo.
+func (r Reader) HostsAfterUndo(ctx context.Context, job int64) (map[string]HostResult, error) {
+	results, err := r.hostResults(ctx, job, " AND h.state <> 'ok'")
+	maps.DeleteFunc(results, func(_ string, h HostResult) bool {
+		return h.Facts.Last.Kind != status.UndoVisit && !h.Facts.Has(model.ReasonUndone) && !h.Facts.Has(model.ReasonUndoReverted)
+	})
+	return results, err
+}
+
 func (r Reader) hostResults(ctx context.Context, job int64, condition string) (map[string]HostResult, error) {
 	var d factsDecoder
 	scan := func(rows *sql.Rows, name *string, h *HostResult) error { return d.scanResult(rows, h, name) }
