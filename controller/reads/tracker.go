@@ -1,4 +1,4 @@
-// Package reads tracks which variables, groups, other hosts, environment variables and secret stores
+// Package reads tracks the variables, groups, hosts, environment variables and secret stores that
 // the tasks of each host read. A server uses that to tell which hosts a changed input affects.
 //
 // When in doubt, a read counts: one too many costs a check, and a missed one hides a change.
