@@ -296,6 +296,18 @@ func TestStatusIsWrittenWhenItChanges(t *testing.T) {
 	}
 }
 
+func TestAnotherErrorDoesNotRestartAnOutage(t *testing.T) {
+	f := newFixture(t, "a")
+	f.print(`{"host": "a", "problem": "The connection was lost.", "unreachable": true}`)
+	f.after(storeEvery)
+	first := f.status("a")
+	f.print(`{"host": "a", "problem": "The login has failed.", "unreachable": true}`)
+	f.after(20 * time.Second)
+	if s := f.status("a"); !s.Unreachable || s.Problem == first.Problem || !s.Updated.Equal(first.Updated) {
+		t.Errorf("got %+v and then %+v, want another problem with the same time", first, s)
+	}
+}
+
 func TestListenerIsReplaced(t *testing.T) {
 	f := newFixture(t, "a")
 	j := f.jobs[site]

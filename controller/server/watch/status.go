@@ -61,6 +61,16 @@ func sameStatus(a, b *model.WatchStatus) bool {
 	return reflect.DeepEqual(*a, other)
 }
 
+// timeOf returns Updated for the new status of a host. It stays the start of an outage until the
+// job's next run, or each new error text would postpone the status Unreachable.
+func (j *job) timeOf(name string, s *model.WatchStatus, now time.Time) time.Time {
+	was := j.hosts[name].stored
+	if was != nil && was.Unreachable && s.Unreachable && !j.settled.After(was.Updated) {
+		return was.Updated
+	}
+	return now
+}
+
 // storeStatuses writes a batch of the statuses that have changed, and counts the hosts.
 func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
 	type change struct {
@@ -92,7 +102,7 @@ func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
 			if c := changes[i]; c.status == nil {
 				err = tx.DeleteWatchStatuses(ctx, c.job.Project, c.job.Job, c.host)
 			} else {
-				c.status.Updated = now
+				c.status.Updated = c.job.timeOf(c.host, c.status, now)
 				err = tx.PutWatchStatus(ctx, c.status)
 			}
 		}
