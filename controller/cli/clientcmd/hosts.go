@@ -47,6 +47,7 @@ type host struct {
 		Since       time.Time
 		Run         string `json:"run_id"`
 		Removed     bool
+		JobRemoved  bool `json:"job_removed"`
 		Findings    []finding
 		Truncated   bool `json:"findings_truncated"`
 	}
@@ -131,7 +132,9 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 	d.add("Groups", h.Groups...)
 	for _, j := range h.Jobs {
 		text := fmt.Sprintf("%s since %s, run %s", label(j.Status), localTime(j.Since), j.Run)
-		if j.Removed {
+		if j.JobRemoved {
+			text += "; the job was removed, so this result does not count"
+		} else if j.Removed {
 			text += "; the host has since left the job or was replaced"
 		}
 		d.add("Job "+j.Job, text)

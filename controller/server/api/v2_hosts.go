@@ -41,6 +41,8 @@ type HostJob struct {
 	Findings  List[Finding] `json:"findings"`
 	Truncated bool          `json:"findings_truncated" doc:"The run has further findings"`
 
+	JobRemoved bool `json:"job_removed,omitempty" doc:"The project no longer has the job"`
+
 	Summary string       `json:"summary,omitempty" doc:"A sentence that says why the host has the status, and what happens next"`
 	Reasons List[string] `json:"reasons" doc:"The types of the reasons for the status, the deciding one first. Releases may add types"`
 	Next    NextStep     `json:"next,omitzero" doc:"Absent if the job no longer includes the host"`
@@ -107,7 +109,7 @@ func (v *v2) hosts() {
 		}
 		return &HostDetail{hostOf(&h.HostLine), h.FirstSeen, each(h.Jobs, func(j *runindex.HostJob) HostJob {
 			return HostJob{
-				Job: j.Job, Status: hostStatuses[j.State], Since: j.Since, Run: j.Run, StartedAt: j.At, Removed: j.Removed,
+				Job: j.Job, Status: hostStatuses[j.State], Since: j.Since, Run: j.Run, StartedAt: j.At, Removed: j.Removed, JobRemoved: j.JobRemoved,
 				Findings: each(j.Findings, v.findingOf(ctx)), Truncated: len(j.Omitted) > 0,
 				Summary: outlooks[j.Job].Sentence, Next: nextStepOf(outlooks[j.Job].Step),
 				Reasons: each(j.Reasons, func(r model.Reason) string { return string(r.Kind) }),

@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/budget"
 	"volant/controller/server/model"
 	"volant/controller/server/reconcile"
+	"volant/controller/server/requests"
 	"volant/controller/server/status"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
@@ -98,7 +99,7 @@ func TestEventOnManyHostsCostsOneRun(t *testing.T) {
 		a.expectRequests("without an event", time.Minute)
 
 		a.addEvent(model.ReasonAdhoc, a.hosts[:250])
-		a.addEvent(model.ReasonReturned, a.hosts[:200])
+		a.addEvent(model.ReasonPartialRun, a.hosts[:200])
 		a.expectOutlook("web000", status.StepDoubt, "ad hoc command may have changed the host; the server will check")
 		check := a.expectRequests("after two events", 0, 250)[0]
 		a.expectOutlook("web000", status.StepRequest, fmt.Sprint("request ", check.ID))
@@ -137,6 +138,21 @@ func TestCheckThatMissesItsHostsIsRepeatedAfterAMinute(t *testing.T) {
 		a.finish(a.running(), record.Unreachable)
 		a.expectRequests("soon after the check", 10*time.Second)
 		a.expectRequests("later", time.Minute, 2)
+	})
+}
+
+func TestQueuedReleaseTakesThePlaceOfACheck(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		a := newAutomatic(t, "watch: true", 3, record.OK)
+		release, err := a.Requests.RollbackRelease(t.Context(), "infra", "site", 1)
+		must(t, err)
+		s := requests.ConvergenceSpec(release)
+		s.Options.Hosts = a.hosts[:1]
+		q, err := a.Requests.NewRequest(s, nil)
+		must(t, err, a.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }))
+
+		a.addEvent(model.ReasonAdhoc, a.hosts)
+		a.expectRequests("while one host awaits its run", 0, 1, 2)
 	})
 }
 

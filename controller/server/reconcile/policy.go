@@ -141,8 +141,8 @@ func visitsSoon(q *model.Request, host string) bool {
 	if o.IsComparison() || (len(o.Hosts) > 0 && !slices.Contains(o.Hosts, host)) {
 		return false
 	}
-	isOwnCheck := q.Requester.Kind == model.ByWatch
-	return changesSoon(q) || isOwnCheck || (o.Check && q.State == model.RequestRunning)
+	needsNoUser := q.Requester.Kind == model.ByWatch || q.Requester.Kind == model.ByConverge
+	return changesSoon(q) || needsNoUser || (o.Check && q.State == model.RequestRunning)
 }
 
 // Outlook is what happens next to a host in a job.

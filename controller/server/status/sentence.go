@@ -44,6 +44,10 @@ func Sentence(r Result, s Step) string {
 		// Convergence starts the text of its obstacle with the reason.
 		obstacle := strings.TrimPrefix(s.Obstacle, reason.Text()+". ")
 		next = "no automatic run starts now: " + clause(obstacle)
+	case StepConverge:
+		if r.Status == model.HostUnreachable {
+			next += " when the host returns"
+		}
 	case StepRejected:
 		if r.Has(model.ReasonRejected) || r.Has(model.ReasonGateFailed) { // the host has that change
 			next += ", or roll the job back"
