@@ -34,7 +34,14 @@ func TestSQLiteIsNotMigratedUnderAnOlderServer(t *testing.T) {
 	}
 
 	// This takes back the last migration.
-	storetest.Exec(t, db, "DROP TABLE drained_hosts; DELETE FROM goose_db_version WHERE version_id >= 56")
+	storetest.Exec(t, db, `DROP TABLE job_resources; CREATE TABLE leftovers (id BIGINT); DROP INDEX host_jobs_silent;
+		CREATE INDEX host_jobs_silent ON host_jobs (host); DELETE FROM goose_db_version WHERE version_id >= 57`)
+	for _, column := range []string{"found", "last", "applied", "events", "reasons", "departed"} {
+		storetest.Exec(t, db, "ALTER TABLE host_jobs DROP COLUMN "+column)
+	}
+	for _, column := range []string{"cause", "cause_run", "cause_state"} {
+		storetest.Exec(t, db, "ALTER TABLE host_jobs ADD COLUMN "+column+" TEXT")
+	}
 	check(t, db.Close())
 	_, serveErr := server.Open(t.Context(), o)
 	for name, err := range map[string]error{"serve": serveErr, "a command": command(), "reindex": server.Reindex(t.Context(), o.Dir, nil, nil, nil)} {
