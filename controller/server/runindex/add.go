@@ -147,7 +147,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 
 	type steps = []func(context.Context) error
 	theRun := steps{x.saveInventory, x.saveHostSets, x.saveJob, x.saveRun, x.noteRebuilt}
-	itsVisits := steps{x.evaluate, x.dropIdleVisits, x.noteStopped, x.saveInputs, x.saveFindings}
+	itsVisits := steps{x.evaluate, x.dropIdleVisits, x.noteStopped, x.saveInputs, x.attributeDrift, x.saveFindings}
 	itsEvents := steps{x.noteFailures, x.noteDue, x.noteDrained, x.noteRevisions, x.noteSkipped, x.notePartialRun, x.noteDelegates, x.saveFacts}
 	earlierRuns := steps{x.saveReversals, x.finishUndo, x.revealDrift}
 	otherJobs := steps{x.noteAnswers, x.noteOvertakenMachines, x.saveMachines, x.noteAdhoc, x.noteOtherJobs}

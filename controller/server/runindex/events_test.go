@@ -63,15 +63,22 @@ func TestAnotherJobsChangeNeedsACheck(t *testing.T) {
 	f.run(changing("other/site", "web1", motd))
 	f.expectStatus("after another file, an upgrade and another project's host", "p/site", "web1", model.HostInSync)
 
-	f.run(changing("p/app", "web1", motd))
+	overwriting := f.run(changing("p/app", "web1", motd))
 	f.expectStatus("after its file was overwritten", "p/site", "web1", model.HostUnknown)
 	f.expectStatus("on the other host", "p/site", "web2", model.HostInSync)
 	f.expectStatus("in the job that wrote it", "p/app", "web1", model.HostInSync)
 
-	check := site([]string{"web1"}, outcomes{"web1": changed})
+	check := site([]string{"web1"}, outcomes{"web1": {Is: record.Changed, File: motd.Name, Before: "app\n", After: "site\n"}})
 	check.Job, check.Check = "p/site", true
 	f.run(check)
 	f.expectStatus("after a check", "p/site", "web1", model.HostDrifted)
+	host, err := f.Host(t.Context(), "web1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if by := host.Jobs[0].Findings[0].By; len(by) != 1 || by[0].Who != "run "+overwriting+" of another job" {
+		t.Errorf("expected the other job's run as the author, got %+v", by)
+	}
 }
 
 func TestAnotherJobsChangeOfAFileThatWasRightNeedsACheck(t *testing.T) {

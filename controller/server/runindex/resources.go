@@ -4,8 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"volant/controller/change"
+	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/status"
@@ -93,6 +95,34 @@ func (x *indexer) changedResources() (byHost map[string]map[string]bool, managed
 		}
 	}
 	return byHost, managed
+}
+
+// attributeDrift names the run of another job as the author of a difference in what it has changed.
+// The logs of the host do not, since Volant's own changes are ignored there.
+func (x *indexer) attributeDrift(ctx context.Context) error {
+	if x.visits == nil || !x.run.Check || len(x.report.Changed) == 0 {
+		return nil
+	}
+	hosts, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonOtherRun)
+	if len(hosts) == 0 {
+		return err
+	}
+
+	results, err := x.tx.HostResults(ctx, x.run.JobID)
+	for _, f := range x.report.Changed {
+		for _, host := range f.Hosts {
+			e, _ := results[host].Facts.Event(model.ReasonOtherRun)
+			isInDiff := func(resource string) bool { return slices.Contains(strings.Fields(f.Diff), resource) }
+			if !slices.ContainsFunc(e.Names, isInDiff) || (f.By[host] != nil && !f.By[host].Guess && f.By[host].Who != "") {
+				continue
+			}
+			if f.By == nil {
+				f.By = map[string]*events.Cause{}
+			}
+			f.By[host] = &events.Cause{Who: "run " + e.Run + " of another job", At: e.At}
+		}
+	}
+	return err
 }
 
 // noteOtherJobs stores the resources of the run's job, and tells other jobs about changes of theirs.
