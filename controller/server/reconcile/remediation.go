@@ -206,7 +206,7 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 	held := model.HoldsByHost(holds)
 	advice := map[string]string{}
 	for host, finding := range f.Findings {
-		d := history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Found: finding.Status, Hold: held[host]})
+		d := history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Hold: held[host]})
 		why := cmp.Or(d.Why, finding.Wait)
 		if _, known := advice[why]; !known {
 			if advice[why], err = rc.Advise(ctx, name, why); err != nil {

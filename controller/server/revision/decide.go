@@ -12,8 +12,7 @@ type Trigger int
 
 // The triggers.
 const (
-	NoTrigger Trigger = iota // only the status is wanted
-	Drift                    // a check has found drift, and the job has remediate
+	Drift     Trigger = iota // a check has found drift, and the job has remediate
 	Changes                  // a check has found pending changes, which may hide drift
 	CatchUp                  // the host has missed a scheduled run
 	Automatic                // a schedule, an alert or a push runs the job
@@ -24,8 +23,6 @@ const (
 type Facts struct {
 	Host    string
 	Trigger Trigger
-	// Found is the status according to the latest run or check alone, and Before the status before that.
-	Found, Before model.HostStatus
 	// Newest is the revision of the latest check or, for CatchUp and Automatic, of the requested run.
 	Newest string
 	Hold   *model.Hold
@@ -44,41 +41,22 @@ const (
 	Wait
 )
 
-// Decision is the status of a host and the next action.
+// Decision is the next action on a host.
 type Decision struct {
-	Status model.HostStatus
-	// Rollout is set if the status is Failed because that rollout failed a gate.
-	Rollout int64
-	Action  Action
+	Action Action
 	// Applied is what the host has. Check and Apply repeat it, except after CatchUp, Automatic and Converge.
 	// It is zero if that is unknown.
 	Applied Applied
 	Why     string // for Wait
 }
 
-// Decide returns the status of a host and the next action.
+// Decide returns the next action on a host.
 func (h History) Decide(f Facts) Decision {
-	d := Decision{Status: f.Found, Applied: h.Hosts[f.Host]}
+	d := Decision{Applied: h.Hosts[f.Host]}
 	applied := h.ByID(d.Applied.Revision)
 	newest := h.ByID(f.Newest)
 
-	switch {
-	case f.Hold != nil && f.Hold.ByGate():
-		d.Status = model.HostFailed
-		d.Rollout = f.Hold.Request
-	case applied.failedGate() && d.Applied.Incomplete && f.Before == model.HostFailed: // also in a new rollout of it
-		d.Status = model.HostFailed
-		d.Rollout = applied.Request
-	case !h.RunsRejected(f.Host):
-	case applied.failedGate() && (f.Before == model.HostFailed || f.Found == model.HostInSync):
-		d.Status = model.HostFailed
-		d.Rollout = applied.Request
-	case f.Found == model.HostInSync: // a check cannot show that nothing of that revision is left
-		d.Status = model.HostPending
-	}
-
 	switch f.Trigger {
-	case NoTrigger:
 	case Changes:
 		hasOtherRevision := applied != nil && applied != newest
 		if hasOtherRevision && !d.Applied.Incomplete {
@@ -92,6 +70,25 @@ func (h History) Decide(f Facts) Decision {
 		}
 	}
 	return d
+}
+
+// FailedGate returns the rollout whose failed gate still concerns a host after a run, or 0. found
+// is what that run has found, and before is the status until then.
+func (h History) FailedGate(host string, hold *model.Hold, found, before model.HostStatus) int64 {
+	applied := h.ByID(h.Hosts[host].Revision)
+	wasFailed := before == model.HostFailed
+
+	switch {
+	case hold != nil && hold.ByGate():
+		return hold.Request
+	case !applied.failedGate():
+		return 0
+	case h.Hosts[host].Incomplete && wasFailed: // also in a new rollout of it
+		return applied.Request
+	case h.RunsRejected(host) && (wasFailed || found == model.HostInSync):
+		return applied.Request
+	}
+	return 0
 }
 
 // WhyHeld is the reason of a host with a hold, other than that of a rollback.

@@ -1,14 +1,13 @@
-// Package revision derives the revisions of a job, the one that each host runs, and the resulting
-// status and action for the host. A revision is what a job would apply: its content, variables and
-// prompt values. All functions are pure.
+// Package revision derives the revisions of a job, and the one that each host runs. A revision is
+// what a job would apply: its content, variables and prompt values. All functions are pure.
 //
 // [Derive] folds events into a [History], which also has the events that must be stored to derive
-// it again. [History.Decide] gives the status of a host and the next action for a [Trigger]. It
+// it again. [History.Decide] gives the next action on a host for a [Trigger]. It
 // never applies anything to a held host, and never applies a revision that is rejected because it
 // failed a gate: only a user can request that again.
 //
-// Package runindex turns requests, runs and undos into the events, and uses the status. Packages
-// converge, reconcile and watch use the rest of the decision.
+// Package runindex turns requests, runs and undos into the events. Packages converge and reconcile
+// use the decision.
 package revision
 
 import (

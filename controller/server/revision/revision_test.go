@@ -51,32 +51,48 @@ func TestDecideNeverAppliesARejectedRevision(t *testing.T) {
 		{Request: 7, Revision: "replaced", Verdict: Rejected, RolledBack: true},
 		{Request: 6, Revision: "open", Rollout: 5, Applied: []string{"wave"}},
 	})
-	gate := &model.Hold{User: model.HeldByGate, Request: 2}
 	for name, c := range map[string]struct {
 		Facts
-		status model.HostStatus
 		action Action
 		why    string
 	}{
-		"drift on the released revision":   {Facts{Host: "old", Trigger: Drift, Found: model.HostDrifted}, model.HostDrifted, Apply, ""},
-		"drift on the rejected revision":   {Facts{Host: "canary", Trigger: Drift}, "", Wait, "rollout 2 failed a gate"},
-		"drift in an unfinished rollout":   {Facts{Host: "wave", Trigger: Drift}, "", Wait, "has not succeeded"},
-		"drift under a hold":               {Facts{Host: "old", Trigger: Drift, Hold: &model.Hold{}}, "", Wait, "held"},
-		"catch-up with a new revision":     {Facts{Trigger: CatchUp, Newest: "new"}, "", Apply, ""},
-		"catch-up with an undone revision": {Facts{Trigger: CatchUp, Newest: "undone"}, "", Wait, "was undone"},
-		"schedule after a failed gate":     {Facts{Trigger: Automatic, Newest: "bad"}, "", Wait, "Only a user"},
-		"schedule after an undo":           {Facts{Trigger: Automatic, Newest: "undone"}, "", Apply, ""},
-		"changes of another revision":      {Facts{Host: "old", Trigger: Changes, Newest: "new"}, "", Check, ""},
-		"changes of the applied revision":  {Facts{Host: "old", Trigger: Changes, Newest: "good"}, "", Nothing, ""},
-		"in sync under the hold of a gate": {Facts{Host: "canary", Found: model.HostInSync, Hold: gate}, model.HostFailed, Nothing, ""},
-		"in sync with the rejected one":    {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "bad"}, model.HostFailed, Nothing, ""},
-		"with a correction pending":        {Facts{Host: "canary", Found: model.HostPending, Before: model.HostFailed, Newest: "new"}, model.HostFailed, Nothing, ""},
-		"in sync with another revision":    {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "new"}, model.HostFailed, Nothing, ""},
-		"in sync with an undone revision":  {Facts{Host: "late", Found: model.HostInSync, Before: model.HostInSync, Newest: "undone"}, model.HostPending, Nothing, ""},
-		"schedule after a rollback":        {Facts{Trigger: Automatic, Newest: "replaced"}, "", Wait, "request 7 rolled it back"},
+		"drift on the released revision":   {Facts{Host: "old", Trigger: Drift}, Apply, ""},
+		"drift on the rejected revision":   {Facts{Host: "canary", Trigger: Drift}, Wait, "rollout 2 failed a gate"},
+		"drift in an unfinished rollout":   {Facts{Host: "wave", Trigger: Drift}, Wait, "has not succeeded"},
+		"drift under a hold":               {Facts{Host: "old", Trigger: Drift, Hold: &model.Hold{}}, Wait, "held"},
+		"catch-up with a new revision":     {Facts{Trigger: CatchUp, Newest: "new"}, Apply, ""},
+		"catch-up with an undone revision": {Facts{Trigger: CatchUp, Newest: "undone"}, Wait, "was undone"},
+		"schedule after a failed gate":     {Facts{Trigger: Automatic, Newest: "bad"}, Wait, "Only a user"},
+		"schedule after an undo":           {Facts{Trigger: Automatic, Newest: "undone"}, Apply, ""},
+		"changes of another revision":      {Facts{Host: "old", Trigger: Changes, Newest: "new"}, Check, ""},
+		"changes of the applied revision":  {Facts{Host: "old", Trigger: Changes, Newest: "good"}, Nothing, ""},
+		"schedule after a rollback":        {Facts{Trigger: Automatic, Newest: "replaced"}, Wait, "request 7 rolled it back"},
 	} {
-		if d := history.Decide(c.Facts); d.Status != c.status || d.Action != c.action || !strings.Contains(d.Why, c.why) {
-			t.Errorf("%s: expected %q, action %d and %q, got %+v", name, c.status, c.action, c.why, d)
+		if d := history.Decide(c.Facts); d.Action != c.action || !strings.Contains(d.Why, c.why) {
+			t.Errorf("%s: expected action %d and %q, got %+v", name, c.action, c.why, d)
+		}
+	}
+}
+
+func TestFailedGateOutlastsChecks(t *testing.T) {
+	history := Derive([]Event{
+		{Request: 2, Revision: "bad", Verdict: Rejected, Gate: true},
+		{Request: 3, Revision: "bad", Rollout: 2, Applied: []string{"canary"}},
+		{Request: 4, Revision: "undone", Verdict: Rejected, Applied: []string{"late"}},
+	})
+	for name, c := range map[string]struct {
+		host          string
+		hold          *model.Hold
+		found, before model.HostStatus
+		fails         bool
+	}{
+		"under the hold of a gate":  {"canary", &model.Hold{User: model.HeldByGate, Request: 2}, model.HostInSync, "", true},
+		"after a clean check":       {"canary", nil, model.HostInSync, model.HostFailed, true},
+		"with a correction pending": {"canary", nil, model.HostPending, model.HostFailed, true},
+		"with an undone revision":   {"late", nil, model.HostInSync, model.HostInSync, false},
+	} {
+		if rollout := history.FailedGate(c.host, c.hold, c.found, c.before); (rollout != 0) != c.fails {
+			t.Errorf("%s: expected a failed gate to be %t, got rollout %d", name, c.fails, rollout)
 		}
 	}
 }

@@ -29,9 +29,8 @@ func (x *indexer) noteRevisions(ctx context.Context) error {
 	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !h.ByGate() || x.run.ID < h.Run }))
 
 	for host, v := range x.visits {
-		d := history.Decide(revision.Facts{Host: host, Found: v.Found, Before: x.before[x.hosts[host]].Status, Hold: held[host]})
-		if d.Rollout != 0 {
-			x.addEvent(host, model.Event{Kind: model.ReasonGateFailed, Request: d.Rollout})
+		if rollout := history.FailedGate(host, held[host], v.Found, x.before[x.hosts[host]].Status); rollout != 0 {
+			x.addEvent(host, model.Event{Kind: model.ReasonGateFailed, Request: rollout})
 		}
 		if history.RunsRejected(host) {
 			x.addEvent(host, model.Event{Kind: model.ReasonRejected})
