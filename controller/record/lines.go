@@ -197,8 +197,8 @@ type (
 		// Labels are what the items are called, on all hosts but those of OtherLabels.
 		Labels      []json.RawMessage            `json:"labels,omitempty"`
 		OtherLabels map[string][]json.RawMessage `json:"other_labels,omitempty"`
-		// ByCondition has the Ranges of the hosts on which its own condition, and not check mode, has
-		// skipped a task that check mode cannot evaluate.
+		// ByCondition has the Ranges of the hosts on which its own condition, and not check mode,
+		// has skipped a task that check mode cannot evaluate.
 		ByCondition string `json:"by_condition,omitempty"`
 		At          int64  `json:"at"`
 		// Wall is how long the task took on all hosts, in milliseconds; only the last line

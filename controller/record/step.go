@@ -234,7 +234,8 @@ func (r *Recorder) result(e events.Result) {
 	s.spent.Barrier += t.Barrier + t.Queue
 }
 
-// skippedByCondition reports whether a real run would also have skipped a task, or all of its items.
+// skippedByCondition reports whether a real run would also have skipped a task, or all of its
+// items.
 func skippedByCondition(result *value.Dict) bool {
 	if result == nil {
 		return false

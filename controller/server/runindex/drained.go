@@ -13,7 +13,8 @@ import (
 // A drained host is out of service, although its files may be in sync. No check can see that, so
 // the host is Failed until a run undrains it.
 
-// noteDrained stores which hosts a run has drained and undrained, and notes those that stay drained.
+// noteDrained stores which hosts a run has drained and undrained, and notes those that stay
+// drained.
 func (x *indexer) noteDrained(ctx context.Context) error {
 	project, job := x.serverJob()
 	if job == "" || x.run.State == record.StateRunning || x.report.Variant.OtherHosts() {

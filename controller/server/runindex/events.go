@@ -17,8 +17,8 @@ import (
 // one, so the others are stored in the transaction that makes them true.
 
 // SetEvents replaces the events of some kinds on the hosts of a job. One that is stored already
-// keeps its time, and another without a time happens now. basis has the results from which they were
-// derived: a host that has had another run or event since is left alone.
+// keeps its time, and another without a time happens now. basis has the results from which they
+// were derived: a host that has had another run or event since is left alone.
 func (h *History) SetEvents(ctx context.Context, job int64, kinds []model.ReasonKind, byHost map[string][]model.Event, basis map[string]store.HostResult, now time.Time) error {
 	return h.changeFacts(ctx, job, basis, now, func(host string, f *status.Facts) {
 		before := *f
@@ -34,7 +34,8 @@ func (h *History) SetEvents(ctx context.Context, job int64, kinds []model.Reason
 	})
 }
 
-// isSameEvent reports whether an event that was seen again, perhaps without a time, is a stored one.
+// isSameEvent reports whether an event that was seen again, perhaps without a time, is a stored
+// one.
 func isSameEvent(stored, e model.Event) bool {
 	if e.At.IsZero() || e.At.UnixMilli() == stored.At.UnixMilli() {
 		e.At = stored.At

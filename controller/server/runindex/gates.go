@@ -13,7 +13,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// This file stores the events that follow from the revision of a host: a failed gate and a rejection.
+// This file stores the events that follow from the revision of a host: a failed gate and a
+// rejection.
 
 // noteRevisions notes the hosts of a run that a gate holds, or that are on a rejected revision.
 func (x *indexer) noteRevisions(ctx context.Context) error {

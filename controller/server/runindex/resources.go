@@ -40,8 +40,8 @@ func listChanges(r *record.Report) *change.Listing {
 	return listing
 }
 
-// resourceOf names what a change is of, or returns "" if it leaves nothing that a task could manage.
-// The upgrade of a package does not count, or patching would put every job in doubt.
+// resourceOf names what a change is of, or returns "" if it leaves nothing that a task could
+// manage. The upgrade of a package does not count, or patching would put every job in doubt.
 func resourceOf(c wire.Change) string {
 	switch c.Kind {
 	case wire.ChangeRestart, wire.ChangeReload, wire.ChangeProgram, wire.ChangeExternal:
@@ -125,7 +125,8 @@ func (x *indexer) attributeDrift(ctx context.Context) error {
 	return err
 }
 
-// noteOtherJobs stores the resources of the run's job, and tells other jobs about changes of theirs.
+// noteOtherJobs stores the resources of the run's job, and tells other jobs about changes of
+// theirs.
 func (x *indexer) noteOtherJobs(ctx context.Context) error {
 	project, job := x.serverJob()
 	if job == "" || x.run.JobID == 0 || x.run.State == record.StateRunning {

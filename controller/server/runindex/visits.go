@@ -67,7 +67,8 @@ func (x *indexer) newVisit() status.Visit {
 }
 
 // dropIdleVisits leaves out the hosts about which the run says less than what is known. A run with
-// tags does not stand for its job, and only counts where it finds something on a host that was in sync.
+// tags does not stand for its job, and only counts where it finds something on a host that was in
+// sync.
 func (x *indexer) dropIdleVisits(ctx context.Context) error {
 	if !x.report.Variant.IsZero() {
 		maps.DeleteFunc(x.visits, func(host string, v *status.Visit) bool {

@@ -40,7 +40,8 @@ type Visit struct {
 	KeptInputs bool `json:"kept_inputs,omitempty"`
 	// Confirmed says that a user has acknowledged the inputs that await a handler.
 	Confirmed bool `json:"-"`
-	// FromSync says that the host was in sync until this check found pending changes. Record sets it.
+	// FromSync says that the host was in sync until this check found pending changes. Record sets
+	// it.
 	FromSync bool `json:"from_sync,omitempty"`
 }
 

@@ -14,7 +14,8 @@ import (
 
 const (
 	hostJobsWithInventories = " FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory LEFT JOIN departures d ON d.host = h.host"
-	// currentResult is false for the rows of hosts that have left the job, have expired or were replaced.
+	// currentResult is false for the rows of hosts that have left the job, have expired or were
+	// replaced.
 	currentResult = "(h.at >= coalesce(i.whole, 0) AND h.at >= coalesce(d.until, 0))"
 	// countedResult is also false if convergence has seen the host leave.
 	countedResult = "(" + currentResult + " AND NOT h.departed)"
