@@ -20,7 +20,7 @@ import (
 func whyNotConverged(r store.HostResult) string {
 	switch {
 	case r.Status == model.HostDrifted:
-		return "A check has found drift on the host. Remediate it, or run the job."
+		return "A check has found drift on the host."
 	case r.Status == model.HostFailed:
 		return "The last run did not complete on the host. Run the job."
 	}
