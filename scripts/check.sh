@@ -30,7 +30,7 @@
 #   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
 #   simulation          simulated servers, compared with a model (SEED=n RUNS=n LENGTH=n)
 #   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
-#   fleet-truth         In sync is true in random histories (SEED=n RUNS=n LENGTH=n)
+#   fleet-truth         no false In sync or alarm in random histories (SEED=n RUNS=n LENGTH=n)
 #   fleet-churn         runs and CPU time of a rollout while hosts are replaced (HOSTS=n)
 #   undo-property       random plays are run and undone, with edits, kills and full disks in between (SEED=n RUNS=n TASKS=n)
 #   undo-truth          undos keep real services and every byte (root; SEED=n RUNS=n HOSTS=n)

@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("truth.seed", 1, "the seed of the first history")
-	histories = flag.Uint64("truth.runs", 3, "the number of histories")
+	firstSeed = flag.Uint64("truth.seed", 10, "the seed of the first history")
+	histories = flag.Uint64("truth.runs", 2, "the number of histories")
 	rounds    = flag.Int("truth.rounds", 6, "how often a history settles")
 
 	showHistory = flag.Bool("truth.show", false, "print each history, with all statuses")

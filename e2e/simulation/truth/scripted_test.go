@@ -45,11 +45,13 @@ var scripts = []struct {
 		w.expect(w.undoLast(web), "the undo to be accepted")
 		w.settle()
 		w.requireTruth(web)
-		w.expect(slices.Contains(w.claims("web1", nil)[web], "converged"), "the other host to be converged")
+		w.expectStatus(web, "web1", model.HostPending)
 
 		w.revert(web)
 		w.settle()
 		w.requireTruth(web)
+		w.expect(len(w.claims("web1", nil)[web]) == 2, "the other host to be In sync and converged")
+		w.expectStatus(web, "web2", model.HostDrifted)
 		w.check(web)
 		w.settle()
 		w.requireTruth(web)
@@ -132,7 +134,7 @@ var scripts = []struct {
 		w.index.Changes.Add()
 		w.settle()
 		w.requireTruth(web)
-		w.expect(w.status(web, "web1") == model.HostUnknown, "the canary to be Unknown after the commit")
+		w.expect(w.status(web, "web1") == model.HostPending, "a check to find the changes of the commit on the canary")
 		w.run(web)
 		w.finishRequests()
 	}},
@@ -144,8 +146,7 @@ var scripts = []struct {
 		w.expect(w.status(web, "web1") == model.HostPending, "the check to find pending changes")
 		w.revert(web)
 		w.settle()
-		w.expect(w.status(web, "web1") == model.HostUnknown, "the revert to end the pending changes")
-		w.check(web)
+		w.expect(w.status(web, "web1") == model.HostInSync, "a check after the revert to end the pending changes")
 	}},
 	{"departure during the plan", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
 		w.push(web, good)
@@ -361,6 +362,9 @@ func rollBackWithoutHost(w *world) {
 func (w *world) status(job, host string) model.HostStatus {
 	page, err := w.index.Host(w.t.Context(), host)
 	w.must(err)
+	if page == nil {
+		return ""
+	}
 	for _, j := range page.Jobs {
 		if j.Job == project+"/"+job {
 			return j.State
