@@ -55,7 +55,7 @@ func (w *plainWorker) Close() error {
 
 func (s *noSudo) start(_ context.Context, _ become.Config, p become.Params) (become.Worker, error) {
 	if p.Password == "wrong" {
-		return nil, &become.Error{Msg: "Incorrect sudo password"}
+		return nil, &become.Error{Msg: "Incorrect sudo password", WrongPassword: true}
 	}
 	inR, inW, err := os.Pipe()
 	if err != nil {
