@@ -128,6 +128,12 @@ func (d *decider) departs(c model.Convergence) bool {
 		return false
 	}
 
+	// An undo may release an inventory file from before the commit that has added the host.
+	if !c.Enrolled && !announced && d.Listing.Static && d.History.IsAhead(c.Host) {
+		delete(d.State, c.Host)
+		return true
+	}
+
 	c.State = model.ConvergenceDeparted
 	c.Unverified = c.Unverified || announced // if it returns, it is not trusted to be as it was
 	c.Cause = ""

@@ -40,6 +40,8 @@ type Listing struct {
 	// static.
 	Valid time.Time
 	Hosts map[string]bool
+	// Static says that only a commit or an enrollment changes it.
+	Static bool
 	// Inventory has all hosts, also those that no play selects, or is nil. Changed says for each
 	// which listing first had it in its present groups.
 	Inventory Inventory

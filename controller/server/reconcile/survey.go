@@ -338,7 +338,7 @@ func (s *survey) take(listed requests.Listed) {
 
 // newListing returns the listing of a survey that has its inventory. last may be nil.
 func (s *survey) newListing(selected []string, last *converge.Listing) *converge.Listing {
-	l := &converge.Listing{Started: s.started, Hosts: make(map[string]bool, len(selected)), Changed: map[string]time.Time{}}
+	l := &converge.Listing{Started: s.started, Static: s.static, Hosts: make(map[string]bool, len(selected)), Changed: map[string]time.Time{}}
 	for _, host := range selected {
 		l.Hosts[host] = true
 	}
