@@ -118,9 +118,6 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if err := e.readCandidates(ctx, rc.Requests.Rollbacks()); err != nil {
 		return nil, err
 	}
-	if err := e.readReleaseChecks(ctx, rc.Requests.Rollbacks()); err != nil {
-		return nil, err
-	}
 
 	runs := map[string]bool{}
 	for host, r := range e.results {
@@ -136,7 +133,10 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	if e.sets, err = rc.DB.RunInputSets(ctx, slices.Collect(maps.Keys(runs))); err != nil {
 		return nil, err
 	}
-	return e, rc.loadSnapshots(ctx, e)
+	if err := rc.loadSnapshots(ctx, e); err != nil {
+		return nil, err
+	}
+	return e, e.readReleaseChecks(ctx, rc.Requests.Rollbacks())
 }
 
 // readFailures reads the failures of the runs that left a host of a converging job incomplete

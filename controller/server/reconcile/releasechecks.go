@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"slices"
 
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
@@ -16,7 +17,7 @@ import (
 // releaseCheckKey has all that the result of checksRelease depends on.
 type releaseCheckKey struct {
 	run, release string
-	clean        bool
+	anyInventory bool
 }
 
 // readReleaseChecks sets evidence.checkedRelease and evidence.provenHosts.
@@ -35,7 +36,7 @@ func (e *evidence) readReleaseChecks(ctx context.Context, rb requests.Rollbacks)
 			continue
 		}
 
-		key := releaseCheckKey{r.Run, e.history.Released.ID, r.Found() == model.HostInSync}
+		key := releaseCheckKey{r.Run, e.history.Released.ID, r.Found() == model.HostInSync && !e.readsGroups(host)}
 		isOfRelease, known := byRun[key]
 		if !known {
 			isOfRelease, known = e.memory.releaseChecks[key]
@@ -62,8 +63,16 @@ func (e *evidence) waitsAfterCleanCheck(host string) bool {
 	return row.Waits() && isClean && !ofEarlierMachine
 }
 
-// checksRelease reports whether a run is a check of the release, or of an equivalent revision. A
-// newer inventory file may explain a difference, but takes nothing from a clean check.
+// readsGroups reports whether the tasks of a host have read the members of a group. A clean check
+// with another inventory file then shows that the host lacks the release, as on a load balancer.
+func (e *evidence) readsGroups(host string) bool {
+	return slices.ContainsFunc([]string{e.results[host].Run, e.history.Hosts[host].Run}, func(run string) bool {
+		s := e.snapshotOf(run)
+		return s != nil && len(s.GroupsOf(host)) > 0
+	})
+}
+
+// checksRelease reports whether a run is a check of the release, or of an equivalent revision.
 func (e *evidence) checksRelease(ctx context.Context, rb requests.Rollbacks, key releaseCheckKey) (bool, error) {
 	q, err := rb.DB.RequestOfRun(ctx, key.run)
 	if q == nil || !q.Options.Check || q.Options.Undo != nil {
@@ -71,7 +80,7 @@ func (e *evidence) checksRelease(ctx context.Context, rb requests.Rollbacks, key
 	}
 
 	equivalent := rb.Equivalent
-	if key.clean {
+	if key.anyInventory {
 		equivalent = rb.SamePlays
 	}
 	differs, err := e.differsFromRelease(ctx, rb, equivalent, revision.Applied{Revision: revision.ID(q.RunSpec), Run: key.run}, q.Content)

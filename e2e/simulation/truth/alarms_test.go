@@ -61,7 +61,8 @@ func (w *world) desired(job string) version {
 
 // holdsDesired reports whether a run of the desired version would reach a host and change nothing.
 func (w *world) holdsDesired(job, host string) bool {
-	return w.reachable(host) && !w.last(job).open && w.difference(job, host, w.desired(job), w.inventory) == ""
+	hasFiles := w.difference(job, host, w.desired(job), w.inventory) == "" && w.mismatch(job, host) == ""
+	return w.reachable(host) && !w.last(job).open && hasFiles
 }
 
 // checkAlarm judges the status of a host by the runs that the history has had anyway.

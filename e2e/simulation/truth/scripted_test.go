@@ -234,12 +234,15 @@ var scripts = []struct {
 	{"check of a host whose run a restore has lost", rules{static: true}, func(w *world) {
 		w.backUp()
 		w.rebuild("web2")
-		w.arrive("db1", db)
+		w.arrive("web3", web)
 		w.run(base)
+		w.run(lb)
 		w.finishRequests()
 		w.restore()
 		w.check(base)
+		w.check(lb)
 		w.settle()
+		w.expectStatus(lb, balancer, model.HostPending) // the release does not list web3
 		w.expectStatus(base, "web2", model.HostInSync)
 	}},
 	{"host that left after the backup", rules{enrolled: true, follow: followAll}, restoreDepartedHost},
