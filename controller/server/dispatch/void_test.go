@@ -57,7 +57,7 @@ func TestPlanOfAJobThatNeverRanLeavesConfiguredHostsInSync(t *testing.T) {
 		expect("web2", model.HostNew)
 
 		e.runs(t, checkOnly, "C.")
-		expect("web1", model.HostNew)
+		expect("web1", model.HostPending)
 	})
 }
 

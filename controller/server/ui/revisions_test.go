@@ -30,7 +30,7 @@ func TestRejectedRevisionIsNotOfferedWithoutAWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const button, link = "/jobs/infra/site/remediate?", `rejected: <a href="/requests/7">`
+	const button, link = "/jobs/infra/site/remediate?", `rejected by <a href="/requests/7">`
 	rejected := revision.Event{Request: 7, Revision: "0123456789ab", Content: content, Verdict: revision.Rejected, Gate: true}
 	save(rejected)
 	for _, path := range []string{"/", "/hosts/web1", button + "limit=web1"} {
