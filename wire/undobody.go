@@ -356,6 +356,7 @@ func (i *UndoItem) append(b []byte) ([]byte, error) {
 	f.Text(8, string(i.Action))
 	f.Bool(9, i.Harmless)
 	f.Text(10, string(i.Cause))
+	f.Text(11, string(i.Detail))
 	return f.B, nil
 }
 
@@ -382,6 +383,8 @@ func (i *UndoItem) parse(p *Parser) error {
 			return p.Bool(&i.Harmless)
 		case 10:
 			return shortText(p, &i.Cause)
+		case 11:
+			return shortText(p, &i.Detail)
 		}
 		return p.Skip()
 	})
