@@ -62,7 +62,8 @@ func (rc *Service) probeReturns(ctx context.Context) (failures error) {
 			continue
 		}
 		release, hosts, err := rc.hostsToProbe(ctx, project, j.Name)
-		if failures = errors.Join(failures, err); err != nil || len(hosts) == 0 {
+		failures = errors.Join(failures, err)
+		if err != nil || len(hosts) == 0 {
 			rc.returns.end(name, rc.Now())
 			continue
 		}
