@@ -106,7 +106,8 @@ func TestApplyIsARun(t *testing.T) {
 	}
 	s.volant("runs show last", 0, "site.yml", "applies plan")
 	s.volant("apply site.plan -e port=80", 6, staleText)
-	s.volant("undo last -e port=80", 2, "partly undone") // the handler is a command
+	// Both hosts share a machine, so the handlers' changes have no certain author if they overlap.
+	s.volant("undo last -e port=80 --override", 2, "partly undone") // the handler is a command
 	s.has("h1/conf", "old\n", "h2/conf", "old\n")
 	s.Env = append(s.Env, "VOLANT_AGENT=none")
 	s.volant("apply site.plan -e port=80", 6, "without an agent")
