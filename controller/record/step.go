@@ -215,7 +215,7 @@ func (r *Recorder) result(e events.Result) {
 	s.outcomes, s.took = padded(s.outcomes, at+1), padded(s.took, at+1)
 	s.outcomes[at], s.took[at] = c, tookChar(e.Timing.Total)
 	s.last = at
-	if c == Skipped && e.Task.Check && e.Task.Unjudged != "" && skippedByCondition(e.Outcome.Value) {
+	if c == Skipped && e.Task.Check && e.Task.Unjudged != "" && skippedByCondition(e.Value) {
 		s.byCondition = append(s.byCondition, at)
 	}
 	r.progress.set(e.Task.ID, at, c)

@@ -78,7 +78,7 @@ func inputEvent(e *evidence, host string) model.Event {
 		return model.Event{Kind: model.ReasonInputChanged, Inputs: inputs.Summary(in.changes)}
 	case e.awaitsHandler(host, in):
 		return model.Event{Kind: model.ReasonInputChanged, Inputs: inputs.Summary(in.unread)}
-	case r.Facts.Has(model.ReasonInputChanged) && !(e.isRecorded(host, in) && e.knowsPresent()):
+	case r.Facts.Has(model.ReasonInputChanged) && (!e.isRecorded(host, in) || !e.knowsPresent()):
 		return e.stored(host, model.ReasonInputChanged) // nothing shows that the change is gone
 	case checksOrder:
 		return model.Event{Kind: model.ReasonOrderChanged}

@@ -18,10 +18,10 @@ import (
 // whyNotConverged says how a result contradicts the state converged, or returns "". What a run has
 // missed does not, nor do the pending changes of a newer commit.
 func whyNotConverged(r store.HostResult) string {
-	switch {
-	case r.Status == model.HostDrifted:
+	switch r.Status {
+	case model.HostDrifted:
 		return "A check has found drift on the host."
-	case r.Status == model.HostFailed:
+	case model.HostFailed:
 		return "The last run did not complete on the host. Run the job."
 	}
 

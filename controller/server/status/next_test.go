@@ -34,27 +34,39 @@ func TestNextAndItsSentence(t *testing.T) {
 		sentence string // "" if it is not compared
 	}{
 		"in sync": {
-			inSync, Policy{Checks: true, Remediate: due}, Nothing, StepDone,
+			inSync,
+			Policy{Checks: true, Remediate: due},
+			Nothing, StepDone,
 			"The last check found no difference; nothing needs to be done.",
 		},
 		"doubt": {
-			doubted, Policy{Checks: true}, Check, StepDoubt,
+			doubted,
+			Policy{Checks: true},
+			Check, StepDoubt,
 			"An ad hoc command may have changed the host; the server will check the host.",
 		},
 		"doubt without watch or converge": {
-			doubted, Policy{Remediate: due}, Nothing, StepUser,
+			doubted,
+			Policy{Remediate: due},
+			Nothing, StepUser,
 			"An ad hoc command may have changed the host; check or run the job to find out its state.",
 		},
 		"advice of the reason": {
-			after(model.HostInSync, model.ReasonUncheckedChange), Policy{Checks: true}, Nothing, StepUser,
+			after(model.HostInSync, model.ReasonUncheckedChange),
+			Policy{Checks: true},
+			Nothing, StepUser,
 			"A watched resource has changed, but the check has not evaluated its task; run the job.",
 		},
 		"refused check": {
-			doubted, Policy{Checks: true, CheckRefusal: "A value is required."}, Wait, StepBlocked,
+			doubted,
+			Policy{Checks: true, CheckRefusal: "A value is required."},
+			Wait, StepBlocked,
 			"An ad hoc command may have changed the host; no automatic run starts now: a value is required.",
 		},
 		"doubt during a run": {
-			doubted, Policy{Checks: true, Request: 7}, Wait, StepRequest,
+			doubted,
+			Policy{Checks: true, Request: 7},
+			Wait, StepRequest,
 			"An ad hoc command may have changed the host; the server waits for request 7 of the job.",
 		},
 		"an event that has had its check":  {Of(Desired{}, checked), Policy{Checks: true}, Nothing, StepUser, ""},
