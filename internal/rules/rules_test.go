@@ -280,7 +280,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 					t.Errorf("%s imports %s, want only packages without I/O: %v", path, n.Path.Value, pure)
 				}
 			case *ast.SelectorExpr:
-				if name := types.ExprString(n); impure.MatchString(name) || strings.HasPrefix(name, "record.") && !slices.Contains(pureNames, name) {
+				if name := types.ExprString(n); impure.MatchString(name) || (strings.HasPrefix(name, "record.") && !slices.Contains(pureNames, name)) {
 					t.Errorf("%s uses %s, want no I/O and the time as an argument", path, name)
 				}
 			}
