@@ -2,6 +2,7 @@ package importer
 
 import (
 	"strings"
+	"sync"
 	"time"
 
 	"volant/controller/server/settings"
@@ -199,24 +200,26 @@ func (a *awx) project(name, id string) *project {
 }
 
 // awxReasons explain the fields of a job template that a job lacks. A field with "" gets no note.
-var awxReasons = map[string]string{
-	"natural_key": "", "related": "", "organization": "", "ask_limit_on_launch": "", "ask_diff_mode_on_launch": "", "ask_job_type_on_launch": "",
-	"ask_labels_on_launch": "", "ask_instance_groups_on_launch": "", "ask_execution_environment_on_launch": "", "ask_job_slice_count_on_launch": "",
-	"ask_forks_on_launch": "", "ask_timeout_on_launch": "", "prevent_instance_group_fallback": "", "unified_job_template": "",
-	"instance_id":              "",
-	"instance_groups":          "Instance groups are not supported. The server runs all jobs itself.",
-	"execution_environment":    "Execution environments are not supported. Playbooks use the server's Python and collections.",
-	"verbosity":                "It has a fixed verbosity. With verbosity under launch, the requester can choose one.",
-	"use_fact_cache":           "It used the fact cache. Set fact_caching in ansible.cfg.",
-	"host_config_key":          "It had provisioning callbacks. Set converge: true instead: each new or returning host then gets the released revision, without a callback or a shared key. See docs/reference/converge.md.",
-	"webhook_service":          "It was triggered by a webhook. Set a branch under push, and a secret under webhook in server.yml.",
-	"webhook_credential":       "",
-	"ask_variables_on_launch":  "It accepted arbitrary variables at launch. Define the required ones under prompts.",
-	"ask_credential_on_launch": "Choosing credentials at launch is not supported. Each job has fixed credentials.",
-	"custom_virtualenv":        "Custom virtual environments are not supported. Playbooks use the server's Python.",
-	"labels":                   "",
-	"opa_query_path":           "OPA policies are not supported.",
-}
+var awxReasons = sync.OnceValue(func() map[string]string {
+	return map[string]string{
+		"natural_key": "", "related": "", "organization": "", "ask_limit_on_launch": "", "ask_diff_mode_on_launch": "", "ask_job_type_on_launch": "",
+		"ask_labels_on_launch": "", "ask_instance_groups_on_launch": "", "ask_execution_environment_on_launch": "", "ask_job_slice_count_on_launch": "",
+		"ask_forks_on_launch": "", "ask_timeout_on_launch": "", "prevent_instance_group_fallback": "", "unified_job_template": "",
+		"instance_id":              "",
+		"instance_groups":          "Instance groups are not supported. The server runs all jobs itself.",
+		"execution_environment":    "Execution environments are not supported. Playbooks use the server's Python and collections.",
+		"verbosity":                "It has a fixed verbosity. With verbosity under launch, the requester can choose one.",
+		"use_fact_cache":           "It used the fact cache. Set fact_caching in ansible.cfg.",
+		"host_config_key":          "It had provisioning callbacks. Set converge: true instead: each new or returning host then gets the released revision, without a callback or a shared key. See docs/reference/converge.md.",
+		"webhook_service":          "It was triggered by a webhook. Set a branch under push, and a secret under webhook in server.yml.",
+		"webhook_credential":       "",
+		"ask_variables_on_launch":  "It accepted arbitrary variables at launch. Define the required ones under prompts.",
+		"ask_credential_on_launch": "Choosing credentials at launch is not supported. Each job has fixed credentials.",
+		"custom_virtualenv":        "Custom virtual environments are not supported. Playbooks use the server's Python.",
+		"labels":                   "",
+		"opa_query_path":           "OPA policies are not supported.",
+	}
+})
 
 func (a *awx) template(t *object) {
 	title, id := identity(t)
@@ -238,11 +241,11 @@ func (a *awx) template(t *object) {
 		j.note("Its survey is disabled.")
 	}
 	a.others(j, related, a.projectOf[projectID])
-	j.rest(t, awxReasons)
+	j.rest(t, awxReasons())
 	for _, s := range related.objects("schedules") {
 		a.schedule(s, id)
 	}
-	j.rest(related, awxReasons)
+	j.rest(related, awxReasons())
 }
 
 // others converts the notifications of a template, with those of its project and organization, and notes its labels.

@@ -3,6 +3,7 @@ package importer
 import (
 	"cmp"
 	"slices"
+	"sync"
 )
 
 // Types of AWX objects.
@@ -28,17 +29,19 @@ type grants map[string][]string
 
 // jobRoles lists, by type of template and by right, the roles that give the right: those on the
 // template, and those on its organization.
-var jobRoles = map[string]map[string][2][]string{
-	awxTemplate: {
-		"view": {{"Read"}, {"Auditor"}},
-		"run":  {{"Admin", "Execute"}, {"Admin", "Execute", "Job Template Admin"}},
-	},
-	awxWorkflow: {
-		"view":    {{"Read", "Approve"}, {"Auditor", "Approve"}},
-		"run":     {{"Admin", "Execute"}, {"Admin", "Execute", "Workflow Admin"}},
-		"approve": {{"Admin", "Approve"}, {"Admin", "Approve", "Workflow Admin"}},
-	},
-}
+var jobRoles = sync.OnceValue(func() map[string]map[string][2][]string {
+	return map[string]map[string][2][]string{
+		awxTemplate: {
+			"view": {{"Read"}, {"Auditor"}},
+			"run":  {{"Admin", "Execute"}, {"Admin", "Execute", "Job Template Admin"}},
+		},
+		awxWorkflow: {
+			"view":    {{"Read", "Approve"}, {"Auditor", "Approve"}},
+			"run":     {{"Admin", "Execute"}, {"Admin", "Execute", "Workflow Admin"}},
+			"approve": {{"Admin", "Approve"}, {"Admin", "Approve", "Workflow Admin"}},
+		},
+	}
+})
 
 // systemAuditor may view everything.
 var systemAuditor = role{name: "System Auditor"}
@@ -114,7 +117,7 @@ func (a *awx) readRoles(t *team, about string, o *object, teams map[string]*team
 // holders returns the teams that have a right on the template of a job.
 func (a *awx) holders(j *job, right string) (out []*team) {
 	for _, t := range a.teams {
-		if t.has(jobRoles[j.kind][right], j.kind, j.id) {
+		if t.has(jobRoles()[j.kind][right], j.kind, j.id) {
 			out = append(out, t)
 		}
 	}

@@ -45,7 +45,7 @@ func (a *awx) schedule(s *object, id string) {
 	if disabled(s) {
 		why = "it is disabled"
 	}
-	with.rest(s, awxReasons)
+	with.rest(s, awxReasons())
 	if why == "" {
 		a.noteOnce("schedules", "They skip a run if the previous one has not finished or the server is down. To run it later, as AWX does, set overlap: queue and missed: once.")
 	}

@@ -35,7 +35,7 @@ func (a *awx) workflow(w *object) {
 	}
 	a.others(c.job, related, nil)
 	c.describe(w.text("description"))
-	c.rest(w, awxReasons)
+	c.rest(w, awxReasons())
 	a.jobs[id+workflowSuffix] = c
 	for _, s := range related.objects("schedules") {
 		a.schedule(s, id+workflowSuffix)

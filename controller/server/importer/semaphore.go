@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/controller/server/jobs"
@@ -158,19 +159,21 @@ func (s *semaphore) key(p *project, name string) string {
 }
 
 // templateReasons explain the fields of a template that a job lacks. A field with "" gets no note.
-var templateReasons = map[string]string{
-	"view": "", "suppress_success_alerts": "", "project_id": "",
-	"type":                        "Build and deploy versions are not supported.",
-	"start_version":               "",
-	"build_template":              "It deploys the build of another job. Chaining jobs is not supported.",
-	"autorun":                     "It runs after another job. Chaining jobs is not supported; one playbook can import the other.",
-	"runner_tag":                  "It requires a specific runner. The server runs all jobs itself.",
-	"executor_image":              "It runs in a container image. The server runs all jobs itself.",
-	"working_directory":           "Its working directory was ignored. Jobs run in the directory of volant.yml.",
-	"allow_override_args_in_task": "Changing arguments at launch is not supported. Use prompts instead.",
-	"roles":                       "It had its own permissions, which a backup does not list. Grant them under access in server.yml.",
-	"jwt_params":                  "Issuing tokens for other services is not supported.",
-}
+var templateReasons = sync.OnceValue(func() map[string]string {
+	return map[string]string{
+		"view": "", "suppress_success_alerts": "", "project_id": "",
+		"type":                        "Build and deploy versions are not supported.",
+		"start_version":               "",
+		"build_template":              "It deploys the build of another job. Chaining jobs is not supported.",
+		"autorun":                     "It runs after another job. Chaining jobs is not supported; one playbook can import the other.",
+		"runner_tag":                  "It requires a specific runner. The server runs all jobs itself.",
+		"executor_image":              "It runs in a container image. The server runs all jobs itself.",
+		"working_directory":           "Its working directory was ignored. Jobs run in the directory of volant.yml.",
+		"allow_override_args_in_task": "Changing arguments at launch is not supported. Use prompts instead.",
+		"roles":                       "It had its own permissions, which a backup does not list. Grant them under access in server.yml.",
+		"jwt_params":                  "Issuing tokens for other services is not supported.",
+	}
+})
 
 // paramReasons are for the options of a template for Ansible.
 var paramReasons = map[string]string{
@@ -238,7 +241,7 @@ func (s *semaphore) template(t *object) {
 	if text := t.text("cron"); text != "" {
 		s.cron(p, j, "cron", text, true, j.clone())
 	}
-	j.rest(t, templateReasons)
+	j.rest(t, templateReasons())
 }
 
 // inventoryChoices lets the requester choose the inventories that have the keys of the job's own.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/pressly/goose/v3"
@@ -99,49 +100,53 @@ func convertResults(ctx context.Context, tx *sql.Tx) error {
 
 // oldSentences has the starts of the causes and findings that earlier releases stored. The findings
 // that guessed have no kind.
-var oldSentences = map[string]model.ReasonKind{
-	"The host was rebuilt":                          "", // the column rebuilt has it
-	"The host may keep changes of a rejected":       "",
-	"Another job has released a change of":          "",
-	"Another job has found that the host may be":    model.ReasonOtherMachine,
-	"The host runs a rejected revision":             model.ReasonRejected,
-	"An undo is in progress":                        model.ReasonUndoing,
-	"The groups or variables of the host have":      model.ReasonConfigured,
-	"The server was restored":                       model.ReasonRestored,
-	"The check has skipped commands":                model.ReasonUnevaluated,
-	"An ad hoc command may have changed":            model.ReasonAdhoc,
-	"The host has left the groups":                  model.ReasonUnselected,
-	"The host was out of the groups":                model.ReasonRejoined,
-	"The host was out of the inventory":             model.ReasonReturned,
-	"The resident agent is missing":                 model.ReasonAgentLost,
-	"The agent is unreachable":                      model.ReasonAgentUnreachable,
-	"The host may have a part of another revision":  model.ReasonPartOfOther,
-	"The host has an unreleased change":             model.ReasonUnreleased,
-	"The host has an unreleased revision":           model.ReasonOutdated,
-	"A watched resource has changed":                model.ReasonUncheckedChange,
-	"A group has another order, and no check":       model.ReasonOrderChanged,
-	"A secret cannot be read":                       model.ReasonInputUnreadable,
-	"The inventory cannot be listed":                model.ReasonInputUnreadable,
-	"A secret from a command may have changed":      model.ReasonSecretExpired,
-	"The run ended before the host's last task":     model.ReasonStopped,
-	"A run with launch options, or one that was":    model.ReasonPartialRun,
-	"An undo was killed":                            model.ReasonUndoKilled,
-	"An undo was reversed":                          model.ReasonUndoReversed,
-	"An undo did not finish":                        model.ReasonUndoFailed,
-	"The host is still drained":                     model.ReasonDrained,
-	"These handlers are due until a user runs the ": model.ReasonHandlersDue,
-}
+var oldSentences = sync.OnceValue(func() map[string]model.ReasonKind {
+	return map[string]model.ReasonKind{
+		"The host was rebuilt":                          "", // the column rebuilt has it
+		"The host may keep changes of a rejected":       "",
+		"Another job has released a change of":          "",
+		"Another job has found that the host may be":    model.ReasonOtherMachine,
+		"The host runs a rejected revision":             model.ReasonRejected,
+		"An undo is in progress":                        model.ReasonUndoing,
+		"The groups or variables of the host have":      model.ReasonConfigured,
+		"The server was restored":                       model.ReasonRestored,
+		"The check has skipped commands":                model.ReasonUnevaluated,
+		"An ad hoc command may have changed":            model.ReasonAdhoc,
+		"The host has left the groups":                  model.ReasonUnselected,
+		"The host was out of the groups":                model.ReasonRejoined,
+		"The host was out of the inventory":             model.ReasonReturned,
+		"The resident agent is missing":                 model.ReasonAgentLost,
+		"The agent is unreachable":                      model.ReasonAgentUnreachable,
+		"The host may have a part of another revision":  model.ReasonPartOfOther,
+		"The host has an unreleased change":             model.ReasonUnreleased,
+		"The host has an unreleased revision":           model.ReasonOutdated,
+		"A watched resource has changed":                model.ReasonUncheckedChange,
+		"A group has another order, and no check":       model.ReasonOrderChanged,
+		"A secret cannot be read":                       model.ReasonInputUnreadable,
+		"The inventory cannot be listed":                model.ReasonInputUnreadable,
+		"A secret from a command may have changed":      model.ReasonSecretExpired,
+		"The run ended before the host's last task":     model.ReasonStopped,
+		"A run with launch options, or one that was":    model.ReasonPartialRun,
+		"An undo was killed":                            model.ReasonUndoKilled,
+		"An undo was reversed":                          model.ReasonUndoReversed,
+		"An undo did not finish":                        model.ReasonUndoFailed,
+		"The host is still drained":                     model.ReasonDrained,
+		"These handlers are due until a user runs the ": model.ReasonHandlersDue,
+	}
+})
 
 // oldUndoSentences has the states of reversals by what followed "Run ID ".
-var oldUndoSentences = map[string]string{
-	"was undone": "undone", "was partly undone": "partly_undone", "was undone with conflicts": "conflict", "could not be undone": "failed",
-	"did not disarm its lockout timer": "armed", "was not confirmed by a new login": "unconfirmed",
-	"was reverted after a lockout": "reverted", "was reverted only as far as access after a lockout": "access_restored",
-}
+var oldUndoSentences = sync.OnceValue(func() map[string]string {
+	return map[string]string{
+		"was undone": "undone", "was partly undone": "partly_undone", "was undone with conflicts": "conflict", "could not be undone": "failed",
+		"did not disarm its lockout timer": "armed", "was not confirmed by a new login": "unconfirmed",
+		"was reverted after a lockout": "reverted", "was reverted only as far as access after a lockout": "access_restored",
+	}
+})
 
 // oldEvent returns the event of a stored sentence. It has no kind if the sentence stands for none.
 func oldEvent(text string) (e model.Event, known bool) {
-	for start, kind := range oldSentences {
+	for start, kind := range oldSentences() {
 		if !strings.HasPrefix(text, start) {
 			continue
 		}
@@ -163,7 +168,7 @@ func oldEvent(text string) (e model.Event, known bool) {
 		return model.Event{Kind: model.ReasonGateFailed, Request: rollout}, true
 	case isOfRollout && strings.HasPrefix(what, "failed, and its undo left the host alone"):
 		return model.Event{Kind: model.ReasonUndoFailed, Request: rollout, Undo: model.UndoOutcome{State: "left_alone"}}, true
-	case words[0] != "Run" || oldUndoSentences[what] == "":
+	case words[0] != "Run" || oldUndoSentences()[what] == "":
 		return e, false
 	}
 
@@ -172,7 +177,7 @@ func oldEvent(text string) (e model.Event, known bool) {
 		e.Kind = model.ReasonUndone
 	}
 	e.Undo = model.UndoOutcome{
-		Target: words[1], State: oldUndoSentences[what],
+		Target: words[1], State: oldUndoSentences()[what],
 		ChangesRemain: strings.Contains(details, "changes remain"), UnknownEffects: strings.Contains(details, "commands"),
 	}
 	return e, true
