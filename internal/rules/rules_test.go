@@ -269,9 +269,9 @@ func TestOnlyStoreHasSQL(t *testing.T) {
 
 func TestModelAndQueueDoNoIO(t *testing.T) {
 	pure := strings.Fields(`bytes cmp context crypto/ed25519 crypto/sha256 encoding/hex encoding/json errors fmt iter maps math regexp slices sort strconv strings
-		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model volant/controller/server/revision volant/internal/plural`)
+		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model volant/controller/server/revision`)
 	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|context\.(After|With[CDT])|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
-	pureNames := []string{"record.State", "record.Counts", "record.Everything", "record.Cell"}
+	plainTypes := []string{"record.State", "record.Counts"}
 	eachSource(t, func(path string, f *ast.File) {
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
@@ -280,7 +280,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 					t.Errorf("%s imports %s, want only packages without I/O: %v", path, n.Path.Value, pure)
 				}
 			case *ast.SelectorExpr:
-				if name := types.ExprString(n); impure.MatchString(name) || (strings.HasPrefix(name, "record.") && !slices.Contains(pureNames, name)) {
+				if name := types.ExprString(n); impure.MatchString(name) || (strings.HasPrefix(name, "record.") && !slices.Contains(plainTypes, name)) {
 					t.Errorf("%s uses %s, want no I/O and the time as an argument", path, name)
 				}
 			}

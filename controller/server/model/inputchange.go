@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"volant/controller/record"
-	"volant/internal/plural"
+	"unicode"
 )
 
 // InputKind is a kind of input that tasks read.
@@ -52,7 +50,7 @@ func (n Names) String() string {
 		parts = append(parts, fmt.Sprint(n.More, " more"))
 	}
 	if n.Hidden > 0 {
-		parts = append(parts, plural.Count(n.Hidden, "other host"))
+		parts = append(parts, others(n.Hidden, "host"))
 	}
 	return strings.Join(parts, " and ")
 }
@@ -74,7 +72,7 @@ type InputChange struct {
 // String describes the change, starting in lower case.
 func (c InputChange) String() string {
 	variable := "the inventory variable " + c.Name
-	if c.Name == record.Everything {
+	if c.Name == "*" { // a task has read all of them
 		variable = "the inventory variables"
 	}
 
@@ -129,8 +127,23 @@ func DescribeInputs(changes []InputChange) string {
 		parts = append(parts, c.String())
 	}
 	if more := changes[len(changes)-1].More; more > 0 {
-		parts = append(parts, "and "+plural.Count(more, "other change"))
+		parts = append(parts, "and "+others(more, "change"))
 	}
-	text := fmt.Sprintf("%.1000s", record.Cell(strings.Join(parts, "; ")))
+	text := fmt.Sprintf("%.1000s", strings.Map(printable, strings.Join(parts, "; ")))
 	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+// printable keeps a name from an inventory from controlling a terminal or starting a line.
+func printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return '?'
+}
+
+func others(n int, noun string) string {
+	if n == 1 {
+		return "1 other " + noun
+	}
+	return fmt.Sprintf("%d other %ss", n, noun)
 }
