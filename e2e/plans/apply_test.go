@@ -100,14 +100,14 @@ func TestApplyIsARun(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "2")
 	planConf(s)
-	s.volant("apply site.plan -e port=80 --metrics-file m.prom", 0)
+	// Both hosts share a machine, so the handlers' changes have no certain author if they overlap.
+	s.volant("apply site.plan -e port=80 --forks 1 --metrics-file m.prom", 0)
 	if text, _ := os.ReadFile(filepath.Join(s.Home, "m.prom")); !strings.Contains(string(text), `playbook="site.yml"`) {
 		t.Errorf("expected metrics of site.yml, got:\n%s", text)
 	}
 	s.volant("runs show last", 0, "site.yml", "applies plan")
 	s.volant("apply site.plan -e port=80", 6, staleText)
-	// Both hosts share a machine, so the handlers' changes have no certain author if they overlap.
-	s.volant("undo last -e port=80 --override", 2, "partly undone") // the handler is a command
+	s.volant("undo last -e port=80", 2, "partly undone") // the handler is a command
 	s.has("h1/conf", "old\n", "h2/conf", "old\n")
 	s.Env = append(s.Env, "VOLANT_AGENT=none")
 	s.volant("apply site.plan -e port=80", 6, "without an agent")
