@@ -111,7 +111,7 @@ func (d *decider) departs(c model.Convergence) bool {
 		isForgotten := d.Now.Sub(c.Finished) > keepDeparted && !hasRevision
 
 		// A later commit has added the host again, which the listing of the release cannot show.
-		isBack := applied.Started.After(c.Finished) && d.History.IsAhead(c.Host) && !c.Enrolled && d.unlisted(c.Host)
+		isBack := applied.Started.After(c.Finished) && d.History.HasNewerInventory(c.Host) && !c.Enrolled && d.unlisted(c.Host)
 		if isForgotten || isBack {
 			delete(d.State, c.Host)
 		}
@@ -129,7 +129,7 @@ func (d *decider) departs(c model.Convergence) bool {
 	}
 
 	// An undo may release an inventory file from before the commit that has added the host.
-	if !c.Enrolled && !announced && d.Listing.Static && d.History.IsAhead(c.Host) {
+	if !c.Enrolled && !announced && d.Listing.Static && d.History.HasNewerInventory(c.Host) {
 		delete(d.State, c.Host)
 		return true
 	}

@@ -363,3 +363,20 @@ func TestDepartureEndsWhenALaterCommitAddsTheHostAgain(t *testing.T) {
 		t.Errorf("expected the departure to end, got %+v", c)
 	}
 }
+
+func TestCanaryOfARejectedCommitDoesNotDepart(t *testing.T) {
+	j := converged(t, "w1")
+	j.Listing.Static, j.Listing.Hosts["w2"] = true, true
+	j.expect(0, "w2")
+	j.end()
+	j.expect(0)
+	delete(j.Listing.Hosts, "w2")
+	j.expect(time.Minute)
+	j.expectState("w2", model.ConvergenceDeparted, "")
+
+	j.run(revision.Event{Revision: "b", Verdict: revision.Rejected, Gate: true, Applied: []string{"w2"}})
+	j.expect(time.Minute)
+	if c, known := j.state["w2"]; known {
+		t.Errorf("expected the host to have the status of its last run, got %+v", c)
+	}
+}

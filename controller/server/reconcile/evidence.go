@@ -363,7 +363,7 @@ func (e *evidence) removedHosts() (hosts []string) {
 // release. Otherwise a later commit may have added it, which the release's listing cannot have.
 func (e *evidence) ranReleasedInventory(host string) bool {
 	_, hasRevision := e.history.Hosts[host]
-	return hasRevision && !e.history.IsAhead(host)
+	return hasRevision && !e.history.HasNewerInventory(host)
 }
 
 // lister returns converge.Visibility.Listed.

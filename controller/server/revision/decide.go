@@ -170,6 +170,12 @@ func (h History) IsAhead(host string) bool {
 	return !hasRelease && !h.Lacks(host)
 }
 
+// HasNewerInventory reports whether a host's revision may list hosts that the release lacks. A
+// rejected revision counts, because a failed gate does not take a new canary out of its job.
+func (h History) HasNewerInventory(host string) bool {
+	return h.IsAhead(host) || (h.RunsRejected(host) && h.Hosts[host].Started.After(h.ReleasedAt))
+}
+
 // MissedRelease reports whether the last run on a host started before the latest release, which
 // did not reach it. That release may have had other secrets or inventory variables.
 func (h History) MissedRelease(host string) bool {
