@@ -224,12 +224,18 @@ func sshRefusal(code int, stderr string) error {
 		return nil
 	}
 	text := withoutDebug(stderr, "ssh exited with status 255")
+	return viaSSH(RefusalKind(text), nil, "%s", text)
+}
+
+// RefusalKind returns the kind of a failed login from the words of OpenSSH in its message, which
+// the built-in client uses too. It is KindConnect if the message has none of them.
+func RefusalKind(text string) Kind {
 	for _, r := range refusals {
 		if slices.ContainsFunc(r.words, func(w string) bool { return strings.Contains(text, w) }) {
-			return viaSSH(r.kind, nil, "%s", text)
+			return r.kind
 		}
 	}
-	return viaSSH(KindConnect, nil, "%s", text)
+	return KindConnect
 }
 
 var debugLine = lazyregexp.New(`^(debug[123]: |OpenSSH_|Authenticated to |Transferred: |Bytes per second: )`)

@@ -43,7 +43,6 @@ var readsMessages = map[string]string{
 	"controller/record/upgrade.go":             ofEarlierRelease,
 	"controller/server/model/run.go":           ofAnsible,
 	"controller/server/store/migrate_facts.go": ofEarlierRelease,
-	"controller/server/ui/funcs.go":            notYetTyped,
 	"controller/server/ui/run.go":              ofAnsible,
 	"controller/task/controller_side.go":       ofAnsible,
 	"controller/task/elsewhere.go":             ofAnsible,

@@ -38,7 +38,6 @@ func functions() template.FuncMap {
 		"join":         strings.Join,
 		"limited":      model.LimitText,
 		"lines":        func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") },
-		"loginhint":    loginHint,
 		"marked_code":  markedCode,
 		"minus":        func(a, b int) int { return a - b },
 		"number":       thousands.Format,
@@ -181,19 +180,6 @@ func first(n int, names []string) []string { return names[:min(n, len(names))] }
 
 // oneLine returns the beginning of a message.
 func oneLine(s string) string { return shorten.Text(record.Headline(s), 300, "...") }
-
-// loginHint says how to let a job log in to hosts that refused it, "" for other messages.
-func loginHint(message string) string {
-	switch {
-	case strings.Contains(message, "the host reverts this run"): // the run itself has broken the login
-		return ""
-	case strings.Contains(message, "Host key verification failed"):
-		return "The server's user does not know the SSH host keys of these hosts. Connect once as that user with `ssh`, or set `ssh_common_args = -o StrictHostKeyChecking=accept-new` under `[ssh_connection]` in the project's `ansible.cfg`."
-	case strings.Contains(message, "Permission denied (publickey"):
-		return "The hosts rejected the SSH key. Check `ssh_key` in `volant.yml`, which names the secret with the private key, and `ansible_user` in the inventory."
-	}
-	return ""
-}
 
 // markedCode renders the text between backticks as code.
 func markedCode(s string) template.HTML {

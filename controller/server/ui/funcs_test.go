@@ -18,7 +18,7 @@ func TestLoginHintNamesRemedy(t *testing.T) {
 		"Failed to connect to the host via ssh: connect to host web1 port 22: Connection refused":     "",
 		"Could not create the directory: Permission denied":                                           "",
 	} {
-		if got := loginHint(message); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := new(runHead).LoginHint(message, []string{"web1"}); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%q: %q, want %q", message, got, want)
 		}
 	}
@@ -36,8 +36,13 @@ func TestTookOmitsZeroRemainder(t *testing.T) {
 }
 
 func TestNoLoginHintAfterLockout(t *testing.T) {
-	if got := loginHint("No new login succeeded, so the host reverts this run: Permission denied (publickey)."); got != "" {
+	const message = "No new login succeeded in time: Permission denied (publickey)."
+	head := &runHead{lockedOut: map[string]bool{"web1": true}}
+	if got := head.LoginHint(message, []string{"web1"}); got != "" {
 		t.Errorf("expected no hint about the job's key, got %q", got)
+	}
+	if head.LoginHint(message, []string{"web1", "web2"}) == "" {
+		t.Error("expected a hint for the host that the run did not lock out")
 	}
 }
 

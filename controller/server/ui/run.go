@@ -54,6 +54,8 @@ type runHead struct {
 	Undoing   []*model.Request // open requests to undo it
 
 	UndoResult record.UndoState // see record.UndoResult
+
+	lockedOut map[string]bool // see lockedOutHosts
 }
 
 // Failed returns the number of hosts that failed or were unreachable.
@@ -162,7 +164,7 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	if h.State.RanNoTask(r.Cause()) {
 		h.Label = noTaskLabel
 	}
-	h.StoppedHosts = runindex.StoppedHostsOf(r)
+	h.StoppedHosts, h.lockedOut = runindex.StoppedHostsOf(r), lockedOutHosts(r)
 	recaps := r.Recaps()
 	h.Counts, h.Paths, h.Cut, h.Incomplete = record.Count(recaps), runlog.PathsOf(r), r.Cut, r.End.Incomplete()
 	h.Inventory, h.From = h.Paths.Text(runindex.InventoryName(r.Summary)), record.Dir(filepath.Dir(r.Path)).From(r.ID)
