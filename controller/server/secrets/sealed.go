@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"filippo.io/age"
 	"golang.org/x/sys/unix"
@@ -43,6 +44,13 @@ type Sealed struct {
 	dir, path, key string
 	settings       *settings.Settings
 	db             *store.DB // nil: they are in the file at path
+	unwrapped      atomic.Pointer[fileKey]
+}
+
+// fileKey is the symmetric key of one version of the sealed secrets. It opens no other version.
+type fileKey struct {
+	source [2][sha256.Size]byte // the digests of the key file and of the encrypted secrets
+	key    []byte
 }
 
 // NewSealed returns the sealed secrets of a data directory.
@@ -95,14 +103,11 @@ func (s *Sealed) open() (all map[string]Entry, encrypted []byte, err error) {
 
 func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 	out := map[string]Entry{}
-	key, err := s.identity()
+	key, err := s.unwrap(b)
 	if err != nil {
-		return nil, fmt.Errorf("decrypting the stored secrets: %w", err)
+		return nil, err
 	}
-	r, err := age.Decrypt(bytes.NewReader(b), key)
-	if errors.Is(err, age.ErrIncorrectIdentity) {
-		return nil, fmt.Errorf("the key in %s cannot decrypt the stored secrets", s.key)
-	}
+	r, err := age.Decrypt(bytes.NewReader(b), age.NewInjectedFileKeyIdentity(key))
 	if err == nil {
 		b, err = io.ReadAll(io.LimitReader(r, maxSealed))
 	}
@@ -113,6 +118,36 @@ func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 		return nil, fmt.Errorf("the stored secrets are damaged: %w", err)
 	}
 	return out, nil
+}
+
+// unwrap returns the file key of encrypted secrets. The server reads them every few seconds, so it
+// repeats the key exchange only after they or the key file have changed.
+func (s *Sealed) unwrap(encrypted []byte) ([]byte, error) {
+	text, err := readPrivate(s.key, s.settings)
+	if err != nil {
+		return nil, fmt.Errorf("decrypting the stored secrets: %w", err)
+	}
+	next := &fileKey{source: [2][sha256.Size]byte{sha256.Sum256(text), sha256.Sum256(encrypted)}}
+	if last := s.unwrapped.Load(); last != nil && last.source == next.source {
+		return last.key, nil
+	}
+
+	identity, err := s.parseIdentity(text)
+	if err != nil {
+		return nil, fmt.Errorf("decrypting the stored secrets: %w", err)
+	}
+	header, err := age.ExtractHeader(bytes.NewReader(encrypted))
+	if err == nil {
+		next.key, err = age.DecryptHeader(header, identity)
+	}
+	if errors.Is(err, age.ErrIncorrectIdentity) {
+		return nil, fmt.Errorf("the key in %s cannot decrypt the stored secrets", s.key)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the stored secrets are damaged: %w", err)
+	}
+	s.unwrapped.Store(next)
+	return next.key, nil
 }
 
 // Change calls do to change the sealed secrets. The first change creates the key.
@@ -225,6 +260,10 @@ func (s *Sealed) identity() (*age.X25519Identity, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.parseIdentity(b)
+}
+
+func (s *Sealed) parseIdentity(b []byte) (*age.X25519Identity, error) {
 	for line := range strings.Lines(string(source.UTF8(b))) { // as age-keygen writes it, with comments
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			key, err := age.ParseX25519Identity(line)
