@@ -78,3 +78,6 @@ func (d *DB) Size(ctx context.Context) int64 {
 
 // PoolsForTests returns the connection pools. Only package storetest calls it.
 func (d *DB) PoolsForTests() (read, write *sql.DB) { return d.read, d.write }
+
+// ReadThroughForTests sends the queries outside transactions to q. Only package storetest calls it.
+func (d *DB) ReadThroughForTests(q queryer) { d.q = restricting{q, "main."} }

@@ -96,8 +96,10 @@ func newWorld(t *testing.T, r rules, seed uint64) *world {
 
 func (w *world) openDatabase() {
 	var err error
-	w.db, err = storetest.OpenFile(w.t, filepath.Join(w.dir, datadir.Database))
+	path := filepath.Join(w.dir, datadir.Database)
+	w.db, err = storetest.OpenFile(w.t, path)
 	w.must(err)
+	storetest.CacheReads(w.t, w.db, path)
 }
 
 func (w *world) close() {

@@ -29,7 +29,7 @@ func New(t *testing.T) *Remote {
 // Git runs git in the repository and returns its output.
 func (g *Remote) Git(args ...string) string {
 	g.t.Helper()
-	cmd := exec.CommandContext(g.t.Context(), "git", append([]string{"-c", "user.name=ana", "-c", "user.email=ana@example.com"}, args...)...)
+	cmd := exec.CommandContext(g.t.Context(), "git", append([]string{"-c", "user.name=ana", "-c", "user.email=ana@example.com", "-c", "maintenance.auto=false"}, args...)...)
 	cmd.Dir, cmd.Env = g.Dir, []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=" + os.DevNull}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
