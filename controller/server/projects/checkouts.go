@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/internal/lazyregexp"
@@ -113,17 +114,31 @@ func (w *workspace) checkoutInto(ctx context.Context, parent, commit string) (cr
 		{"clone", "--quiet", "--shared", "--no-checkout", mirror, fresh},
 		{"-C", fresh, "config", "remote.origin.url", url}, // submodule URLs may be relative to it
 		{"-C", fresh, "checkout", "--quiet", "--detach", commit},
-		{"-C", fresh, "submodule", "--quiet", "update", "--init", "--recursive"},
 	} {
 		if _, err := w.git(ctx, append(requireFilters(filters), args...)...); err != nil {
 			return false, err
 		}
+	}
+	if err := w.updateSubmodules(ctx, fresh, filters); err != nil {
+		return false, err
 	}
 	if err := w.verifyCheckout(ctx, fresh, filters); err != nil {
 		return false, err
 	}
 	w.locks.verified.Store(dir, nil)
 	return true, w.user.Do(func() error { return cmp.Or(os.MkdirAll(parent, 0o700), os.Rename(fresh, dir)) })
+}
+
+// updateSubmodules checks out the submodules of a checkout. It first looks whether there are any,
+// because `git submodule` is a shell script that takes longer than the rest of a small checkout.
+func (w *workspace) updateSubmodules(ctx context.Context, dir string, filters []string) error {
+	const submoduleMode = "\n160000 "
+	directories, err := w.git(ctx, "-C", dir, "ls-tree", "-r", "-d", "HEAD")
+	if err == nil && !strings.Contains("\n"+directories, submoduleMode) { // the list may be too long
+		return nil
+	}
+	_, err = w.git(ctx, append(requireFilters(filters), "-C", dir, "submodule", "--quiet", "update", "--init", "--recursive")...)
+	return err
 }
 
 // activate makes a checkout the one that runs use.

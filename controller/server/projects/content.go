@@ -35,7 +35,7 @@ func (m *Manager) At(current *Project, commit string) (*Project, error) {
 		return current, nil
 	}
 	if s := m.state(current.Name); s.Git != "" && commitForm.MatchString(commit) {
-		if p := s.readCommit(commit); len(p.Errors) == 0 {
+		if p := s.readEarlier(current, commit); len(p.Errors) == 0 {
 			return p, nil
 		}
 	}

@@ -91,6 +91,7 @@ type state struct {
 
 	scans   scanCache
 	commits commitCache
+	earlier earlierCommits
 
 	recording sync.Mutex // held while results are recorded
 	recorded  *Project   // the content that was recorded last
