@@ -30,6 +30,7 @@ func newAppliedRequest(q *model.Request) *appliedRequest {
 // The zero value is ready.
 type revisionCache struct {
 	byJob sync.Map // of map[int64]*appliedRequest, which is not modified
+	specs sync.Map // by job, the store.Specs of the other requests that were read last
 }
 
 // appliedRequests returns the requests of store.Reader.AppliedRequestIDs, the newest first.
@@ -51,7 +52,10 @@ func (c *revisionCache) appliedRequests(ctx context.Context, db store.Reader, pr
 		}
 	}
 
-	read, err := db.RequestsByID(ctx, missing)
+	value, _ = c.specs.Load(project + "/" + job)
+	known, _ := value.(store.Specs)
+	read, specs, err := db.RereadRequests(ctx, missing, known)
+	c.specs.Store(project+"/"+job, specs)
 	for _, q := range read {
 		if !q.Started.IsZero() { // it may have been queued again meanwhile
 			list = append(list, newAppliedRequest(q))

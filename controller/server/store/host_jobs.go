@@ -132,8 +132,9 @@ func (r Reader) HostsAfterUndo(ctx context.Context, job int64) (map[string]HostR
 func (r Reader) hostResults(ctx context.Context, job int64, condition string) (map[string]HostResult, error) {
 	var d factsDecoder
 	scan := func(rows *sql.Rows, name *string, h *HostResult) error { return d.scanResult(rows, h, name) }
+	// Without the cast, SQLite prepares the query again at each call.
 	results, err := selectKeyed(ctx, r, scan, "SELECT "+resultColumns+", o.name"+hostJobsWithInventories+
-		" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult+condition, job)
+		" JOIN hosts o ON o.id = h.host WHERE h.job = CAST($1 AS BIGINT) AND "+currentResult+condition, job)
 	maps.DeleteFunc(results, func(_ string, h HostResult) bool { return h.Facts.Last.Kind == status.DelegateVisit })
 	return results, err
 }

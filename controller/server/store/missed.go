@@ -31,9 +31,11 @@ func (r Reader) MissedResults(ctx context.Context) ([]MissedResult, error) {
 		return err
 	}
 
+	// With a parameter, SQLite would prepare the query again each time, to choose a partial index.
+	const unreachable = "'" + string(model.HostUnreachable) + "'"
 	// The name of a job of the server is its project, a slash and its own name.
 	const watch = `coalesce((SELECT w.body FROM watches w WHERE w.host = o.name AND w.project || '/' || w.job = j.name AND NOT w.problem), '')`
 	return selectAll(ctx, r, scan, "SELECT h.job, o.name, h.at, "+watch+hostJobsWithInventories+
 		" JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host"+
-		" WHERE h.state <> 'ok' AND h.state = $1 AND h.found = $1 AND j.owner = j.name AND "+currentResult, string(model.HostUnreachable))
+		" WHERE h.state <> 'ok' AND h.state = "+unreachable+" AND h.found = "+unreachable+" AND j.owner = j.name AND "+currentResult)
 }

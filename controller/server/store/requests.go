@@ -37,9 +37,17 @@ const selectRequests = `SELECT id, project, job, who, reason, spec, sealed, stat
 	FROM requests WHERE `
 
 func scanRequest(rows *sql.Rows, into **model.Request) error {
-	q := &model.Request{}
-	*into = q
-	var spec, listing, pipeline string
+	*into = &model.Request{}
+	spec, err := scanWithoutSpec(rows, *into)
+	if err == nil {
+		setSpec(*into, spec)
+	}
+	return err
+}
+
+// scanWithoutSpec reads a row of selectRequests, and returns the text of its spec.
+func scanWithoutSpec(rows *sql.Rows, q *model.Request) (spec string, _ error) {
+	var listing, pipeline string
 	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
 		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
 		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry,
@@ -48,7 +56,7 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 		err = json.Unmarshal([]byte(listing), &q.Listing)
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
 	if q.Pipeline != "" && pipeline != "" {
 		var p model.Pipeline
@@ -58,18 +66,20 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 	if q.Delegated = q.State == stateDelegated; q.Delegated {
 		q.State = model.RequestRunning
 	}
+	return spec, nil
+}
 
+func setSpec(q *model.Request, spec string) {
 	var s model.RunSpec
 	if q.Unsupported = decodeStrictly(spec, &s) != nil; !q.Unsupported {
 		q.RunSpec = s
-		return nil
+		return
 	}
 
 	// It never runs. What could be read is only shown.
 	q.Options = s.Options
 	q.Content = s.Content
 	q.Requester.Kind = cmp.Or(s.Requester.Kind, model.ByUser)
-	return nil
 }
 
 // decodeStrictly decodes a stored spec. It fails on an unknown field, because without that field

@@ -62,6 +62,37 @@ func (r Reader) RequestsByID(ctx context.Context, ids []int64) ([]*model.Request
 	return r.requests(ctx, selectRequests+"id IN "+idList(ids))
 }
 
+// Specs has decoded specs by their stored text. Neither it nor they may be modified.
+type Specs map[string]model.RunSpec
+
+// RereadRequests is RequestsByID for a caller who sees everything and reads the same requests again
+// and again. It decodes only the specs that are not known, and returns those of this call.
+func (r Reader) RereadRequests(ctx context.Context, ids []int64, known Specs) ([]*model.Request, Specs, error) {
+	if len(ids) == 0 {
+		return nil, nil, nil
+	}
+
+	specs := make(Specs, len(ids))
+	list, err := selectAll(ctx, r, func(rows *sql.Rows, into **model.Request) error {
+		q := &model.Request{}
+		*into = q
+		text, err := scanWithoutSpec(rows, q)
+		if err != nil {
+			return err
+		}
+		if spec, ok := known[text]; ok {
+			q.RunSpec = spec
+		} else {
+			setSpec(q, text)
+		}
+		if !q.Unsupported {
+			specs[text] = q.RunSpec
+		}
+		return nil
+	}, selectRequests+"id IN "+idList(ids))
+	return list, specs, err
+}
+
 // ChangingRequestsAfter returns the first requests after q in its job whose runs may have changed a
 // host, the oldest first. It leaves out repairs and convergence runs.
 func (r Reader) ChangingRequestsAfter(ctx context.Context, q *model.Request, limit int) ([]*model.Request, error) {
@@ -108,7 +139,8 @@ func (r Reader) RunOutcomes(ctx context.Context, id string) (*IndexedRun, error)
 
 // HostSetNames returns the names of the hosts of a set, by their places.
 func (r Reader) HostSetNames(ctx context.Context, set int64) (map[int]string, error) {
-	return selectMap[int, string](ctx, r, "SELECT s.place, h.name FROM set_hosts s JOIN hosts h ON h.id = s.host WHERE s.host_set = $1", set)
+	// Without the cast, SQLite prepares the query again at each call.
+	return selectMap[int, string](ctx, r, "SELECT s.place, h.name FROM set_hosts s JOIN hosts h ON h.id = s.host WHERE s.host_set = CAST($1 AS BIGINT)", set)
 }
 
 // JobReversals returns the undos and lockout reverts of a job's runs that have changed hosts.
