@@ -1,10 +1,10 @@
 package simulation
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -46,8 +46,8 @@ type Seeds struct {
 	Command string
 }
 
-// RunSeeds runs each history in a bubble of its own. history returns the situations that it has
-// reached.
+// RunSeeds runs each history in a bubble of its own, as many at a time as -parallel allows.
+// history returns the situations that it has reached.
 func RunSeeds(t *testing.T, seeds Seeds, history func(t *testing.T, seed uint64) map[string]bool) {
 	t.Helper()
 	var (
@@ -56,7 +56,7 @@ func RunSeeds(t *testing.T, seeds Seeds, history func(t *testing.T, seed uint64)
 		mu      sync.Mutex
 	)
 	seen, started, before := map[string]int{}, time.Now(), CPUTime(t)
-	for range runtime.GOMAXPROCS(0) {
+	for range flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int) {
 		workers.Go(func() {
 			for n := begun.Add(1); n <= seeds.Count; n = begun.Add(1) {
 				seed := seeds.First + n - 1

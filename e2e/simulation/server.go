@@ -67,6 +67,9 @@ func NewServer(t *testing.T, c ServerConfig) *Server {
 	access, err := auth.New(c.DB, log, auth.Options{})
 	Must(t, err)
 
+	// Git would otherwise start a maintenance process after each fetch, and copy sample hooks.
+	const gitConfig = "[maintenance]\nauto = false\n[init]\ntemplateDir =\n"
+	Must(t, os.WriteFile(filepath.Join(c.Dir, ".gitconfig"), []byte(gitConfig), 0o600))
 	manager := projects.New(projects.Config{
 		Dir: c.Dir, Program: "/bin/false", DB: c.DB, Records: c.Index.Records(), Settings: c.Settings, Log: log,
 		Env: []string{"HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")},
