@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,16 +42,19 @@ type host struct {
 	Groups   []string
 	Departed bool
 	LastSeen time.Time `json:"last_seen_at"`
-	Jobs     []struct {
-		Job, Status string
-		Summary     string
-		Since       time.Time
-		Run         string `json:"run_id"`
-		Removed     bool
-		JobRemoved  bool `json:"job_removed"`
-		Findings    []finding
-		Truncated   bool `json:"findings_truncated"`
-	}
+	Jobs     []hostJob
+}
+
+// hostJob is the last result of a job on a host.
+type hostJob struct {
+	Job, Status string
+	Summary     string
+	Since       time.Time
+	Run         string `json:"run_id"`
+	Removed     bool
+	JobRemoved  bool `json:"job_removed"`
+	Findings    []finding
+	Truncated   bool `json:"findings_truncated"`
 }
 
 func (h *host) status() string {
@@ -131,10 +135,11 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 	d.add("Kernel", h.Kernel)
 	d.add("Groups", h.Groups...)
 	for _, j := range h.Jobs {
+		if j.JobRemoved { // nothing can change its last result, which does not count
+			continue
+		}
 		text := fmt.Sprintf("%s since %s, run %s", label(j.Status), localTime(j.Since), j.Run)
-		if j.JobRemoved {
-			text += "; the job was removed, so this result does not count"
-		} else if j.Removed {
+		if j.Removed {
 			text += "; the host has since left the job or was replaced"
 		}
 		d.add("Job "+j.Job, text)
@@ -145,6 +150,9 @@ func (r *remote) showHost(ctx context.Context, h host) error {
 		if j.Truncated {
 			d.add("  Note", "The run has further findings.")
 		}
+	}
+	if len(h.Jobs) > 0 && !slices.ContainsFunc(h.Jobs, func(j hostJob) bool { return !j.JobRemoved }) {
+		d.add("Note", "All jobs that ran on the host were removed.")
 	}
 	for _, w := range watches {
 		if w.Problem != "" {

@@ -31,3 +31,15 @@ func TestRemovedResultMayBeOfAReplacedHost(t *testing.T) {
 		t.Errorf("expected %q, got:\n%s", want, got)
 	}
 }
+
+func TestHostOmitsRemovedJobs(t *testing.T) {
+	const removed = `{"job":"p/old","status":"drifted","removed":true,"job_removed":true,"findings":[{"task":"Announce"}]}`
+	for jobs, want := range map[string]string{removed: "All jobs that ran on the host were removed.", `{"job":"p/site"},` + removed: "Job p/site:"} {
+		got := answer(t, map[string]string{
+			"hosts/a": `{"name":"a","jobs":[` + jobs + `]}`, "holds?host=a&limit=500": "{}", "convergence?host=a&limit=500": "{}", "hosts/a/watches?limit=500": "{}",
+		}, HostsCommand, "show", "a")
+		if !strings.Contains(got, want) || strings.Contains(got, "p/old") || strings.Contains(got, "Announce") {
+			t.Errorf("expected %q and nothing of the removed job, got:\n%s", want, got)
+		}
+	}
+}
