@@ -194,6 +194,19 @@ func TestHintsWaitForARunOnTheirHost(t *testing.T) {
 	f.expect("after the runs", "b")
 }
 
+func TestCheckAfterAnEventAlsoServesTheHint(t *testing.T) {
+	f := newFixture(t)
+	f.request(model.ByWatch, "a")
+	f.hint("a", 1)
+	f.after(0)
+	f.finish()
+	f.after(0)
+	f.after(time.Second)
+	f.hint("a", 0)
+	f.after(settleFor)
+	f.expect("after the check of the event")
+}
+
 func TestHintThatOutlastsItsCheckIsAProblem(t *testing.T) {
 	f := newFixture(t, "a")
 	f.hint("a", 1)
