@@ -218,8 +218,9 @@
       ansible.builtin.command: systemctl show --state=failed,auto-restart -p Id --value *
       register: units
       changed_when: false
-      failed_when: units.stdout.split() | difference(excused) != []
-      when: not has_agent and not ansible_check_mode
+      failed_when: not ansible_check_mode and units.stdout.split() | difference(excused) != []
+      check_mode: false  # a check that skipped it would leave the host's status unknown
+      when: not has_agent
 
     - name: Verify that the services work and nothing is left to do
       action: "{{ agent }}.patched"
