@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Rollback makes a request apply and release the revision of an earlier release again.
@@ -29,6 +30,8 @@ type ReplacedRevision struct {
 	Content Content `json:"content"`
 	Run     string  `json:"run,omitempty" doc:"A run that applied it"`
 	Gone    bool    `json:"gone,omitempty" doc:"It is not released and no host runs it, as after an undo. The rollback only keeps it from returning"`
+
+	RejectedAt time.Time `json:"rejected_at,omitzero" doc:"When the request was made that had already rejected it"`
 }
 
 // Leftover is a file, a package or an account that a run created.

@@ -150,7 +150,11 @@ func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (
 
 	r := &model.Rollback{Release: target.Request, Revision: target.Revision.ID, Commit: was.Content.Commit}
 	for _, replaced := range history.ReplacedBy(target) {
-		r.Replaces = append(r.Replaces, model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content, Gone: history.IsGone(replaced)})
+		entry := model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content, Gone: history.IsGone(replaced)}
+		if isRejected(replaced) {
+			entry.RejectedAt = replaced.Requested.UTC()
+		}
+		r.Replaces = append(r.Replaces, entry)
 	}
 	if err := rb.replaceLostRelease(ctx, r, was, history); err != nil {
 		return s, err

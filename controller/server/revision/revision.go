@@ -11,6 +11,7 @@
 package revision
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -121,14 +122,15 @@ type Journal struct {
 }
 
 // Rejections returns the events by which a request that has started rejects other revisions than
-// its own.
+// its own. A revision that was already rejected keeps the time of that.
 func Rejections(q *model.Request) (events []Event) {
 	if !q.Options.RollsBack() {
 		return nil
 	}
 	for _, r := range q.Options.Rollback.Replaces {
 		events = append(events, Event{
-			Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: r.ID, Content: r.Content, Verdict: Rejected, RolledBack: true,
+			Request: q.ID, Requested: cmp.Or(r.RejectedAt, q.Requested), Started: q.Started,
+			Revision: r.ID, Content: r.Content, Verdict: Rejected, RolledBack: true,
 		})
 	}
 	return events
