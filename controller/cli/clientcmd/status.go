@@ -30,6 +30,9 @@ func (f failure) String() string {
 	return strings.TrimSuffix(f.Project+"/"+f.Job, "/") + ": " + f.Message
 }
 
+// unreleasedJob is a job whose newest commit waits for a user.
+type unreleasedJob struct{ Job, Summary string }
+
 // failedJob has the last request, pipeline or run of a job.
 type failedJob struct {
 	Job      string
@@ -72,7 +75,8 @@ func statusMain(ctx context.Context, p *cli.Process, args []string) error {
 		fleet  struct {
 			Hosts      map[string]int
 			Failures   []failure
-			FailedJobs []failedJob `json:"failed_jobs"`
+			FailedJobs []failedJob     `json:"failed_jobs"`
+			Unreleased []unreleasedJob `json:"unreleased_jobs"`
 		}
 	)
 	all := map[string]any{"server": r.URL, "queue": queue, "holds": holds}
@@ -100,6 +104,9 @@ func statusMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	for _, j := range fleet.FailedJobs {
 		d.add("Failure", j.String())
+	}
+	for _, j := range fleet.Unreleased {
+		d.add("Unreleased", j.Job+": "+j.Summary)
 	}
 	if err := d.write(r.Stdout); err != nil || len(queue) == 0 {
 		return err

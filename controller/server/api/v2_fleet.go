@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/dispatch"
 	"volant/controller/server/model"
+	"volant/controller/server/reconcile"
 	"volant/controller/server/runindex"
 	"volant/internal/wait"
 )
@@ -36,6 +37,20 @@ type Fleet struct {
 	Failures  List[model.Failure] `json:"failures" doc:"Current failures of projects and jobs"`
 
 	FailedJobs List[FailedJob] `json:"failed_jobs" doc:"Jobs that have failed, although their hosts may be in sync"`
+
+	UnreleasedJobs List[UnreleasedJob] `json:"unreleased_jobs" doc:"Jobs whose newest commit is rejected, or adds hosts that wait for a release"`
+}
+
+// UnreleasedJob is a job whose newest commit waits for a user.
+type UnreleasedJob struct {
+	Job        string       `json:"job"`
+	Summary    string       `json:"summary" doc:"A text that says what to do"`
+	RejectedBy int64        `json:"rejected_by_request_id,omitempty"`
+	Hosts      List[string] `json:"new_hosts" doc:"The hosts that only the newest commit has, in a job with converge"`
+}
+
+func unreleasedJobOf(u reconcile.Unreleased) UnreleasedJob {
+	return UnreleasedJob{u.Name, u.Sentence(), u.RejectedBy, u.Hosts}
 }
 
 // FailedJob is a job with its last request, pipeline or run.
@@ -134,8 +149,12 @@ func (v *v2) fleet() {
 			return nil, err
 		}
 		jobs := each(f.Jobs, func(j *runindex.JobLine) FleetJob { return FleetJob{j.Name, j.Run, j.At, HostCounts(j.Counts)} })
+		unreleased, err := v.Services.Reconciler.UnreleasedJobs(ctx)
+		if err != nil {
+			return nil, err
+		}
 		failed, err := failedJobs(ctx, v, failures)
-		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, failures, failed}, err
+		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, failures, failed, each(unreleased, unreleasedJobOf)}, err
 	})
 	listByKey(v, op("GET /groups", "list-groups", "List inventory groups"), func(g Group) string { return g.Name },
 		func(ctx context.Context, _ *Paging) ([]Group, error) {

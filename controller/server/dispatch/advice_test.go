@@ -32,6 +32,9 @@ func TestAdviceAndWarningsNameTheSafeStepUntilACommitCorrectsTheChange(t *testin
 			if (rejectedBy != 0) != wantsAdvice {
 				t.Errorf("%s: expected a rejecting request: %t, got %d", when, wantsAdvice, rejectedBy)
 			}
+			if jobs, err := r.Reconciler.UnreleasedJobs(r.ana); err != nil || (len(jobs) == 1 && jobs[0].RejectedBy == rejectedBy) != wantsAdvice {
+				t.Errorf("%s: expected Fleet to list the job: %t, got %+v, %v", when, wantsAdvice, jobs, err)
+			}
 			if strings.Contains(strings.Join(warnings, " "), step) != wantsWarning {
 				t.Errorf("%s: expected a warning: %t, got %q", when, wantsWarning, warnings)
 			}

@@ -47,6 +47,7 @@ type survey struct {
 	unlisted   bool // wait says why the listing has failed
 	// projectUnlisted says that a converging job without a usable release could not be listed.
 	projectUnlisted bool
+	added           addedHosts
 
 	// inventory is that of the listing or, without one, of the project as it is. It is nil if
 	// unknown.
@@ -221,6 +222,9 @@ func (rc *Service) runSurvey(ctx context.Context, o surveyOrder, last survey, re
 	s.latest[name] = next
 	delete(s.running, name)
 	s.mu.Unlock()
+	if !slices.Equal(next.added.hosts, last.added.hosts) {
+		rc.Changed()
+	}
 	rc.Wake()
 }
 
@@ -234,8 +238,11 @@ func (rc *Service) survey(ctx context.Context, o surveyOrder, last survey, next 
 	if model.Refusal(err) != "" && o.lists && len(o.variables) > 0 {
 		_ = rc.surveyProject(ctx, o, last, next) // the inventory stays unknown, and err matters more
 	}
-	if err != nil || !o.lists {
+	if err != nil {
 		return err
+	}
+	if next.added = rc.listAdded(ctx, o, was, last.added); !o.lists {
+		return nil
 	}
 
 	next.content = was.Content

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/reconcile"
 	"volant/controller/server/scheduler"
 	"volant/internal/plural"
 )
@@ -31,10 +32,11 @@ const shownApprovals = 2
 func (p *fleetPages) attention(ctx context.Context, page *fleetPage, stopped []*model.Pipeline) (items []attentionItem, omitted int, _ error) {
 	server, serverErr := p.serverItems(ctx)
 	jobs, jobsErr := p.failedJobItems(ctx, page)
+	unreleased, unreleasedErr := p.Services.Reconciler.UnreleasedJobs(ctx)
 	for _, pipeline := range stopped {
 		items = append(items, pipelineItem(pipeline))
 	}
-	items = slices.Concat(items, page.automationItems(), page.hostItems(), jobs)
+	items = slices.Concat(items, page.automationItems(), page.hostItems(), jobs, unreleasedItems(unreleased))
 	slices.SortStableFunc(items, func(a, b attentionItem) int {
 		return slices.Index(attentionOrder, a.Label.Class) - slices.Index(attentionOrder, b.Label.Class)
 	})
@@ -43,7 +45,7 @@ func (p *fleetPages) attention(ctx context.Context, page *fleetPage, stopped []*
 	approvals := approvalItems(page.ForMe)
 	items = slices.Insert(items, min(len(items), overviewRows-min(len(approvals), shownApprovals)), approvals...)
 	omitted = len(page.Findings) - len(page.Shown) + page.Automatic.MoreStops + page.Convergence.Stops.More + page.Convergence.Lacking.More
-	return items, omitted, errors.Join(serverErr, jobsErr)
+	return items, omitted, errors.Join(serverErr, jobsErr, unreleasedErr)
 }
 
 // joinDetails joins the parts that are not empty.
@@ -155,4 +157,18 @@ func (p *fleetPages) failedJobItems(ctx context.Context, page *fleetPage) (items
 		}
 	}
 	return items, err
+}
+
+// unreleasedItems returns the jobs whose newest commit waits for a user.
+func unreleasedItems(jobs []reconcile.Unreleased) (items []attentionItem) {
+	for _, job := range jobs {
+		item := attentionItem{statusLabel{"waits", "Unreleased"}, plural.Count(len(job.Hosts), "new host") + " in " + job.Name, job.Sentence(), ""}
+		if job.RejectedBy != 0 {
+			item.Label, item.Title = statusLabel{"changed", "Rejected"}, "The present revision of "+job.Name
+		}
+		project, name, _ := strings.Cut(job.Name, "/")
+		item.URL = jobURL(project, name)
+		items = append(items, item)
+	}
+	return items
 }
