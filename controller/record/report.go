@@ -35,6 +35,8 @@ type Report struct {
 	Interrupted      int // how many were at work then
 	// Aborted says that a play ended with no host left, as after an error with any_errors_fatal.
 	Aborted bool
+	// HasPlan says that the run has made a plan.
+	HasPlan bool
 	// Cut says that the run was too long for a report, which has the beginning alone.
 	Cut bool
 	// Weight is about how many bytes of memory the report takes.
@@ -265,6 +267,8 @@ func (b *Builder) Line(l Line) {
 		}
 	case *Changes:
 		b.packageChanges(l)
+	case *Plan:
+		b.out.HasPlan = true
 	case *Updates:
 		b.updates(l)
 	case *Health:

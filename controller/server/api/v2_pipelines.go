@@ -35,7 +35,7 @@ type Pipeline struct {
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
 	Check      bool               `json:"check,omitempty" doc:"It is in check mode"`
 
-	Substatus model.PipelineSubstatus `json:"substatus,omitempty" doc:"Shown in place of the status: hosts_left_out for succeeded, rolling_back for undoing, or not_undone for partly_undone"`
+	Substatus model.PipelineSubstatus `json:"substatus,omitempty" doc:"Shown in place of the status: hosts_left_out for succeeded, rolling_back for undoing, undo_reversed for undone, or not_undone for partly_undone"`
 }
 
 // PipelineDetail is a pipeline with its stages.

@@ -25,6 +25,8 @@ type Pipeline struct {
 	KeptUpgrades string `json:",omitempty"`
 	// NothingUndone says with PipelinePartlyUndone that hosts were left alone, and none is undone.
 	NothingUndone bool `json:",omitempty"`
+	// UndoReversed says that an undo of it was itself undone on some host.
+	UndoReversed bool `json:",omitempty"`
 	// HadSucceeded says that it was PipelineSucceeded when its first undo was requested.
 	HadSucceeded bool `json:",omitempty"`
 

@@ -25,11 +25,12 @@ func (p *Pipeline) RollingBack() bool { return p.Undo != nil && p.Undo.Rollback 
 // PipelineSubstatus is shown to users in place of a PipelineState that would mislead them.
 type PipelineSubstatus string
 
-// The substatuses of PipelineSucceeded, PipelineUndoing and PipelinePartlyUndone.
+// The substatuses of PipelineSucceeded, PipelineUndoing, PipelineUndone and PipelinePartlyUndone.
 const (
 	PipelineHostsLeftOut PipelineSubstatus = "hosts_left_out"
 	PipelineRollingBack  PipelineSubstatus = "rolling_back"
 	PipelineNotUndone    PipelineSubstatus = "not_undone"
+	PipelineUndoReversed PipelineSubstatus = "undo_reversed"
 )
 
 // Substatus returns "" if the state describes the pipeline.
@@ -39,6 +40,8 @@ func (p *Pipeline) Substatus() PipelineSubstatus {
 		return PipelineHostsLeftOut
 	case p.State == PipelineUndoing && p.RollingBack():
 		return PipelineRollingBack
+	case p.State == PipelineUndone && p.UndoReversed:
+		return PipelineUndoReversed
 	case p.State == PipelinePartlyUndone && p.NothingUndone:
 		return PipelineNotUndone
 	}

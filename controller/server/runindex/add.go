@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"volant/controller/change"
+	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/server/inputs"
 	"volant/controller/server/model"
@@ -115,9 +116,10 @@ type indexer struct {
 	visits map[string]*status.Visit         // nil unless the run stands for its job
 	notes  map[string][]func(*status.Facts) // see note
 
-	pending      map[hostFinding]bool // pending changes on hosts that were applied before
-	findingTasks map[int64]string     // of the findings that explain visits, by id
-	marks        []model.Mark         // only for a plan
+	pending      map[hostFinding]bool          // pending changes on hosts that were applied before
+	authors      map[hostFinding]*events.Cause // of drift, as far as the server knows them
+	findingTasks map[int64]string              // of the findings that explain visits, by id
+	marks        []model.Mark                  // only for a plan
 
 	// These are made on demand.
 	present         *inputs.State // the inputs of this run
@@ -139,6 +141,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	x.notes, x.findingTasks, x.outcomes = map[string][]func(*status.Facts){}, map[int64]string{}, map[string]map[string][]byte{}
+	x.authors = map[hostFinding]*events.Cause{}
 	if _, job := x.serverJob(); job != "" {
 		if x.request, err = tx.Request(ctx, x.run.Request); err != nil {
 			return err

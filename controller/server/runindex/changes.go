@@ -194,6 +194,7 @@ func groupItems(r *record.Report, lines func(*record.Undone) []summary.Line) []*
 }
 
 // StateOf returns the state of a run. One with a host that was reverted or not fully undone has not succeeded.
+// A check that leaves all its hosts in sync has, even if a run would reload a service.
 func StateOf(r *record.Report) record.State {
 	if (r.State == record.StateOK || r.State == record.StateChanged) && slices.ContainsFunc(ReversalsOf(r), func(v model.Reversal) bool {
 		if v.Lockout {
@@ -202,6 +203,9 @@ func StateOf(r *record.Report) record.State {
 		return v.State != string(record.HostUndone) && v.State != string(record.HostDeparted)
 	}) {
 		return record.StateSomeFailed
+	}
+	if findsNoDifference(r) {
+		return record.StateOK
 	}
 	return r.State
 }

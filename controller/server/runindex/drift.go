@@ -28,7 +28,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	if len(hosts) == 0 {
 		return nil
 	}
-	changes, isIncidental, restarts := x.changesByHost()
+	changes, isIncidental, restarts := changesByHost(x.report)
 	undone, err := x.undoneRuns(ctx)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	if err != nil {
 		return err
 	}
-	driftedBefore, err := x.driftedBefore(ctx, hosts)
+	driftBefore, err := x.driftBefore(ctx, hosts)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,11 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			if err != nil {
 				return err
 			}
-			if c.pending(host, groups[host], x.asEvidence(f)) && !driftedBefore(id, f) {
+			earlier := driftBefore(id, f)
+			if earlier != nil { // the event that names another job's run ends with the first check
+				x.authors[hostFinding{host, f}] = earlier.causes[id]
+			}
+			if earlier == nil && c.pending(host, groups[host], x.asEvidence(f)) {
 				x.pending[hostFinding{host, f}] = true
 			} else {
 				v.Found = model.HostDrifted
@@ -126,10 +130,10 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 
 // changesByHost divides what a check would change. restarts has the hosts with a task that only
 // restarts or reloads, which is no difference, and otherwise only what that may trigger.
-func (x *indexer) changesByHost() (changes map[string][]*record.Finding, isIncidental, restarts map[string]bool) {
+func changesByHost(r *record.Report) (changes map[string][]*record.Finding, isIncidental, restarts map[string]bool) {
 	changes, isIncidental, restarts = map[string][]*record.Finding{}, map[string]bool{}, map[string]bool{}
 	unjudged := map[string]bool{}
-	for _, f := range x.report.Changed {
+	for _, f := range r.Changed {
 		for _, host := range f.Hosts {
 			switch {
 			case !incidental(f):
@@ -145,6 +149,24 @@ func (x *indexer) changesByHost() (changes map[string][]*record.Finding, isIncid
 	}
 	maps.DeleteFunc(restarts, func(host string, _ bool) bool { return unjudged[host] })
 	return changes, isIncidental, restarts
+}
+
+// findsNoDifference reports whether a check would only restart or reload services, or refresh
+// package lists. A plan is no such check, since its approver decides about the restarts too.
+func findsNoDifference(r *record.Report) bool {
+	if r.State != record.StateChanged || r.Hosts == nil || !r.Check || r.HasPlan {
+		return false
+	}
+	changes, _, restarts := changesByHost(r)
+	refreshes := r.RefreshesByHost()
+	return len(changes) == 0 && !slices.ContainsFunc(r.Recaps(), func(host *record.HostRecap) bool {
+		return mayDiffer(host, refreshes) && !restarts[host.Host]
+	})
+}
+
+// mayDiffer reports whether a check would change more on a host than its package lists.
+func mayDiffer(host *record.HostRecap, refreshes map[string]int) bool {
+	return host.Changed > refreshes[host.Host] || host.PartlyChanged
 }
 
 // asEvidence returns a finding without its inputs if its task is delegated. Such a task often runs
@@ -168,9 +190,9 @@ func groupsByHost(r *record.Report) map[string][]string {
 	return groups
 }
 
-// driftedBefore returns a function that reports whether the preceding check found the same
-// drift. Drift that was found before the project changed is still drift.
-func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host int64, f *record.Finding) bool, error) {
+// driftBefore returns a function that gives the finding of the preceding check with the same drift,
+// or nil. Drift that was found before the project changed is still drift.
+func (x *indexer) driftBefore(ctx context.Context, hosts []string) (func(host int64, f *record.Finding) *findingRow, error) {
 	type key struct{ run, task, message string }
 	previous := map[key]*findingRow{}
 	var err error
@@ -181,13 +203,16 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 			previous[key{row.Run, row.Task, row.Message}] = newFindingRow(row)
 		}
 	}
-	return func(host int64, f *record.Finding) bool {
+	return func(host int64, f *record.Finding) *findingRow {
 		before := x.before[host]
 		if before.Found != model.HostDrifted {
-			return false
+			return nil
 		}
 		row := previous[key{before.Run, f.Task, x.message(f)}]
-		return row != nil && row.members.has(int(host)) && !row.pending.has(int(host))
+		if row == nil || !row.members.has(int(host)) || row.pending.has(int(host)) {
+			return nil
+		}
+		return row
 	}, err
 }
 

@@ -70,15 +70,25 @@ func TestAnotherJobsChangeNeedsACheck(t *testing.T) {
 
 	check := site([]string{"web1"}, outcomes{"web1": {Is: record.Changed, File: motd.Name, Before: "app\n", After: "site\n"}})
 	check.Job, check.Check = "p/site", true
-	f.run(check)
-	f.expectStatus("after a check", "p/site", "web1", model.HostDrifted)
-	host, err := f.Host(t.Context(), "web1")
-	if err != nil {
+	expectAuthor := func(when string) {
+		t.Helper()
+		f.expectStatus(when, "p/site", "web1", model.HostDrifted)
+		host, err := f.Host(t.Context(), "web1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if by := host.Jobs[0].Findings[0].By; len(by) != 1 || by[0].Who != "run "+overwriting+" of another job" {
+			t.Errorf("%s: expected the other job's run as the author, got %+v", when, by)
+		}
+	}
+	first := f.run(check)
+	expectAuthor("after a check")
+	if err := f.Add(t.Context(), first); err != nil {
 		t.Fatal(err)
 	}
-	if by := host.Jobs[0].Findings[0].By; len(by) != 1 || by[0].Who != "run "+overwriting+" of another job" {
-		t.Errorf("expected the other job's run as the author, got %+v", by)
-	}
+	expectAuthor("after indexing it again")
+	f.run(check)
+	expectAuthor("after another check")
 }
 
 func TestAnotherJobsChangeOfAFileThatWasRightNeedsACheck(t *testing.T) {
@@ -164,6 +174,23 @@ func TestRestartIsNoDifference(t *testing.T) {
 	}})
 	f.run(check)
 	f.states("after a check with a reload", model.States{Hosts: 4, InSync: 3, Drifted: 1})
+
+	expectState := func(what string, r sample.Run, want record.State) {
+		t.Helper()
+		id := f.run(r)
+		runs, err := f.Index.RunsByID(t.Context(), []string{id})
+		if err != nil || runs[id].State != want {
+			t.Errorf("%s: expected the state %s, got %+v, %v", what, want, runs[id], err)
+		}
+	}
+	expectState("a check with drift", check, record.StateChanged)
+	check.Tasks = check.Tasks[len(check.Tasks)-1:]
+	expectState("a check with only the reload", check, record.StateOK)
+	f.states("after it", model.States{Hosts: 4, InSync: 4})
+	check.Lines = []record.Line{&record.Plan{Data: []byte("{}")}}
+	expectState("a plan", check, record.StateChanged)
+	check.Lines, check.Check = nil, false
+	expectState("a run", check, record.StateChanged)
 }
 
 func TestCommandWithAFalseConditionIsNoDoubt(t *testing.T) {
@@ -189,6 +216,17 @@ func TestCommandWithAFalseConditionIsNoDoubt(t *testing.T) {
 	f.expectStatus("with only false conditions", "p/site", "db1", model.HostInSync)
 	f.expectStatus("with a condition about check mode", "p/site", "web2", model.HostUnknown)
 	f.expectFindings("with a command that check mode skips", "unknown", "unknown "+model.Event{Kind: model.ReasonUnapplied, Names: []string{"Initialize"}}.Text())
+}
+
+func TestDoubtNamesATaskThatOnlyCheckModeSkips(t *testing.T) {
+	f := newFixture(t)
+	f.run(sample.Run{Job: "p/site", Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{
+		{Name: "Initialize", Unjudged: "a command", On: func(string) sample.Outcome {
+			return sample.Outcome{Is: record.Skipped, Fields: map[string]any{"false_condition": "is_new"}}
+		}},
+		{Name: "Load", Unjudged: "a command", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Skipped} }},
+	}})
+	f.expectFindings("after the check", "unknown", "unknown "+model.Event{Kind: model.ReasonUnapplied, Names: []string{"Load"}}.Text())
 }
 
 func TestFirstCheckOfAnotherJobLeavesAConfiguredHostPending(t *testing.T) {

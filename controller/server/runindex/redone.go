@@ -6,6 +6,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 // maxUndoDepth bounds a chain of undos of undos, since a record may come from elsewhere.
@@ -14,11 +15,11 @@ const maxUndoDepth = 20
 // LaterReversals returns what later runs report about the reversal of a run, the oldest first, with
 // Reversal.Redone.
 func (h *History) LaterReversals(ctx context.Context, run string) ([]model.Reversal, error) {
-	return h.laterReversals(ctx, run, maxUndoDepth)
+	return laterReversals(ctx, h.db.Reader, run, maxUndoDepth)
 }
 
-func (h *History) laterReversals(ctx context.Context, run string, depth int) ([]model.Reversal, error) {
-	list, err := h.Index.ReversalsOf(ctx, run)
+func laterReversals(ctx context.Context, db store.Reader, run string, depth int) ([]model.Reversal, error) {
+	list, err := db.ReversalsOf(ctx, run)
 	if err != nil || depth == 0 {
 		return list, err
 	}
@@ -26,7 +27,7 @@ func (h *History) laterReversals(ctx context.Context, run string, depth int) ([]
 		if v.Run == "" || !hasRestored(v) {
 			continue
 		}
-		later, err := h.laterReversals(ctx, v.Run, depth-1)
+		later, err := laterReversals(ctx, db, v.Run, depth-1)
 		if err != nil {
 			return nil, err
 		}
@@ -45,4 +46,56 @@ func (h *History) laterReversals(ctx context.Context, run string, depth int) ([]
 func hasRestored(v model.Reversal) bool {
 	restored := v.State == string(record.HostUndone) || v.State == string(record.HostPartlyUndone)
 	return restored && !v.Check && !v.Lockout
+}
+
+// noteRedone stores in the pipeline of an undone run whether one of its undos was itself undone.
+// v is a reversal that this run reports.
+func (x *indexer) noteRedone(ctx context.Context, v model.Reversal) error {
+	if !hasRestored(v) {
+		return nil
+	}
+	original, err := x.originalRun(ctx, v.Target)
+	if err != nil {
+		return err
+	}
+	q, err := x.tx.RequestOfRun(ctx, original)
+	if q == nil || q.Options.Parent == nil {
+		return err
+	}
+	p, err := x.tx.Pipeline(model.Unrestricted(ctx), q.Options.Parent.Pipeline)
+	if p == nil || (original == v.Target && !p.UndoReversed) {
+		return err
+	}
+
+	next := *p
+	if next.UndoReversed, err = hasRedoneStage(ctx, x.tx.Reader, p); err != nil || next.UndoReversed == p.UndoReversed {
+		return err
+	}
+	return x.tx.UpdatePipeline(ctx, p, &next)
+}
+
+// hasRedoneStage reports whether the undo of one of a pipeline's runs stands reversed on a host.
+func hasRedoneStage(ctx context.Context, db store.Reader, p *model.Pipeline) (bool, error) {
+	for _, s := range p.Stages {
+		for _, a := range s.Attempts {
+			if s.OfUndo || a.Run == "" {
+				continue
+			}
+			list, err := laterReversals(ctx, db, a.Run, maxUndoDepth)
+			if err != nil {
+				return false, err
+			}
+			var redone []string
+			for _, v := range list { // a later undo of the run may have removed its changes again
+				if v.State == string(record.HostUndone) && !v.Check {
+					redone = model.Without(redone, slices.Sorted(slices.Values(v.Hosts)))
+				}
+				redone = append(redone, v.Redone...)
+			}
+			if len(redone) > 0 {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
 }

@@ -89,15 +89,26 @@ type Applied struct {
 }
 
 // LastApplied returns the run that gave a host its revision of PROJECT/JOB, unless a later one may have
-// changed the host. Without either, it returns the last check that found the host in sync, or nil.
+// changed the host. A run that was undone completely has not. Without either, it returns the last
+// check that found the host in sync, or nil.
 // applied is revision.Applied.Run, and check is the host's latest check.
 func (h *History) LastApplied(ctx context.Context, job, host, applied, check string) (*Applied, error) {
 	id, err := h.db.JobID(ctx, job)
 	if id == 0 {
 		return nil, err
 	}
+	reversals, err := h.db.ReversalsUntil(ctx, id, "~")
+	if err != nil {
+		return nil, err
+	}
+	reversals = slices.DeleteFunc(reversals, func(v model.Reversal) bool { return !slices.Contains(v.Hosts, host) })
+	void := voidRuns(reversals)
+
 	a := &Applied{}
 	a.HostRun, err = h.db.LatestHostRun(ctx, id, host, false, func(run *store.HostRun) bool {
+		if void[run.ID] {
+			return false
+		}
 		a.Incomplete = !run.State.Succeeded() || run.Outcome == record.Unreachable
 		if !a.Incomplete {
 			return true
@@ -130,11 +141,10 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 	if a.HostRun == nil || err != nil {
 		return nil, err
 	}
-	undone, err := h.db.UndoneHosts(ctx, id, "~")
-	a.Undone = undone[host] >= a.ID
-	if err != nil {
-		return nil, err
-	}
+	a.Undone = slices.ContainsFunc(reversals, func(v model.Reversal) bool {
+		returnsToIt := a.ID == applied && void[v.Target] && v.Target > a.ID
+		return v.Run >= a.ID && !returnsToIt
+	})
 	was, err := h.db.Content(ctx, a.Inputs)
 	if err != nil {
 		return nil, err
@@ -156,6 +166,22 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 	_, after, _ := strings.Cut(now[hostPrefix+host], " ")
 	a.OtherVariables = before != after
 	return a, err
+}
+
+// voidRuns returns the runs that have left nothing on a host: those that were undone completely,
+// and their undos. reversals are those on the host, the oldest first.
+func voidRuns(reversals []model.Reversal) map[string]bool {
+	isUndo, void := map[string]bool{}, map[string]bool{}
+	for _, v := range reversals {
+		void[v.Target] = v.State == string(record.HostUndone) && !v.Lockout && !isUndo[v.Target]
+		isUndo[v.Run] = !v.Lockout
+	}
+	for _, v := range reversals {
+		if _, isTarget := void[v.Run]; !isTarget && !v.Lockout {
+			void[v.Run] = void[v.Target]
+		}
+	}
+	return void
 }
 
 // inputsInSync returns the inputs of a check without those that would change a host.

@@ -113,16 +113,22 @@ func (x *indexer) attributeDrift(ctx context.Context) error {
 		for _, host := range f.Hosts {
 			e, _ := results[host].Facts.Event(model.ReasonOtherRun)
 			isInDiff := func(resource string) bool { return slices.Contains(strings.Fields(f.Diff), resource) }
-			if !slices.ContainsFunc(e.Names, isInDiff) || (f.By[host] != nil && !f.By[host].Guess && f.By[host].Who != "") {
-				continue
+			if slices.ContainsFunc(e.Names, isInDiff) {
+				x.authors[hostFinding{host, f}] = &events.Cause{Who: "run " + e.Run + " of another job", At: e.At}
 			}
-			if f.By == nil {
-				f.By = map[string]*events.Cause{}
-			}
-			f.By[host] = &events.Cause{Who: "run " + e.Run + " of another job", At: e.At}
 		}
 	}
 	return err
+}
+
+// authorOf returns who has caused the drift of a host, or nil. What the host's logs prove comes
+// first, and what they only suggest last.
+func (x *indexer) authorOf(host string, f *record.Finding) *events.Cause {
+	isCertain := func(by *events.Cause) bool { return by != nil && by.Who != "" && !by.Guess }
+	if known := x.authors[hostFinding{host, f}]; isCertain(known) && !isCertain(f.By[host]) {
+		return known
+	}
+	return f.By[host]
 }
 
 // noteOtherJobs stores the resources of the run's job, and tells other jobs about changes of

@@ -57,8 +57,8 @@ func (x *indexer) saveFinding(ctx context.Context, f *record.Finding) error {
 		case v.Found == model.HostDrifted && x.pending[hostFinding{host, f}]:
 			pending = append(pending, int(ids[i]))
 		default:
-			if v.Found == model.HostDrifted && f.By[host] != nil {
-				causes[ids[i]] = f.By[host]
+			if by := x.authorOf(host, f); v.Found == model.HostDrifted && by != nil {
+				causes[ids[i]] = by
 			}
 			if v.Finding == 0 && !f.Rescued[host] {
 				explained = append(explained, host)

@@ -107,6 +107,9 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		if err := x.noteReversal(ctx, v, target); err != nil {
 			return err
 		}
+		if err := x.noteRedone(ctx, v); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -49,7 +49,8 @@ func (x *indexer) noteSkipped(ctx context.Context) error {
 		wasInSync := x.before[x.hosts[host]].Status == model.HostInSync
 		task := edited[host]
 		if !hasRun || (isIncomplete && !wasInSync) {
-			task = skipped[host][0]
+			// The advice does not fit a task whose condition is false.
+			task = skipped[host][max(0, slices.IndexFunc(skipped[host], func(t *record.TaskReport) bool { return !t.ByCondition[host] }))]
 		}
 		if task != nil {
 			x.addEvent(host, model.Event{Kind: model.ReasonUnapplied, Names: []string{clipped(task.Name, maxTitle)}})

@@ -38,8 +38,7 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 		}
 		x.visits[host.Host] = &v
 
-		differs := host.Changed > refreshes[host.Host] || host.PartlyChanged
-		if differs && run.Check && v.Found != model.HostUnreachable {
+		if mayDiffer(host, refreshes) && run.Check && v.Found != model.HostUnreachable {
 			differing = append(differing, host.Host)
 		}
 	}

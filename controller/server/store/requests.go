@@ -33,7 +33,7 @@ func storedState(q *model.Request) string {
 const selectRequests = `SELECT id, project, job, who, reason, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
 	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, approved_at, listing,
 	coalesce((SELECT p.state FROM pipelines p WHERE p.id = requests.id AND p.project = requests.project AND p.job = requests.job), ''),
-	coalesce((SELECT p.body FROM pipelines p WHERE p.id = requests.id AND p.state IN ('succeeded', 'undoing')), '')
+	coalesce((SELECT p.body FROM pipelines p WHERE p.id = requests.id AND p.state IN ('succeeded', 'undoing', 'undone', 'partly_undone')), '')
 	FROM requests WHERE `
 
 func scanRequest(rows *sql.Rows, into **model.Request) error {

@@ -32,18 +32,6 @@ func (r Reader) ReversalsUntil(ctx context.Context, job int64, run string) ([]mo
 	return r.selectReversals(ctx, "t.job = $1 AND v.run <= $2 AND NOT v.checked AND v.state IN "+states, job, run)
 }
 
-// UndoneHosts returns, by host name, the last run before another that reported a reversal of a run of a job.
-func (r Reader) UndoneHosts(ctx context.Context, job int64, before string) (map[string]string, error) {
-	list, err := r.ReversalsUntil(ctx, job, before)
-	last := map[string]string{}
-	for _, v := range list {
-		for _, host := range v.Hosts {
-			last[host] = v.Run
-		}
-	}
-	return last, err
-}
-
 // ReversalCounts counts the hosts of recorded undos or lockout timers by state. Previews do not count.
 func (r Reader) ReversalCounts(ctx context.Context, lockout bool) (map[string]int, error) {
 	return selectMap[string, int](ctx, r, "SELECT state, CAST(sum(total) AS BIGINT) FROM reversals WHERE lockout = $1 AND NOT checked GROUP BY state", lockout)

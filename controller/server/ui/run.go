@@ -178,6 +178,8 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	}
 	if h.Sentence = sentence(h.State, counts); h.Sentence == string(h.State) { // the status label says it
 		h.Sentence = ""
+	} else if h.Check && r.State == record.StateChanged && h.State == record.StateOK {
+		h.Sentence = "No host differs, but a run would restart services or refresh package lists"
 	} else if h.Check && r.State == record.StateChanged {
 		h.Sentence = hostsOf(h.Counts.Changed, h.Counts, "would change")
 	}

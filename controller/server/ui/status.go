@@ -69,6 +69,7 @@ var substatusLabels = map[model.PipelineSubstatus]statusLabel{
 	model.PipelineHostsLeftOut: {"changed", "Hosts left out"},
 	model.PipelineRollingBack:  {"going", "Rolling back"},
 	model.PipelineNotUndone:    {"failed", "Not undone"},
+	model.PipelineUndoReversed: {"failed", "Undo reversed"},
 }
 
 func pipelineLabel(s model.PipelineState, substatus model.PipelineSubstatus) statusLabel {
