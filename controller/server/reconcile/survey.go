@@ -241,7 +241,8 @@ func (rc *Service) survey(ctx context.Context, o surveyOrder, last survey, next 
 	if err != nil {
 		return err
 	}
-	if next.added = rc.listAdded(ctx, o, was, last.added); !o.lists {
+	next.added = rc.listAdded(ctx, o, was, last.added)
+	if !o.lists {
 		return nil
 	}
 

@@ -20,7 +20,7 @@ const settleFor = time.Second + 500*time.Millisecond
 func (s *Service) follow(ctx context.Context, j *job, open []*model.Request, now time.Time) error {
 	others := map[int64]bool{}
 	for _, q := range open {
-		// The check after an event also clears hints, as that of a file that another job has written.
+		// The check after an event also clears hints, as after another job has written a file.
 		if !slices.Contains(j.checks, q.ID) && !q.Options.IsComparison() {
 			others[q.ID] = true
 		}
