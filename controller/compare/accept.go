@@ -11,9 +11,6 @@ import (
 	"volant/internal/plural"
 )
 
-// reasonAccepted is the gap of a task that is equal under both engines, although its input is not.
-const reasonAccepted = "The task uses the result of a task with an accepted difference."
-
 // Accepted is a difference that an entry of the project's file accepts.
 type Accepted struct {
 	Difference
@@ -148,7 +145,7 @@ func (c *comparison) excludeDependents() {
 		if !depends || listed[position(at)] {
 			continue
 		}
-		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonAccepted})
+		c.NotCompared = append(c.NotCompared, reasonAccepted.at(at))
 		c.Compared--
 		if v.status == "skipped" {
 			c.Skipped--

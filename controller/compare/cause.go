@@ -73,3 +73,9 @@ func series(version string) string {
 }
 
 func (c *comparison) sameSeries() bool { return series(c.Core) == c.Behavior.String() }
+
+// labelFailure begins ansible-core's message for an item whose label fails.
+const labelFailure = "Failed to template loop_control.label"
+
+// failedInLabel reports whether the label of the item has failed, at whichever stage it had ended.
+func (e ending) failedInLabel() bool { return strings.HasPrefix(e.message, labelFailure) }

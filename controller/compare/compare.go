@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"volant/controller/compare/evidence"
 	"volant/controller/compat"
@@ -187,12 +186,12 @@ func (c *comparison) onlyOne(a, v *record) {
 	c.state.apply(present, only, outcome{inputs: c.state.inputs(present, only, own), result: own, differs: true})
 	switch {
 	case c.endedBefore(other, present):
-		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonEnded})
+		c.NotCompared = append(c.NotCompared, reasonEnded.at(at))
 	case !c.endedBefore(c.Again, present) && (c.Again.byKey[present.key] == nil) != (v == nil):
-		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonVaries})
+		c.NotCompared = append(c.NotCompared, reasonVaries.at(at))
 	case c.flow.explains(present, only):
 		c.flow.split(present, only)
-		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonInconclusive})
+		c.NotCompared = append(c.NotCompared, reasonInconclusive.at(at))
 	default:
 		c.Compared++
 		c.addDifference(at, []mismatch{m}, &view{}, &view{})
@@ -237,10 +236,12 @@ func (c *comparison) both(a, v *record, early bool) {
 	case len(found) > 0:
 		c.Compared++
 		c.addDifference(at, found, ansible, volant)
-	case gap != "":
+	case gap != noGap:
 		c.NotCompared = append(c.NotCompared, newGap(at, gap, ansible, volant))
 	case c.state.mayStopBefore(v, volant):
-		c.NotCompared = append(c.NotCompared, Gap{Location: at, Reason: reasonMayStop, skipped: volant.status == "skipped"})
+		mayStop := reasonMayStop.at(at)
+		mayStop.skipped = volant.status == "skipped"
+		c.NotCompared = append(c.NotCompared, mayStop)
 		c.agreesAfterStop = c.agreesAfterStop || (!implicit && volant.status != "skipped")
 	case volant.status == "skipped":
 		c.Compared++
@@ -251,7 +252,7 @@ func (c *comparison) both(a, v *record, early bool) {
 	default:
 		c.Compared++
 	}
-	c.doubts.note(v, volant, gap == "" && len(found) == 0, own, c.Representatives[v.host])
+	c.doubts.note(v, volant, gap == noGap && len(found) == 0, own, c.Representatives[v.host])
 	if c.mayStopOne(v, ansible, volant, in, own, w) {
 		c.state.noteStop(v)
 	}
@@ -263,15 +264,15 @@ func (c *comparison) both(a, v *record, early bool) {
 	if len(w.found) > len(found) { // so its variables differ for no reason of their own
 		own = own.or(uncertainty{unknown, reasonInconclusive})
 	}
-	if len(w.found) > 0 || in.all().level > certain || c.intendedDifference(v, volant) != "" {
+	if len(w.found) > 0 || in.all().level > certain || c.intendedDifference(v, volant) != noGap {
 		c.state.noteDivergence(v, volant, ansible)
 	}
-	c.state.apply(v, volant, outcome{inputs: in, result: own, same: gap == "" && len(w.found) == 0, differs: endsDifferently})
+	c.state.apply(v, volant, outcome{inputs: in, result: own, same: gap == noGap && len(w.found) == 0, differs: endsDifferently})
 }
 
 // gap returns why a task does not count as the same, given that no difference is reported for it.
-// It is "" only if both engines have evaluated all of it, with the values of a real run.
-func (c *comparison) gap(r *record, ansible, volant *view, in inputs, w *walker) string {
+// It is noGap only if both engines have evaluated all of it, with the values of a real run.
+func (c *comparison) gap(r *record, ansible, volant *view, in inputs, w *walker) gapReason {
 	gap, uncertain := cmp.Or(volant.gap(), ansible.gap()), in.all()
 	switch {
 	case gap == reasonUnreachable:
@@ -280,7 +281,7 @@ func (c *comparison) gap(r *record, ansible, volant *view, in inputs, w *walker)
 		return reasonInconclusive
 	case uncertain.level == unknown && uncertain.reason != reasonOwnResult:
 		return uncertain.reason
-	case gap != "":
+	case gap != noGap:
 		return gap
 	case w.varies:
 		return reasonVaries
@@ -298,12 +299,9 @@ func (c *comparison) gap(r *record, ansible, volant *view, in inputs, w *walker)
 	return c.intendedDifference(r, volant)
 }
 
-// labelFailure begins the message of an item whose label fails, at whichever stage it had ended.
-const labelFailure = "Failed to template loop_control.label"
-
 // newGap describes a result that was not compared, with its failure if both engines have one.
-func newGap(at Location, reason string, ansible, volant *view) Gap {
-	gap := Gap{Location: at, Reason: reason}
+func newGap(at Location, reason gapReason, ansible, volant *view) Gap {
+	gap := reason.at(at)
 	a, v := ansible.failure(), volant.failure()
 	if a.status != "failed" || v.status != "failed" {
 		return gap
@@ -314,7 +312,7 @@ func newGap(at Location, reason string, ansible, volant *view) Gap {
 	}
 	if reason == reasonFailed {
 		stage := stageNames[v.failure]
-		if strings.HasPrefix(v.message, labelFailure) {
+		if v.failedInLabel() {
 			stage = "the label of its loop"
 		}
 		gap.Reason = "The task fails under both engines in " + stage + "."

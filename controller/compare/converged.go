@@ -15,7 +15,7 @@ func (r *Run) Unconverged() int {
 			continue
 		}
 		// Check mode cannot tell about a command, unless creates or removes decides.
-		changes := func(e ending) bool { return e.changes() && (e.gap() == "" || e.status == "changed") }
+		changes := func(e ending) bool { return e.changes() && (e.gap() == noGap || e.status == "changed") }
 		if slices.ContainsFunc(rec.view().endings, changes) {
 			hosts[rec.host] = true
 		}

@@ -101,7 +101,7 @@ func (c *comparison) coverage() {
 	}
 	for _, gap := range c.NotCompared {
 		state := states.at(gap.File, gap.Line, gap.column)
-		if gap.Reason != reasonMayStop {
+		if gap.cause != reasonMayStop {
 			state.gaps[gap.Host] = true
 		} else if !gap.skipped { // a skipped task does nothing, whichever engine reaches it
 			state.afterStop = true
@@ -120,7 +120,7 @@ func (c *comparison) coverage() {
 	}
 	for _, t := range c.Outline.tasks {
 		state := states.at(t.file, t.line, t.column)
-		if t.leftOut != "" && counted[state] && !state.hasResult && !state.unreached {
+		if t.leftOut != noMiss && counted[state] && !state.hasResult && !state.unreached {
 			delete(counted, state)
 			c.LeftOut = append(c.LeftOut, c.unreached(t, t.leftOut, nil))
 		}
@@ -134,8 +134,9 @@ func (c *comparison) coverage() {
 
 // listMisses adds the entries for the hosts on which neither run reached a task.
 func (c *comparison) listMisses(t *outlineTask, state *taskState) {
-	for _, reason := range slices.Sorted(maps.Keys(t.missed)) {
-		unknown := reason == missUnknown || reason == missUnloaded
+	byText := func(a, b missReason) int { return cmp.Compare(a.String(), b.String()) }
+	for _, reason := range slices.SortedFunc(maps.Keys(t.missed), byText) {
+		unknown := reason.hidesTasks()
 		if len(t.missed[reason]) == 0 {
 			c.listMiss(t, state, reason, nil, !c.doubts.mayReach(t, reason, ""))
 			continue
@@ -158,9 +159,9 @@ func (c *comparison) listMisses(t *outlineTask, state *taskState) {
 }
 
 // listMiss adds one entry. certain says that a real run would not reach the task either.
-func (c *comparison) listMiss(t *outlineTask, state *taskState, reason string, hosts []string, certain bool) {
+func (c *comparison) listMiss(t *outlineTask, state *taskState, reason missReason, hosts []string, certain bool) {
 	entry := c.unreached(t, reason, hosts)
-	entry.UnknownTasks, entry.Certain = reason == missUnknown || reason == missUnloaded, certain
+	entry.UnknownTasks, entry.Certain = reason.hidesTasks(), certain
 	c.NotReached = append(c.NotReached, entry)
 	state.unreached = true
 	state.unknown = state.unknown || entry.UnknownTasks
@@ -188,11 +189,11 @@ func (c *comparison) listSampled(t *outlineTask, state *taskState) {
 	}
 }
 
-func (c *comparison) unreached(t *outlineTask, reason string, hosts []string) Unreached {
+func (c *comparison) unreached(t *outlineTask, reason missReason, hosts []string) Unreached {
 	slices.Sort(hosts)
 	listed := append([]string{}, hosts[:min(len(hosts), maxHosts)]...)
 	return Unreached{
-		Task: c.Mask(t.name), File: c.relative(t.file), Line: t.line, Reason: reason, Hosts: listed, MoreHosts: len(hosts) - len(listed),
+		Task: c.Mask(t.name), File: c.relative(t.file), Line: t.line, Reason: reason.String(), Hosts: listed, MoreHosts: len(hosts) - len(listed),
 	}
 }
 

@@ -67,7 +67,7 @@ func readsHost(r *record, v *view) bool {
 
 // mayReach reports whether a real run may bring a host to a task that it has not reached for a
 // reason. host is "" if the reason applies to a whole play.
-func (d *doubts) mayReach(t *outlineTask, reason, host string) bool {
+func (d *doubts) mayReach(t *outlineTask, reason missReason, host string) bool {
 	doubtful := func(place string) bool {
 		k := key{host: host, place: place}
 		return d.results[k] || d.sampled[k]

@@ -96,7 +96,7 @@ func newState(in Input) *state {
 }
 
 // noteUnreached notes the variables of a task that a host has not reached in check mode.
-func (s *state) noteUnreached(t *outlineTask, reason, host string) {
+func (s *state) noteUnreached(t *outlineTask, reason missReason, host string) {
 	names, includes := t.maySet, t.includes
 	switch reason {
 	case missUnknown, missUnloaded:
@@ -157,7 +157,7 @@ func (s *state) result(r *record, v *view) uncertainty {
 		case e.passedOver():
 		case e.stage == evidence.Action && r.onController():
 			u = u.or(uncertainty{outdated, reasonOutdated}) // its message is not compared
-		case e.gap() != "":
+		case e.gap() != noGap:
 			u = u.or(uncertainty{unknown, reasonDepends})
 		case r.onController():
 		case e.changes() || target.changed || s.changed[machine]:
@@ -216,7 +216,7 @@ func (s *state) applyChanges(r *record, v *view, u uncertainty) {
 	reachesOtherTasks := r.isInclude() || r.action == "meta"
 	for _, e := range v.endings {
 		onlyReads := v.all.Bool("reads_only") || (e.call.Bool("reads_only") && u.level == certain)
-		mayChange := !onlyReads && (u.level > certain || e.changes() || e.gap() != "")
+		mayChange := !onlyReads && (u.level > certain || e.changes() || e.gap() != noGap)
 		mayNotify := u.level > certain && len(list(dict(e.call.Lookup("keywords")), "notify")) > 0
 		if !mayChange && !mayNotify && (!reachesOtherTasks || u.level == certain) {
 			continue

@@ -116,8 +116,8 @@ func (e ending) passedOver() bool {
 	return e.skip == skipCondition || e.skip == skipEmptyLoop || e.skip == skipVerbosity
 }
 
-// gap returns why equal endings do not show that a real run does the same, or "" if they do.
-func (e ending) gap() string {
+// gap returns why equal endings do not show that a real run does the same, or noGap if they do.
+func (e ending) gap() gapReason {
 	skippedHere := e.skip == skipGuard || e.skip == skipCheckMode
 	switch {
 	case e.status == "unreachable":
@@ -139,7 +139,7 @@ func (e ending) gap() string {
 	case e.incomplete:
 		return reasonIncomplete
 	}
-	return ""
+	return noGap
 }
 
 // undefinedName matches the name in the message about an undefined variable or attribute, in all

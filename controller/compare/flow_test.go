@@ -99,7 +99,7 @@ func TestIntendedDifferencesAreNotTheSame(t *testing.T) {
 		volant := printed(1, "task")
 		dict(element(volant.Lookup("calls"), 0)).Set("intended", name)
 		r := Compare(inputOf(t, nil, []*value.Dict{printed(1, "task")}, []*value.Dict{volant}))
-		if len(r.NotCompared) != 1 || r.NotCompared[0].Reason != reason {
+		if len(r.NotCompared) != 1 || r.NotCompared[0].Reason != reason.String() {
 			t.Errorf("%s: expected a task that is not compared, got %+v", name, r.NotCompared)
 		}
 	}

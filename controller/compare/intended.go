@@ -8,16 +8,16 @@ import (
 )
 
 // intendedReasons are the reasons for the differences that the state of a host may cause.
-var intendedReasons = map[string]string{
-	evidence.OtherOwner: "The task replaces a file of another user. If it cannot keep the owner, Volant gives the file mode 0600, and ansible-core another. Set mode.",
-	evidence.KeyLink:    "The key file or its directory is a symbolic link, which Volant may refuse in a real run. Set follow to use it.",
-	evidence.StartLimit: "The unit has hit its start limit. In a real run, Volant may wait and start it where ansible-core fails.",
-	evidence.ShallowTag: "The task updates a shallow clone. If version is a tag, ansible-core may fail in a real run where Volant updates it.",
+var intendedReasons = map[string]gapReason{
+	evidence.OtherOwner: reasonOtherOwner,
+	evidence.KeyLink:    reasonKeyLink,
+	evidence.StartLimit: reasonStartLimit,
+	evidence.ShallowTag: reasonShallowTag,
 }
 
 // intendedDifference returns the reason if a task meets a difference of
-// docs/reference/compatibility.md that these check runs cannot show, or else "".
-func (c *comparison) intendedDifference(r *record, volant *view) string {
+// docs/reference/compatibility.md that these check runs cannot show, or else noGap.
+func (c *comparison) intendedDifference(r *record, volant *view) gapReason {
 	variableArguments := func(name read) bool { return name.stage == evidence.Arguments }
 	for _, e := range volant.endings {
 		hasVarsFrom := r.action == "include_role" && dict(e.call.Lookup("arguments")).Has("vars_from")
@@ -30,7 +30,7 @@ func (c *comparison) intendedDifference(r *record, volant *view) string {
 			return reasonVarsFrom
 		}
 	}
-	return ""
+	return noGap
 }
 
 // isBefore reports whether a version precedes a release. So does one that cannot be read.

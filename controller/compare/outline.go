@@ -14,24 +14,6 @@ import (
 	"volant/internal/py/value"
 )
 
-// The reasons why a task of the playbook has no result.
-const (
-	missHandler  = "Nothing notified the handler in check mode."
-	missRescue   = "No failure in check mode led to this task of a rescue section."
-	missInclude  = "The include of the task was skipped, or named another file or role."
-	missStopped  = "The host stopped before the task."
-	missNoHosts  = "The play has no hosts."
-	missPlay     = "The play has no hosts in check mode, but may have some in a real run."
-	missSample   = "The task was skipped, but may run on hosts that were left out. Use --limit all."
-	missEnded    = "The run ended before the task."
-	missBatches  = "The play ended before its last batch of hosts."
-	missPassed   = "The host left the block, role or play before the task."
-	missUnknown  = "The tasks of this include are unknown: only a run that reaches it can resolve its name."
-	missUnloaded = "The tasks of this include or play are unknown: they could not be loaded."
-	missTags     = "Tags exclude the task."
-	missStart    = "The task comes before that of --start-at-task."
-)
-
 // maxSteps limits the tasks that an outline loads, because includes can multiply them.
 const maxSteps = 200_000
 
@@ -46,9 +28,9 @@ type Outline struct {
 type outlineTask struct {
 	record // only its name and position
 	// missed has the hosts that did not reach the task, by reason. A play may have no hosts.
-	missed map[string]hostSet
-	// leftOut is the reason why options exclude a use of the task, or "".
-	leftOut string
+	missed map[missReason]hostSet
+	// leftOut is the reason why options exclude a use of the task, or noMiss.
+	leftOut missReason
 	// selected says that the task has a use that options do not exclude.
 	selected bool
 	// maySet are the variables that it may set, and includes the places of the includes around it.
@@ -104,7 +86,7 @@ type outliner struct {
 	plan     *compile.Plan
 	includes []enclosingInclude // outermost first
 	// excludedHandlers are those of roles whose include is left out, with the reason.
-	excludedHandlers map[*playbook.Task]string
+	excludedHandlers map[*playbook.Task]missReason
 }
 
 // enclosingInclude is an include whose tasks are being walked.
@@ -115,20 +97,20 @@ type enclosingInclude struct {
 // scope says which hosts come to a list of tasks.
 type scope struct {
 	hosts   []string
-	absent  map[string][]string // the play's other hosts, by reason
-	leftOut string              // why options exclude the list, or ""
+	absent  map[missReason][]string // the play's other hosts, by reason
+	leftOut missReason              // why options exclude the list, or noMiss
 }
 
 // restrict returns the scope with only the hosts in keep. why gives the reason for each other one.
-func (s scope) restrict(keep hostSet, why func(host string) string) scope {
-	out := scope{absent: map[string][]string{}, leftOut: s.leftOut}
+func (s scope) restrict(keep hostSet, why func(host string) missReason) scope {
+	out := scope{absent: map[missReason][]string{}, leftOut: s.leftOut}
 	for reason, hosts := range s.absent {
 		out.absent[reason] = slices.Clip(hosts)
 	}
 	for _, host := range s.hosts {
 		if keep[host] {
 			out.hosts = append(out.hosts, host)
-		} else if reason := why(host); reason != "" {
+		} else if reason := why(host); reason != noMiss {
 			out.absent[reason] = append(out.absent[reason], host)
 		}
 	}
@@ -144,7 +126,7 @@ func (o *outliner) walkPlay(play *playbook.Play) {
 		o.task(play.Pos, "play", "").miss(missUnloaded, nil)
 		return
 	}
-	s := scope{hosts: o.play.hosts, absent: map[string][]string{}}
+	s := scope{hosts: o.play.hosts, absent: map[missReason][]string{}}
 	switch {
 	case o.play.source == nil:
 		s.absent[missEnded] = nil
@@ -155,7 +137,7 @@ func (o *outliner) walkPlay(play *playbook.Play) {
 	case len(s.hosts) < o.play.total:
 		s.absent[missBatches] = nil
 	}
-	o.excludedHandlers = map[*playbook.Task]string{}
+	o.excludedHandlers = map[*playbook.Task]missReason{}
 	steps := slices.Collect(o.plan.Steps())
 	o.walk(steps, s)
 	if len(steps) > 0 { // a play ends with a flush of its handlers
@@ -180,7 +162,7 @@ func (o *outliner) visit(step *compile.Step, s scope) {
 	task.notifies = task.notifies || len(step.Keywords.List(playbook.Notify)) > 0
 	o.beforeStart = o.beforeStart && use != o.play.first
 	switch {
-	case s.leftOut != "":
+	case s.leftOut != noMiss:
 	case !t.Handler && !o.options.Selects(step):
 		s.leftOut = missTags
 	case o.beforeStart:
@@ -196,13 +178,13 @@ func (o *outliner) visit(step *compile.Step, s scope) {
 		}
 	}
 	once := len(reached) > 0 && runsOnce(step)
-	s = s.restrict(reached, func(host string) string {
-		if once || s.leftOut != "" {
-			return ""
+	s = s.restrict(reached, func(host string) missReason {
+		if once || s.leftOut != noMiss {
+			return noMiss
 		}
 		return o.reason(step, task, host)
 	})
-	if s.leftOut != "" {
+	if s.leftOut != noMiss {
 		task.leftOut = s.leftOut
 	} else {
 		task.selected = true
@@ -223,9 +205,9 @@ func runsOnce(step *compile.Step) bool {
 	return once || spec.Once || !slices.Contains(perHost, step.Task.Meta())
 }
 
-// reason says why a host that came to the list of a step has not reached the step. It is "" if the
+// reason says why a host that came to the list of a step has not reached the step. It is noMiss if the
 // step does not apply to the host.
-func (o *outliner) reason(step *compile.Step, task *outlineTask, host string) string {
+func (o *outliner) reason(step *compile.Step, task *outlineTask, host string) missReason {
 	t := step.Task
 	runsOncePerPlay := t.Role != nil && t.Role.AllowDuplicates == false
 	switch {
@@ -238,7 +220,7 @@ func (o *outliner) reason(step *compile.Step, task *outlineTask, host string) st
 	case !o.ended:
 		return missEnded
 	case runsOncePerPlay && o.run.repeats[key{host: host, place: task.place}] > 0:
-		return ""
+		return noMiss
 	}
 	return missPassed
 }
@@ -279,23 +261,23 @@ func (o *outliner) include(step *compile.Step, task *outlineTask, s scope) {
 	}
 	for _, inc := range inclusions {
 		sameTasks := byTasks[tasksOf(inc.Inclusion)]
-		inner := s.restrict(inc.hosts, func(host string) string {
+		inner := s.restrict(inc.hosts, func(host string) missReason {
 			switch {
 			case sameTasks[host]: // with other variables or handlers
-				return ""
+				return noMiss
 			case o.trace.stopped[host]:
 				return missStopped
 			}
 			return missInclude
 		})
-		if err := o.follow(step, inc.Inclusion, inner); err != nil && s.leftOut == "" {
+		if err := o.follow(step, inc.Inclusion, inner); err != nil && s.leftOut == noMiss {
 			task.miss(missUnloaded, s.hosts)
 		}
 	}
-	if isConstant || s.leftOut != "" {
+	if isConstant || s.leftOut != noMiss {
 		return
 	}
-	for _, hosts := range s.restrict(resolved, func(string) string { return missUnknown }).absent {
+	for _, hosts := range s.restrict(resolved, func(string) missReason { return missUnknown }).absent {
 		task.miss(missUnknown, hosts)
 	}
 }
@@ -360,7 +342,7 @@ func (o *outliner) enclosingFile(raw any) (any, error) {
 func (o *Outline) task(pos value.Pos, name, action string) *outlineTask {
 	path := evidence.Path(pos)
 	if o.byPath[path] == nil {
-		t := &outlineTask{record: record{name: name, action: action}, missed: map[string]hostSet{}}
+		t := &outlineTask{record: record{name: name, action: action}, missed: map[missReason]hostSet{}}
 		t.locate(path)
 		o.byPath[path] = t
 		o.tasks = append(o.tasks, t)
@@ -368,7 +350,7 @@ func (o *Outline) task(pos value.Pos, name, action string) *outlineTask {
 	return o.byPath[path]
 }
 
-func (t *outlineTask) miss(reason string, hosts []string) {
+func (t *outlineTask) miss(reason missReason, hosts []string) {
 	if t.missed[reason] == nil {
 		t.missed[reason] = hostSet{}
 	}

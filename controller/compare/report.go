@@ -102,8 +102,9 @@ type Gap struct {
 	// Stage says where the task fails under both engines.
 	Stage string `json:"stage,omitempty"`
 
-	skipped  bool     // by both check runs; it is set only with reasonMayStop
-	messages []string // of those failures, under ansible-playbook and Volant; nil if the task hides them
+	cause    gapReason // what Reason describes
+	skipped  bool      // by both check runs; it is set only with reasonMayStop
+	messages []string  // of those failures, under ansible-playbook and Volant; nil if the task hides them
 }
 
 // WriteJSON writes the report for programs.

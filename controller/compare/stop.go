@@ -41,7 +41,7 @@ func (c *comparison) mayStopOne(r *record, ansible, volant *view, in inputs, own
 	if ansible.ignoresErrors() && volant.ignoresErrors() && in.byStage[evidence.Keywords].level == certain {
 		return false
 	}
-	hasRunInFull := volant.exact && ansible.gap() == "" && volant.gap() == ""
+	hasRunInFull := volant.exact && ansible.gap() == noGap && volant.gap() == noGap
 	switch {
 	case uncertainInputs, ansible.unreadable, volant.unreadable:
 		return true
@@ -50,7 +50,7 @@ func (c *comparison) mayStopOne(r *record, ansible, volant *view, in inputs, own
 	case uncertainResult && (c.state.testsResult[r.place] || volant.all.Bool("rescuable")):
 		return true
 	}
-	return c.state.meetsDivergence(r, volant) || c.intendedDifference(r, volant) != ""
+	return c.state.meetsDivergence(r, volant) || c.intendedDifference(r, volant) != noGap
 }
 
 // ignoresErrors reports whether every item has ignore_errors.

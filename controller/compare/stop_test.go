@@ -37,7 +37,7 @@ func TestTasksThatOnlyOneEngineMayReachAreNotTheSame(t *testing.T) {
 		if c.stops {
 			wantSame, wantPartly = 0, 2
 		}
-		listed := slices.ContainsFunc(r.NotCompared, func(gap Gap) bool { return gap.Reason == reasonMayStop })
+		listed := slices.ContainsFunc(r.NotCompared, func(gap Gap) bool { return gap.Reason == reasonMayStop.String() })
 		if r.Tasks.Same != wantSame || r.Tasks.PartlySame != wantPartly || listed != c.stops || len(r.Errors) > 0 {
 			t.Errorf("%s: expected %d tasks that are the same, %d in part and no error, got:\n%s", name, wantSame, wantPartly, textOf(t, r))
 		}

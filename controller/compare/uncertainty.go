@@ -30,7 +30,7 @@ const (
 // uncertainty is why a real run may see another value.
 type uncertainty struct {
 	level  level
-	reason string
+	reason gapReason
 }
 
 // or returns the greater uncertainty, or the first of two equal ones.
@@ -42,7 +42,7 @@ func (u uncertainty) or(other uncertainty) uncertainty {
 }
 
 // because returns an uncertainty that is at most outdated, with another reason.
-func (u uncertainty) because(reason string) uncertainty {
+func (u uncertainty) because(reason gapReason) uncertainty {
 	return uncertainty{min(u.level, outdated), reason}
 }
 
