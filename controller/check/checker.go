@@ -388,9 +388,9 @@ func (c *checker) preflight() {
 		switch {
 		case r.Unknown:
 			c.warnOf(r.Text(), r.Pos, suggestion)
-		case r.Included && r.Why == unresolved:
+		case r.Included && r.Unresolved:
 			c.warnOf(c.support.text(r)+ifReached, r.Pos, suggestion)
-		case r.Why != unresolved && c.Config.String("VOLANT_UNSUPPORTED") == "warn": // the run starts
+		case !r.Unresolved && c.Config.String("VOLANT_UNSUPPORTED") == "warn": // the run starts
 			c.warn(r.Text(), r.Pos)
 		default:
 			c.problem(&usererr.Error{Msg: c.support.text(r), Pos: r.Pos, Suggestion: suggestion}, r.Pos)

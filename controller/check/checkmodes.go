@@ -27,11 +27,11 @@ func (m checkModes) of(p *playbook.Play) *compile.CheckMode {
 
 // reason returns why check mode cannot evaluate a task, or "". A file that playbooks share is
 // examined only once, so a task that was found in another playbook may be in this one too.
-func (m checkModes) reason(t *playbook.Task, kw playbook.Keywords) string {
-	certain := m.of(playOf(t)).Unjudged(t, kw)
-	possible := m.all.Unjudged(t, kw)
+func (m checkModes) reason(t *playbook.Task, kw playbook.Keywords) (why string, isCommand bool) {
+	certain, isCommand := m.of(playOf(t)).Unjudged(t, kw)
+	possible, mayBeCommand := m.all.Unjudged(t, kw)
 	if certain != "" || possible == "" {
-		return certain
+		return certain, isCommand
 	}
-	return possible + " This applies only if both tasks are in one run."
+	return possible + " This applies only if both tasks are in one run.", mayBeCommand
 }

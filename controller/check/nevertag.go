@@ -31,7 +31,7 @@ func (c *checker) checkTaggedNever(reported []compile.Refusal) {
 
 	c.support.taggedNever = true
 	refusals := slices.DeleteFunc(compile.Preflight(plans, c.support), func(r compile.Refusal) bool {
-		stopsLoading := r.Why == unresolved && !r.Included // see reportUnresolved
+		stopsLoading := r.Unresolved && !r.Included // see reportUnresolved
 		return stopsLoading || slices.ContainsFunc(reported, func(other compile.Refusal) bool {
 			return other.Kind == r.Kind && other.Name == r.Name
 		})

@@ -48,13 +48,19 @@ type watching struct {
 	metTaggedNever bool               // there are such tasks
 }
 
-var _ compile.Watcher = (*watching)(nil)
+var (
+	_ compile.Watcher = (*watching)(nil)
+	_ compile.Lenient = (*watching)(nil)
+)
 
 const unresolved = "couldn't resolve module/action"
 
+// Unresolved implements compile.Lenient.
+func (w *watching) Unresolved(resolved string) bool { return w.unknown[resolved] }
+
 // Action implements compile.Support.
 func (w *watching) Action(resolved string, collections []string) string {
-	if w.unknown[resolved] {
+	if w.Unresolved(resolved) {
 		return unresolved
 	}
 	return w.Have.Action(resolved, collections)
@@ -62,7 +68,7 @@ func (w *watching) Action(resolved string, collections []string) string {
 
 // text is a refusal in the words of a run.
 func (w *watching) text(r compile.Refusal) string {
-	if r.Why != unresolved || r.Note != "" {
+	if !r.Unresolved || r.Note != "" {
 		return r.Text()
 	}
 	return unresolved + " '" + r.Name + "'. This often indicates a misspelling, missing collection, or incorrect module path."
@@ -70,7 +76,7 @@ func (w *watching) text(r compile.Refusal) string {
 
 // suggestion returns the suggestion for the name that a refusal is about.
 func (w *watching) suggestion(r compile.Refusal) usererr.Suggestion {
-	if r.Why == unresolved {
+	if r.Unresolved {
 		return w.suggestAction(r.Task)
 	}
 	return r.Suggestion()
@@ -97,7 +103,7 @@ func (w *watching) byCollection(list []compile.Refusal) (out []compile.Refusal) 
 	certain := func(r compile.Refusal) bool { return !r.Unknown && !r.Included }
 	for _, r := range list {
 		collection := w.missingCollection(r.Name)
-		if collection == "" || r.Note != "" || r.Why != unresolved && !r.Unknown {
+		if collection == "" || r.Note != "" || !r.Unresolved && !r.Unknown {
 			out = append(out, r)
 			continue
 		}
@@ -192,8 +198,8 @@ func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
 			w.c.warnOf("Cannot resolve '"+name+"' to an action or module. The task fails if it is reached.", t.Pos, w.suggestAction(t))
 		}
 	}
-	if why := w.c.modes.reason(t, kw); why != "" {
-		if strings.HasPrefix(why, compile.SkipsCommand) && plan.WrittenCommandOnlyReads(t, kw) {
+	if why, isCommand := w.c.modes.reason(t, kw); why != "" {
+		if isCommand && plan.WrittenCommandOnlyReads(t, kw) {
 			why = "Check mode skips it. The command is known to only read, so you can set `check_mode: false` to run it in check mode."
 		}
 		if f := w.c.fault(why, t.Pos); !w.c.twice(f) {

@@ -229,8 +229,8 @@ func (w *walk) splice(inc compile.Inclusion, runs chance, guessed bool, like set
 		}
 		role.Public = false
 		for _, r := range append(role.AllDependencies(), role) {
-			w.local = append(w.local, w.settersOf(r.Defaults, setter{reason: publicRole, def: definition{level: vars.RoleDefaults}})...)
-			w.local = append(w.local, w.settersOf(r.RoleVars, setter{reason: publicRole, def: definition{level: vars.RoleVars}})...)
+			w.local = append(w.local, w.settersOf(r.Defaults, setter{reason: publicRole, ofRole: true, def: definition{level: vars.RoleDefaults}})...)
+			w.local = append(w.local, w.settersOf(r.RoleVars, setter{reason: publicRole, ofRole: true, def: definition{level: vars.RoleVars}})...)
 		}
 	}
 }

@@ -19,6 +19,7 @@ type setter struct {
 	def    definition      // level and pos are always set
 	hosts  map[string]bool // nil: all
 	except string          // a host that skips the statement
+	ofRole bool            // it is a variable of a public role that only some runs include
 }
 
 // factNames is the name of a setter that gathers facts.
@@ -93,7 +94,7 @@ func (s *site) causes(r read, defs []*definition) []Cause {
 		if set.def.level < lowest.level || set.hosts != nil && !set.hosts[host] || host != "" && set.except == host {
 			continue
 		}
-		if set.reason == publicRole && set.def.from == lowest.from {
+		if set.ofRole && set.def.from == lowest.from {
 			continue // inside the role
 		}
 		matches, _ := path.Match(set.name, r.name)

@@ -46,6 +46,7 @@ type hostWarning struct {
 
 // details are the texts and diffs of a host's items.
 type details struct {
+	delegated    bool // see result
 	texts, diffs []string
 	changedItems []int // the positions in texts of those that have not failed
 }
@@ -126,6 +127,7 @@ func (c *Callback) result(e events.Result) {
 	hasItems := e.Task.Loop && e.Value != nil && e.Value.Has("results")
 	if !hasItems {
 		t.note(e.Host, textOf(e.Host, e.Task, e.Outcome, c.showsOutput(e.Outcome)), "")
+		t.noteDelegate(e.Host, e.Task, e.Outcome)
 	}
 	t.end(e.Host, statusOf(e))
 }
@@ -173,6 +175,16 @@ func (t *task) noteItem(e events.Item, text string) {
 		t.running[e.Host] = d
 	}
 	t.note(e.Host, text, "")
+	t.noteDelegate(e.Host, e.Task, e.Outcome)
+}
+
+// noteDelegate marks the coming result of a host if it has the error of another host.
+func (t *task) noteDelegate(host string, shown *events.Task, o *events.Outcome) {
+	if isDelegatedError(host, shown, o) {
+		d := t.running[host]
+		d.delegated = true
+		t.running[host] = d
+	}
 }
 
 func (t *task) end(host string, s status) {
@@ -184,7 +196,7 @@ func (t *task) end(host string, s status) {
 			d.texts[i] += " (changed)"
 		}
 	}
-	r := result{status: s, text: strings.Join(d.texts, "\n"), diff: strings.Join(d.diffs, "\n")}
+	r := result{status: s, text: strings.Join(d.texts, "\n"), diff: strings.Join(d.diffs, "\n"), delegated: d.delegated}
 	if r != (result{status: ok}) && r != (result{status: skipped}) {
 		t.groups.add(host, r)
 	}

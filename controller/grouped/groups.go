@@ -13,6 +13,7 @@ type result struct {
 	status     status
 	task       string // only in the summary
 	text, diff string
+	delegated  bool // an error in text is that of another host
 }
 
 // group is a result with its hosts.
@@ -37,7 +38,7 @@ var sshAddress = lazyregexp.New(`(via ssh: ssh: connect to host )\S+ port \d+`)
 // of the host are equal, and then have HOST in its place.
 func (g *groups) add(host string, r result) {
 	key := r
-	if r.status >= ignored && !strings.Contains(r.text, "(delegated to ") {
+	if r.status >= ignored && !r.delegated {
 		key.text = sshAddress.ReplaceAllString(r.text, "${1}HOST")
 	}
 	if r.status >= ignored && len(host) >= minHostName {

@@ -14,3 +14,13 @@ func TestConnectionErrorsThatDifferInTheAddressAreOneGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectionErrorsOfDelegatesKeepTheirAddress(t *testing.T) {
+	const prefix = "Failed to connect to the host via ssh: ssh: connect to host "
+	var g groups
+	g.add("web1", result{status: unreachable, delegated: true, text: prefix + "192.0.2.1 port 22: Connection refused"})
+	g.add("web2", result{status: unreachable, delegated: true, text: prefix + "192.0.2.2 port 22: Connection refused"})
+	if got := len(g.sorted()); got != 2 {
+		t.Errorf("got %d groups, want one for each address", got)
+	}
+}

@@ -42,7 +42,7 @@ func (t *Tally) Summary(d *events.Display, end Ending) string {
 		counts[s]++
 		if s >= unreachable {
 			failure := cmp.Or(t.host(name).failure, t.host(name).missed)
-			problems.add(name, result{status: s, task: failure.task, text: failure.text})
+			problems.add(name, result{status: s, task: failure.task, text: failure.text, delegated: failure.delegated})
 		} else if s >= notRun {
 			problems.add(name, result{status: s})
 		}

@@ -20,7 +20,7 @@ type hostTally struct {
 	started     bool   // a task has started on the host
 	changed     bool   // outside check mode
 	wouldChange bool   // in check mode
-	itemError   string // of the first failed item of the current task
+	itemError   result // of the first failed item of the current task
 	failure     result // the first that was neither ignored nor rescued
 	missed      result // the first failed connection that was ignored since the host last answered
 	contact     record.Contact
@@ -56,7 +56,7 @@ func (t *Tally) Event(e events.Event) {
 			t.host(name).started = true
 		}
 	case events.Item:
-		if isError(e.Outcome) && t.host(e.Host).itemError == "" {
+		if isError(e.Outcome) && t.host(e.Host).itemError.text == "" {
 			t.failures.Event(e)
 		}
 	case events.Result:
@@ -77,7 +77,7 @@ func (t *Tally) Event(e events.Event) {
 		if firstFailure || firstMiss {
 			t.failures.Event(e)
 		}
-		h.started, h.itemError = true, ""
+		h.started, h.itemError = true, result{}
 	}
 }
 
@@ -88,15 +88,17 @@ type failureCollector struct{ tally *Tally }
 func (c failureCollector) Event(e events.Event) {
 	switch e := e.(type) {
 	case events.Item:
-		c.tally.host(e.Host).itemError = itemText(e, false)
+		c.tally.host(e.Host).itemError = result{text: itemText(e, false), delegated: isDelegatedError(e.Host, e.Task, e.Outcome)}
 	case events.Result:
 		h := c.tally.host(e.Host)
-		text := cmp.Or(h.itemError, textOf(e.Host, e.Task, e.Outcome, false))
-		task := strings.TrimSpace(e.Task.Name)
+		r := cmp.Or(h.itemError, result{text: textOf(e.Host, e.Task, e.Outcome, false), delegated: isDelegatedError(e.Host, e.Task, e.Outcome)})
+		r.task = strings.TrimSpace(e.Task.Name)
 		if Fails(e) {
-			h.failure = result{status: statusOf(e), task: task, text: text}
+			r.status = statusOf(e)
+			h.failure = r
 		} else {
-			h.missed = result{status: unreachable, task: task, text: "(ignored) " + text}
+			r.status, r.text = unreachable, "(ignored) "+r.text
+			h.missed = r
 		}
 	}
 }

@@ -20,11 +20,15 @@ func isHidden(t *events.Task, o *events.Outcome) bool {
 // textOf is resultText for a host. A delegated task's error also names where the task ran.
 func textOf(host string, t *events.Task, o *events.Outcome, output bool) string {
 	text := resultText(t, o, output)
-	delegated := t.DelegateTo != "" && t.DelegateTo != host
-	if delegated && isError(o) && !isHidden(t, o) {
+	if isDelegatedError(host, t, o) {
 		return "(delegated to " + t.DelegateTo + ") " + text
 	}
 	return text
+}
+
+// isDelegatedError reports whether an outcome shows an error that occurred on another host.
+func isDelegatedError(host string, t *events.Task, o *events.Outcome) bool {
+	return t.DelegateTo != "" && t.DelegateTo != host && isError(o) && !isHidden(t, o)
 }
 
 // resultText returns what is shown of a result or an item: its error, or what a task such as debug

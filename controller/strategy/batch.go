@@ -398,7 +398,7 @@ func (b *batch) eventTask(ctx context.Context, x *task.HostTask) (*events.Task, 
 		ev.Check = b.runner.opt.Check
 	}
 	if b.runner.opt.Check {
-		ev.Unjudged = b.runner.checkMode.Unjudged(t, kw)
+		ev.Unjudged, _ = b.runner.checkMode.Unjudged(t, kw)
 	}
 	if k := kw.Setting(playbook.NoLog); k != nil && k.Value != nil {
 		ev.NoLogSet = value.Truth(k.Value)

@@ -31,6 +31,12 @@ type Watcher interface {
 	Unfollowed(t *playbook.Task)
 }
 
+// Lenient is a Support whose loader lets the names of unknown actions pass.
+type Lenient interface {
+	// Unresolved reports whether the resolved name of a task is such a name.
+	Unresolved(resolved string) bool
+}
+
 // HandlerWatcher is a Watcher that wants to know the handlers that dynamic includes add.
 type HandlerWatcher interface {
 	// Handlers is given the handlers of the play, with those that one include has added.
@@ -52,6 +58,8 @@ type Refusal struct {
 	// Included says that it stands in a file or role that a dynamic include
 	// names: that is loaded only when the include is reached.
 	Included bool
+	// Unresolved says that the name is no action, and that the loader has let it pass.
+	Unresolved bool
 }
 
 // Text is the refusal on one line.
@@ -117,12 +125,17 @@ type preflight struct {
 }
 
 func (f *preflight) report(t *playbook.Task, kind, name, why string, unknown bool, pos value.Pos) {
-	key := kind + " " + name
+	f.add(Refusal{Task: t, Kind: kind, Name: name, Why: why, Pos: pos, Unknown: unknown})
+}
+
+// add keeps the first refusal of each name.
+func (f *preflight) add(r Refusal) {
+	key := r.Kind + " " + r.Name
 	if f.seen[key] {
 		return
 	}
-	f.seen[key] = true
-	f.out = append(f.out, Refusal{Task: t, Kind: kind, Name: name, Why: why, Pos: pos, Unknown: unknown, Included: f.within > 0})
+	f.seen[key], r.Included = true, f.within > 0
+	f.out = append(f.out, r)
 }
 
 func (f *preflight) play(p *playbook.Play) {
@@ -173,7 +186,9 @@ func (f *preflight) step(t *playbook.Task, kw playbook.Keywords) {
 	collections := texts(kw.List(playbook.Collections))
 	if t.Resolved != "" && t.Include == playbook.NotInclude && t.Meta() == "" {
 		if why := f.support.Action(t.Resolved, collections); why != "" && !f.failureIgnored(t, kw, collections) {
-			f.report(t, "action", t.ActionName(), why, false, t.Pos)
+			lenient, ok := f.support.(Lenient)
+			unresolved := ok && lenient.Unresolved(t.Resolved)
+			f.add(Refusal{Task: t, Kind: "action", Name: t.ActionName(), Why: why, Pos: t.Pos, Unresolved: unresolved})
 		}
 	}
 	for _, s := range kw {

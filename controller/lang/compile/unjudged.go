@@ -36,9 +36,10 @@ const SkipsCommand = "Check mode skips it because the effect of a command is unk
 var commands = map[string]bool{"command": true, "shell": true, "script": true, "raw": true, "expect": true}
 
 // Unjudged returns why check mode cannot predict what the task would do, or "" if it can.
-func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
+// isCommand says that the only reason is the unknown effect of a command.
+func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) (why string, isCommand bool) {
 	if t.Implicit || t.Include != playbook.NotInclude || t.Meta() != "" {
-		return ""
+		return "", false
 	}
 	gives := t.RegisteredNames()
 	place := fmt.Sprintf("%s:%d", filepath.Base(t.Pos.File), t.Pos.Line)
@@ -47,11 +48,11 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 		cause = c.unsure[why]
 		why = fmt.Sprintf("%s %s, which is unknown because check mode skips the task at %s.", DependsOn, why, cause)
 	} else if !runsAnyway(kw) {
-		why = c.skipped(t, kw)
+		why, isCommand = c.skipped(t, kw)
 	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {
 		why = "strict_check skips it, because it has `check_mode: false`."
 	} else if escapes && c.RunsInCheck != nil && !c.RunsInCheck(t, kw) {
-		why = c.skipped(t, kw)
+		why, isCommand = c.skipped(t, kw)
 	}
 	if playbook.Is(t.ActionName(), "set_fact") {
 		for k := range t.Args.All() {
@@ -68,7 +69,7 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 		}
 		c.unsure[name] = cause
 	}
-	return why
+	return why, isCommand
 }
 
 // runsAnyway reports whether the task runs normally in check mode.
@@ -87,26 +88,27 @@ func runsAnyway(kw playbook.Keywords) bool {
 	return !value.Truth(v)
 }
 
-func (c *CheckMode) skipped(t *playbook.Task, kw playbook.Keywords) string {
+func (c *CheckMode) skipped(t *playbook.Task, kw playbook.Keywords) (why string, isCommand bool) {
 	name := actions.Short(t.Resolved)
 	if commands[name] {
 		if name != "raw" && (t.Args.Has("creates") || t.Args.Has("removes") || strings.Contains(value.Str(t.Args.Lookup("_raw_params")), "creates=")) {
-			return ""
+			return "", false
 		}
 		if name == "raw" { // it has neither option
-			return SkipsCommand
+			return SkipsCommand, true
 		}
-		return SkipsCommand + " Add `creates` or `removes` if a file shows whether it must run."
+		return SkipsCommand + " Add `creates` or `removes` if a file shows whether it must run.", true
 	}
 	if c.Names != nil && !c.Names.ChecksMode(t.Resolved, texts(kw.List(playbook.Collections))) {
-		return fmt.Sprintf("Check mode skips it: the module %s does not support it.", name)
+		return fmt.Sprintf("Check mode skips it: the module %s does not support it.", name), false
 	}
-	return ""
+	return "", false
 }
 
 // LacksCheckMode reports whether check mode skips a task. names may be nil.
 func LacksCheckMode(names *Catalog, t *playbook.Task, kw playbook.Keywords) bool {
-	return (&CheckMode{Names: names}).skipped(t, kw) != ""
+	why, _ := (&CheckMode{Names: names}).skipped(t, kw)
+	return why != ""
 }
 
 // depends is a variable that the task uses and that check mode does not know, or "".
