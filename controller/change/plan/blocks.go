@@ -42,7 +42,7 @@ func (h *host) noteInBlocks(it *Item, t *Trial, mayFail, acts bool) (hasUncertai
 			h.blocks[span.Block] = state
 		}
 		for _, name := range produced(it, it.Outcome.Value) {
-			state.variables[name] = Uncertainty{Level: Unknown, Reason: "depends on " + name}
+			state.variables[name] = Uncertainty{Level: Unknown}.blame(name)
 		}
 		if acts {
 			state.opaque = state.opaque || !it.confined() && !t.evaluated(it)

@@ -7,7 +7,7 @@ import (
 
 func TestJSONSaysWhereADiffIsHidden(t *testing.T) {
 	r := &Report{Hosts: []string{"web1"}, Entries: []Entry{{
-		Class: ClassChange, Task: Task{Module: "ansible.builtin.copy"}, Hosts: []string{"web1"}, Args: `{"dest":"/root/a"}`, Reason: withheldPrivate,
+		Class: ClassChange, Task: Task{Module: "ansible.builtin.copy"}, Hosts: []string{"web1"}, Args: `{"dest":"/root/a"}`, Withheld: withheldPrivate,
 	}}}
 	d := r.Document()
 	if d.Entries[0].Diff != hiddenDiff+"\n" || !slices.Equal(d.Resources[0].Details, []string{hiddenDiff}) {

@@ -46,7 +46,7 @@ func (c *Collector) entry(it *Item, t *Trial, f finding) (e entryKey, hidden boo
 		precaution: f.precaution,
 	}
 	if f.caveat != "" {
-		e.reason = "It " + f.caveat + "."
+		e.reason = caveatSentence(f.caveat)
 	}
 	if t.Packages != nil && t.Packages.SkippedRepository && f.caveat != caveatSkipped {
 		e.reason = strings.TrimSpace(e.reason + " An unavailable repository was skipped.")
@@ -69,6 +69,9 @@ func (c *Collector) entry(it *Item, t *Trial, f finding) (e entryKey, hidden boo
 	}
 	return e, hidden
 }
+
+// caveatSentence returns the beginning of the Reason of an entry with a caveat.
+func caveatSentence(caveat string) string { return "It " + caveat + "." }
 
 // expected returns the entry of an item that a loop has now and may lack at apply, or nil.
 func (c *Collector) expected(it *Item, t *Trial, f finding) *entryKey {

@@ -104,6 +104,9 @@ func (p *Plan) decode(compressed []byte) error {
 	if len(p.Salt) == 0 || len(p.Options.Playbooks) == 0 {
 		return errors.New("it is incomplete")
 	}
+	for i := range p.Report.Entries {
+		p.Report.Entries[i].upgrade()
+	}
 	for _, b := range p.Bindings {
 		if b.Class != ClassChange && b.Class != ClassUnevaluated && b.Class != ClassAtApply {
 			return fmt.Errorf("task %q has the unknown class %q", b.Task, b.Class)

@@ -35,15 +35,15 @@ var (
 func (r *Report) Irreversible(handlers bool) (list []Irreversible) {
 	places := map[[3]string]int{}
 	for _, e := range r.Entries {
-		kind, reason := e.irreversible(handlers)
-		if kind == "" {
+		left := e.irreversible(handlers)
+		if left.kind == "" {
 			continue
 		}
-		key := [3]string{e.Task.ID, kind, reason}
+		key := [3]string{e.Task.ID, left.kind, left.reason}
 		i, known := places[key]
 		if !known {
 			i, places[key] = len(list), len(list)
-			list = append(list, Irreversible{Kind: kind, Task: e.Task.Name, Path: e.Task.Path, Reason: reason})
+			list = append(list, Irreversible{Kind: left.kind, Task: e.Task.Name, Path: e.Task.Path, Reason: left.reason})
 		}
 		list[i].Hosts = append(list[i].Hosts, e.Hosts...)
 	}
@@ -54,8 +54,14 @@ func (r *Report) Irreversible(handlers bool) (list []Irreversible) {
 	return list
 }
 
-// irreversible returns the kind and the reason of an Irreversible, or "" if an undo reverses the entry.
-func (e *Entry) irreversible(handlers bool) (kind, reason string) {
+// leftover is what an undo would not reverse of an entry.
+type leftover struct {
+	kind, reason string // see Irreversible
+	uncertain    bool   // the entry may turn out to have no such effect
+}
+
+// irreversible returns the zero value if an undo reverses the entry.
+func (e *Entry) irreversible(handlers bool) leftover {
 	module := actions.Short(e.Task.Module)
 	var args map[string]any
 	if module == "uri" || slices.Contains(packageManagers, module) {
@@ -64,49 +70,46 @@ func (e *Entry) irreversible(handlers bool) (kind, reason string) {
 	switch {
 	case e.ReadsOnly, e.Precaution && e.Check == CheckUnchanged: // the latter restores the present state
 	case e.Delegate == "localhost" || e.Delegate == "127.0.0.1":
-		return "external", "It runs on the controller, which keeps no undo data."
+		return leftover{kind: "external", reason: "It runs on the controller, which keeps no undo data."}
 	case e.Task.Handler && (module == "command" || module == "shell" || module == "raw"):
 		if !handlers {
-			return "handler", "An undo does not repeat this command, so a service that it restarts keeps the new configuration. To repeat it, set undo_handlers."
+			return leftover{kind: "handler", reason: "An undo does not repeat this command, so a service that it restarts keeps the new configuration. To repeat it, set undo_handlers."}
 		}
 	case e.Task.Handler && commands[module]:
-		return "handler", "An undo cannot repeat it, because it needs files from the controller."
+		return leftover{kind: "handler", reason: "An undo cannot repeat it, because it needs files from the controller."}
 	case commands[module]:
-		return "command", "Its effects outside the tracked directories are not reversed."
+		return leftover{kind: "command", reason: "Its effects outside the tracked directories are not reversed."}
 	case slices.Contains(packageManagers, module):
 		return e.irreversiblePackages(args)
 	case module == "reboot":
-		return "external", "A reboot cannot be reversed."
+		return leftover{kind: "external", reason: "A reboot cannot be reversed."}
 	case module == "uri":
 		method := strings.ToUpper(fmt.Sprint(args["method"]))
 		if args == nil || args["method"] != nil && !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, method) {
-			return "external", "An HTTP request is not reversed."
+			return leftover{kind: "external", reason: "An HTTP request is not reversed."}
 		}
 	case module == "" || module == "include_tasks" || module == "include_role":
-		return "module", "Its tasks are known only at apply."
+		return leftover{kind: "module", reason: "Its tasks are known only at apply.", uncertain: true}
 	case record.Opaque(module) && !slices.Contains(fileModules, module[strings.LastIndexByte(module, '.')+1:]):
-		return "module", "The effects of " + module + " outside the tracked directories are not reversed."
+		return leftover{kind: "module", reason: "The effects of " + module + " outside the tracked directories are not reversed.", uncertain: true}
 	}
-	return "", ""
+	return leftover{}
 }
 
 // undoNote returns the note of a resource that an undo would not reverse, or "".
 func (e *Entry) undoNote(action Action) string {
-	kind, reason := e.irreversible(false)
-	switch {
-	case kind == "":
+	switch left := e.irreversible(false); {
+	case left.kind == "":
 		return ""
-	case kind == "module", reason == mayReplacePackages:
+	case left.uncertain:
 		return "undo may be incomplete"
-	case kind == "package" && action == ActionAdd: // the reason is about another resource of the entry
+	case left.kind == "package" && action == ActionAdd: // the reason is about another resource of the entry
 		return ""
 	}
 	return "cannot be undone"
 }
 
-const mayReplacePackages = "It may upgrade or remove packages, which is not reversed."
-
-func (e *Entry) irreversiblePackages(args map[string]any) (kind, reason string) {
+func (e *Entry) irreversiblePackages(args map[string]any) leftover {
 	var parts []string
 	for _, m := range replacedPackages.Regexp().FindAllStringSubmatch(e.Diff, -1) {
 		parts = append(parts, strings.ToLower(m[1])+": "+shortened(strings.Join(strings.Fields(m[2]), " "), maxLabel))
@@ -121,12 +124,12 @@ func (e *Entry) irreversiblePackages(args map[string]any) (kind, reason string) 
 	}
 	switch {
 	case parts != nil:
-		return "package", "Upgrades and removals are not reversed (" + strings.Join(parts, "; ") + ")."
+		return leftover{kind: "package", reason: "Upgrades and removals are not reversed (" + strings.Join(parts, "; ") + ")."}
 	case (e.Diff != "" || len(changes) > 0) && e.certain() && !set("deb"): // the plan lists all that it does
 	case args == nil, set("upgrade"), set("autoremove"), set("deb"), slices.Contains([]string{"absent", "removed", "latest"}, fmt.Sprint(args["state"])),
 		versionedName.MatchString(fmt.Sprint(args["name"], args["pkg"], args["package"])),
 		strings.Contains(fmt.Sprint(args["name"], args["pkg"], args["package"], args["state"]), UnknownValue):
-		return "package", mayReplacePackages
+		return leftover{kind: "package", reason: "It may upgrade or remove packages, which is not reversed.", uncertain: true}
 	}
-	return "", ""
+	return leftover{}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"filippo.io/age"
 )
@@ -16,12 +15,6 @@ import (
 const (
 	maxPrivate     = 4 << 20
 	maxPrivateJSON = 8 * maxPrivate
-)
-
-// These replace withheldPrivate in the Reason of an entry whose private diff is shown.
-const (
-	privateShown    = "Private file, hidden from all but approvers."
-	privateNotSaved = "Private file."
 )
 
 // privateDiffs is the plain text of Plan.Private.
@@ -82,19 +75,17 @@ func (r *Report) WithPrivateDiffs() *Report {
 }
 
 // withDiffs returns a copy of the report in which each entry that diff has a text for shows it.
-func (r *Report) withDiffs(diff func(entry int) string, reason string) *Report {
+func (r *Report) withDiffs(diff func(entry int) string, shown Withheld) *Report {
 	report := *r
 	report.Entries = slices.Clone(report.Entries)
 	for i := range report.Entries {
 		if text := diff(i); text != "" {
 			e := &report.Entries[i]
 			e.Diff = text
-			e.Reason = strings.Replace(e.Reason, withheldPrivate, reason, 1)
+			if e.HidesPrivate() {
+				e.Withheld = shown
+			}
 		}
 	}
 	return &report
 }
-
-// HidesPrivate reports whether the content of a private file is left out of the entry. Plans of
-// 0.3.0 have the same sentence.
-func (e Entry) HidesPrivate() bool { return strings.Contains(e.Reason, withheldPrivate) }

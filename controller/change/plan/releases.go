@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"strings"
-
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -26,7 +24,7 @@ var fixedPath = lazyregexp.New(`\b(ansible_facts\.)?deploy_helper(\.(project|cur
 // has no such value.
 func (d Uncertainty) WithoutFixedPaths(raw any) (rest *value.Template, ok bool) {
 	t, isTemplate := raw.(*value.Template)
-	if !isTemplate || !strings.Contains(d.Reason, "deploy_helper") || !fixedPath.MatchString(t.Text) {
+	if !isTemplate || !d.ofDeployHelper || !fixedPath.MatchString(t.Text) {
 		return nil, false
 	}
 	return value.NewTemplate(fixedPath.ReplaceAllString(t.Text, "'/'"), t.Pos), true

@@ -106,7 +106,7 @@ func (r *Report) layout() *layout {
 		if f.Unreachable {
 			name = "Unreachable"
 		}
-		failures = append(failures, &TaskResource{Resource{Action: actionFail, Kind: "error", Name: name, Details: textLines(f.Message)}, f.Task, f.Hosts})
+		failures = append(failures, &TaskResource{Resource: Resource{Action: actionFail, Kind: "error", Name: name, Details: textLines(f.Message)}, Task: f.Task, Hosts: f.Hosts})
 	}
 	l.changes, l.reads, l.failures = byHosts(changes), byHosts(reads), byHosts(failures)
 	return l

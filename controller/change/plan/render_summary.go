@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -143,6 +142,10 @@ func (r *Report) Document() Document {
 	d := Document{JSONVersion, r.summarize(resources), *r, resources}
 	d.Playbooks, d.Hosts, d.Entries = append([]string{}, r.Playbooks...), append([]string{}, r.Hosts...), append([]Entry{}, r.Entries...)
 	d.markHiddenDiffs()
+	for i := range d.Entries { // the output has these facts as sentences
+		e := &d.Entries[i]
+		e.Reason, e.Withheld, e.Shortened = e.FullReason(), "", false
+	}
 	return d
 }
 
@@ -158,7 +161,7 @@ func (d *Document) markHiddenDiffs() {
 		}
 	}
 	for i, r := range d.Resources {
-		if len(r.Details) == 0 && slices.Contains(r.Notes, briefReasons[withheldPrivate]) {
+		if len(r.Details) == 0 && r.hidesPrivate {
 			d.Resources[i].Details = []string{hiddenDiff}
 		}
 	}

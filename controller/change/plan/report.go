@@ -104,8 +104,11 @@ type Entry struct {
 	AnyArguments bool `json:"any_arguments,omitempty"`
 	// Observed is what check mode found on the host besides the diff.
 	Observed Observed `json:"observed,omitzero"`
-	// Reason says why the class is not ClassChange, or why the diff is not shown.
+	// Reason says why the class is not ClassChange. Output has FullReason in its place.
 	Reason string `json:"reason,omitempty"`
+	// Withheld says why content is left out, and Shortened that the end of a long argument is.
+	Withheld  Withheld `json:"withheld,omitempty"`
+	Shortened bool     `json:"shortened,omitempty"`
 	// ReadsOnly says that the task is known not to change anything.
 	ReadsOnly bool `json:"reads_only,omitempty"`
 }

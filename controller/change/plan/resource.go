@@ -9,7 +9,6 @@ import (
 
 	"volant/actions"
 	"volant/controller/record"
-	"volant/controller/secrecy"
 	"volant/internal/plural"
 )
 
@@ -56,6 +55,8 @@ type TaskResource struct {
 	Resource
 	Task  Task     `json:"task"`
 	Hosts []string `json:"hosts"`
+
+	hidesPrivate bool // see Entry.HidesPrivate
 }
 
 // Resources returns the resources of all entries, in the order of the tasks.
@@ -64,7 +65,7 @@ func (r *Report) Resources() []TaskResource {
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		for _, resource := range e.Resources() {
-			list = append(list, TaskResource{resource, e.Task, e.Hosts})
+			list = append(list, TaskResource{resource, e.Task, e.Hosts, e.HidesPrivate()})
 		}
 	}
 	return list
@@ -167,7 +168,7 @@ func (e *Entry) qualify(r *Resource, f form) {
 	if e.AllowsAny() {
 		r.Notes = append(r.Notes, "any arguments")
 	}
-	r.Notes = slices.Concat(r.Notes, []string{caveat}, e.reasons(), []string{e.versionsNote(), e.removalsNote(), e.undoNote(intended)})
+	r.Notes = slices.Concat(r.Notes, []string{caveat}, e.reasons(), e.withheldNotes(), []string{e.versionsNote(), e.removalsNote(), e.undoNote(intended)})
 	r.Notes = slices.DeleteFunc(r.Notes, func(note string) bool { return note == "" })
 	r.Kind, r.Name, r.Attributes = record.Cell(r.Kind), record.Cell(r.Name), record.Cell(r.Attributes)
 	for i, note := range r.Notes {
@@ -175,26 +176,15 @@ func (e *Entry) qualify(r *Resource, f form) {
 	}
 }
 
-// briefReasons are the notes that stand for sentences of Entry.Reason.
-var briefReasons = map[string]string{
-	withheldNoLog:                  "hidden by no_log",
-	secrecy.Program.Sentence():     "output hidden: the program was given a secret",
-	secrecy.Inherited.Sentence():   "hidden: uses the result of a hidden task",
-	secrecy.Short.Sentence():       "hidden: uses a short secret",
-	secrecy.Transformed.Sentence(): "hidden: transforms a secret",
-	withheldNoDiff:                 "content hidden by diff: false",
-	withheldPrivate:                "content hidden: private file",
-}
-
 // reasons returns the sentences of Reason as notes, except one that repeats the caveat.
 func (e *Entry) reasons() (notes []string) {
-	for sentence := range strings.SplitAfterSeq(strings.TrimPrefix(e.Reason, "It "+e.Caveat+"."), ". ") {
+	for sentence := range strings.SplitAfterSeq(strings.TrimPrefix(e.Reason, caveatSentence(e.Caveat)), ". ") {
 		sentence = strings.TrimSpace(sentence)
 		if sentence == "" {
 			continue
 		}
 		first, size := utf8.DecodeRuneInString(sentence)
-		notes = append(notes, cmp.Or(briefReasons[sentence], strings.TrimSuffix(string(unicode.ToLower(first))+sentence[size:], ".")))
+		notes = append(notes, strings.TrimSuffix(string(unicode.ToLower(first))+sentence[size:], "."))
 	}
 	return notes
 }

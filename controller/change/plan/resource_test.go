@@ -75,7 +75,7 @@ func TestEntriesReadAsResources(t *testing.T) {
 		"another mode":        {"copy", `{"dest":"/f","mode":"0666"}`, "", Entry{Observed: Observed{OldMode: "0600"}}, "~ file /f  mode 0600 -> 0666"},
 		"a private file": {
 			"copy", `{"dest":"/f","mode":"0600"}`, "",
-			Entry{Reason: "The content is hidden because the file is not known to be readable by everyone."},
+			Entry{Withheld: withheldPrivate},
 			"~ file /f  0600 (content hidden: private file)",
 		},
 		"unknown content": {
@@ -135,8 +135,8 @@ func TestEntriesReadAsResources(t *testing.T) {
 		},
 		"no check mode":   {"acme.x.file", `{"a":1}`, "", Entry{Class: ClassUnevaluated}, "! acme.x.file task T  a=1 (not evaluated) (undo may be incomplete)"},
 		"any arguments":   {"user", "", "", Entry{Class: ClassAtApply, Check: CheckNone, AnyArguments: true}, "? user task T (any arguments)"},
-		"no_log":          {"user", "", "", Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why. " + withheldNoLog}, "~ user task T (expected; why) (hidden by no_log)"},
-		"a long argument": {"user", `{"name":"a"}`, "", Entry{Caveat: "why", Reason: "It why. " + withheldLong}, "~ user a (expected; why) (the end of a long argument is hidden)"},
+		"no_log":          {"user", "", "", Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why.", Withheld: withheldNoLog}, "~ user task T (expected; why) (hidden by no_log)"},
+		"a long argument": {"user", `{"name":"a"}`, "", Entry{Caveat: "why", Reason: "It why.", Shortened: true}, "~ user a (expected; why) (the end of a long argument is hidden)"},
 	} {
 		e := tc.entry
 		e.Class, e.Task, e.Args, e.Diff = cmp.Or(e.Class, ClassChange), Task{Name: "T", Module: tc.module}, tc.args, tc.diff

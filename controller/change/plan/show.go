@@ -19,19 +19,12 @@ const (
 	maxLabel   = 200
 )
 
-// Sentences about what an entry leaves out.
-const (
-	withheldNoLog   = "The details are hidden by no_log."
-	withheldNoDiff  = "The content is hidden by `diff: false`."
-	withheldPrivate = "The content is hidden because the file is not known to be readable by everyone."
-	withheldLong    = "The end of a long argument is hidden."
-)
-
 // texts are the parts of an entry that are made of rendered values. They have no secrets.
 type texts struct {
 	item, args, diff        string
 	environment, becomeUser string
-	withheld                string // sentences about what is left out
+	withheld                Withheld
+	shortened               bool // see Entry.Shortened
 	// privateDiff is the masked diff of a private file, if Collector.PrivateDiffs is set. It also has what diff shows.
 	privateDiff string
 }
@@ -52,7 +45,7 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 	}
 	if it.Mark.HidesArguments() {
 		s.args, _ = m.JSON(unmarkedPaths(it.Mark, args), redact.Arguments{})
-		s.becomeUser, s.withheld = m.Name(it.BecomeUser), it.Mark.Reason.Sentence()
+		s.becomeUser, s.withheld = m.Name(it.BecomeUser), withheldByMark(it.Mark.Reason)
 		return s, true
 	}
 	outcome := events.Outcome{Args: args}
@@ -71,8 +64,7 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 	case private:
 		args, hidden = withLiteralContent(it, m, args)
 	}
-	var cut bool
-	s.args, cut = m.JSON(args, redact.Arguments{Shell: it.short() != "command", Secret: c.noLogOptions(it, outcome.Value)})
+	s.args, s.shortened = m.JSON(args, redact.Arguments{Shell: it.short() != "command", Secret: c.noLogOptions(it, outcome.Value)})
 	if it.Environment.Len() > 0 {
 		s.environment, _ = m.JSON(it.Environment, redact.Arguments{})
 	}
@@ -87,16 +79,13 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 	}
 	switch {
 	case it.Mark != nil:
-		s.withheld, hidden = it.Mark.Reason.Sentence(), true
+		s.withheld, hidden = withheldByMark(it.Mark.Reason), true
 	case hidden && noDiff:
 		s.withheld = withheldNoDiff
 	case hidden:
 		s.withheld = withheldPrivate
 	case t.Label != nil: // it often has the content
 		s.item = shortened(m.Label(t.Label, args, s.args), maxLabel)
-	}
-	if cut {
-		s.withheld = strings.TrimSpace(s.withheld + " " + withheldLong)
 	}
 	return s, hidden
 }
@@ -146,7 +135,7 @@ func (c *Collector) fill(e *Entry, s texts) {
 	e.Item, e.Args, e.Diff = m.Again(s.item), again(s.args, true), m.DiffAgain(s.diff)
 	e.PrivateDiff = m.DiffAgain(s.privateDiff)
 	e.Environment, e.BecomeUser = again(s.environment, false), m.Name(s.becomeUser)
-	e.Reason = strings.TrimSpace(m.Again(e.Reason) + " " + s.withheld)
+	e.Reason, e.Withheld, e.Shortened = strings.TrimSpace(m.Again(e.Reason)), s.withheld, s.shortened
 }
 
 // failure describes a result that may end the run of a host.
@@ -164,7 +153,7 @@ func (c *Collector) failure(r events.Result) *Failure {
 			}
 		}
 	}
-	f.Message = withheldNoLog
+	f.Message = withheldNoLog.sentence()
 	switch {
 	case r.Task.NoLog, r.Value.Bool("_ansible_no_log"):
 	case r.Mark != nil && !f.Unreachable:

@@ -33,6 +33,14 @@ type Uncertainty struct {
 	Precaution bool
 	// StatusOnly says, of a result, that only whether it is changed may differ.
 	StatusOnly bool
+	// ofDeployHelper says that Reason is about the facts of deploy_helper.
+	ofDeployHelper bool
+}
+
+// blame makes a variable the reason.
+func (d Uncertainty) blame(variable string) Uncertainty {
+	d.Reason, d.ofDeployHelper = "depends on "+variable, strings.TrimPrefix(variable, "ansible_") == "deploy_helper"
+	return d
 }
 
 // Or returns the greater uncertainty.
@@ -44,7 +52,7 @@ func (d Uncertainty) Or(other Uncertainty) Uncertainty {
 		d.Precaution, d.StatusOnly = d.Precaution && other.Precaution, d.StatusOnly && other.StatusOnly
 	}
 	if other.Level > d.Level {
-		d.Level, d.Reason = other.Level, other.Reason
+		d.Level, d.Reason, d.ofDeployHelper = other.Level, other.Reason, other.ofDeployHelper
 	}
 	d.False = d.False || other.False
 	return d
@@ -166,7 +174,7 @@ func (t *Trial) setsKnownValue(it *Item, name string) bool {
 // noteUncertainty notes the uncertainty about the variables that an item sets. c.mu is held.
 func (c *Collector) noteUncertainty(h *host, it *Item, t *Trial, result *value.Dict, d Uncertainty) {
 	if it.namesReleaseByTime() {
-		d = d.Or(Uncertainty{Level: Volatile, Reason: reasonRelease})
+		d = d.Or(Uncertainty{Level: Volatile, Reason: reasonRelease, ofDeployHelper: true})
 		d.StatusOnly = false
 	}
 	if d.Level == Certain && len(h.uncertainties) == 0 {
@@ -181,9 +189,10 @@ func (c *Collector) noteUncertainty(h *host, it *Item, t *Trial, result *value.D
 		names = it.Task.RegisteredNames()
 	}
 	for _, name := range names {
-		own := Uncertainty{Level: d.Level, Reason: d.Reason, Precaution: d.Precaution, StatusOnly: d.StatusOnly}
+		own := d
+		own.False = false
 		if d.Level >= Predicted || d.Reason == "" {
-			own.Reason = "depends on " + name
+			own = own.blame(name)
 		}
 		if t.setsKnownValue(it, name) {
 			own.Level = Certain

@@ -103,7 +103,7 @@ func planOf(r *plan.Report) Plan {
 		}),
 		Entries: each(r.Entries, func(e plan.Entry) PlanEntry {
 			return PlanEntry{
-				string(e.Class), PlanTask(e.Task), e.Hosts, e.Delegate, e.Item, e.Args, e.Diff, e.Reason, e.ReadsOnly,
+				string(e.Class), PlanTask(e.Task), e.Hosts, e.Delegate, e.Item, e.Args, e.Diff, e.FullReason(), e.ReadsOnly,
 				e.Environment, e.BecomeUser, string(e.Check), e.Caveat, e.Unknown, e.AllowsAny(), e.Times,
 			}
 		}),
