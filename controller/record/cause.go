@@ -45,15 +45,34 @@ func (b *Builder) warning(l *Message) {
 	b.out.warnings = append(b.out.warnings, Printable(text))
 }
 
-// AllOffline is the Cause of a run whose hosts are all pending, and that had no error.
-const AllOffline = "All hosts are offline."
+// CauseKind classifies the Cause of a run. The server's index stores the values.
+type CauseKind string
 
-const noTaskRan = "No task ran on any host."
+// The kinds on which decisions depend. Other causes have the kind "".
+const (
+	// AllOffline is the kind of a run whose hosts are all pending, and that had no error.
+	AllOffline CauseKind = "all_offline"
+	// NoTaskRan is the kind of a run that had hosts but no task, as when its tags select none.
+	NoTaskRan CauseKind = "no_task"
+)
 
-// RanNoTask reports whether a run with this state and Cause had hosts but no task, as when its
-// tags select none.
-func (s State) RanNoTask(cause string) bool {
-	return s == StateNoHosts && strings.HasPrefix(cause, noTaskRan)
+// CauseKind returns the kind of what Cause explains.
+func (r *Report) CauseKind() CauseKind {
+	switch {
+	case r.End != nil && r.End.Error != "", r.lacksInventory():
+		return ""
+	case (r.State == StateNoHosts || r.State == StateFailed) && len(r.PendingHosts()) > 0 && len(r.Recaps()) == CountOffline(r.Recaps()):
+		return AllOffline
+	case r.State == StateNoHosts && !r.hasEmptyInventory() && len(r.patterns) == 0:
+		return NoTaskRan
+	}
+	return ""
+}
+
+func (r *Report) lacksInventory() bool { return r.Hosts != nil && len(r.UnreadInventory) > 0 }
+
+func (r *Report) hasEmptyInventory() bool {
+	return r.Hosts != nil && len(r.Hosts.Hosts) == 0 && !r.InventoryOmitted
 }
 
 // Cause explains why a run ended with an error, had no hosts, or lacked a part of its
@@ -61,7 +80,7 @@ func (s State) RanNoTask(cause string) bool {
 func (r *Report) Cause() string {
 	var summary string
 	details := withoutPluginNames(failureFirst(r.warnings))
-	switch {
+	switch kind := r.CauseKind(); {
 	case r.End != nil && r.End.Error != "":
 		summary = r.End.Error
 		if e := r.End.Shown; e != nil && e.File != "" && !strings.Contains(summary, e.File) {
@@ -70,22 +89,22 @@ func (r *Report) Cause() string {
 		unparsed := strings.HasPrefix(summary, "No inventory was parsed") || strings.HasPrefix(summary, "Completely failed to parse inventory")
 		if unparsed && len(details) > 0 {
 			summary, details = strings.TrimSuffix(summary, ".")+". "+details[0], details[1:]
-		} else if r.Hosts == nil || len(r.UnreadInventory) == 0 {
+		} else if !r.lacksInventory() {
 			return summary
 		}
-	case r.Hosts != nil && len(r.UnreadInventory) > 0:
+	case r.lacksInventory():
 		summary = "Cannot read the inventory " + strings.Join(r.UnreadInventory, ", ") + "."
 		if len(details) > 0 {
 			summary, details = summary+" "+details[0], details[1:]
 		}
-	case (r.State == StateNoHosts || r.State == StateFailed) && len(r.PendingHosts()) > 0 && len(r.Recaps()) == CountOffline(r.Recaps()):
-		return AllOffline
+	case kind == AllOffline:
+		return "All hosts are offline."
 	case r.State != StateNoHosts:
 		return ""
-	case r.Hosts != nil && len(r.Hosts.Hosts) == 0 && !r.InventoryOmitted:
+	case r.hasEmptyInventory():
 		summary = "The inventory has no hosts."
-	case len(r.patterns) == 0:
-		summary = noTaskRan
+	case kind == NoTaskRan:
+		summary = "No task ran on any host."
 	default:
 		summary = "No host matches " + strings.Join(r.patterns, ", ")
 		if r.Hosts != nil && r.Limit != "" {

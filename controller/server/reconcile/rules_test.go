@@ -129,6 +129,7 @@ func TestRejectionsApplyToSchedulesAlertsAndPushesThatChangeHosts(t *testing.T) 
 }
 
 func TestAbsentHostsAreNotAnErrorOfAConvergenceRun(t *testing.T) {
+	const allOffline = "All hosts are offline."
 	for _, c := range []struct {
 		state   record.State
 		message string
@@ -136,14 +137,14 @@ func TestAbsentHostsAreNotAnErrorOfAConvergenceRun(t *testing.T) {
 	}{
 		{record.StateFailed, "the role was not found", true},
 		{record.StateFailed, "", false},
-		{record.StateFailed, record.AllOffline, false},
+		{record.StateFailed, allOffline, false},
 		{record.StateFailed, model.NoTargetError, false},
 		{record.StateInterrupted, "killed", false},
 	} {
 		var run model.Run
 		run.State = c.state
 		run.Error = c.message
-		if got := endedWithError(&run, c.message == record.AllOffline); got != c.want {
+		if got := endedWithError(&run, c.message == allOffline); got != c.want {
 			t.Errorf("%s with %q: got endedWithError = %t, want %t", c.state, c.message, got, c.want)
 		}
 	}

@@ -47,7 +47,7 @@ type RunContent struct {
 type FileVersion struct{ Size, Modified int64 }
 
 const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
-	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable,
+	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.error_kind, r.ok, r.changed, r.failed, r.unreachable,
 	r.stopped_states, r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + undoStates + ", " + runReason
 
 // undoStates has the results of the hosts of an undo, separated by spaces.
@@ -65,7 +65,7 @@ func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 		unixMillis{&r.Started},
 		unixMillis{&r.Finished},
 		&r.User, &r.Machine, &r.Directory, &r.Sender,
-		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
+		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.ErrorKind, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
 		&stopped, &r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &undone, &r.Reason,
 	}
 	if err := rows.Scan(append(columns, more...)...); err != nil {
@@ -110,8 +110,8 @@ const mistypedLimit = `(l.error = '` + model.NoTargetError + `' AND EXISTS (SELE
 // applied revision, or runs with a mistyped limit.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
 	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id AND `+notComparison("l")+" AND NOT "+mistypedLimit+`
-		AND NOT (l.offline > 0 AND l.error = $1 AND EXISTS (SELECT 1 FROM requests q WHERE q.id = l.request AND q.who = 'convergence'))
-		ORDER BY l.id DESC LIMIT 1) FROM jobs)`, record.AllOffline)
+		AND NOT (l.error_kind = $1 AND EXISTS (SELECT 1 FROM requests q WHERE q.id = l.request AND q.who = 'convergence'))
+		ORDER BY l.id DESC LIMIT 1) FROM jobs)`, string(record.AllOffline))
 	byJob := make(map[string]*model.Run, len(runs))
 	for _, run := range runs {
 		byJob[run.Job] = run
@@ -194,7 +194,7 @@ func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, er
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
 	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
-	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline, stopped_states, started_set`)
+	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline, stopped_states, started_set, error_kind`)
 
 // upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
 func upsert(table, key, columns string) string {
@@ -212,7 +212,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
 		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline,
-		string(r.StoppedOutcomes), nullID(r.StartedSet))
+		string(r.StoppedOutcomes), nullID(r.StartedSet), string(r.ErrorKind))
 	if err != nil || r.State != record.StateInterrupted {
 		return err
 	}

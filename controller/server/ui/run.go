@@ -161,7 +161,7 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 		h.State = record.StateCancelled
 	}
 	h.Label = runLabel(h.State, h.Check)
-	if h.State.RanNoTask(r.Cause()) {
+	if h.State.HasNoHosts() && r.CauseKind() == record.NoTaskRan {
 		h.Label = noTaskLabel
 	}
 	h.StoppedHosts, h.lockedOut = runindex.StoppedHostsOf(r), lockedOutHosts(r)
