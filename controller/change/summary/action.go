@@ -2,7 +2,6 @@
 package summary
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -41,12 +40,11 @@ func Words(action string, check bool) string {
 // Action says what an undo did with an item, such as "stopped".
 func Action(it wire.UndoItem) string {
 	own := string(it.Action)
-	negative := strings.HasPrefix(own, "not ")
 	switch {
 	case it.Status == wire.UndoFailed:
 	case it.Action == wire.UndoReapplied, it.Action == wire.UndoKept:
 		return own
-	case previews[own] != "" && negative != (it.Status == wire.UndoRestored):
+	case previews[own] != "" && isOmission(own) != (it.Status == wire.UndoRestored):
 		return own
 	case record.Harmless(it):
 		return kept
@@ -60,8 +58,14 @@ func Action(it wire.UndoItem) string {
 	return strings.ReplaceAll(string(it.Status), "_", " ")
 }
 
+// isOmission reports whether an action says that a restart or reload was not repeated.
+func isOmission(action string) bool {
+	return action == string(wire.UndoNotRestarted) || action == string(wire.UndoNotReloaded)
+}
+
 // reversal says what reversing a change amounts to.
 func reversal(c wire.Change) string {
+	before, after := c.States()
 	switch c.Kind {
 	case wire.ChangeRestart:
 		return string(wire.UndoRestarted)
@@ -70,13 +74,13 @@ func reversal(c wire.Change) string {
 	case wire.ChangeProgram:
 		return repeated
 	case wire.ChangeUnit:
-		if c.Before == "running" {
+		if before.Running {
 			return string(wire.UndoStarted)
-		} else if c.After == "running" {
+		} else if after.Running {
 			return string(wire.UndoStopped)
 		}
 	case wire.ChangeFile, wire.ChangeUser, wire.ChangeGroup, wire.ChangeCrontab, wire.ChangePackage:
-		if c.Before == "" && c.After != "" || c.Kind == wire.ChangePackage && c.Before == "configuration files only" {
+		if before.Absent && (c.Before != "" || c.After != "") {
 			return removed
 		}
 	default:
@@ -91,13 +95,13 @@ func Noun(it wire.UndoItem) string {
 	switch {
 	case repeats && it.Status == wire.UndoFailed:
 		return string(kind) + " of"
-	case kind == wire.ChangeReload && strings.TrimPrefix(it.Change.Name, "user/") == "systemd":
+	case reloadsUnits(it.Change):
 		return "the units of"
-	case kind == wire.ChangeFile && strings.HasSuffix(cmp.Or(it.Change.Before, it.Change.After), ", directory"):
+	case existing(it.Change).Directory:
 		return "directory"
-	case kind == wire.ChangeFile && linkTarget(cmp.Or(it.Change.Before, it.Change.After)) != "":
+	case existing(it.Change).LinkTarget != "":
 		return "link"
-	case repeats, kind == wire.ChangeUnit:
+	case isService(it.Change):
 		return "service"
 	case kind == wire.ChangeExternal && it.Change.Name == record.UndoData:
 		return ""
@@ -107,14 +111,30 @@ func Noun(it wire.UndoItem) string {
 	return string(kind)
 }
 
+// existing returns the state before a change, or the one after it if the change made the resource.
+func existing(c wire.Change) wire.ResourceState {
+	before, after := c.States()
+	if before.Absent {
+		return after
+	}
+	return before
+}
+
+// reloadsUnits reports whether a change is a reload of systemd itself.
+func reloadsUnits(c wire.Change) bool {
+	return c.Kind == wire.ChangeReload && strings.TrimPrefix(c.Name, "user/") == "systemd"
+}
+
+func isService(c wire.Change) bool {
+	return c.Kind == wire.ChangeUnit || c.Kind == wire.ChangeRestart || (c.Kind == wire.ChangeReload && !reloadsUnits(c))
+}
+
 // passwordNoun names the expiry date of an account, which is part of its password's state.
 func passwordNoun(c wire.Change) string {
-	oldPassword, oldExpiry, _ := strings.Cut(c.Before, ", account expires ")
-	password, expiry, _ := strings.Cut(c.After, ", account expires ")
-	switch {
-	case oldExpiry == expiry, c.Before == "", c.After == "":
+	switch before, after := c.States(); {
+	case before.Expiry == after.Expiry, before.Absent, after.Absent:
 		return "password"
-	case oldPassword == "none" && password == "none":
+	case before.NoPassword && after.NoPassword:
 		return "expiry date of"
 	}
 	return "password and expiry date of"

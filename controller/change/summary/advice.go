@@ -47,7 +47,7 @@ func Restarts(u *record.Undone) (names []string) {
 	for _, it := range u.Items {
 		switch Action(it) {
 		case string(wire.UndoStarted), string(wire.UndoRestarted), string(wire.UndoReloaded):
-			if Noun(it) == "service" && it.Change.Name != "" {
+			if isService(it.Change) && it.Change.Name != "" {
 				names = append(names, it.Change.Name)
 			} else if it.Change.Name == "" { // no_log
 				names = append(names, "the service of "+it.Task)
@@ -71,7 +71,8 @@ func RollbackAdvice(results []*record.Undone) string {
 		return it.Change.Kind == wire.ChangePackage && it.Change.Before != "" && sectionOf(it) == Remains
 	}
 	isRemoval := func(it wire.UndoItem) bool {
-		return it.Change.After == "" || it.Change.After == "configuration files only"
+		_, after := it.Change.States()
+		return after.Absent
 	}
 
 	var staying []string

@@ -3,15 +3,11 @@ package summary
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/controller/record"
 	"volant/wire"
 )
-
-// notMounted is the state of a mount point without a file system.
-const notMounted = "not mounted"
 
 // Commands has the command lines of a host by task and program.
 type Commands map[[2]string][]string
@@ -71,15 +67,6 @@ func HostLines(u *record.Undone, all bool) (lines []Line) {
 	return lines
 }
 
-// linkTarget returns the target in the summary of a file's state, or "" if it is not a link.
-func linkTarget(state string) string {
-	_, quoted, _ := strings.Cut(state, ", link to ")
-	if target, err := strconv.Unquote(quoted); err == nil {
-		return target
-	}
-	return quoted
-}
-
 // Target describes where a link points, such as " -> releases/1", and the state to which a package
 // returns. It is "" for other lines.
 func (l *Line) Target() string {
@@ -87,11 +74,11 @@ func (l *Line) Target() string {
 		return " to " + c.Before + " (instead of " + c.After + ")"
 	}
 
-	before := linkTarget(l.Change.Before)
-	after := linkTarget(l.Change.After)
+	earlier, later := l.Change.States()
+	before, after := earlier.LinkTarget, later.LinkTarget
 
 	switch {
-	case l.Change.Kind != wire.ChangeFile, before == "" && after == "":
+	case before == "" && after == "":
 		return ""
 	case l.Section != Done && after == "":
 		return " (before the run -> " + before + ")"

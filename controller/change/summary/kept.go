@@ -22,7 +22,7 @@ func isKeptFile(l Line) bool {
 func keptKeys(lines []Line) []keptKey {
 	newDirs := map[string]bool{}
 	for _, l := range lines {
-		if isKeptFile(l) && l.Change.Before == "" && l.Noun() == "directory" {
+		if isKeptFile(l) && l.Change.Before == "" && existing(l.Change).Directory {
 			newDirs[l.Change.Name] = true
 		}
 	}
@@ -94,7 +94,9 @@ func commonDirectory(a, b string) string {
 // summarizeNotes makes one line of the links that are left for the same reason, such as those that
 // enabled the service of a removed package. It also leaves out the package manager's own paths.
 func summarizeNotes(lines []Line) (out []Line) {
-	isLink := func(l Line) bool { return l.Section == Notes && l.Noun() == "link" && path.IsAbs(l.Change.Name) }
+	isLink := func(l Line) bool {
+		return l.Section == Notes && l.Files == 0 && existing(l.Change).LinkTarget != "" && path.IsAbs(l.Change.Name)
+	}
 	counts := map[string]int{} // by reason
 	for _, l := range lines {
 		if isLink(l) {

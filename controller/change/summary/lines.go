@@ -109,7 +109,7 @@ func relate(lines []Line) {
 		l.Did = Action(l.UndoItem)
 		if l.Section != Done {
 			l.Reason = cmp.Or(l.Reason, l.Change.Note)
-		} else if !strings.HasPrefix(l.Did, "not ") && l.Action != wire.UndoLocked {
+		} else if !isOmission(l.Did) && l.Action != wire.UndoLocked {
 			l.Reason, l.Detail = "", ""
 		}
 		isPackage := l.Change.Kind == wire.ChangePackage && l.Status == wire.UndoRestored
@@ -120,10 +120,10 @@ func relate(lines []Line) {
 	for i := range lines {
 		l := &lines[i]
 		c := l.Change
-		switch {
-		case c.Kind == wire.ChangeMount && l.Did == restored && c.Before == notMounted:
+		switch before, after := c.States(); {
+		case l.Did == restored && before.Unmounted:
 			l.Did = unmounted
-		case c.Kind == wire.ChangeMount && l.Did == restored && c.After == notMounted:
+		case l.Did == restored && after.Unmounted:
 			l.Did = mounted
 		case packages && followsPackage(l.UndoItem) && c.Before == "":
 			l.Did = removed

@@ -21,7 +21,7 @@ func TestPreviewOfAMixedHostShowsWhatMatters(t *testing.T) {
 		Commands: []record.UndoneCommand{{Task: "T", Program: "sh", Text: "./migrate up\n"}},
 		Items: []wire.UndoItem{
 			item(done, wire.ChangeFile, "/srv/current", `root:root, link to "releases/1"`, `root:root, link to "releases/2"`),
-			item(done, wire.ChangeMount, "/data", notMounted, "tmpfs (rw)"),
+			item(done, wire.ChangeMount, "/data", wire.SummaryNotMounted, "tmpfs (rw)"),
 			with(item(done, wire.ChangeUser, "bob", "", "uid 1000"), wire.UndoLocked, "its login is disabled"),
 			item(done, wire.ChangeRestart, "app", "running", "running"),
 			program,

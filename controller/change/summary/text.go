@@ -141,8 +141,8 @@ func (l *Line) Noun() string {
 	case l.Did == mounted, l.Did == unmounted:
 		return "file system"
 	}
-	if l.Change.Kind == wire.ChangeReload && strings.HasPrefix(l.Change.Name, "the ") && l.Status != wire.UndoFailed {
-		return "" // such as the rules of a firewall, which are no service
+	if l.Change.Kind == wire.ChangeReload && strings.ContainsRune(l.Change.Name, ' ') && l.Status != wire.UndoFailed {
+		return "" // no service has a space in its name, unlike the rules of a firewall
 	}
 	return Noun(l.UndoItem)
 }

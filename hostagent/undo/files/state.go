@@ -184,7 +184,7 @@ func SameContent(a, b resource.State) bool {
 }
 
 var typeNames = map[uint32]string{
-	0: "absent", unix.S_IFREG: "file", unix.S_IFDIR: "directory", unix.S_IFLNK: "link", unix.S_IFIFO: "FIFO",
+	0: "absent", unix.S_IFREG: "file", unix.S_IFDIR: wire.SummaryDirectory, unix.S_IFLNK: "link", unix.S_IFIFO: "FIFO",
 	unix.S_IFCHR: "character device", unix.S_IFBLK: "block device", unix.S_IFSOCK: "socket",
 }
 
@@ -192,7 +192,7 @@ func (f *file) summary() string {
 	s := fmt.Sprintf("%04o %s, ", f.Mode&0o7777, f.owner())
 	switch {
 	case f.kind() == unix.S_IFLNK:
-		return f.owner() + ", link to " + strconv.Quote(string(f.Target))
+		return f.owner() + wire.SummaryLink + strconv.Quote(string(f.Target))
 	case !f.regular():
 		s += typeNames[f.kind()]
 	case f.Size == 1:

@@ -13,6 +13,7 @@ import (
 
 	"volant/hostagent/undo/resource"
 	"volant/internal/mounts"
+	"volant/wire"
 )
 
 // mountKind is what is mounted on a directory. It also creates and removes that directory, whose
@@ -70,7 +71,7 @@ func (mountKind) Read(_ context.Context, name string, _ io.Writer) (resource.Sta
 			}
 		}
 	}
-	summary := "not mounted"
+	summary := wire.SummaryNotMounted
 	if m.Depth > 0 {
 		summary = fmt.Sprintf("%s (%s)", m.Type, m.Options) // a source may hold a password
 	}

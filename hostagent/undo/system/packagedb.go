@@ -60,7 +60,7 @@ func (l packageList) state(name string) resource.State {
 	summary := p.Version
 	switch {
 	case p.Status == statusConfig:
-		summary = "configuration files only"
+		summary = wire.SummaryConfigOnly
 	case p.Status != statusInstalled:
 		summary += ", " + p.Status
 	}

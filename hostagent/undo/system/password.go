@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/hostagent/undo/resource"
+	"volant/wire"
 )
 
 // passwordKind is the part of a user's shadow entry that decides whether it can log in. It is apart from
@@ -66,12 +67,12 @@ func (db database) password(name string) resource.State {
 	case l.Hash == "":
 		summary = "empty"
 	case !hasPassword(l.Hash):
-		summary = "none"
+		summary = wire.SummaryNoPassword
 	case l.Hash[0] == '!':
 		summary = "locked"
 	}
 	if day, err := strconv.ParseInt(l.Expires, 10, 32); err == nil && day >= 0 {
-		summary += ", account expires " + time.Unix(day*24*60*60, 0).UTC().Format(time.DateOnly)
+		summary += wire.SummaryExpiry + time.Unix(day*24*60*60, 0).UTC().Format(time.DateOnly)
 	}
 	return resource.State{Data: encode(l), Summary: summary}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/hostagent/undo/resource"
+	"volant/wire"
 )
 
 // The name of a service is that of a systemd unit, with userScope in front for a user's manager, or
@@ -22,7 +23,7 @@ const (
 
 // States of a service. Only running is told from the others.
 const (
-	running = "running"
+	running = wire.SummaryRunning
 	stopped = "stopped"
 	failed  = "failed"
 	missing = "not installed"
