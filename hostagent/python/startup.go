@@ -20,6 +20,7 @@ import (
 	"volant/hostagent/proc"
 	"volant/internal/atomicfile"
 	"volant/internal/fileid"
+	"volant/internal/route"
 )
 
 //go:embed startup.py
@@ -240,7 +241,7 @@ func trace(ctx context.Context, path string, environ []string) (s *Startup, last
 			return &Startup{Why: "the start of the interpreter could not be traced"}, false
 		}
 	} else {
-		s.Why = "the interpreter is a wrapper"
+		s.Why = route.WhyWrapper
 	}
 	lasting = true
 	for _, file := range s.Files {

@@ -22,6 +22,7 @@ import (
 	"volant/hostagent/limits"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
+	"volant/internal/route"
 	"volant/wire"
 	"volant/wire/becomecmd"
 	"volant/wire/frame"
@@ -391,7 +392,9 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 		}
 	}
 	if unknown != "" && !task.NoFastPaths {
-		out.Path += " (new worker: " + unknown + ")"
+		path := route.Parse(out.Path)
+		path.NewWorker = unknown
+		out.Path = path.String()
 	}
 	if told {
 		out.Became = w.proc.Command()

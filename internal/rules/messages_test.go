@@ -18,28 +18,18 @@ import (
 const (
 	ofAnsible        = "the text is ansible-core's, and a Python module or plugin may have sent it"
 	ofEarlierRelease = "it turns the text that an earlier release has stored into a type"
-	ownConstant      = "the same process has set the constant, so rewording it changes no decision"
-	notYetTyped      = "the stored or sent format has no field for it yet"
 )
 
 // readsMessages has the files that may compare a message with a phrase of this project, and why.
 var readsMessages = map[string]string{
 	"actions/fetch.go":                         ofAnsible,
 	"controller/change/plan/classify.go":       ofAnsible,
-	"controller/change/plan/irreversible.go":   ownConstant,
-	"controller/change/plan/private.go":        notYetTyped,
 	"controller/change/plan/supplies.go":       ofAnsible,
-	"controller/check/checker.go":              ownConstant,
-	"controller/check/nevertag.go":             ownConstant,
-	"controller/check/support.go":              ownConstant,
-	"controller/compare/compare.go":            ownConstant,
-	"controller/compare/coverage.go":           ownConstant,
+	"controller/change/plan/upgrade.go":        ofEarlierRelease,
+	"controller/compare/cause.go":              ofAnsible,
 	"controller/events/junit.go":               ofAnsible,
 	"controller/explain/secrets.go":            ofAnsible,
-	"controller/explain/setters.go":            ownConstant,
 	"controller/fleet/api.go":                  ofAnsible,
-	"controller/meter/profile/advice.go":       notYetTyped,
-	"controller/record/cause.go":               notYetTyped,
 	"controller/record/upgrade.go":             ofEarlierRelease,
 	"controller/server/model/run.go":           ofAnsible,
 	"controller/server/store/migrate_facts.go": ofEarlierRelease,
@@ -47,7 +37,6 @@ var readsMessages = map[string]string{
 	"controller/task/controller_side.go":       ofAnsible,
 	"controller/task/elsewhere.go":             ofAnsible,
 	"controller/task/keep_files.go":            ofAnsible,
-	"controller/task/profile.go":               notYetTyped,
 	"hostagent/modules/runner/git.go":          ofAnsible,
 	"hostagent/python/unsupported.go":          ofAnsible,
 	"hostagent/undo/doubt.go":                  ofEarlierRelease,

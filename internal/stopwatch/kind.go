@@ -1,5 +1,7 @@
 package stopwatch
 
+import "volant/internal/route"
+
 // Kind is what time was spent on.
 type Kind uint8
 
@@ -59,6 +61,9 @@ func (k Kind) mayBlock() bool { return k >= Load && k <= Lookup || k == Schedule
 // RootPassword is the reason of a Become item whose worker for root needed a password.
 const RootPassword = "password"
 
+// InterpreterCheck is the name of a HostPython item that starts no module.
+const InterpreterCheck = "interpreter check"
+
 // ReadsManyHosts is the name of a Template item without a duration. It says that a task has read
 // the variables of at least ManyHosts other hosts.
 const (
@@ -71,4 +76,9 @@ type Key struct {
 	Kind   Kind
 	Name   string // of the plugin, module or program; may be empty
 	Reason string // why a fast path was not taken; may be empty
+	// Detour classifies the Reason of a Python module, or of the start of its interpreter.
+	Detour route.Detour
 }
+
+// FullReason returns Reason as it is shown.
+func (k Key) FullReason() string { return k.Detour.Describe(k.Reason) }

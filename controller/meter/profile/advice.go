@@ -10,6 +10,7 @@ import (
 
 	"volant/internal/plural"
 	"volant/internal/py/value"
+	"volant/internal/route"
 	"volant/internal/stopwatch"
 )
 
@@ -63,13 +64,18 @@ func (p *Profile) aboutModules() (out []advice) {
 		return []advice{{"fast_paths", inPython + starting + becoming, "Fast paths are off, so each module starts new processes. Remove the setting fast_paths."}}
 	}
 	var builtin time.Duration
-	names, times := map[string][]string{}, map[string]time.Duration{} // by reason
+	type cause struct {
+		detour route.Detour
+		why    string
+	}
+	names, times := map[cause][]string{}, map[cause]time.Duration{}
 	for _, e := range modules {
-		names[e.Reason] = append(names[e.Reason], e.Name)
+		c := cause{e.Detour, e.Reason}
+		names[c] = append(names[c], e.Name)
 		if !strings.Contains(e.Name, ".") {
 			builtin += e.Time
 		}
-		if e.Reason == "" && !p.Settings.NoNativeModules {
+		if c == (cause{}) && !p.Settings.NoNativeModules {
 			out = append(out, advice{"module", e.Time, fmt.Sprintf("The Python module %s is slow (%s). Run it less often, with when or tags, or give it less to do.", e.Name, plural.Count(int(e.Calls), "call"))})
 		}
 	}
@@ -77,16 +83,17 @@ func (p *Profile) aboutModules() (out []advice) {
 		out = append(out, advice{"native_modules", builtin, "Native modules are off, so all modules run in Python. Remove the setting native_modules."})
 	}
 	for _, e := range slices.Concat(modules, starts) {
-		times[e.Reason] += e.Time
+		times[cause{e.Detour, e.Reason}] += e.Time
 	}
-	for reason, took := range times {
-		switch how, why, _ := strings.Cut(reason, ": "); {
-		case how == "handed back":
-			out = append(out, advice{"fallback", took, fmt.Sprintf("%s fell back to Python: %s. Avoid that case to use the native module.", some(names[reason]), why)})
-		case how == "new process" && strings.Contains(why, "interpreter is a wrapper"):
+	for c, took := range times {
+		switch c.detour {
+		case route.HandedBack:
+			out = append(out, advice{"fallback", took, fmt.Sprintf("%s fell back to Python: %s. Avoid that case to use the native module.", some(names[c]), c.why)})
+		case route.Wrapper:
 			out = append(out, advice{"new_process", took, "Each module starts a new Python because the interpreter is a wrapper. Set ansible_python_interpreter to the real binary."})
-		case how == "new process":
-			out = append(out, advice{"new_process", took, fmt.Sprintf("%s started a new Python: %s. Remove that cause to keep Python running.", some(names[reason]), why)})
+		case route.NewProcess:
+			out = append(out, advice{"new_process", took, fmt.Sprintf("%s started a new Python: %s. Remove that cause to keep Python running.", some(names[c]), c.why)})
+		case route.None:
 		}
 	}
 	for _, e := range workers {

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/events"
 	"volant/internal/py/value"
+	"volant/internal/route"
 	"volant/internal/stopwatch"
 )
 
@@ -61,7 +62,9 @@ func TestBreakdownFollowsTheSlowestHost(t *testing.T) {
 
 func TestAdviceNamesTheCostliestCauses(t *testing.T) {
 	program, password := item(stopwatch.Program, "apt-get", "", 5), item(stopwatch.Become, "sudo", stopwatch.RootPassword, 1)
-	fallback := item(stopwatch.PythonModule, "uri", "handed back: body is set", 2)
+	fallback := item(stopwatch.PythonModule, "uri", "body is set", 2)
+	start, wrapped := item(stopwatch.HostPython, "interpreter", fallback.Reason, 1), item(stopwatch.PythonModule, "uri", "", 2)
+	fallback.Detour, start.Detour, wrapped.Detour = route.HandedBack, route.HandedBack, route.Wrapper
 	type items = []stopwatch.Item
 	for _, c := range []struct {
 		name, action string
@@ -71,7 +74,8 @@ func TestAdviceNamesTheCostliestCauses(t *testing.T) {
 		want         string // topics with their seconds
 		text         string // part of the first advice
 	}{
-		{name: "fallback", items: items{fallback, item(stopwatch.HostPython, "interpreter", fallback.Reason, 1)}, want: "fallback 3", text: "uri fell back to Python: body is set"},
+		{name: "fallback", items: items{fallback, start}, want: "fallback 3", text: "uri fell back to Python: body is set"},
+		{name: "wrapper", items: items{wrapped}, want: "new_process 2", text: "Set ansible_python_interpreter"},
 		{name: "no native module", items: items{item(stopwatch.PythonModule, "a.b.c", "", 2)}, want: "module 2", text: "module a.b.c is slow"},
 		{name: "action", items: items{item(stopwatch.PythonAction, "nap", "", 2)}, want: "action 2", text: "action nap is slow"},
 		{name: "vars plugins", items: items{item(stopwatch.PythonVars, "", "", 2), item(stopwatch.PythonStart, "", "", 1)}, want: "vars_plugins 2 python_start 1"},

@@ -2,8 +2,8 @@ package profile
 
 import (
 	"fmt"
-	"strings"
 
+	"volant/internal/route"
 	"volant/internal/stopwatch"
 )
 
@@ -52,11 +52,10 @@ func size(n int64) string {
 
 // hideReasons removes the reasons of fallbacks, which may quote an argument.
 func (d *requestCounts) hideReasons() {
-	const fallback = "python (handed back: "
 	ways := map[string]int{}
 	for way, n := range d.ways {
-		if strings.HasPrefix(way, fallback) {
-			way = fallback + "(no_log))"
+		if r := route.Parse(way); r.Detour == route.HandedBack {
+			way = route.Route{Way: r.Way, Detour: r.Detour, Why: "(no_log)"}.String()
 		}
 		ways[way] += n
 	}

@@ -76,7 +76,7 @@ func (b *breakdown) of(kind stopwatch.Kind) (list []*entry, sum time.Duration) {
 		}
 	}
 	slices.SortFunc(list, func(x, y *entry) int {
-		return cmp.Or(cmp.Compare(y.Time, x.Time), strings.Compare(x.Name, y.Name), strings.Compare(x.Reason, y.Reason))
+		return cmp.Or(cmp.Compare(y.Time, x.Time), strings.Compare(x.Name, y.Name), strings.Compare(x.FullReason(), y.FullReason()))
 	})
 	return list, sum
 }
@@ -97,7 +97,7 @@ func (b *breakdown) text(w io.Writer) {
 		}
 		fmt.Fprintf(w, "%9s %5.1f%% %9s  %s\n", secs(sum), 100*sum.Seconds()/total.Seconds(), "", p.label)
 		for _, e := range list[:min(len(list), maxShown)] {
-			if e.Name+e.Reason != "" && e.Time >= total/minShare {
+			if e.Name+e.FullReason() != "" && e.Time >= total/minShare {
 				fmt.Fprintf(w, "%9s %6s %9d    %s\n", secs(e.Time), "", e.Calls, e.title())
 			}
 		}
@@ -106,10 +106,10 @@ func (b *breakdown) text(w io.Writer) {
 
 // title is the entry's name with its reason.
 func (e *entry) title() string {
-	if e.Reason == "" {
+	if e.FullReason() == "" {
 		return printable(e.Name)
 	}
-	return printable(strings.TrimSpace(e.Name + " (" + displayNames.Replace(e.Reason) + ")"))
+	return printable(strings.TrimSpace(e.Name + " (" + displayNames.Replace(e.FullReason()) + ")"))
 }
 
 // printable replaces what a terminal would interpret.
@@ -141,8 +141,8 @@ func (b *breakdown) addTo(doc *value.Dict) {
 		sums.Set(p.key, sum.Seconds())
 		for _, e := range list {
 			item := value.DictOf("part", p.key, "name", printable(e.Name), "calls", e.Calls, "seconds", e.Time.Seconds(), "all_hosts", e.allHosts.Seconds())
-			if e.Reason != "" {
-				item.Set("reason", printable(e.Reason))
+			if e.FullReason() != "" {
+				item.Set("reason", printable(e.FullReason()))
 			}
 			items.Items = append(items.Items, item)
 		}

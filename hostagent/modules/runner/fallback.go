@@ -77,7 +77,7 @@ func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, e
 	if t.Python == nil || builtin(t.Module) == "async_status" { // it reads what the agent wrote, as the agent's user
 		return &python.Startup{}
 	}
-	defer stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter check").End()
+	defer stopwatch.Begin(ctx, stopwatch.HostPython, stopwatch.InterpreterCheck).End()
 	launch := launchOf(henv.Environ, t)
 	request := python.Request{Interpreter: found.executable(), Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core}
 	start := r.python(henv).Inspect(ctx, &request)

@@ -13,6 +13,7 @@ import (
 	"volant/hostagent/subtask"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
+	"volant/internal/route"
 	"volant/internal/stopwatch"
 	"volant/wire"
 )
@@ -90,16 +91,16 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		res.Set("msg", msg+" The module "+builtin(t.Module)+" needs Python for this task: "+back.why+".")
 	}
 	back.noInterpreter = out.NoInterpreter
-	path := "python"
+	path := route.Route{Way: route.Python}
 	switch {
 	case back.why != "":
-		path = "python (handed back: " + back.why + ")"
+		path.Detour, path.Why = route.HandedBack, back.why
 	case out.Why != "":
-		path = "python (new process: " + out.Why + ")"
+		path.Detour, path.Why = route.NewProcess, out.Why
 	case t.NoFastPaths:
-		path = "python (new process: fast paths are off)"
+		path.Detour, path.Why = route.NewProcess, "fast paths are off"
 	}
-	o := &wire.Outcome{Result: wire.Dict{Dict: res}, Path: path}
+	o := &wire.Outcome{Result: wire.Dict{Dict: res}, Path: path.String()}
 	o.Timings.Work = int64(out.Work)
 	return o, nil
 }

@@ -34,7 +34,7 @@ func (r *runner) resolveShim(ctx context.Context, henv *subtask.Env, t *wire.Tas
 		return found
 	}
 
-	defer stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter check").End()
+	defer stopwatch.Begin(ctx, stopwatch.HostPython, stopwatch.InterpreterCheck).End()
 	resolved, err := r.opt.Shims.Resolve(ctx, shim, dir, request.Environ)
 	found.resolved = resolved // nil after an error, so the module starts through the shim
 	found.inactive = errors.Is(err, pyshim.ErrInactive)
