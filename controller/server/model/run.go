@@ -27,7 +27,7 @@ type Run struct {
 	Limit     string
 	Tasks     int
 	Error     string
-	ErrorKind record.CauseKind
+	NoTask    bool // Error says that no task ran
 	record.Counts
 	Subject, Author string // of Commit
 	Repository      string // see record.Source
@@ -89,7 +89,7 @@ func (r *Run) MatchedNoHosts() bool {
 }
 
 // RanNoTask reports whether the run had hosts, but no task for them.
-func (r *Run) RanNoTask() bool { return r.State.HasNoHosts() && r.ErrorKind == record.NoTaskRan }
+func (r *Run) RanNoTask() bool { return r.State.HasNoHosts() && r.NoTask }
 
 // Duration returns 0 for a run that has not finished.
 func (r *Run) Duration() time.Duration {

@@ -184,10 +184,10 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 			Commit: clipped(source.Commit, maxTitle), Branch: clipped(source.Branch, maxTitle), Dirty: source.Dirty,
 			Subject: clipped(source.Subject, 2*maxTitle), Author: clipped(source.Author, maxTitle), Repository: forge.Repository(source.Repository),
 			Tasks: max(end.Tasks, len(r.Tasks)), Error: clipped(record.Headline(r.Cause()), 4*maxTitle), Counts: record.Count(recaps),
-			Undo: r.Command == undoCommand, UndoResult: string(r.UndoResult()), ErrorKind: r.CauseKind(),
+			Undo: r.Command == undoCommand, UndoResult: string(r.UndoResult()),
 		},
 		Command: r.Command, Inventory: InventoryName(r.Summary), Request: r.Request, File: store.FileVersion{Size: r.Size},
-		Offline: record.CountOffline(recaps),
+		Offline: record.CountOffline(recaps), ErrorKind: r.CauseKind(),
 	}
 	if r.Hosts != nil {
 		run.Limit, run.Variables, run.Check = clipped(r.Limit, maxTitle), r.Variables, r.Check

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"volant/controller/record"
+	"volant/internal/testkit/storetest"
 )
 
 func TestMigrationClassifiesTheErrorsOfRuns(t *testing.T) {
@@ -25,11 +26,15 @@ func TestMigrationClassifiesTheErrorsOfRuns(t *testing.T) {
 				VALUES ('%s', '', '', '%s', 0, 1, 2, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '%s', %d)`,
 				r.id, r.state, r.text, r.offline))
 		}
-		found, err := old.migrated().RunsByID(t.Context(), []string{"a", "b", "c", "d"})
+		db := old.migrated()
+		found, err := db.RunsByID(t.Context(), []string{"a", "b", "c", "d"})
 		must(t, err)
 		for _, r := range runs {
-			if got := found[r.id]; got == nil || got.ErrorKind != r.want || got.Error != r.text || got.RanNoTask() != (r.want == record.NoTaskRan) {
+			if got := found[r.id]; got == nil || got.Error != r.text || got.RanNoTask() != (r.want == record.NoTaskRan) {
 				t.Errorf("%s with %q: got %+v, want the kind %q", r.state, r.text, got, r.want)
+			}
+			if got := storetest.Value[string](t, db, "SELECT error_kind FROM runs WHERE id = '"+r.id+"'"); got != string(r.want) {
+				t.Errorf("%s with %q: got the kind %q, want %q", r.state, r.text, got, r.want)
 			}
 		}
 	})

@@ -23,6 +23,7 @@ type IndexedRun struct {
 	JobID, HostSet int64 // 0 for none
 	Outcomes       Outcomes
 	Offline        int // see record.CountOffline
+	ErrorKind      record.CauseKind
 	Command        string
 	Inventory      string
 	Request        int64
@@ -47,7 +48,8 @@ type RunContent struct {
 type FileVersion struct{ Size, Modified int64 }
 
 const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
-	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.error_kind, r.ok, r.changed, r.failed, r.unreachable,
+	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable,
+	r.error_kind = '` + string(record.NoTaskRan) + `',
 	r.stopped_states, r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + undoStates + ", " + runReason
 
 // undoStates has the results of the hosts of an undo, separated by spaces.
@@ -65,8 +67,8 @@ func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 		unixMillis{&r.Started},
 		unixMillis{&r.Finished},
 		&r.User, &r.Machine, &r.Directory, &r.Sender,
-		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.ErrorKind, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
-		&stopped, &r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &undone, &r.Reason,
+		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
+		&r.NoTask, &stopped, &r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &undone, &r.Reason,
 	}
 	if err := rows.Scan(append(columns, more...)...); err != nil {
 		return err
