@@ -40,7 +40,8 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 		return items
 	}
 	path, mask := route.Parse(ans.Path), h.runner.opt.Masker.ForAll().MaskField
-	if path.Why = mask(path.Why); h.keywords.noLog && path.Detour == route.HandedBack {
+	path.Why = mask(path.Why)
+	if h.keywords.noLog && path.Detour == route.HandedBack {
 		path.Why = hidden
 	}
 	if b := t.Become; b != nil {

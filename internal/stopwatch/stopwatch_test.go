@@ -39,7 +39,7 @@ func TestEachMomentCountsOnce(t *testing.T) {
 		pass(4)
 		outer.End() // out of order, as concurrent spans end
 		pass(8)
-		b := Key{PythonLookup, "b", "why"}
+		b := Key{Kind: PythonLookup, Name: "b", Reason: "why"}
 		wantTimes(t, w, map[Key]time.Duration{{Kind: Task}: 1, {Kind: Filter, Name: "a"}: 2, b: 12})
 		pass(16)
 		inner.End()
