@@ -103,7 +103,7 @@ func (w *watching) byCollection(list []compile.Refusal) (out []compile.Refusal) 
 	certain := func(r compile.Refusal) bool { return !r.Unknown && !r.Included }
 	for _, r := range list {
 		collection := w.missingCollection(r.Name)
-		if collection == "" || r.Note != "" || !r.Unresolved && !r.Unknown {
+		if collection == "" || r.Note != "" || (!r.Unresolved && !r.Unknown) {
 			out = append(out, r)
 			continue
 		}

@@ -205,8 +205,8 @@ func runsOnce(step *compile.Step) bool {
 	return once || spec.Once || !slices.Contains(perHost, step.Task.Meta())
 }
 
-// reason says why a host that came to the list of a step has not reached the step. It is noMiss if the
-// step does not apply to the host.
+// reason says why a host that came to the list of a step has not reached the step. It is noMiss
+// if the step does not apply to the host.
 func (o *outliner) reason(step *compile.Step, task *outlineTask, host string) missReason {
 	t := step.Task
 	runsOncePerPlay := t.Role != nil && t.Role.AllowDuplicates == false

@@ -230,7 +230,7 @@ func (p *plan) addOtherStores() {
 			continue
 		}
 		it := add(c)
-		it.New = it.New || c.Before == "" || c.Kind == wire.ChangeUnit && it.Origin == decide.OtherStore && c.After == wire.SummaryRunning
+		it.New = it.New || c.Before == "" || (c.Kind == wire.ChangeUnit && it.Origin == decide.OtherStore && c.After == wire.SummaryRunning)
 	}
 	for _, kept := range p.sim.req.Keep {
 		it := add(kept.Change)

@@ -18,7 +18,7 @@ func TestLoginHintNamesRemedy(t *testing.T) {
 		"Failed to connect to the host via ssh: connect to host web1 port 22: Connection refused":     "",
 		"Could not create the directory: Permission denied":                                           "",
 	} {
-		if got := new(runHead).LoginHint(message, []string{"web1"}); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := new(runHead).LoginHint(message, []string{"web1"}); !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%q: %q, want %q", message, got, want)
 		}
 	}
