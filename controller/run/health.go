@@ -42,7 +42,8 @@ func (r *Prepared) loadHealth(ctx context.Context, dir string) error {
 	// In the run's variables, a registered result could change what a plan allows.
 	options := p.StoreOptions(ctx, dir, p.RunVars(q))
 	options.CacheOnlyGathered = true
-	h := &strategy.Health{Books: map[record.HealthStep]*playbook.Playbook{}, Store: vars.New(options), Drained: q.Drained, Record: func(*record.Health) {}}
+	h := strategy.NewHealth(vars.New(options), r.outOfService())
+	h.Drained, h.LastHostHelp = q.Drained, r.lastHostHelp()
 	h.Loader = p.Loader(ctx, h.Store, r.Names)
 	h.Loader.StartIDsAfter(healthIDs)
 	if q.Changes != nil {
@@ -63,6 +64,22 @@ func (r *Prepared) loadHealth(ctx context.Context, dir string) error {
 	}
 	r.health = h
 	return checkUndrain(h)
+}
+
+// outOfService returns the hosts that do not serve. A server also knows those of its other jobs.
+func (r *Prepared) outOfService() []string {
+	if names, isGiven := r.project.Getenv(jobenv.OutOfService); isGiven {
+		return jobenv.HostNames(names)
+	}
+	return r.request.Drained
+}
+
+// lastHostHelp returns strategy.Health.LastHostHelp.
+func (r *Prepared) lastHostHelp() string {
+	if _, isJob := r.project.Getenv(jobenv.OutOfService); isJob {
+		return "Return another host to service first. To roll back hosts while they serve, use volant rollback --no-drain, or choose that in the form."
+	}
+	return "Return another host to service first. To change hosts while they serve, leave out --drain and --undrain."
 }
 
 // loadStep loads one playbook, and finds the errors that would otherwise show after a change.
@@ -167,4 +184,20 @@ func (h *Health) Run(ctx context.Context, step record.HealthStep, hosts []string
 		return 0, err
 	})
 	return verdicts, err
+}
+
+// Outage returns why draining some hosts together would leave no host in service, or nil. The hosts
+// of gone do not count. No other run of the project may be in progress.
+func (h *Health) Outage(ctx context.Context, hosts []string, gone map[string]bool) (outage *health.Outage, err error) {
+	r := h.prepared
+	if r.request.Check || len(hosts) == 0 {
+		return nil, nil
+	}
+	bus, end := r.project.newBus()
+	defer end()
+	_, err = r.drive(ctx, bus, h.dir, func(ctx context.Context, runner *strategy.Runner) (_ int, err error) {
+		outage, err = runner.Outage(ctx, nil, hosts, gone)
+		return 0, err
+	})
+	return outage, err
 }

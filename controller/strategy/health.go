@@ -65,7 +65,7 @@ func (c *care) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, 
 	}
 	leftOut := those(c.opt.Health.Drained, func(host string) bool { return !drain[host] })
 	maps.DeleteFunc(drain, func(host string, _ bool) bool { return !changing[host] || !c.inPlay(host) })
-	if err := c.keepOneInService(leftOut, drain, len(v.Serial) > 0); err != nil {
+	if err := c.warnOfDrained(leftOut, drain); err != nil {
 		return 0, false, err
 	}
 
@@ -106,33 +106,24 @@ func (c *care) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, 
 	return c.codeAfter(code), ended, err
 }
 
-// keepOneInService refuses to drain the last hosts that serve while leftOut, which the run will not
-// return, are still drained. together says that the hosts are drained at once.
-func (c *care) keepOneInService(leftOut []string, drain map[string]bool, together bool) error {
-	inService := those(slices.Sorted(maps.Keys(drain)), func(host string) bool { return !c.already[host] })
-	if len(leftOut) == 0 || len(inService) == 0 {
+// warnOfDrained warns if hosts are to be drained while others of a pool, which the run will not
+// return, are still drained.
+func (c *care) warnOfDrained(leftOut []string, drain map[string]bool) error {
+	if len(leftOut) == 0 || !slices.ContainsFunc(slices.Collect(maps.Keys(drain)), c.opt.Health.mayServe) {
 		return nil
 	}
-	pool, err := c.opt.Health.Matched(record.StepDrain)
-	if err != nil {
-		return err
+	var pools []string
+	for _, p := range c.opt.Health.plays(record.StepDrain) {
+		pool, err := c.opt.Health.pool(p)
+		if err != nil {
+			return err
+		}
+		pools = append(pools, pool...)
 	}
-	if leftOut = those(leftOut, func(host string) bool { return pool[host] }); len(leftOut) == 0 {
-		return nil
+	if leftOut = among(leftOut, pools); len(leftOut) > 0 {
+		c.opt.Warn("This run leaves out these hosts, which are still drained: " + strings.Join(leftOut, ", ") + ".")
 	}
-
-	if !together {
-		inService = inService[:1]
-	}
-	names := strings.Join(leftOut, ", ")
-	if len(pool) > len(leftOut)+len(inService) {
-		c.opt.Warn("This run drains hosts while these, which it leaves out, are still drained: " + names + ".")
-		return nil
-	}
-	return &usererr.Error{
-		Msg:  "Draining " + strings.Join(inService, ", ") + " would leave no host in service, because these are still drained: " + names + ".",
-		Help: "Repair them first. A run that includes them undrains them if they pass.",
-	}
+	return nil
 }
 
 // changing returns those of the hosts that a play may change. A host that is drained already and

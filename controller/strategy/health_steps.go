@@ -26,27 +26,31 @@ type Health struct {
 	// Store and Loader are those of the playbooks, which share no variables with the run's plays.
 	Store  *vars.Store
 	Loader *playbook.Loader
-	// Drained are the hosts that earlier runs have left drained.
+	// Drained are the hosts that earlier runs have left drained, and that this one undrains.
 	Drained []string
 	// Record receives each verdict.
 	Record func(*record.Health)
+	// LastHostHelp says how to change a host that must not be drained.
+	LastHostHelp string
+
+	outOfService map[string]bool // as of the latest drain or undrain
+	silent       map[string]bool // the hosts that did not answer when they were last asked
+}
+
+// NewHealth returns steps without playbooks. The hosts of outOfService are those that any run has
+// left drained, or that have yet to serve.
+func NewHealth(store *vars.Store, outOfService []string) *Health {
+	return &Health{
+		Books: map[record.HealthStep]*playbook.Playbook{}, Store: store, Record: func(*record.Health) {},
+		outOfService: setOf(outOfService), silent: map[string]bool{},
+	}
 }
 
 // Selected returns the hosts within the run's limit that the playbook of a step selects.
 func (h *Health) Selected(step record.HealthStep) (map[string]bool, error) {
-	return h.namesOf(step, (*inventory.Inventory).Select)
-}
-
-// Matched is Selected without regard to the limit.
-func (h *Health) Matched(step record.HealthStep) (map[string]bool, error) {
-	return h.namesOf(step, (*inventory.Inventory).Match)
-}
-
-func (h *Health) namesOf(step record.HealthStep, find func(*inventory.Inventory, ...string) ([]*inventory.Host, error)) (_ map[string]bool, err error) {
 	selected := map[string]bool{}
 	for _, p := range h.plays(step) {
-		var hosts []*inventory.Host
-		h.Store.Inventory(func(inv *inventory.Inventory) { hosts, err = find(inv, p.Values.Hosts...) })
+		hosts, err := h.hostsOf(p)
 		if err != nil {
 			return nil, err
 		}
@@ -128,6 +132,9 @@ func (r *Runner) runStep(ctx context.Context, step record.HealthStep, hosts []st
 			v.Verdict, v.Message = record.HealthInconclusive, "The playbook did not finish."
 		}
 		v.Drained = step == record.StepDrain || (step == record.StepUndrain && v.Verdict != record.HealthPassed)
+		if step != record.StepVerify {
+			h.outOfService[host] = v.Drained
+		}
 		verdicts = append(verdicts, v)
 	}
 	return verdicts, runner.unreachable, err
@@ -158,12 +165,17 @@ func (r *Runner) playAll(ctx context.Context, h *Health, step record.HealthStep)
 // ownTask runs an action on some hosts with the login and the variables of a play. Its results
 // are in out.
 func (r *Runner) ownTask(ctx context.Context, p *playbook.Play, out *relay, name string, action actions.Action, hosts []string) error {
+	return r.runOwn(ctx, p, out, &compile.OwnTask{Name: name, Module: wire.BaselineModule}, action, hosts)
+}
+
+// runOwn is ownTask for any module. If action is nil, the module runs as in a playbook.
+func (r *Runner) runOwn(ctx context.Context, p *playbook.Play, out *relay, own *compile.OwnTask, action actions.Action, hosts []string) error {
 	if len(hosts) == 0 {
 		return nil
 	}
 	defer r.opt.Ahead.Acted()
 	runner := r.stepRunner(out, hosts, func(opt *Options) {
-		opt.Compile.OnlyTask = &compile.OwnTask{Name: name, Module: wire.BaselineModule}
+		opt.Compile.OnlyTask = own
 		opt.Internal, opt.Actions = action, nil
 		opt.FindOffline = r.opt.FindOffline && out.step == record.StepDrain
 	})

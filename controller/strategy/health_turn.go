@@ -8,6 +8,7 @@ import (
 	"volant/controller/health"
 	"volant/controller/lang/playbook"
 	"volant/controller/record"
+	"volant/controller/usererr"
 )
 
 // careTurn is a play on the hosts that are changed together, with the steps around it.
@@ -28,6 +29,9 @@ type careTurn struct {
 func (t *careTurn) run(ctx context.Context, v *playbook.Values, total int) (code int, ended bool, err error) {
 	t.baselines, t.missing, t.changed = map[string]string{}, map[string]string{}, map[string]bool{}
 	t.explained, t.causes = map[string]bool{}, map[string]string{}
+	if err := t.keepOneInService(ctx); err != nil {
+		return 0, false, err
+	}
 	defer func() { t.leaveDrained(err) }()
 	if _, err := t.step(ctx, record.StepDrain, t.left(t.drain)); err != nil {
 		return 0, false, err
@@ -59,6 +63,16 @@ func (t *careTurn) run(ctx context.Context, v *playbook.Values, total int) (code
 		t.explained[v.Host] = true
 	}
 	return code, ended, err
+}
+
+// keepOneInService refuses a turn that would drain the last hosts of a pool that are in service.
+func (t *careTurn) keepOneInService(ctx context.Context) error {
+	outage, err := t.Outage(ctx, t.play, t.left(t.drain), nil)
+	if outage == nil {
+		return err
+	}
+	// The advice is part of the message, since a halted rollout shows only that.
+	return &usererr.Error{Msg: "The run has stopped, because " + outage.String() + ". " + t.opt.Health.LastHostHelp}
 }
 
 // left returns the hosts of the turn that are in a set and have not failed.

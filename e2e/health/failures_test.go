@@ -95,15 +95,17 @@ func TestUnreachableHost(t *testing.T) {
 	}
 	closed := fmt.Sprintf("ansible_host: 127.0.0.1\nansible_port: %d\n", freeport.Address(t).Port)
 	s.File("host_vars/app1.yml", closed)
+	s.poolOf("all") // db1 stays in service
+	s.File("site.yml", "- hosts: app\n  tasks:\n"+logged("change"))
 	s.volant("playbook site.yml"+all, 4, "UNREACHABLE")
-	s.did("drain app2, change app2, change db1, verify app2, undrain app2")
+	s.did(secondTurn)
 	s.verdicts("app1", "verify inconclusive")
 
 	// The host is lost while it is drained.
 	s.File("host_vars/app1.yml", "")
 	s.File("verify.yml", "- hosts: app\n  vars:\n    "+strings.ReplaceAll(closed, "\n", "\n    ")+"\n  tasks:\n"+logged("verify"))
 	s.volant("playbook site.yml"+all, 4, "app1 is still drained")
-	s.did("drain app1, change app1, change db1")
+	s.did("drain app1, change app1")
 	s.verdicts("app1", "drain passed, baseline passed, verify inconclusive, undrain inconclusive", "app1")
 }
 

@@ -41,7 +41,7 @@ func (p *Plan) LeftDrained(dir record.Dir) ([]string, error) {
 		if err != nil || s.Hosts == nil || s.Drain == "" {
 			continue
 		}
-		isOwnUndo := s.Command == Command && s.Pattern == p.ID
+		isOwnUndo := p.isUndoneBy(s)
 		if !isOwnUndo && !sharesInventory(p.Summary, s) {
 			continue
 		}
@@ -54,6 +54,14 @@ func (p *Plan) LeftDrained(dir record.Dir) ([]string, error) {
 	}
 	return record.StillDrained(lines), nil
 }
+
+// DrainedByAnyRun returns the sorted hosts that the runs in dir with the same inventory have left
+// drained.
+func (p *Plan) DrainedByAnyRun(dir record.Dir) []string {
+	return dir.LeftDrained("", func(s *record.Summary) bool { return p.isUndoneBy(s) || sharesInventory(p.Summary, s) })
+}
+
+func (p *Plan) isUndoneBy(s *record.Summary) bool { return s.Command == Command && s.Pattern == p.ID }
 
 // sharesInventory reports whether two runs have the same inventory sources.
 func sharesInventory(a, b *record.Summary) bool {

@@ -113,6 +113,10 @@ func (t *turns) drain(ctx context.Context, hosts []string) (drained []string, _ 
 		return nil, err
 	}
 
+	if isRefused, err := t.keepOneInService(ctx, changing); isRefused || err != nil {
+		return nil, err
+	}
+
 	lines, err := t.runPlaybook(ctx, record.StepDrain, changing, t.events.listen)
 	for _, line := range lines {
 		t.drained[line.Host] = t.drained[line.Host] || line.Drained
@@ -125,6 +129,20 @@ func (t *turns) drain(ctx context.Context, hosts []string) (drained []string, _ 
 		t.report(&record.Undone{Run: t.plan.ID, Host: line.Host, State: record.HostUndoFailed, Reason: reason})
 	}
 	return drained, err
+}
+
+// keepOneInService fails hosts whose drain would leave no host in service, and reports whether it
+// has.
+func (t *turns) keepOneInService(ctx context.Context, hosts []string) (isRefused bool, _ error) {
+	outage, err := t.opt.Health.Outage(ctx, hosts, t.added)
+	if outage == nil {
+		return false, err
+	}
+	reason := "the host was not changed, because " + outage.String() + "; " + noDrainHint
+	for _, name := range hosts {
+		t.report(&record.Undone{Run: t.plan.ID, Host: name, State: record.HostUndoFailed, Reason: reason})
+	}
+	return true, nil
 }
 
 // examine previews the undo of hosts at their turn, and returns those that it would change. Those

@@ -45,6 +45,7 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 		Force   bool    `help:"Ignore maintenance windows and a pause. For administrators, with --reason."`
 
 		SkipUnreachable bool `help:"Leave out hosts that cannot be reached. They get the release when they return."`
+		NoDrain         bool `help:"Do not run the drain and undrain playbooks, so hosts change while they are in service."`
 
 		Job string `arg:"" help:"The job, as PROJECT/JOB."`
 	}
@@ -55,7 +56,7 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 	if !pathElement(project) || !pathElement(job) {
 		return cli.UsageError("specify the job as PROJECT/JOB, such as infra/site")
 	}
-	rollback := &client.Rollback{RunOnce: opt.RunOnce, Reason: opt.Reason, Force: opt.Force, SkipUnreachable: opt.SkipUnreachable}
+	rollback := &client.Rollback{RunOnce: opt.RunOnce, Reason: opt.Reason, Force: opt.Force, SkipUnreachable: opt.SkipUnreachable, NoDrain: opt.NoDrain}
 	if opt.To != nil {
 		if rollback.To = *opt.To; rollback.To == "" { // as from an unset variable
 			return cli.UsageError("--to is empty")

@@ -78,7 +78,7 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 		r.Forks = *opt.Forks
 	}
 	r.Health = opt.playbooks(plan)
-	prepared, err := prepareHealth(ctx, j, r, plan.PlaybookDir())
+	prepared, err := prepareHealth(ctx, j, r, plan)
 	if err != nil {
 		return false, err
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"volant/controller/change/summary"
 	"volant/controller/change/undo"
@@ -71,7 +70,7 @@ func (c *undoCall) noteDrained(j *cli.Session) error {
 	}
 
 	text, isGiven := j.Getenv(jobenv.Drained)
-	hosts := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+	hosts := jobenv.HostNames(text)
 	if !isGiven {
 		var err error
 		if hosts, err = c.plan.LeftDrained(records(j)); err != nil {
@@ -87,13 +86,13 @@ func (c *undoCall) noteDrained(j *cli.Session) error {
 	return nil
 }
 
-// prepareHealth loads the playbooks of a request. dir is that of the run's playbook. It returns nil
-// if there are none. The caller closes the result.
-func prepareHealth(ctx context.Context, j *cli.Session, r run.Request, dir string) (*run.Health, error) {
+// prepareHealth loads the playbooks of a request for the undo of a plan. It returns nil if there
+// are none. The caller closes the result.
+func prepareHealth(ctx context.Context, j *cli.Session, r run.Request, plan *undo.Plan) (*run.Health, error) {
 	if !r.Health.Any() {
 		return nil, nil
 	}
-	dir = cmp.Or(dir, j.Dir)
+	dir := cmp.Or(plan.PlaybookDir(), j.Dir)
 	modules, err := setupcmd.FindModules(ctx, j, true, nil, dir)
 	if err != nil {
 		return nil, err
@@ -105,5 +104,8 @@ func prepareHealth(ctx context.Context, j *cli.Session, r run.Request, dir strin
 		record.StepDrain:  withoutDrain, record.StepUndrain: withoutDrain,
 	}
 	r.Diff = false
+	if _, isGiven := j.Getenv(jobenv.OutOfService); !isGiven && r.Health.Drain != "" {
+		r.Drained = plan.DrainedByAnyRun(records(j))
+	}
 	return j.PrepareHealth(ctx, modules, r, dir)
 }

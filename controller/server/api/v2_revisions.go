@@ -36,6 +36,7 @@ type RollbackInput struct {
 	Force   bool   `json:"force,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
 
 	SkipUnreachable bool `json:"skip_unreachable,omitempty" doc:"Leave out hosts that cannot be reached. They get the revision when they return"`
+	NoDrain         bool `json:"no_drain,omitempty" doc:"Do not run the drain and undrain playbooks, so hosts change while they are in service"`
 }
 
 // RevisionQuery is the input of list-revisions.
@@ -51,7 +52,7 @@ func (v *v2) revisions() {
 	submit(v, "POST /jobs/{project}/{job}/rollback", "roll-back-job", "Request a rollback to an earlier release",
 		func(ctx context.Context, in *JobBody[RollbackInput]) (*model.Request, error) {
 			b := in.Body
-			o := requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce, SkipUnreachable: b.SkipUnreachable}
+			o := requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce, SkipUnreachable: b.SkipUnreachable, NoDrain: b.NoDrain}
 			return v.Services.Requests.Rollbacks().RollBack(ctx, in.Project, in.Job, b.To, o, b.Reason)
 		})
 }

@@ -16,6 +16,7 @@ type Rollback struct {
 	Force   bool   `json:"force,omitempty"`
 
 	SkipUnreachable bool `json:"skip_unreachable,omitempty"`
+	NoDrain         bool `json:"no_drain,omitempty"`
 }
 
 // JobPath returns the path of a job below /api/v2/.

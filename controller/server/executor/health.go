@@ -22,7 +22,11 @@ import (
 func (e *Executor) PassHealth(ctx context.Context, s model.RunSpec, cmd *exec.Cmd) error {
 	d, o := s.Definition, s.Options
 	if o.RunsJob() {
-		for _, option := range [][2]string{{"--verify", d.Verify}, {"--drain", d.Drain}, {"--undrain", d.Undrain}} {
+		used := d.HealthPlaybooks
+		if !s.Drains() {
+			used.Drain, used.Undrain = "", ""
+		}
+		for _, option := range [][2]string{{"--verify", used.Verify}, {"--drain", used.Drain}, {"--undrain", used.Undrain}} {
 			if option[1] != "" {
 				cmd.Args = append(cmd.Args, option[0]+"="+option[1])
 			}
@@ -34,6 +38,12 @@ func (e *Executor) PassHealth(ctx context.Context, s model.RunSpec, cmd *exec.Cm
 	if !s.Drains() && o.Undo == nil {
 		return nil
 	}
+
+	out, err := e.outOfService(ctx, s)
+	if err != nil {
+		return fmt.Errorf("reading the drained hosts: %w", err)
+	}
+	cmd.Env = append(cmd.Env, jobenv.OutOfService+"="+strings.Join(out, "\n"))
 
 	drained, err := e.drainedHosts(ctx, s)
 	cmd.Env = append(cmd.Env, jobenv.Drained+"="+strings.Join(drained, "\n"))
@@ -81,6 +91,19 @@ func (e *Executor) drainedHosts(ctx context.Context, s model.RunSpec) ([]string,
 	}
 	drained, err := e.DB.DrainedHosts(model.Unrestricted(ctx), s.Project, s.Job)
 	return slices.Sorted(maps.Keys(drained)), err
+}
+
+// outOfService returns the hosts for jobenv.OutOfService. A new host has yet to serve, so it can
+// replace hosts that are all down.
+func (e *Executor) outOfService(ctx context.Context, s model.RunSpec) ([]string, error) {
+	if s.Options.Inventory != "" { // its names belong to other hosts
+		return nil, nil
+	}
+	hosts, err := e.DB.DrainedInProject(model.Unrestricted(ctx), s.Project)
+	if c := s.Options.Converge; c != nil && c.New {
+		hosts = append(hosts, s.Options.Hosts...)
+	}
+	return hosts, err
 }
 
 // Baseline is what worked on a host before a run, as in record.Health.

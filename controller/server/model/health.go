@@ -39,5 +39,7 @@ func (s Stage) Verdicts() []GateResult { return slices.Concat(s.Health, s.Gates)
 // Drains reports whether a run takes hosts out of service. Each run drains one host at a time, so
 // two such runs of a job must not overlap.
 func (s RunSpec) Drains() bool {
-	return s.Definition != nil && s.Definition.Drain != "" && !s.Options.Check
+	o := s.Options
+	isLeftOut := o.Rollback != nil && o.Rollback.NoDrain && o.Undo == nil && !o.Repeats()
+	return s.Definition != nil && s.Definition.Drain != "" && !o.Check && !isLeftOut
 }

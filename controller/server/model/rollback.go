@@ -17,6 +17,7 @@ type Rollback struct {
 	RunOnce  bool               `json:"run_once,omitempty" doc:"Tasks with run_once may change something"`
 
 	SkipUnreachable bool `json:"skip_unreachable,omitempty" doc:"Hosts that cannot be reached are left out, and get the revision when they return"`
+	NoDrain         bool `json:"no_drain,omitempty" doc:"The drain and undrain playbooks do not run"`
 
 	// Unselected are sorted.
 	Unselected []string `json:"unselected_hosts,omitempty" doc:"The hosts that keep a replaced revision, because the earlier plays do not select them"`

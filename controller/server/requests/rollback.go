@@ -32,6 +32,7 @@ type RollbackOptions struct {
 	RunOnce bool // as in model.Rollback
 
 	SkipUnreachable bool // as in model.Rollback
+	NoDrain         bool // as in model.Rollback
 	// Shown is the EffectDigest of the rollback that the user has confirmed, or "" for any.
 	Shown string
 }
@@ -64,6 +65,7 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 	s.Options.Force = o.Force
 	s.Options.Rollback.RunOnce = o.RunOnce
 	s.Options.Rollback.SkipUnreachable = o.SkipUnreachable
+	s.Options.Rollback.NoDrain = o.NoDrain
 
 	q, err := rb.NewRequest(s, auth.From(ctx))
 	if err != nil {

@@ -179,6 +179,9 @@ func addRollbackRows(o model.Options, add func(label string, values ...string)) 
 		if r.SkipUnreachable {
 			add("Unreachable hosts", "are left out until they return")
 		}
+		if r.NoDrain {
+			add("Drain and undrain", "are left out")
+		}
 		if r.RunOnce {
 			add("Tasks with run_once", "may change something")
 		}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"maps"
+	"slices"
 )
 
 // DrainedHosts returns the hosts that a job has left drained, each with the run that has last
@@ -15,6 +16,24 @@ func (r Reader) DrainedHosts(ctx context.Context, project, job string) (map[stri
 	former, err := r.FormerHosts(ctx, project+"/"+job)
 	maps.DeleteFunc(runs, func(host, _ string) bool { return former[host] })
 	return runs, err
+}
+
+// DrainedInProject returns the sorted hosts that any job of a project has left drained. A host that
+// another job has undrained since is in service again.
+func (r Reader) DrainedInProject(ctx context.Context, project string) ([]string, error) {
+	jobOf, err := selectMap[string, string](ctx, r, `SELECT d.host, d.job FROM drained_hosts d WHERE d.project = $1 AND d.drained AND NOT EXISTS
+		(SELECT 1 FROM drained_hosts later WHERE later.project = d.project AND later.host = d.host AND later.run > d.run)`, project)
+	if err != nil {
+		return nil, err
+	}
+	for _, job := range slices.Compact(slices.Sorted(maps.Values(jobOf))) {
+		former, err := r.FormerHosts(ctx, project+"/"+job)
+		if err != nil {
+			return nil, err
+		}
+		maps.DeleteFunc(jobOf, func(host, drainedBy string) bool { return drainedBy == job && former[host] })
+	}
+	return slices.Sorted(maps.Keys(jobOf)), nil
 }
 
 // SetDrained stores whether a run has left a host drained, unless a later run has reported on it.

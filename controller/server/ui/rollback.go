@@ -23,7 +23,7 @@ type rollbackPage struct {
 	Warnings     []string
 	Shown        string // see requests.EffectDigest
 
-	Open, Admin, Plans, Converges bool
+	Open, Admin, Plans, Converges, Drains bool
 }
 
 func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, error) {
@@ -67,6 +67,7 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 	page.Rules = runspec.RulesOf(j)
 	page.Plans = j.Plan || j.Rollout != nil
 	page.Converges = j.Converge.On
+	page.Drains = j.Drain != ""
 	page.Open = page.Rules.InWindow(p.Services.Now())
 	page.Admin = isAdmin(ctx)
 	page.Paused, err = p.Services.DB.Pause(ctx)
@@ -96,6 +97,7 @@ func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
 
 	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != "", Shown: form.Get("shown")}
 	o.SkipUnreachable = form.Get("skip_unreachable") != ""
+	o.NoDrain = form.Get("no_drain") != ""
 	q, refusal := p.Services.Requests.Rollbacks().RollBack(r.Context(), project, job, form.Get("to"), o, form.Get("reason"))
 	if refusal == nil {
 		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
