@@ -58,7 +58,7 @@ func (r *Runner) outageOf(ctx context.Context, login *playbook.Play, last, other
 		return nil, err
 	}
 	if len(candidates) > 0 {
-		// A drain play that only delegates may lack a login for its hosts. Then silence proves nothing.
+		// A drain play that only delegates may lack a login, and then no host answers.
 		if isValid, err := r.anyAnswers(ctx, login, last); !isValid || err != nil {
 			return nil, err
 		}
@@ -67,7 +67,7 @@ func (r *Runner) outageOf(ctx context.Context, login *playbook.Play, last, other
 }
 
 // anyAnswers reports whether one of the hosts can be reached. A host on which the task fails has
-// answered too. Neither the output nor the recap has the results, since the run may not be for them.
+// answered too. The results are not shown, since the hosts may be outside the limit.
 func (r *Runner) anyAnswers(ctx context.Context, login *playbook.Play, hosts []string) (bool, error) {
 	h := r.opt.Health
 	rest, err := r.inOrderOfAsking(hosts)
