@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/store"
 	"volant/internal/panics"
 	"volant/internal/wait"
 )
@@ -37,6 +38,9 @@ func (s *Server) chores() []chore {
 		{"deleting unused environments", day, s.services.Reconciler.PruneEnvironments},
 		{"deleting the statuses of unwatched jobs", time.Hour, s.services.Watch.ForgetWatches},
 		{"deleting unused updates", day, s.services.Updates.Forget},
+		{"deleting old submissions of forms", time.Hour, func(ctx context.Context, now time.Time) error {
+			return s.db.Update(ctx, func(tx *store.Tx) error { return tx.DeleteSubmissionsBefore(ctx, now.Add(-day)) })
+		}},
 		{"deleting old alerts", day, s.services.Alerts.ForgetAlerts},
 		{"deleting old firings", day, s.scheduler.Prune},
 		{"deleting old servers", day, s.cluster.Forget},

@@ -100,6 +100,15 @@ func (a *Access) End(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, a.cookie(r, c.Name, "", 0))
 }
 
+// SessionSecret returns the value of a browser's session cookie, which the database does not have.
+// It is "" without a session.
+func (a *Access) SessionSecret(r *http.Request) string {
+	if c, err := r.Cookie(a.cookieName(r)); err == nil {
+		return c.Value
+	}
+	return ""
+}
+
 // Sessions returns a user's sessions, the most recently used first.
 func (a *Access) Sessions(ctx context.Context, user int64) ([]model.Session, error) {
 	list, err := a.DB.Sessions(ctx, user, idle)

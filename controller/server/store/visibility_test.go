@@ -13,6 +13,8 @@ func TestEveryTableIsClassified(t *testing.T) {
 		// No data of projects, or only for administrators.
 		"people", "invitations", "sessions", "tokens", "audit", "login_attempts", "pause", "servers", "shared_values", "sealed_secrets", "installation", "restores", "commits",
 		"restricted_projects",
+		// Encrypted for one user.
+		"submissions",
 		// Found only by a key from a restricted row.
 		"inventories", "host_sets", "set_hosts", "texts", "packages", "package_sets", "contents", "input_sets", "record_facts", "departures",
 		"left_hosts", "caller_vars", "package_updates",

@@ -40,7 +40,7 @@ func (p *renderer) withForm(mux *http.ServeMux) http.Handler {
 			p.Error(w, r, http.StatusBadRequest, fmt.Errorf("The form is malformed: %w. Nothing was changed.", err)) //nolint:staticcheck // shown as it is
 		default:
 			r.Form, r.PostForm = fields, fields
-			mux.ServeHTTP(w, r)
+			p.submit(mux, w, r)
 		}
 	})
 }

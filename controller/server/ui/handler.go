@@ -53,7 +53,7 @@ func (p *renderer) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case hasStatus:
 		p.Error(w, r, given.status, given.error)
 	case errors.As(err, new(projects.NotReadyError)):
-		p.Render(w, r, http.StatusServiceUnavailable, "error", errorPage("Project not ready", err.Error()))
+		p.refuse(w, r, http.StatusServiceUnavailable, errorPage("Project not ready", err.Error()), err)
 	case errors.As(err, new(model.NotFoundError)):
 		p.Error(w, r, http.StatusNotFound, err)
 	case errors.As(err, new(model.ForbiddenError)):

@@ -20,6 +20,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"path"
 	"strconv"
 	"strings"
@@ -130,6 +131,9 @@ const partOnly = "Volant-Part"
 func (p *renderer) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
 	page.Person = auth.From(r.Context())
 	page.Admin = p.adminTabs(page.Person)
+	if r.Method == http.MethodPost { // an update would fetch another page from this address
+		page.Live = ""
+	}
 	if page.Person != nil {
 		if late := p.scheduleDelay(); late > scheduler.MaxDelay {
 			page.Late = took(late)
@@ -190,7 +194,7 @@ func write(w http.ResponseWriter, status int, body []byte) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // the client disconnected
+	_, _ = w.Write(withSubmissionKeys(body)) // the client disconnected
 }
 
 // Error writes an error page. err is logged if it is a server error, and shown to the reader otherwise.
@@ -213,7 +217,24 @@ func (p *renderer) Error(w http.ResponseWriter, r *http.Request, status int, err
 	case err != nil:
 		text = err.Error()
 	}
-	p.Render(w, r, status, "error", errorPage(cmp.Or(errorTitles[status], http.StatusText(status)), text))
+	p.refuse(w, r, status, errorPage(cmp.Or(errorTitles[status], http.StatusText(status)), text), err)
+}
+
+// refuse answers with an error page. The script that submitted a form gets only the text and the
+// field of the cause, and shows them in the form.
+func (p *renderer) refuse(w http.ResponseWriter, r *http.Request, status int, page *Page, cause error) {
+	if a, ok := w.(*answer); ok {
+		a.refused = true
+	}
+	if r.Header.Get(byScript) == "" {
+		p.Render(w, r, status, "error", page)
+		return
+	}
+	if at, ok := errors.AsType[*model.FieldError](cause); ok {
+		w.Header().Set("Volant-Field", url.PathEscape(at.Field))
+	}
+	text, _ := page.Data.(errorText) // as errorPage has set it
+	auth.Problem(w, status, strings.Map(visible, text.Text))
 }
 
 var errorTitles = map[int]string{
@@ -225,8 +246,10 @@ var errorTitles = map[int]string{
 	http.StatusRequestEntityTooLarge: "Request too large",
 }
 
+type errorText struct{ Title, Text string }
+
 func errorPage(title, text string) *Page {
-	return &Page{Title: title, Data: struct{ Title, Text string }{title, text}}
+	return &Page{Title: title, Data: errorText{title, text}}
 }
 
 // outage answers for a page that needs the database. The page reloads when the database is back.
@@ -237,5 +260,5 @@ func (p *renderer) outage(w http.ResponseWriter, r *http.Request) {
 		page.Version, _ = p.o.History.Changes.Value()
 	}
 	w.Header().Set("Volant-Outage", "database") // the script shows this error, and no other
-	p.Render(w, r, http.StatusServiceUnavailable, "error", page)
+	p.refuse(w, r, http.StatusServiceUnavailable, page, nil)
 }

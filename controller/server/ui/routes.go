@@ -22,6 +22,7 @@ func (p *Pages) Register(root *http.ServeMux) {
 	mux, o := http.NewServeMux(), p.o
 	root.Handle("/", p.withForm(mux))
 	mux.HandleFunc("GET /static/", p.asset)
+	mux.HandleFunc("GET /results/{result}", p.serve(p.result(mux)))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { p.fail(w, r, errNoPage) })
 	reports, _ := lru.New[string, *record.Report](keptReports)     // the size is positive
 	mains, _ := lru.New[mainSlot, keptMain](keptMains)             // the size is positive

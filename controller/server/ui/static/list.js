@@ -3,7 +3,7 @@
 // The checkbox in the header of the hosts selects those of the page.
 document.addEventListener("change", e => {
   if (e.target.id !== "select-page") return
-  for (const box of e.target.form.querySelectorAll("input[name=host]")) box.checked = e.target.checked
+  for (const box of document.querySelectorAll("#hosts input[name=host]")) box.checked = e.target.checked
 })
 
 // A job's inventory is replaced once the server has listed it. The launch form keeps what was typed.

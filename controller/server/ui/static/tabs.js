@@ -22,4 +22,8 @@ function followFragment() {
 
 addEventListener("hashchange", followFragment)
 main.addEventListener("refreshed", showPanel)
+main.addEventListener("reveal", event => {
+  selected = event.detail.id
+  showPanel()
+})
 followFragment()

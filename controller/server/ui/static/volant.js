@@ -46,15 +46,24 @@ function nameCells(event) {
   tip.style.top = event.clientY - frame.top + 14 + "px"
 }
 
+// The value that a field has now, and the one that the server gave it.
+const tickable = field => field.matches("[type=checkbox], [type=radio]")
+const currentValue = field => tickable(field) ? field.checked : field.value
+function initialValue(field) {
+  if (field.options) return ([...field.options].find(o => o.defaultSelected) || field.options[0])?.value ?? ""
+  return tickable(field) ? field.defaultChecked : field.defaultValue
+}
+
 // A form that the reader is using stays as it is, including the hidden fields that say what was reviewed.
+// Fields and buttons that must stay up to date are outside the element, and name it with the attribute form.
 function inUse(form) {
-  const edited = e => e.options ? e.selectedIndex !== Math.max(0, [...e.options].findIndex(o => o.defaultSelected))
-    : e.checked !== e.defaultChecked || e.value !== e.defaultValue && !e.matches("[type=checkbox], [type=radio]")
-  return document.activeElement?.form === form || [...form.querySelectorAll("input, select, textarea")].some(edited)
+  return form.contains(document.activeElement) || form.ariaBusy || form.querySelector(".refusal") ||
+    [...form.querySelectorAll("input, select, textarea")].some(field => currentValue(field) !== initialValue(field))
 }
 
 function mergeNode(shown, fresh) {
   if (shown.isEqualNode(fresh) || shown.nodeName === "FORM" && inUse(shown)) return
+  if (shown.nodeName === "INPUT" && shown.name === "submission") return // a retry after a lost answer needs the same key
   if (!shown.attributes) {
     shown.nodeValue = fresh.nodeValue
     return
@@ -71,7 +80,8 @@ function mergeNode(shown, fresh) {
 // Nodes that are still there are kept, and with them the focus, typed text and what the reader opened.
 function mergeChildren(shown, fresh) {
   const key = n => !n.attributes ? n.nodeName : n.nodeName + " " +
-    (n.getAttribute("id") || n.getAttribute("href") || (n.nodeName === "FORM" ? n : n.querySelector("form"))?.getAttribute("action") || "")
+    (n.getAttribute("id") || n.getAttribute("href") || n.getAttribute("name") ||
+      (n.nodeName === "FORM" ? n : n.querySelector("form"))?.getAttribute("action") || "")
   const unused = new Map()
   for (const n of [...shown.childNodes].reverse()) (unused.get(key(n)) || unused.set(key(n), []).get(key(n))).push(n)
   const nodes = [...fresh.childNodes].map(n => {
@@ -153,6 +163,8 @@ function live(address) {
   addEventListener("pagehide", () => events.close())
 }
 
+// The server reads the dates of forms in the reader's zone.
+document.cookie = `volant_zone=${encodeURIComponent(clock.resolvedOptions().timeZone)}; path=/; max-age=31536000; samesite=lax`
 localTimes(document)
 document.addEventListener("mousemove", nameCells, { passive: true })
 document.addEventListener("keydown", e => {
@@ -162,9 +174,11 @@ document.addEventListener("keydown", e => {
   }
 })
 // The button that runs a job says whether a limit applies.
-document.addEventListener("input", e => {
-  const run = e.target.name === "limit" && e.target.form.querySelector("button[value=run]")
-  if (run) run.textContent = e.target.value.trim() ? "Run on these hosts" : "Run"
-})
+for (const type of ["input", "restored"]) {
+  document.addEventListener(type, e => {
+    const run = e.target.name === "limit" && e.target.form.querySelector("button[value=run]")
+    if (run) run.textContent = e.target.value.trim() ? "Run on these hosts" : "Run"
+  })
+}
 document.addEventListener("change", e => { if (e.target.matches(".filter[method=get] select, .filter:not([method]) select")) e.target.form.requestSubmit() })
 if (main.dataset.live) live(main.dataset.live)
