@@ -41,7 +41,7 @@ func (dq *Queue) filesFor(ctx context.Context, q *model.Request, spec model.RunS
 	if err := dq.Projects.CheckFiles(p); err != nil {
 		return nil, err
 	}
-	if spec.Content.Directory == "" || (q.Approver == "" && !jobs.UnderApproval(p.Jobs, q.Job)) {
+	if spec.Content.Directory == "" || (q.Approver == "" && !spec.Options.KeepsPreviewed() && !jobs.UnderApproval(p.Jobs, q.Job)) {
 		return p, nil
 	}
 
@@ -50,7 +50,7 @@ func (dq *Queue) filesFor(ctx context.Context, q *model.Request, spec model.RunS
 		return copied, err
 	}
 	repeatsApproved := !spec.Options.Check && (spec.Options.Parent != nil || spec.Options.Repeats())
-	if q.Approver != "" || repeatsApproved {
+	if q.Approver != "" || repeatsApproved || spec.Options.Previewed != nil {
 		return nil, model.Errorf("The project changed while this run was about to start. Request it again.")
 	}
 	return p, nil

@@ -46,6 +46,9 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	}
 
 	spec, p, err := dq.Requests.Admit(ctx, q)
+	if err == nil {
+		err = dq.Requests.Previews().ConfirmStart(ctx, q, spec, p)
+	}
 	if model.Refusal(err) != "" {
 		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseNotAdmitted, err)
 	}

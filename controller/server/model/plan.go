@@ -41,6 +41,7 @@ func (o Options) Requestable() Options {
 	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step, o.Remediation = 0, 0, nil, nil, nil, nil
 	o.ReplacedPlan, o.Converge = "", nil
 	o.Rollback = nil
+	o.Previewed, o.SecretsDigest = nil, ""
 	o.StrictCheck = false
 	o.LaterInventory = nil
 	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil

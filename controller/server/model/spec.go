@@ -159,6 +159,11 @@ type Options struct {
 	Rollback    *Rollback       `json:"rollback,omitempty"`    // only the server sets it
 	Alerts      []Alert         `json:"alerts,omitempty"`      // the alerts that caused the run, or the run that it repeats
 
+	Previewed *Previewed `json:"previewed,omitempty"` // only the server sets it
+	// SecretsDigest identifies the secret answers and arguments of a user's request. Its key is
+	// among the sealed secrets, so it cannot be used to guess them. Only the server sets it.
+	SecretsDigest string `json:"secrets_digest,omitempty"`
+
 	// LaterInventory is set in a rollback, and in the runs that repeat or undo it.
 	LaterInventory *LaterInventory `json:"later_inventory,omitempty"` // only the server sets it
 
@@ -172,6 +177,10 @@ type Options struct {
 	// Values are answers as JSON values: strings, numbers, booleans, lists or nil. They take
 	// precedence over Answers, and become part of them when the run is requested.
 	Values map[string]any `json:"-"`
+	// Binding names the preview that the request follows. It becomes Previewed.
+	Binding Binding `json:"-"`
+	// WithholdsSecrets marks the draft of a preview, which has no secret answers and never runs.
+	WithholdsSecrets bool `json:"-"`
 	// Held are the sorted hosts on which the job is held. They are set when the run starts.
 	Held []string `json:"-"`
 	// ListVariables makes a listing of hosts also report the inventory, with these variables.

@@ -41,6 +41,11 @@ func (m *Manager) Copy(ctx context.Context, p *Project, digest string) (*Project
 	if !commitForm.MatchString(digest) {
 		return nil, ErrChanged
 	}
+	if p.copyOf != "" { // it is from AtCopy
+		original := *p
+		original.Path, original.copyOf = p.copyOf, ""
+		p = &original
+	}
 	s.locks.files.Lock()
 	defer s.locks.files.Unlock()
 	open, err := s.DB.OpenRequests(ctx)
@@ -75,6 +80,48 @@ func (m *Manager) Copy(ctx context.Context, p *Project, digest string) (*Project
 		return nil, fmt.Errorf("copying the project's files: %w", err)
 	}
 	return &copied, nil
+}
+
+// AtCopy returns a directory project with the jobs and files of a copy that exists. It makes none.
+func (m *Manager) AtCopy(current *Project, digest string) (*Project, error) {
+	s := m.state(current.Name)
+	if path, _ := s.findCopy(current, digest); path != "" {
+		if p := s.read(path); len(p.Errors) == 0 {
+			p.copyOf = current.Path
+			return p, nil
+		}
+	}
+	return nil, model.Errorf("The project has changed, and this server has no copy of the previewed files. Preview the run again.")
+}
+
+// HasIntactCopy reports whether there is a copy of a directory project that still has a digest.
+func (m *Manager) HasIntactCopy(current *Project, digest string) (intact bool) {
+	s := m.state(current.Name)
+	if path, files := s.findCopy(current, digest); path != "" {
+		_ = s.user.Do(func() error { // if it fails, intact stays false
+			intact = tree{root: filepath.Join(s.copyDir(digest), copyRoot)}.unchanged(files)
+			return nil
+		})
+	}
+	return intact
+}
+
+// findCopy returns the directory of a project in its copy with a digest, or "".
+func (w *workspace) findCopy(current *Project, digest string) (path string, files *manifest) {
+	if current.Commit != "" || !commitForm.MatchString(digest) {
+		return "", nil
+	}
+	_ = w.user.Do(func() error { // if it fails, there is no usable copy
+		original, err := filepath.EvalSymlinks(current.Path)
+		if err == nil {
+			files, err = readManifest(w.copyDir(digest))
+		}
+		if err == nil && files.has(original) {
+			path = tree{root: filepath.Join(w.copyDir(digest), copyRoot)}.at(original)
+		}
+		return err
+	})
+	return path, files
 }
 
 func (w *workspace) copyDir(digest string) string {

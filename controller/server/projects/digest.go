@@ -12,6 +12,11 @@ func (s *services) SecretDigest(ctx context.Context, project, name string) (stri
 	return digest, secretError(project, name, err)
 }
 
+// AnswersDigest is secrets.Store.AnswersDigest.
+func (s *services) AnswersDigest(project, text string) (string, error) {
+	return s.secrets.AnswersDigest(project, text)
+}
+
 // SecretOutputChanged is secrets.Store.OutputChanged.
 func (s *services) SecretOutputChanged(name string) time.Time { return s.secrets.OutputChanged(name) }
 

@@ -30,7 +30,7 @@ func (rs *Service) ActiveUser(ctx context.Context, name string) (*model.User, er
 
 // RequestedProject returns the project at the commit that defines a request's job. current is its present state.
 func (rs *Service) RequestedProject(q *model.Request, current *projects.Project) (*projects.Project, error) {
-	if q.Content.Commit == "" || queue.Follows(q) {
+	if (q.Content.Commit == "" && !pinned(q)) || queue.Follows(q) {
 		return current, nil
 	}
 	if q.Content.Path != current.Directory {
@@ -77,7 +77,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 	at, err := rs.RequestedProject(q, p)
 	if err == nil && (at != p || pinned(q)) {
 		content = q.Content
-		if q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() && q.Options.Rollback == nil {
+		if q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() && q.Options.Rollback == nil && !q.Options.KeepsPreviewed() {
 			content.Branches = rs.Projects.Branches(at)
 		}
 		j, err = at.Job(q.Job)

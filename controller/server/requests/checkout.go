@@ -30,5 +30,8 @@ func projectAt(m *projects.Manager, q *model.Request, current *projects.Project)
 	if later := q.Options.LaterInventory; later != nil {
 		return m.WithInventory(current, q.Content.Commit, q.Job, *later)
 	}
+	if q.Options.KeepsPreviewed() && q.Content.Commit == "" {
+		return m.AtCopy(current, q.Content.Directory)
+	}
 	return m.At(current, BaseCommit(q))
 }

@@ -39,7 +39,7 @@ func (rs *Service) Listable(ctx context.Context, q *model.Request) (spec model.R
 	if text := rs.Outdated(q); text != "" {
 		return spec, nil, model.UserError(text)
 	}
-	if q.Options.Rollback != nil {
+	if pinned(q) {
 		if p, err = restoredProject(ctx, rs.Projects, q, p); err == nil {
 			j, err = p.Job(q.Job)
 		}

@@ -30,17 +30,10 @@ const (
 // Rerun returns the request of a run, and the options that repeat it on those of its hosts that
 // which names and, unless only is nil, that are in only. Secret answers are not among them.
 func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []string) (before *model.Request, o model.Options, err error) {
-	dir, s, err := rs.History.Summary(ctx, run)
-	if err != nil {
+	if before, err = rs.requestOfRun(ctx, run); err != nil {
 		return nil, o, err
 	}
-	if s.Request == 0 || dir.From(run) != "" {
-		return nil, o, model.Errorf("This run cannot be rerun, because this server did not start it.")
-	}
-	if before, err = rs.Request(ctx, s.Request); err != nil {
-		return nil, o, err
-	}
-	if before.FullName() != s.Job || !before.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
+	if before == nil {
 		return nil, o, model.Errorf("This run cannot be rerun, because this server did not start it.")
 	}
 	if before.Options.Parent != nil {
@@ -55,7 +48,7 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	if (which == All || which == "") && only == nil {
 		return before, o, nil
 	}
-	report, err := dir.Read(run)
+	report, err := rs.History.Report(ctx, run)
 	if err != nil {
 		return nil, o, err
 	}
@@ -74,6 +67,19 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	}
 	o.Alerts = slices.DeleteFunc(slices.Clone(o.Alerts), func(a model.Alert) bool { return !slices.Contains(o.Hosts, a.Host) })
 	return before, o, nil
+}
+
+// requestOfRun returns the request of a run, or nil if this server did not start it.
+func (rs *Service) requestOfRun(ctx context.Context, run string) (*model.Request, error) {
+	dir, s, err := rs.History.Summary(ctx, run)
+	if err != nil || s.Request == 0 || dir.From(run) != "" {
+		return nil, err
+	}
+	q, err := rs.Request(ctx, s.Request)
+	if err != nil || q.FullName() != s.Job || !q.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
+		return nil, err
+	}
+	return q, nil
 }
 
 // dropStoredSecrets makes a rerun ask again for the answers that were stored before their prompts

@@ -67,6 +67,20 @@ func submit(ctx context.Context, rs *Service, project, job string, o model.Optio
 
 // Draft returns the request that Submit would store.
 func (rs *Service) Draft(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
+	o.WithholdsSecrets = false
+	q, err := rs.draft(ctx, project, job, o, reason)
+	if err != nil {
+		return nil, err
+	}
+	rs.Previews().digestSecrets(q)
+	if err := rs.Previews().Bind(ctx, q, o.Binding); err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+// draft is Draft without the comparison with a preview.
+func (rs *Service) draft(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
 	user := auth.From(ctx)
 	if user == nil {
 		return nil, model.Errorf("This requires a user.")
@@ -85,6 +99,9 @@ func (rs *Service) Draft(ctx context.Context, project, job string, o model.Optio
 		return nil, err
 	}
 	if user.Scope == model.ScopePlan {
+		if o.Binding.Keep {
+			return nil, model.ForbiddenError("A token with the scope plan cannot run an earlier revision.")
+		}
 		if err := requireNewestContent(ctx, rs.Projects.Get(project)); err != nil {
 			return nil, err
 		}
@@ -98,9 +115,15 @@ func (rs *Service) Draft(ctx context.Context, project, job string, o model.Optio
 		if s, err = rs.CompleteUndo(ctx, s); err != nil {
 			return nil, err
 		}
+		s.Options.WithholdsSecrets = o.WithholdsSecrets
+	} else if o.Binding.Keep {
+		if s, err = rs.Previews().keepRevision(ctx, s, o.Binding); err != nil {
+			return nil, err
+		}
 	}
+	s.Options.Binding = model.Binding{}
 	q, err := rs.NewRequest(s, user)
-	if err == nil && o.Undo == nil {
+	if err == nil && o.Undo == nil && !q.Options.KeepsPreviewed() {
 		err = rs.pinRef(ctx, q)
 	}
 	if err != nil {

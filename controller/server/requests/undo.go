@@ -142,9 +142,10 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 
 // pinned reports whether a request keeps its commit when the project moves on: an undo, a repair,
 // a rollback and a convergence run have that of an earlier run, and a stage that of its pipeline.
+// A user may also choose the revision of a preview.
 func pinned(q *model.Request) bool {
 	o := q.Options
-	return (o.Undo != nil || o.Repeats() || o.Parent != nil || o.Rollback != nil) && q.Content.Commit != ""
+	return o.KeepsPreviewed() || (o.Undo != nil || o.Repeats() || o.Parent != nil || o.Rollback != nil) && q.Content.Commit != ""
 }
 
 // UndoneJob returns the job of a request at the commit that defined it.

@@ -45,11 +45,12 @@ func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 
 // AddPrompts adds the values of a job's prompts to its definition.
 func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
+	maySkipSecrets := o.Undo != nil || o.WithholdsSecrets // an undo may do without the answers
 	for i, name := range j.PromptNames() {
 		prompt := j.Prompts[name]
 		answered := slices.Contains(o.SecretAnswers, name)
 		if prompt.DeclaredSecret() {
-			if prompt.Needed && o.Undo == nil && !answered {
+			if prompt.Needed && !maySkipSecrets && !answered {
 				return model.Errorf("%s: a value is required.", name)
 			}
 			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
@@ -61,7 +62,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 			d.Prompts[name] = model.PromptValue{Secret: true, Value: json.RawMessage(strconv.Quote(record.Hidden)), Position: i + 1}
 			continue
 		}
-		if prompt.Type == jobs.Secret && o.Undo != nil { // an undo may do without the answer
+		if prompt.Type == jobs.Secret && maySkipSecrets {
 			prompt.Needed = false
 		}
 		text, given := o.Answers[name]

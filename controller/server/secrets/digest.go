@@ -24,6 +24,15 @@ func (s *Store) Digest(ctx context.Context, project, name string) (string, error
 	return digestOf(key, name, text), nil
 }
 
+// AnswersDigest is like Digest, but for the text of secret answers to prompts.
+func (s *Store) AnswersDigest(project, text string) (string, error) {
+	key, err := s.identity(digestKeyName(project))
+	if err != nil {
+		return "", err
+	}
+	return digestOf(key, "", text), nil // no secret has an empty name
+}
+
 func digestKeyName(project string) string { return undoPrefix + project + "/digests" }
 
 func digestOf(key, name, text string) string {
