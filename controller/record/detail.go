@@ -61,6 +61,17 @@ func (d Dir) TaskDetails(id string, number int) (*Report, []*Detail, error) {
 	return r, out, err
 }
 
+// Diffs returns the diffs of all results of a run by host, whatever their outcome.
+func (d Dir) Diffs(id string) (map[string]string, error) {
+	diffs := map[string]string{}
+	_, err := d.Each(id, func(t *TaskReport, l *Result) {
+		if l.shown() {
+			diffs[l.Host] = bounded(diffs[l.Host] + detailOf(t, l).Diff)
+		}
+	})
+	return diffs, err
+}
+
 // HostDetails tells what happened on a host, in order.
 func (d Dir) HostDetails(id, host string) (*Report, []*Detail, error) {
 	var out []*Detail

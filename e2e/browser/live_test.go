@@ -35,7 +35,7 @@ func TestFleetUpdatesAroundAnOpenForm(t *testing.T) {
 	s.says("Acknowledge or silence")
 	s.click("Acknowledge or silence")
 	s.do(chromedp.SendKeys("input[name=reason]", "disk ordered"))
-	const typing = `document.activeElement.value === "disk ordered" && document.activeElement.checkVisibility() && document.activeElement.form.job.value === "infra/web"`
+	const typing = `document.activeElement.value === "disk ordered" && document.activeElement.checkVisibility() && document.activeElement.closest("li").innerText.includes("infra/web")`
 
 	fail("db", "no memory", 1000) // it is listed first
 	s.says("no memory")

@@ -133,7 +133,8 @@ func (s *Site) addUndo(run string, check bool) string {
 	commands := []record.UndoneCommand{{Task: "Migrate", Program: "migrate", Text: "/srv/shop/bin/migrate --to 42"}}
 	id, err := sample.Write(s.Records, sample.Run{
 		Begun: time.Now(), Command: "undo", Check: check, Job: "infra/site", Hosts: []string{"web1", "web2", "web3"}, Tasks: []sample.Task{{Name: "Undo run " + run, On: func(host string) sample.Outcome {
-			return map[string]sample.Outcome{"web1": {Is: record.Failed}, "web2": {Is: record.Changed}, "web3": {Is: record.Failed}}[host]
+			is := map[string]byte{"web1": record.Failed, "web2": record.Changed, "web3": record.Failed}[host]
+			return sample.Outcome{Is: is, File: "/etc/nginx/nginx.conf", Before: "workers 8;\n", After: "workers 4;\n"}
 		}}},
 		Lines: []record.Line{
 			&record.Undone{Run: run, Host: "web1", State: record.HostPartlyUndone, UnknownEffects: true, Items: []wire.UndoItem{item, migration, restart}, Commands: commands},

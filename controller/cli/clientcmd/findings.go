@@ -22,7 +22,7 @@ var FindingsCommand = &cli.Command{
 	Run: findingsMain,
 	Page: manual.Page{
 		Summary: "list and handle the failures and drift of a server's hosts",
-		Text:    []string{"A finding is a failure or a difference, with the hosts on which it is the same. " + tokenText},
+		Text:    []string{"A finding is a failure or a difference, with the hosts on which it is the same. Its ID in the list stands for the hosts shown there, so an action is refused if they have changed. " + tokenText},
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: "on json job group host status silenced", Summary: "list findings, the most severe first (the default)"},
 			{Name: "show", Args: "ID", Options: "on json", Summary: "show the error or diff of a finding"},
@@ -34,7 +34,7 @@ var FindingsCommand = &cli.Command{
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
 		Examples: []manual.Item{
 			{Term: "volant findings --status drifted", Text: "list the drift"},
-			{Term: "volant findings silence 3fa9c2d17b40e865 --for 2d --reason 'disk on order'", Text: "silence a finding for two days"},
+			{Term: "volant findings silence 3fa9c2d17b40e865-5be1a07c --for 2d --reason 'disk on order'", Text: "silence a finding for two days"},
 		},
 		See: []string{"volant hosts", "volant status"},
 	},
@@ -44,6 +44,7 @@ var FindingsCommand = &cli.Command{
 type finding struct {
 	ID, Status, Job, Task, Message string
 
+	ExactID   string `json:"exact_id"`
 	Varied    bool
 	Run       string `json:"run_id"`
 	Since     time.Time
@@ -109,7 +110,7 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	path := "findings/" + url.PathEscape(opt.Name)
 	in := input{Reason: opt.Reason, Hosts: opt.Host, Check: opt.Check}
-	showMark := func(m mark) error { return r.printLines("Mark " + m.String() + ".") }
+	showMark := func(m mark) error { return r.printLines("Mark " + m.String() + ", on " + someHosts(m.Hosts) + ".") }
 	switch opt.Action {
 	case "show":
 		return printResult(ctx, r, http.MethodGet, path, nil, r.showFinding)
@@ -142,7 +143,7 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 		r.noteSilenced(ctx, query)
 	}
 	return listAll(ctx, r, "findings", query, "ID\tSTATUS\tJOB\tTASK\tHOSTS\tMARK", func(f finding) []string {
-		return []string{f.ID, label(f.Status), cmp.Or(f.Job, "-"), cmp.Or(f.Task, "-"), someHosts(f.Hosts), cmp.Or(f.markText(), "-")}
+		return []string{cmp.Or(f.ExactID, f.ID), label(f.Status), cmp.Or(f.Job, "-"), cmp.Or(f.Task, "-"), someHosts(f.Hosts), cmp.Or(f.markText(), "-")}
 	})
 }
 

@@ -2,8 +2,10 @@ package api_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,27 @@ import (
 	"volant/controller/server/api"
 	"volant/internal/testkit/sample"
 )
+
+// mark calls an operation on a finding or a mark.
+func (s *service) mark(t *testing.T, method, path, body string, want int) (m api.Mark) {
+	t.Helper()
+	r, err := http.NewRequest(method, s.URL+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Authorization", "Bearer ana")
+	r.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close() //nolint:errcheck // only read
+	if resp.StatusCode != want {
+		t.Errorf("%s %s %s: status %d, want %d", method, path, body, resp.StatusCode, want)
+	}
+	_ = json.NewDecoder(resp.Body).Decode(&m) // not every answer has one
+	return m
+}
 
 // TestFindingCanBeMarkedAndUnmarked acknowledges a finding, silences it and removes the mark.
 func TestFindingCanBeMarkedAndUnmarked(t *testing.T) {
@@ -30,37 +53,40 @@ func TestFindingCanBeMarkedAndUnmarked(t *testing.T) {
 	if len(open.Items) != 1 {
 		t.Fatalf("%+v", open)
 	}
-	send := func(method, path, body string, want int) (m api.Mark) {
-		t.Helper()
-		r, err := http.NewRequest(method, s.URL+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Authorization", "Bearer ana")
-		r.Header.Set("Content-Type", "application/json")
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close() //nolint:errcheck // only read
-		if resp.StatusCode != want {
-			t.Errorf("%s %s %s: status %d, want %d", method, path, body, resp.StatusCode, want)
-		}
-		_ = json.NewDecoder(resp.Body).Decode(&m) // not every answer has one
-		return m
-	}
 	finding := "/api/v2/findings/" + open.Items[0].ID
-	if m := send(http.MethodPost, finding+"/acknowledge", `{}`, http.StatusCreated); m.CreatedBy != "ana" || m.ID == 0 {
+	if m := s.mark(t, http.MethodPost, finding+"/acknowledge", `{}`, http.StatusCreated); m.CreatedBy != "ana" || m.ID == 0 {
 		t.Errorf("taken: %+v", m)
 	}
 	until := time.Now().Add(time.Hour).Format(time.RFC3339)
-	send(http.MethodPost, finding+"/silence", `{"expires_at": "`+until+`"}`, http.StatusUnprocessableEntity) // no reason
-	m := send(http.MethodPost, finding+"/silence", `{"hosts": ["web1"], "reason": "known", "expires_at": "`+until+`"}`, http.StatusCreated)
+	s.mark(t, http.MethodPost, finding+"/silence", `{"expires_at": "`+until+`"}`, http.StatusUnprocessableEntity) // no reason
+	m := s.mark(t, http.MethodPost, finding+"/silence", `{"hosts": ["web1"], "reason": "known", "expires_at": "`+until+`"}`, http.StatusCreated)
 	s.get("/api/v2/findings", http.StatusOK, &open)
 	s.get("/api/v2/findings?silenced=true", http.StatusOK, &silenced)
 	if len(open.Items) != 1 || len(open.Items[0].Hosts) != 1 || len(silenced.Items) != 1 || silenced.Items[0].Mark.Reason != "known" {
 		t.Errorf("silenced on one host: %+v, %+v", open, silenced)
 	}
-	send(http.MethodDelete, fmt.Sprintf("/api/v2/marks/%d", m.ID), "", http.StatusNoContent)
-	send(http.MethodDelete, fmt.Sprintf("/api/v2/marks/%d", m.ID), "", http.StatusNotFound)
+	s.mark(t, http.MethodDelete, fmt.Sprintf("/api/v2/marks/%d", m.ID), "", http.StatusNoContent)
+	s.mark(t, http.MethodDelete, fmt.Sprintf("/api/v2/marks/%d", m.ID), "", http.StatusNotFound)
+}
+
+func TestFindingOfAGroupStandsForItsHostsInThatGroup(t *testing.T) {
+	s := newService(t)
+	id, err := sample.Write(s.records, sample.Run{
+		Begun: time.Now().Add(-time.Minute), Hosts: []string{"web1", "web2"}, Groups: map[string][]string{"canary": {"web2"}},
+		Tasks: []sample.Task{{Name: "Install", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Failed, Message: "no space"} }}},
+	})
+	if err := errors.Join(err, s.history.Add(t.Context(), id)); err != nil {
+		t.Fatal(err)
+	}
+	var all, canary api.Page[api.Finding]
+	s.get("/api/v2/findings", http.StatusOK, &all)
+	s.get("/api/v2/findings?group=canary", http.StatusOK, &canary)
+
+	silence := `{"reason": "known", "expires_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"}`
+	if m := s.mark(t, http.MethodPost, "/api/v2/findings/"+canary.Items[0].ID+"/silence", silence, http.StatusCreated); !slices.Equal(m.Hosts, []string{"web2"}) {
+		t.Errorf("expected a silence on web2, got %+v", m)
+	}
+	exact := "/api/v2/findings/" + all.Items[0].ExactID + "/acknowledge"
+	s.mark(t, http.MethodPost, exact, `{}`, http.StatusConflict)
+	s.mark(t, http.MethodPost, exact, `{"hosts": ["web1"]}`, http.StatusCreated)
 }

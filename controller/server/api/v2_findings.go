@@ -15,7 +15,8 @@ import (
 
 // Finding is something that needs attention, with the hosts on which it is the same.
 type Finding struct {
-	ID         string       `json:"id"`
+	ID         string       `json:"id" doc:"From a list of one group, it stands only for the hosts of that group"`
+	ExactID    string       `json:"exact_id" doc:"Use it in place of id to act on exactly these hosts. If the finding has others by then, the answer is 409"`
 	Status     HostStatus   `json:"status"`
 	Job        string       `json:"job,omitempty"`
 	Task       string       `json:"task,omitempty"`
@@ -89,16 +90,11 @@ func (v *v2) findingOf(ctx context.Context) func(*runindex.Finding) Finding {
 
 func plainFinding(f *runindex.Finding) Finding {
 	out := Finding{
-		ID: f.ID(), Status: hostStatuses[f.State], Job: f.Job, Task: f.Task, Message: f.Message, Varied: f.Varied, Run: f.Run, Number: f.Number,
+		ID: f.ID(), ExactID: f.ExactID(), Status: hostStatuses[f.State], Job: f.Job, Task: f.Task, Message: f.Message, Varied: f.Varied, Run: f.Run, Number: f.Number,
 		Since: f.Since, Hosts: f.Hosts, ChangedBy: each(f.By, func(c *events.Cause) Cause { return Cause(*c) }),
 	}
 	if f.Mark != nil {
 		out.Mark = new(markOf(*f.Mark))
-		has := slices.Sorted(slices.Values(f.Hosts))
-		out.Mark.Hosts = slices.DeleteFunc(slices.Clone(out.Mark.Hosts), func(host string) bool { // the others may be hidden
-			_, ok := slices.BinarySearch(has, host)
-			return !ok
-		})
 	}
 	return out
 }
@@ -162,30 +158,13 @@ func (v *v2) findings() {
 }
 
 func (v *v2) markFinding(ctx context.Context, id string, in Silence) (Mark, string, error) {
-	f, err := v.History.Finding(ctx, id)
-	if err == nil {
-		in.Hosts, err = someHosts(f, in.Hosts)
-	}
+	f, err := v.History.FindingToActOn(ctx, id, in.Hosts)
 	if err != nil {
 		return Mark{}, "", err
 	}
-	m := &model.Mark{Reason: strings.TrimSpace(in.Reason), Until: in.ExpiresAt, Key: model.FindingKey{State: f.State, Job: f.Job, Task: f.Task, Hosts: in.Hosts}}
+	m := &model.Mark{Reason: strings.TrimSpace(in.Reason), Until: in.ExpiresAt, Key: f.Key()}
 	err = v.History.Mark(ctx, m)
 	return markOf(*m), fmt.Sprint("/marks/", m.ID), err
-}
-
-// someHosts returns the chosen hosts of a finding, or all of them for nil.
-func someHosts(f *runindex.Finding, chosen []string) ([]string, error) {
-	if chosen == nil {
-		return f.Hosts, nil
-	}
-	has := slices.Sorted(slices.Values(f.Hosts))
-	for _, host := range chosen {
-		if _, ok := slices.BinarySearch(has, host); !ok {
-			return nil, model.UserError(fmt.Sprintf("The finding does not have the host %.100q.", host))
-		}
-	}
-	return chosen, nil
 }
 
 // differs reports whether a filter is set and excludes a value.

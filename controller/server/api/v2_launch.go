@@ -193,8 +193,7 @@ func (v *v2) rerun(ctx context.Context, in *RunBody[Rerun]) (*model.Request, err
 }
 
 func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*model.Request, error) {
-	v.History.ExpireFleet()
-	f, err := v.History.Finding(ctx, in.ID)
+	f, err := v.History.FindingToActOn(ctx, in.ID, in.Body.Hosts)
 	if err != nil {
 		return nil, err
 	}
@@ -208,9 +207,7 @@ func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*mode
 	case request != 0 && !o.Check:
 		return nil, model.Conflict(fmt.Sprintf("The project's present revision was rejected: request %d failed a gate or was undone. Launch the job to apply it again.", request))
 	}
-	if o.Hosts, err = someHosts(f, o.Hosts); err != nil {
-		return nil, err
-	}
+	o.Hosts = f.Hosts
 	project, job, _ := strings.Cut(f.Job, "/")
 	definition, err := v.Services.Projects.VisibleJob(ctx, project, job)
 	if err != nil {

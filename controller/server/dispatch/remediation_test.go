@@ -197,7 +197,7 @@ func TestRemediationKeepsAManualFixAfterACommit(t *testing.T) {
 			e.runs(t, model.Options{}, "..")
 			e.runs(t, checkOnly, ".c")
 			if c.committed != "N" {
-				must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "sshd"}}))
+				must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "sshd", Hosts: []string{"web1"}}}))
 			}
 			push(remediated)
 			if c.committed != "N" {
@@ -223,7 +223,7 @@ func TestRemediationIsDecidedAgainAtItsStart(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		for want, happen := range map[string]func(context.Context, *Services){
 			"acknowledged by ana": func(ana context.Context, e *Services) {
-				must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "motd"}}))
+				must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "motd", Hosts: []string{"web1"}}}))
 			},
 			"not drifted":           func(_ context.Context, e *Services) { e.runs(t, checkOnly, "..") },
 			"directory has changed": func(_ context.Context, e *Services) { e.edit(t, "site.yml", "- hosts: web\n") },

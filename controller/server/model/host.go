@@ -79,7 +79,7 @@ type FindingKey struct {
 	State HostStatus // the status of the hosts
 	Job   string     // the job that found it; none for unreachable hosts
 	Task  string     // the task that found it; none for unreachable hosts
-	Hosts []string   // only these hosts; default: all that the finding has now
+	Hosts []string   // the hosts that were shown with it
 }
 
 // String names the finding in one line.

@@ -194,7 +194,7 @@ func TestSilencedFindingsDoNotNotify(t *testing.T) {
 		t.Fatal(fleet, err)
 	}
 	l := fleet.Findings[0]
-	if err := f.History.Mark(t.Context(), &model.Mark{User: "ana", Reason: "known", Until: time.Now().Add(time.Hour), Key: model.FindingKey{State: l.State, Job: l.Job, Task: l.Task}}); err != nil {
+	if err := f.History.Mark(t.Context(), &model.Mark{User: "ana", Reason: "known", Until: time.Now().Add(time.Hour), Key: l.Key()}); err != nil {
 		t.Fatal(err)
 	}
 	if got := f.look(); len(got) != 0 {

@@ -26,9 +26,10 @@ type Finding struct {
 	Number  int // in the run
 	Since   time.Time
 	Hosts   []string
+	Group   string // unless it is "", Hosts has only the members of this group
 	// By has up to maxCauses of the users and commands that caused the drift.
 	By   []*events.Cause
-	Mark *model.Mark
+	Mark *model.Mark // its Key has only hosts of the finding
 	// Incidental marks a handler, or a task that check mode cannot evaluate.
 	Incidental bool
 	Owner      model.Owner // of Job

@@ -207,6 +207,9 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 		return nil, err
 	}
 	f := summarize(&rows, newMembership(convergences, &rows, group == ""))
+	for _, finding := range f.Findings {
+		finding.Group = group
+	}
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
 	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
 	if group == "" {

@@ -102,7 +102,7 @@ func TestAllDriftedTasksAreListedOrCounted(t *testing.T) {
 	if err != nil || len(fleet.Findings) != 20 || !slices.Equal(fleet.Omitted, want) {
 		t.Fatalf("the fleet is %+v, %v; want 20 findings and %+v", fleet, err, want)
 	}
-	silence := &model.Mark{Reason: "known", Until: time.Now().Add(time.Hour), Key: model.FindingKey{State: model.HostDrifted, Job: "p/site", Task: "task 0"}}
+	silence := &model.Mark{Reason: "known", Until: time.Now().Add(time.Hour), Key: model.FindingKey{State: model.HostDrifted, Job: "p/site", Task: "task 0", Hosts: fleet.Findings[0].Hosts}}
 	if err := f.Mark(t.Context(), silence); err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ const (
 
 const errMayNotMark = model.ForbiddenError("This requires the right to run the job.")
 
-// Mark acknowledges or silences a finding. Invalid marks return a model.UserError.
+// Mark acknowledges or silences a finding on the hosts of its key. Invalid marks return a model.UserError.
 func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	m.At = time.Now()
 	if u := auth.From(ctx); u != nil {
@@ -47,7 +47,7 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	m.Key.Hosts = nil
 	for _, f := range fleet.Findings {
 		for i := 0; m.Key.Matches(f.State, f.Job, f.Task) && i < len(f.Hosts); i++ {
-			if len(wanted) == 0 || wanted[f.Hosts[i]] {
+			if wanted[f.Hosts[i]] {
 				m.Key.Hosts = append(m.Key.Hosts, f.Hosts[i])
 			}
 		}
@@ -134,7 +134,7 @@ func (h *History) applyMarks(ctx context.Context, findings []*Finding, now time.
 	for _, f := range findings {
 		rest := *f
 		for i := range marks {
-			m := &marks[i]
+			m := marks[i]
 			if !m.Key.Matches(f.State, f.Job, f.Task) || m.Key.Job != "" && m.Key.Job != f.Job {
 				continue
 			}
@@ -147,14 +147,15 @@ func (h *History) applyMarks(ctx context.Context, findings []*Finding, now time.
 					others = append(others, host)
 				}
 			}
+			m.Key.Hosts = marked
 			switch {
 			case len(marked) == 0:
 			case !m.Until.IsZero():
 				part := *f
-				part.Hosts, part.Mark, rest.Hosts = marked, m, others
+				part.Hosts, part.Mark, rest.Hosts = marked, &m, others
 				silenced = append(silenced, &part)
 			case rest.Mark == nil && !f.Since.After(m.At): // otherwise it was resolved and came back
-				rest.Mark = m
+				rest.Mark = &m
 			}
 		}
 		if len(rest.Hosts) > 0 {

@@ -40,9 +40,10 @@ func TestMarksAcknowledgeAndSilence(t *testing.T) {
 	}
 	failing("web1", "web2")
 	look := fleet("failing", func(f *runindex.Fleet) bool { return len(f.Findings) == 1 }).Findings[0]
-	about := model.FindingKey{State: look.State, Job: look.Job, Task: look.Task}
+	about := look.Key()
 	for name, m := range map[string]*model.Mark{
-		"nothing there": {User: "ana", Key: model.FindingKey{State: model.HostFailed, Job: look.Job, Task: "other"}},
+		"nothing there": {User: "ana", Key: model.FindingKey{State: model.HostFailed, Job: look.Job, Task: "other", Hosts: look.Hosts}},
+		"no hosts":      {User: "ana", Key: model.FindingKey{State: look.State, Job: look.Job, Task: look.Task}},
 		"no reason":     {User: "ana", Until: time.Now().Add(time.Hour), Key: about},
 		"over":          {User: "ana", Reason: "known", Until: time.Now().Add(-time.Hour), Key: about},
 		"for ever":      {User: "ana", Reason: "known", Until: time.Now().AddDate(2, 0, 0), Key: about},

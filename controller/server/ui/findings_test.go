@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,7 +40,7 @@ func TestFindingCanBeSilenced(t *testing.T) {
 	if err != nil || len(fleet.Findings) != 1 {
 		t.Fatalf("%+v, %v", fleet, err)
 	}
-	form := url.Values{"state": {"failing"}, "job": {fleet.Findings[0].Job}, "task": {"Install <nginx>"}, "reason": {"disk <ordered>"}, "what": {"take"}}
+	form := url.Values{"finding": {fleet.Findings[0].ExactID()}, "reason": {"disk <ordered>"}, "what": {"take"}}
 	post("/findings", form, http.StatusSeeOther)
 	look("Acknowledged by ana")
 	form.Set("what", "silence")
@@ -85,5 +87,52 @@ func TestPendingChangesAreLabeled(t *testing.T) {
 		if page := s.get(path, http.StatusOK); !strings.Contains(page, ">Pending changes</span>") || strings.Contains(page, ">intended<") {
 			t.Errorf("%s: want the label \"Pending changes\" in place of \"intended\":\n%s", path, page)
 		}
+	}
+}
+
+// failsIn is a run in which a task fails on hosts, each with its message.
+func failsIn(messages map[string]string) sample.Run {
+	return sample.Run{
+		Hosts: []string{"db1", "web1", "web2", "web3"}, Groups: map[string][]string{"canary": {"web1", "db1"}},
+		Tasks: []sample.Task{{Name: "Install", On: func(host string) sample.Outcome {
+			if messages[host] == "" {
+				return sample.Outcome{}
+			}
+			return sample.Outcome{Is: record.Failed, Message: messages[host]}
+		}}},
+	}
+}
+
+// markForm returns the form that acknowledges the finding with a message on a page.
+func (s *site) markForm(path, message string) url.Values {
+	s.t.Helper()
+	_, list, _ := strings.Cut(s.get(path, http.StatusOK), `id="findings"`)
+	found := regexp.MustCompile(`(?s)` + message + `.*?name="finding" value="([^"]+)"`).FindStringSubmatch(list)
+	if found == nil {
+		s.t.Fatalf("expected a form for the finding %q on %s, got %s", message, path, list)
+	}
+	return url.Values{"finding": {found[1]}, "what": {"take"}}
+}
+
+func TestMarkCoversOnlyTheHostsThatWereShown(t *testing.T) {
+	s := newSite(t)
+	run := failsIn(map[string]string{"web1": "no space", "web2": "no space", "db1": "no memory"})
+	run.Begun = time.Now().Add(-time.Hour)
+	s.add(run)
+	stale := s.markForm("/", "no space")
+
+	s.postForm("/findings", s.markForm("/?group=canary", "no space"), http.StatusSeeOther)
+	s.expect("/", "Acknowledged by ana only on")
+
+	run = failsIn(map[string]string{"web1": "no space", "web2": "no space", "web3": "no space", "db1": "no memory"})
+	run.Begun = time.Now().Add(-time.Minute)
+	s.add(run)
+	if page := s.postForm("/findings", stale, http.StatusConflict); !strings.Contains(page, "has changed since it was shown") {
+		t.Errorf("expected a refusal after web3 has joined the finding, got %s", page)
+	}
+
+	marks, err := s.services.DB.Marks(t.Context(), time.Now())
+	if err != nil || len(marks) != 1 || !slices.Equal(marks[0].Key.Hosts, []string{"web1"}) {
+		t.Errorf("expected one mark on web1, got %+v and %v", marks, err)
 	}
 }

@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -48,6 +49,7 @@ type tile struct {
 
 type fleetFinding struct {
 	*runindex.Finding
+	ExactID    string // that of the stored finding, whose diff may be that of another host
 	Remediate  string // see fleetPages.remediation
 	RejectedBy int64  // see reconcile.Service.RejectedBy
 	Notes      []remediationNote
@@ -116,7 +118,11 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 		if i < shownFleetFindings || query.Has("all") {
 			task := (&runindex.Finding{State: finding.State, Job: finding.Job, Task: finding.Task}).ID()
 			seen[task]++
-			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group), rejectedBy(finding.Job), nil, fmt.Sprint(task, "-", seen[task])})
+			stored := f.Findings[i]
+			page.Shown = append(page.Shown, fleetFinding{
+				Finding: finding, ExactID: stored.ExactID(), Remediate: p.remediation(ctx, stored), RejectedBy: rejectedBy(finding.Job),
+				Anchor: fmt.Sprint(task, "-", seen[task]),
+			})
 		}
 	}
 	if err = p.addHistory(ctx, page, period); err == nil {
@@ -200,12 +206,17 @@ func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period run
 	return err
 }
 
-// mark acknowledges or silences a finding.
+// mark acknowledges or silences a finding on the hosts that the page has shown with it.
 func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
-	m := &model.Mark{
-		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
-		Key:    model.FindingKey{State: model.HostStatus(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},
+	f, err := p.History.FindingToActOn(r.Context(), r.PostForm.Get("finding"), nil)
+	if gone, ok := errors.AsType[model.NotFoundError](err); ok { // the page exists
+		return model.Conflict(string(gone))
 	}
+	if err != nil {
+		return err
+	}
+
+	m := &model.Mark{Reason: strings.TrimSpace(r.PostForm.Get("reason")), Key: f.Key()}
 	if r.PostForm.Get("what") == "silence" {
 		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
 		if err != nil {
@@ -215,6 +226,9 @@ func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err := p.History.Mark(r.Context(), m); err != nil {
 		return err
+	}
+	if f.Group != "" {
+		return redirect(w, r, "/?group="+url.QueryEscape(f.Group)+"#tab-attention")
 	}
 	return redirect(w, r, fleetDetails)
 }

@@ -10,7 +10,6 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/internal/plural"
 	"volant/internal/shorten"
@@ -53,10 +52,6 @@ func functions() template.FuncMap {
 		"status":       statusOf,
 		"took":         took,
 		"word":         record.Word,
-
-		"marked": func(id string, l *runindex.Finding, may bool) map[string]any {
-			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
-		},
 	}
 }
 

@@ -16,10 +16,9 @@ import (
 // maxLimitLength is how long a list of hosts in an address may be: proxies cut longer ones.
 const maxLimitLength = 4000
 
-// remediation returns the address of the preview of a finding's job on its hosts, which are those of
-// a group unless it is "". It is "" if no job of this server can remediate the finding, or if the
-// reader may not run that job.
-func (p *fleetPages) remediation(ctx context.Context, f *runindex.Finding, group string) string {
+// remediation returns the address of the preview of a finding's job on its hosts. It is "" if no
+// job of this server can remediate the finding, or if the reader may not run that job.
+func (p *fleetPages) remediation(ctx context.Context, f *runindex.Finding) string {
 	if !p.Services.Reconciler.Remediates(f) {
 		return ""
 	}
@@ -34,7 +33,7 @@ func (p *fleetPages) remediation(ctx context.Context, f *runindex.Finding, group
 		}
 		return to + "limit=" + url.QueryEscape(limit)
 	}
-	return to + url.Values{"finding": {f.ID()}, "group": {group}}.Encode()
+	return to + "finding=" + url.QueryEscape(f.ID())
 }
 
 // hostRemediations returns the addresses of the previews for a host, by job.
@@ -42,7 +41,7 @@ func (p *fleetPages) hostRemediations(ctx context.Context, h *runindex.Host) map
 	byJob := map[string]string{}
 	for _, j := range h.Jobs {
 		if !j.Removed && j.State.Differs() && len(j.Findings) > 0 {
-			byJob[j.Job] = p.remediation(ctx, j.Findings[0], "")
+			byJob[j.Job] = p.remediation(ctx, j.Findings[0])
 		}
 	}
 	return byJob
@@ -55,12 +54,8 @@ func (p *jobPages) wantedHosts(r *http.Request) []string {
 	if id == "" {
 		return strings.Split(v.Get("limit"), ",")
 	}
-	if fleet, err := p.History.Fleet(r.Context(), v.Get("group")); err == nil {
-		for _, f := range fleet.Findings {
-			if f.ID() == id {
-				return f.Hosts
-			}
-		}
+	if f, err := p.History.FindingToActOn(r.Context(), id, nil); err == nil {
+		return f.Hosts
 	}
 	return []string{"!all"} // an empty limit would mean all hosts
 }

@@ -70,6 +70,9 @@ func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
 		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
 		tab.Grid = newTaskGrid(report, rescues)
 		tab.addUndo(report, p.Services.Address)
+		if tab.Preview != nil && head.Going == nil {
+			tab.Preview.Diffs, tab.Changed = p.undoDiffsOf(r.Context(), report, false), findingList{}
+		}
 		if tab.Undone = undoResultsOf(r, report); tab.Undone != nil {
 			return tab, listError(tab.Undone.List)
 		}

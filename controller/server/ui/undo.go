@@ -81,6 +81,7 @@ func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 			return nil, err
 		}
 		page.Preview = undoPreviewOf(report.Undone, page.Overrides)
+		page.Preview.Diffs = p.undoDiffsOf(ctx, report, page.Overrides)
 	}
 	j, err := p.Services.Projects.VisibleJob(ctx, of.Project, of.Job)
 	if err != nil {

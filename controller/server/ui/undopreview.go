@@ -25,6 +25,7 @@ type undoPreview struct {
 	Mixed   leftoverGroups // the user is asked about them
 	Partial leftoverGroups // an item is kept, or an override must leave it
 	Stopped *stoppedHosts
+	Diffs   undoDiffs
 
 	Advice  string
 	Notices []string
