@@ -54,6 +54,16 @@ func TestKeyEndIgnoresOtherKeysAndPastTimes(t *testing.T) {
 	}
 }
 
+func TestKeyThatExpiresDuringTheLoginEndsIt(t *testing.T) {
+	mine, key := newKey(t)
+	r := newTree(t, mine)
+	r.edit(keysFile, mine, `expiry-time="20300101Z" `+mine)
+	end := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	if got := KeyEnd(r.account, key, end.Add(3*time.Second)); !got.Equal(end) {
+		t.Errorf("expected the end %v, got %v", end, got)
+	}
+}
+
 func TestLoginEndsWhenTheSocketUnitChanges(t *testing.T) {
 	for _, file := range []string{"ssh.socket.d/listen.conf", "sshd.socket"} {
 		mine, key := newKey(t)
