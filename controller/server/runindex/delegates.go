@@ -18,7 +18,13 @@ import (
 // noteDelegates notes the hosts that the run has changed for others on which it did not complete,
 // and those for which it has now completed all such others.
 func (x *indexer) noteDelegates(ctx context.Context) error {
-	if x.visits == nil || x.run.Check || !slices.ContainsFunc(x.report.Tasks, func(t *record.TaskReport) bool { return t.Delegated }) {
+	if x.visits == nil {
+		return nil
+	}
+	if x.run.Check {
+		return x.keepDelegates(ctx)
+	}
+	if !slices.ContainsFunc(x.report.Tasks, func(t *record.TaskReport) bool { return t.Delegated }) {
 		return nil
 	}
 	completed := func(host string) bool {
@@ -73,6 +79,16 @@ func (x *indexer) noteDelegates(ctx context.Context) error {
 		})
 	}
 	return nil
+}
+
+// keepDelegates keeps the job's delegates through a check. A check of the whole inventory would
+// otherwise drop a balancer as a host that has left the job, while its server is still out.
+func (x *indexer) keepDelegates(ctx context.Context) error {
+	delegates, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonDelegated)
+	for _, host := range delegates {
+		x.note(host, x.addDelegate)
+	}
+	return err
 }
 
 // addDelegate makes the run the last one of a host that is not among the job's own.

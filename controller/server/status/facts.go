@@ -96,6 +96,11 @@ func (f *Facts) Record(v Visit) {
 		f.settle(v)
 	}
 
+	// The host may have answered another job while this run was under way.
+	if v.Run > f.Last.Run && v.reached() && f.Last.Found == model.HostUnreachable {
+		f.End(model.ReasonReconnected)
+	}
+
 	if v.Kind == ApplyVisit && v.completed() && v.At.After(f.Applied) {
 		f.Applied = v.At
 	}

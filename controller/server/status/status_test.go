@@ -167,3 +167,11 @@ func TestRebuiltHostLosesItsPast(t *testing.T) {
 	f.Record(check)
 	expect(t, "after a clean check", f, model.HostInSync)
 }
+
+func TestAnswerToAnotherJobDuringARunIsNoDoubt(t *testing.T) {
+	f := Facts{Last: visit(1, ApplyVisit, model.HostUnreachable)}
+	f.Add(model.Event{Kind: model.ReasonReconnected, At: at(3)})
+	expect(t, "after the answer", f, model.HostUnknown)
+	f.Record(visit(2, ApplyVisit, model.HostInSync))
+	expect(t, "after the run", f, model.HostInSync)
+}
