@@ -95,7 +95,7 @@ func TestApprovedJobRuns(t *testing.T) {
 	s.says("before anything runs")
 	s.do(chromedp.Click("input[name=on]"))
 	s.click("Rerun on selected hosts")
-	s.says("Choose Preview to run one")
+	s.says("Choose Preview to find out")
 	s.click("Preview")
 	s.says("Apply changes") // as soon as the check has ended
 	s.click("Apply changes")

@@ -28,9 +28,10 @@ type ServerRuns struct {
 	// FromRecord, if set, carries out the action once the ID of the run is known.
 	FromRecord func(*cli.Session, *client.Client, string) error
 
-	// These apply to rerun.
+	// These are for rerun and apply.
 	RequestOptions
 	Failed, Unfinished, Check bool
+	PreviewedRevision         bool
 	Reason                    string
 }
 
@@ -174,6 +175,12 @@ func (s *ServerRuns) Do(ctx context.Context, p *cli.Process) error {
 		return r.act(ctx, http.MethodPost, path+"/cancel", nil, "Run "+id+" is being canceled.")
 	case "rerun":
 		return s.rerun(ctx, r, path)
+	case "apply":
+		in := input{Reason: s.Reason, Hosts: s.Filters["host"], PreviewedRevision: s.PreviewedRevision}
+		if err := s.addTo(ctx, r, path, &in); err != nil {
+			return err
+		}
+		return r.submit(ctx, path+"/apply", in)
 	case "diff":
 		return s.diff(ctx, r, path)
 	}
@@ -233,7 +240,7 @@ func (s *ServerRuns) resolve(ctx context.Context, r *remote, name string) (strin
 		return "", cli.UsageError("specify the ID of a run")
 	case name != "last":
 		return name, nil
-	case s.Action == "cancel" || s.Action == "rerun":
+	case s.Action == "cancel" || s.Action == "rerun" || s.Action == "apply":
 		return "", cli.UsageError("%s requires the ID of the run, because the last one on a server can be anyone's", s.Action)
 	}
 	var page struct{ Items []run }

@@ -31,6 +31,7 @@ var Command = &cli.Command{
 			{Name: "events", Args: "RUN", Options: "format", Summary: "print a run's machine-readable events", Text: runText},
 			{Name: "cancel", Args: "RUN", Options: "on json", Summary: "interrupt a run of a server", Text: "Requires --on and the whole run ID."},
 			{Name: "rerun", Args: "RUN", Options: "on failed unfinished host check extra-vars ignore-windows reason json", Summary: "request a run of a server again", Text: "Requires --on and the whole run ID. Prints the request, and does not wait for it."},
+			{Name: "apply", Args: "RUN", Options: "on host previewed-revision extra-vars ignore-windows reason json", Summary: "request exactly what a check of a server has previewed", Text: "Requires --on and the whole run ID. Runs nothing if the project, the inventory or a secret has changed since the check. Give secret prompts again with -e. Prints the request, and does not wait for it."},
 			{Name: "rm", Args: "RUN...", Options: "remove", Summary: "delete runs", Text: runText},
 			{Name: "export", Args: "RUN FILE", Summary: "write a run to a file, for another machine", Text: runText},
 			{Name: "import", Args: "FILE...", Summary: "add runs that were exported"},

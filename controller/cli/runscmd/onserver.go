@@ -18,9 +18,11 @@ type serverOptions struct {
 	Job    *string `placeholder:"PROJECT/JOB" help:"With --on: list only runs of this job."`
 	Status *string `placeholder:"STATUS" help:"With --on: list only runs with this status, such as running, failed or changed."`
 	Check  bool    `short:"C" help:"Rerun in check mode. Default: the mode of the earlier run."`
-	Reason string  `placeholder:"TEXT" help:"The reason for the rerun, for approvers and the audit log."`
+	Reason string  `placeholder:"TEXT" help:"The reason for the run, for approvers and the audit log."`
 
 	Unfinished bool `help:"Rerun on the hosts that failed, were unreachable, were stopped or never started."`
+
+	PreviewedRevision bool `help:"Apply the revision of the check, even if the project has changed since."`
 	clientcmd.RequestOptions
 }
 
@@ -28,11 +30,12 @@ type serverOptions struct {
 var serverActions = map[string]string{
 	"list": "job status failed host group user since until max-count json", "show": "json grouped", "log": "grouped", "changes": "host json",
 	"follow": "grouped", "cancel": "json", "diff": "json", "rerun": "failed unfinished host check extra-vars ignore-windows reason json",
+	"apply": "host previewed-revision extra-vars ignore-windows reason json",
 }
 
 // needsServer reports whether the command line has no meaning for local runs.
 func (o *serverOptions) needsServer(action string) bool {
-	return o.On != nil || o.Job != nil || o.Status != nil || action == "cancel" || action == "rerun"
+	return o.On != nil || o.Job != nil || o.Status != nil || action == "cancel" || action == "rerun" || action == "apply"
 }
 
 // checkServerOptions refuses the options that an action does not take with --on.
@@ -53,7 +56,7 @@ func repeatsHost(args []string) bool {
 // onServer carries out an action on the runs of a server.
 func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action string, names []string) error {
 	if opt.On == nil {
-		return cli.UsageError("cancel, rerun, --job and --status are for the runs of a server; add --on URL, or --on default after volant login")
+		return cli.UsageError("cancel, rerun, apply, --job and --status are for the runs of a server; add --on URL, or --on default after volant login")
 	}
 	isEmpty := func(arg string) bool {
 		return arg == "" || (strings.HasPrefix(arg, "--") && strings.Index(arg, "=") == len(arg)-1)
@@ -63,6 +66,9 @@ func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action stri
 	}
 	if action == "rerun" && repeatsHost(p.Args) {
 		return cli.UsageError("rerun takes one --host; for several hosts, use --failed, --unfinished, or volant playbook --on with --limit")
+	}
+	if action == "apply" && repeatsHost(p.Args) {
+		return cli.UsageError("apply takes one --host; for several hosts, make the check with --limit")
 	}
 	q, err := opt.query(time.Now())
 	if err != nil {
@@ -89,6 +95,7 @@ func onServer(ctx context.Context, p *cli.Process, opt *runsOptions, action stri
 	runs := clientcmd.ServerRuns{
 		On: *opt.On, Action: action, Run: strings.Join(names, ""), Filters: query, Limit: q.Most, JSON: opt.JSON,
 		Failed: opt.Failed, Unfinished: opt.Unfinished, Check: opt.Check, Reason: opt.Reason, RequestOptions: opt.RequestOptions,
+		PreviewedRevision: opt.PreviewedRevision,
 	}
 	if action == "diff" {
 		runs.Earlier, runs.Run = names[0], names[1]

@@ -40,6 +40,7 @@ type Launch struct {
 	Inventory string       `json:"inventory,omitempty" minLength:"1" doc:"One of the job's launch.inventories"`
 	Plan      bool         `json:"plan,omitempty" doc:"Make a plan to look at, as volant plan does. It implies check"`
 	Cautious
+	Bound
 }
 
 // Cautious lets a requester read the warnings of a request before it exists.
@@ -51,6 +52,7 @@ type Cautious struct {
 type Rerun struct {
 	Answered
 	On string `json:"on,omitempty" enum:"all,failed,unreachable,failed_or_unreachable,unfinished" doc:"Which hosts of the earlier run; default: all. unfinished is failed_or_unreachable plus the hosts that the run stopped or never started"`
+	Bound
 }
 
 // Command is an ad hoc command.
@@ -118,6 +120,13 @@ func (s Answered) options() model.Options {
 	return o
 }
 
+func (b Launch) options() model.Options {
+	o := b.Answered.options()
+	o.Limit, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory = b.Limit, b.Ref, b.Tags, b.SkipTags, b.Verbosity, b.Inventory
+	o.Check, o.PlanOnly, o.Binding = o.Check || b.Plan, b.Plan, b.binding()
+	return o
+}
+
 // submit registers an operation that requests a run.
 func submit[I any](v *v2, route, id, summary string, do func(context.Context, *I) (*model.Request, error)) {
 	create(v, http.StatusAccepted, op(route, id, summary), func(ctx context.Context, in *I) (Request, string, error) {
@@ -131,11 +140,9 @@ func submit[I any](v *v2, route, id, summary string, do func(context.Context, *I
 }
 
 func (v *v2) launches() {
+	v.previews()
 	submit(v, "POST /jobs/{project}/{job}/launch", "launch-job", "Request a run of a job", func(ctx context.Context, in *JobBody[Launch]) (*model.Request, error) {
-		b, o := in.Body, in.Body.options()
-		o.Limit, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory = b.Limit, b.Ref, b.Tags, b.SkipTags, b.Verbosity, b.Inventory
-		o.Check, o.PlanOnly = o.Check || b.Plan, b.Plan
-		return v.launch(ctx, in.Project, in.Job, o, b.Reason, b.Cautious)
+		return v.launch(ctx, in.Project, in.Job, in.Body.options(), in.Body.Reason, in.Body.Cautious)
 	})
 	submit(v, "POST /projects/{id}/adhoc", "run-adhoc-command", "Request an ad hoc command", func(ctx context.Context, in *IDBody[string, Adhoc]) (*model.Request, error) {
 		o := in.Body.options()
@@ -171,25 +178,25 @@ func (v *v2) launch(ctx context.Context, project, job string, o model.Options, r
 	return v.Services.Requests.Submit(ctx, project, job, o, reason)
 }
 
-func (v *v2) rerun(ctx context.Context, in *RunBody[Rerun]) (*model.Request, error) {
+func (v *v2) rerunOptions(ctx context.Context, in *RunBody[Rerun]) (*model.Request, model.Options, error) {
 	b, which := in.Body, requests.Which(in.Body.On)
 	if b.On == "failed_or_unreachable" {
 		which = requests.Undone
 	}
 	before, o, err := v.Services.Requests.Rerun(ctx, in.Run, which, b.Hosts)
-	if err != nil {
-		return nil, err
-	}
-	o.Values, o.Force = b.options().Values, b.Force
-	for _, name := range o.SecretAnswers {
-		if o.Values[name] == nil && o.Undo == nil {
-			return nil, model.UserError("The value of the secret prompt " + name + " is not stored. Send it again under answers, or with -e in a terminal.")
-		}
-	}
+	o.Values, o.Force, o.Binding = b.options().Values, b.Force, b.binding()
 	if b.Check != nil {
 		o.Check = *b.Check
 	}
-	return v.Services.Requests.Submit(ctx, before.Project, before.Job, o, b.Reason)
+	return before, o, err
+}
+
+func (v *v2) rerun(ctx context.Context, in *RunBody[Rerun]) (*model.Request, error) {
+	before, o, err := v.rerunOptions(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return v.Services.Requests.Submit(ctx, before.Project, before.Job, o, in.Body.Reason)
 }
 
 func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*model.Request, error) {

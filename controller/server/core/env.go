@@ -113,9 +113,5 @@ func (e *Env) AllJobs(yield func(string, *jobs.Job) bool) {
 	}
 }
 
-const (
-	// DoubleClickWithin is how soon a second click or press of Enter counts as the same one.
-	DoubleClickWithin = 3 * time.Second
-	// FinishedClickWithin replaces it once the first run has finished.
-	FinishedClickWithin = 300 * time.Millisecond
-)
+// DoubleClickWithin is how soon a second click or press of Enter counts as the same one.
+const DoubleClickWithin = 3 * time.Second

@@ -50,9 +50,6 @@ func TestRequestGetsOnePlanWithItsOptions(t *testing.T) {
 		if err := e.Requests.Approve(ben, q.ID, ""); err == nil || !strings.Contains(err.Error(), "not ready") || e.Requests.MayDecide(ben, open[0]) {
 			t.Errorf("want no approval before the plan, got %v", err)
 		}
-		if again, err := e.Requests.SubmitOnce(ana, "infra", "site", model.Options{Hosts: []string{"web1"}, Answers: map[string]string{"token": "hunter22"}}, ""); err != nil || again.ID != q.ID {
-			t.Errorf("want a double click to return the first request, got %+v, %v", again, err)
-		}
 	})
 }
 

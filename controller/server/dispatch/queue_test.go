@@ -242,26 +242,9 @@ func TestFirstRunOfJobRunsAlone(t *testing.T) {
 	})
 }
 
-// TestDoubleClickCountsOnce: a double click is one run, and one interrupt. A program may ask for equal runs.
-func TestDoubleClickCountsOnce(t *testing.T) {
+func TestProgramMayRequestEqualRuns(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
-		form := func(a string) int64 {
-			t.Helper()
-			q, err := r.Requests.SubmitOnce(ana, "infra", "site", model.Options{Answers: map[string]string{"a": a}}, "")
-			if err != nil {
-				t.Fatal(err)
-			}
-			return q.ID
-		}
-		first := form("x")
-		if again, other := form("x"), form("y"); again != first || other == first {
-			t.Errorf("the first click is request %d, the second %d, another form %d", first, again, other)
-		}
-		*now = now.Add(core.DoubleClickWithin)
-		if later := form("x"); later == first {
-			t.Error("later the same form begins no run")
-		}
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
 		answers := model.Options{Answers: map[string]string{"a": "x"}}
 		if a, b := ask(ana, t, r, answers), ask(ana, t, r, answers); a.ID == b.ID {
 			t.Error("a program gets one run for two requests")

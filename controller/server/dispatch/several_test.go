@@ -27,7 +27,7 @@ func TestOnlyOneServerClaimsRun(t *testing.T) {
 	single, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	a, b := pair(t, single.Settings)
 	first := ask(ana, t, a, model.Options{})
-	second, err := b.Requests.SubmitOnce(ana, "infra", "site", model.Options{}, "another one")
+	second, err := b.Requests.Submit(ana, "infra", "site", model.Options{}, "another one")
 	must(t, err)
 	if !a.claims(t, first.ID) || b.claims(t, first.ID) || b.claims(t, second.ID) {
 		t.Error("not exactly one claim has succeeded")

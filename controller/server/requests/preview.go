@@ -3,10 +3,12 @@ package requests
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 )
 
@@ -31,34 +33,63 @@ type Preview struct {
 	Missing    model.Mismatch
 	// Keepable says with model.MismatchProject that the revision of the check can still be run.
 	Keepable bool
+	// Job is set with model.Binding.Keep. It is the job as that revision defines it.
+	Job *jobs.Job
+	// Invalid is why the options cannot be requested as they are, such as a missing answer, or nil.
+	Invalid error
 }
 
 // OfOptions returns the preview of what Submit would request with some options. It needs no secret
 // answers. If o.Binding names a check, only that one can make the prediction.
 func (pv Previews) OfOptions(ctx context.Context, project, job string, o model.Options) (*Preview, error) {
-	check, err := checkOf(o.Binding)
+	run, err := checkOf(o.Binding)
 	if err != nil {
 		return nil, err
 	}
 	// The effect is the same in check mode, which needs neither a window nor an approval.
 	o.Check, o.Force, o.PlanOnly, o.WithholdsSecrets = true, false, false, true
 	q, err := pv.draft(ctx, project, job, o, "")
+	if errors.As(err, new(model.UserError)) && !o.Binding.Keep {
+		return pv.ofInvalid(ctx, model.RunSpec{Project: project, Job: job, Options: o}, run, err), nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	if check == "" {
+	if run == "" {
 		return pv.Of(ctx, q)
 	}
 
-	was, err := pv.checkRequest(ctx, q.RunSpec, check)
+	check, err := pv.checkRequest(ctx, q.RunSpec, run)
 	if err != nil {
 		return nil, err
 	}
-	p, err := pv.previewBy(ctx, q, was)
-	if err == nil && p.Missing == model.MismatchProject {
-		p.Keepable = pv.hasContent(ctx, was)
+	p, err := pv.previewBy(ctx, q, check)
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+	p.Keepable = p.Missing == model.MismatchProject && pv.hasContent(ctx, check)
+	if o.Binding.Keep {
+		at, err := projectAt(pv.Projects, q, pv.Projects.Get(project))
+		if err != nil {
+			return nil, err
+		}
+		p.Job, err = at.Job(job)
+		return p, err
+	}
+	return p, nil
+}
+
+// ofInvalid returns the preview of options that the requester has yet to complete or correct. s has
+// only its job and those options. run is the check that they follow, or "".
+func (pv Previews) ofInvalid(ctx context.Context, s model.RunSpec, run string, why error) *Preview {
+	s.Definition = &model.Definition{}
+	s.Content, _, _ = pv.Projects.Content(pv.Projects.Get(s.Project)) // a directory may have no digest
+	p := withoutPrediction(s, model.MismatchNoCheck)
+	p.Invalid = why
+	if changed := pv.changedProject(ctx, s, run); changed != nil {
+		p.Missing, p.Keepable = changed.Mismatch, changed.Keepable
+	}
+	return p
 }
 
 // Of returns the preview of a request from NewRequest, or of one that awaits approval. Its

@@ -63,6 +63,30 @@ func (pv Previews) ConfirmStart(ctx context.Context, q *model.Request, spec mode
 	return model.Errorf("%s Nothing was run. Preview the run again.", why.Text())
 }
 
+// changedProject returns an error if a project has changed since a check, which may be "". It
+// explains why options that the check had are refused now. s has only its job.
+func (pv Previews) changedProject(ctx context.Context, s model.RunSpec, run string) *model.PreviewError {
+	if run == "" {
+		return nil
+	}
+	check, err := pv.checkRequest(ctx, s, run)
+	if err == nil {
+		s.Content, _, err = pv.Projects.Content(pv.Projects.Get(s.Project))
+	}
+	if err != nil || check.Options.Undo != nil || projectDigest(s) == projectDigest(check.RunSpec) {
+		return nil
+	}
+	return &model.PreviewError{Mismatch: model.MismatchProject, Check: run, Keepable: pv.hasContent(ctx, check)}
+}
+
+// ReasonToApply returns the reason that a run takes over from the check that it follows, or "".
+func ReasonToApply(check *model.Request) string {
+	if !check.Options.Check || check.Requester.Kind != model.ByUser || check.Options.PlanFor != 0 {
+		return ""
+	}
+	return check.Reason
+}
+
 func mismatchError(why model.Mismatch, check string) error {
 	if why == "" {
 		return nil
@@ -90,7 +114,6 @@ func (pv Previews) checkRequest(ctx context.Context, s model.RunSpec, run string
 	case check == nil || !IsOfJob(check, s.Project, s.Job) || !check.Options.Check:
 		return nil, model.Errorf("The run %.100s is not a check of this job that this server has started.", run)
 	}
-	check.Run = run // the request learns it a moment after the run has started
 	return check, nil
 }
 

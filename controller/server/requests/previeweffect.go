@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -15,7 +16,13 @@ import (
 // It leaves out what decides whether and when the spec runs: its rules, requester and reason. It
 // also leaves out secret answers, which a page does not have when it shows a preview.
 type effect struct {
-	project, values, options, hosts, revisions string
+	project string // the revision that defines the job
+	files   string // also those of another ref, and of the requirements
+	values  string
+	options string
+	hosts   string
+	// revisions are those that a rollback replaces.
+	revisions string
 }
 
 func effectOf(s model.RunSpec) effect {
@@ -25,12 +32,17 @@ func effectOf(s model.RunSpec) effect {
 		content.Branches = ""
 	}
 	return effect{
-		project:   digestOf(s.Project, s.Job, content, o.LaterInventory),
+		project:   projectDigest(s),
+		files:     digestOf(content),
 		values:    digestOf(publicAnswers(s), d.Vars, o.Alerts, o.Step),
 		options:   digestOf(o.Ref, d.Inventories, tagSet(d.Tags), tagSet(d.SkipTags), o.Command, o.Undo),
 		hosts:     digestOf(o.Limit, slices.Sorted(slices.Values(o.Hosts))),
 		revisions: rollbackDigest(o.Rollback),
 	}
+}
+
+func projectDigest(s model.RunSpec) string {
+	return digestOf(s.Project, s.Job, cmp.Or(s.Content.Base, s.Content.Commit), s.Content.Directory, s.Options.LaterInventory)
 }
 
 // differsInTasks says why the tasks of two effects may do different things on the same host, or "".
@@ -42,6 +54,8 @@ func (e effect) differsInTasks(other effect) model.Mismatch {
 		return model.MismatchValues
 	case e.options != other.options:
 		return model.MismatchOptions
+	case e.files != other.files:
+		return model.MismatchProject
 	}
 	return ""
 }
@@ -98,24 +112,24 @@ type token struct {
 }
 
 func (t token) String() string {
-	return strings.Join([]string{t.project, t.values, t.options, t.hosts, t.revisions, t.check}, ".")
+	return strings.Join([]string{t.project, t.files, t.values, t.options, t.hosts, t.revisions, t.check}, ".")
 }
 
 func parseToken(text string) (token, error) {
-	const fields, maxLength = 6, 200
+	const fields, maxLength = 7, 200
 
 	p := strings.SplitN(text, ".", fields)
 	if len(p) != fields || len(text) > maxLength {
 		return token{}, model.UserError("The token of the preview is malformed. Preview the run again.")
 	}
-	return token{effect{p[0], p[1], p[2], p[3], p[4]}, p[5]}, nil
+	return token{effect{p[0], p[1], p[2], p[3], p[4], p[5]}, p[6]}, nil
 }
 
 // differsFrom says why a spec is not the one that was shown, or returns "". Without a prediction,
 // the user has seen nothing that depends on the fields of the form, and so may edit them.
 func (t token) differsFrom(now effect) model.Mismatch {
 	switch why := t.differsInTasks(now); {
-	case why == model.MismatchProject, why != "" && t.check != "":
+	case t.project != now.project, why != "" && t.check != "":
 		return why
 	case t.revisions != now.revisions:
 		return model.MismatchRevisions

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // Which selects hosts of a run for a rerun.
@@ -44,7 +46,7 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	}
 	o = before.Options.Requestable()
 	o.Force = false
-	rs.dropStoredSecrets(before, &o)
+	rs.carryAnswers(before, &o)
 	if (which == All || which == "") && only == nil {
 		return before, o, nil
 	}
@@ -79,23 +81,56 @@ func (rs *Service) requestOfRun(ctx context.Context, run string) (*model.Request
 	if err != nil || q.FullName() != s.Job || !q.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
 		return nil, err
 	}
+	q.Run = run // the request learns it a moment after the run has started
 	return q, nil
 }
 
-// dropStoredSecrets makes a rerun ask again for the answers that were stored before their prompts
+// carryAnswers gives a rerun the prompt values of its run, also those that came from a default
+// which has changed since. It asks again for the answers that were stored before their prompts
 // became secret. Otherwise it would use another user's password.
-func (rs *Service) dropStoredSecrets(before *model.Request, o *model.Options) {
+func (rs *Service) carryAnswers(before *model.Request, o *model.Options) {
+	o.Answers, o.SecretAnswers = maps.Clone(o.Answers), slices.Clone(o.SecretAnswers)
 	_, j, err := rs.CurrentJob(before)
 	if err != nil { // submitting the rerun reports it
 		return
 	}
-	o.Answers, o.SecretAnswers = maps.Clone(o.Answers), slices.Clone(o.SecretAnswers)
+	j = j.With(j.Schedule(o.Schedule))
+	values := runspec.PromptValues(before.RunSpec)
 	for _, name := range j.PromptNames() {
-		if j.Prompts[name].Type == jobs.Secret && o.Answers[name] != "" {
+		prompt := j.Prompts[name]
+		text, had := values[name]
+		_, answered := o.Answers[name]
+		switch {
+		case prompt.Type == jobs.Secret && o.Answers[name] != "":
 			delete(o.Answers, name)
 			o.SecretAnswers = append(o.SecretAnswers, name)
+		case prompt.Type == jobs.Secret, answered, !had, o.Undo != nil:
+		case strings.Contains(text, record.Hidden), strings.Contains(text, "{{"): // an answer is never a template
+		case !isDefault(prompt, text):
+			if o.Answers == nil {
+				o.Answers = map[string]string{}
+			}
+			o.Answers[name] = text
 		}
 	}
+}
+
+func isDefault(prompt jobs.Prompt, text string) bool {
+	value, err := prompt.Value(text)
+	byDefault, _ := prompt.Value(prompt.DefaultText()) // nil if there is none
+	return err == nil && reflect.DeepEqual(value, byDefault)
+}
+
+// requireSecretsAgain refuses a rerun that lacks a secret answer of its run, even to an optional
+// prompt: the empty value would overwrite the good one on the hosts. given is from Rerun.
+func requireSecretsAgain(given model.Options, q *model.Request) error {
+	for _, name := range given.SecretAnswers {
+		if given.Undo == nil && q.Options.Answers[name] == "" && !slices.Contains(q.Options.SecretAnswers, name) {
+			return model.AtField("prompt."+name, model.Errorf(
+				"The value of the secret prompt %s is not stored. Enter it again: in the API under answers, or with -e in a terminal.", name))
+		}
+	}
+	return nil
 }
 
 // Participants returns the names of the hosts that the plays of a run selected.

@@ -2,8 +2,8 @@ package requests
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -29,51 +29,39 @@ type Service struct {
 
 // Submit requests a run for the user of ctx.
 func (rs *Service) Submit(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
-	return submit(ctx, rs, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) { return q, tx.AddRequest(ctx, q) })
-}
-
-// SubmitOnce is Submit for a form. A double click returns the first request.
-func (rs *Service) SubmitOnce(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
-	return submit(ctx, rs, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) {
-		recent, err := tx.RecentRequests(ctx, project, job, q.Requested.Add(-core.DoubleClickWithin))
-		if err != nil {
-			return nil, err
-		}
-		for _, first := range recent {
-			age := q.Requested.Sub(first.Requested).Abs()
-			if (first.State.Open() && age < core.DoubleClickWithin || first.State == model.RequestFinished && age < core.FinishedClickWithin) &&
-				first.WithoutPlan().Digest() == q.Digest() && maps.Equal(rs.Unseal(first), rs.Unseal(q)) {
-				return first, nil
-			}
-		}
-		return q, tx.AddRequest(ctx, q)
-	})
-}
-
-func submit(ctx context.Context, rs *Service, project, job string, o model.Options, reason string, add func(*store.Tx, *model.Request) (*model.Request, error)) (*model.Request, error) {
 	q, err := rs.Draft(ctx, project, job, o, reason)
 	if err != nil {
 		return nil, err
 	}
-	var stored *model.Request
-	if err := rs.DB.Update(ctx, func(tx *store.Tx) (err error) { stored, err = add(tx, q); return err }); err != nil {
+	if err := rs.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) }); err != nil {
 		return nil, fmt.Errorf("requesting a run: %w", err)
 	}
-	if stored == q {
-		rs.Announce(ctx, q)
-	}
-	return stored, nil
+	rs.Announce(ctx, q)
+	return q, nil
 }
 
 // Draft returns the request that Submit would store.
 func (rs *Service) Draft(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
-	o.WithholdsSecrets = false
-	q, err := rs.draft(ctx, project, job, o, reason)
+	previews := rs.Previews()
+	run, err := checkOf(o.Binding)
 	if err != nil {
 		return nil, err
 	}
-	rs.Previews().digestSecrets(q)
-	if err := rs.Previews().Bind(ctx, q, o.Binding); err != nil {
+	o.WithholdsSecrets = false
+	q, err := rs.draft(ctx, project, job, o, reason)
+	if errors.As(err, new(model.UserError)) && !o.Binding.Keep {
+		if changed := previews.changedProject(ctx, model.RunSpec{Project: project, Job: job}, run); changed != nil {
+			return nil, changed
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := requireSecretsAgain(o, q); err != nil {
+		return nil, err
+	}
+	previews.digestSecrets(q)
+	if err := previews.Bind(ctx, q, o.Binding); err != nil {
 		return nil, err
 	}
 	return q, nil

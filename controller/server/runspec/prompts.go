@@ -36,11 +36,15 @@ func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 			_, err = prompt.Value(text)
 		}
 		if err != nil {
-			return nil, model.Errorf("%s: %s.", name, err)
+			return nil, promptError(name, err)
 		}
 		answers[name] = prompt.Normalize(text)
 	}
 	return answers, nil
+}
+
+func promptError(name string, why any) error {
+	return model.AtField("prompt."+name, model.Errorf("%s: %s.", name, why))
 }
 
 // AddPrompts adds the values of a job's prompts to its definition.
@@ -51,7 +55,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		answered := slices.Contains(o.SecretAnswers, name)
 		if prompt.DeclaredSecret() {
 			if prompt.Needed && !maySkipSecrets && !answered {
-				return model.Errorf("%s: a value is required.", name)
+				return promptError(name, "a value is required")
 			}
 			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
 			continue
@@ -73,7 +77,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		if v == nil || text != prompt.DefaultText() || prompt.Type == jobs.Multiselect || prompt.Type == jobs.Bool { // the default no is read as a string
 			var err error
 			if v, err = prompt.Value(text); err != nil {
-				return model.Errorf("%s: %s.", name, err)
+				return promptError(name, err)
 			}
 			variable = v
 			if len(prompt.Choices) == 0 { // the project wrote the choices
@@ -86,7 +90,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		}
 		shown, err := json.Marshal(Masked(name, v))
 		if err != nil {
-			return model.Errorf("%s: %s.", name, err)
+			return promptError(name, err)
 		}
 		d.ExtraVars[name], d.Prompts[name] = variable, model.PromptValue{Value: shown, Position: i + 1}
 	}

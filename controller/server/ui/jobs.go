@@ -35,11 +35,10 @@ type jobPage struct {
 	On         requests.Which // on these of its hosts
 	Chosen     model.Options  // the resulting options, including the hosts
 	Command    *model.Command // for ad-hoc commands
-	Expected   *expected      // what would probably change; nil: no check says so
+	Preview    jobPreview
 	Modules    []string
 	Launch     model.Options // the answers and launch options in the form
 	Reason     string
-	Mistake    string
 	Anyway     bool              // outside its windows
 	Asked      []*model.Request  // the last that had no run, and those that wait for one
 	Coming     []scheduler.Times // by its schedules
@@ -83,13 +82,16 @@ func (p *jobPages) repeats(ctx context.Context, page *jobPage) error {
 	if page.Again == "" {
 		return nil
 	}
-	o, err := p.rerunOptions(ctx, page.Project, page.Job.Name, page)
+	before, o, err := p.rerunOptions(ctx, page.Project, page.Job.Name, page)
 	if err != nil {
 		return err
 	}
 	page.Chosen, page.Job = o, page.Job.With(page.Job.Schedule(o.Schedule))
-	if page.Launch.Answers == nil {
-		page.Launch = o
+	if page.Launch.Answers == nil { // the form has not been sent yet
+		page.Launch, page.Reason = o, requests.ReasonToApply(before)
+		if o.Check {
+			page.Preview.Check = before.Run
+		}
 	}
 	if page.Command == nil {
 		page.Command = o.Command
@@ -97,15 +99,16 @@ func (p *jobPages) repeats(ctx context.Context, page *jobPage) error {
 	return nil
 }
 
-// rerunOptions returns the options of the run that a page repeats, which must be a run of its job.
-func (p *jobPages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (model.Options, error) {
+// rerunOptions returns the request and the options of the run that a page repeats, which must be a
+// run of its job.
+func (p *jobPages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (*model.Request, model.Options, error) {
 	before, o, err := p.Services.Requests.Rerun(ctx, page.Again, page.On, nil)
 	if err == nil && (before.Project != project || before.Job != job) {
 		err = model.UserError("That run belongs to another job.")
 	} else if err == nil && o.Undo != nil {
 		err = model.UserError("That run is an undo. Repeat it from its own page.")
 	}
-	return o, err
+	return before, o, err
 }
 
 func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, page *jobPage) error {
@@ -127,7 +130,10 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	if page.Job.Adhoc != nil {
 		page.Modules = slices.Concat(page.Job.Adhoc.Modules, jobs.OnHosts())
 		if page.Command == nil {
-			page.Command = &model.Command{Module: "command", Pattern: page.Limit}
+			page.Command = &model.Command{Pattern: page.Limit}
+			if slices.Contains(page.Modules, "command") {
+				page.Command.Module = "command"
+			}
 			if page.Selection != nil {
 				page.Command.Pattern = "all"
 			}
@@ -178,13 +184,12 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	if err == nil {
 		page.Watching, err = p.jobWatching(r.Context(), page)
 	}
-	if err == nil && page.Preselected() && page.Job.Adhoc == nil {
-		page.Expected, err = p.expect(r, full, page)
+	if err == nil {
+		err = p.addPreview(r.Context(), page)
 	}
 	if err == nil && !page.Preselected() {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
 		page.Findings = p.withOwnDiffs(r.Context(), page.Findings)
-		page.FoundBy = p.otherPromptValues(r, page.Job, page.Findings)
 	}
 	if err != nil {
 		return err

@@ -59,6 +59,7 @@ type promptField struct {
 	jobs.Prompt
 	Name, Label, Given string
 	Range              string // Min and Max in words
+	Note               string // why it does not have the earlier value
 	Options            []selectOption
 }
 
@@ -76,25 +77,68 @@ func (page *jobPage) PromptFields() (fields []promptField) {
 		if f.Given, given = page.Launch.Answers[name]; !given {
 			f.Given = p.DefaultText()
 		}
-		selected := []string{f.Given}
-		switch p.Type {
-		case jobs.Secret:
-			f.Given = ""
-			if !p.DeclaredSecret() { // an empty field selects the default, not the earlier answer
-				f.Needed = (p.Needed && p.Default == nil) || slices.Contains(page.Chosen.SecretAnswers, name)
-			}
-		case jobs.Multiselect:
-			selected = p.Selected(f.Given)
-		case jobs.Bool:
-			v, _ := p.Value(f.Given) // an invalid answer shows as no
-			f.Options = []selectOption{{"false", "no", false}, {"true", "yes", v == true}}
+		if p.Type == jobs.Secret {
+			f.Given, f.Needed = "", p.Needed && p.Default == nil // an empty field selects the default
 		}
-		for _, c := range p.Choices {
-			f.Options = append(f.Options, selectOption{c, c, slices.Contains(selected, c)})
+		if page.asksAgain(name) {
+			f.Given, f.Needed, f.Note = "", true, "The earlier value is not stored. Enter it again."
+		}
+
+		switch p.Type {
+		case jobs.Multiselect:
+			f.addCheckboxes()
+		case jobs.Choice:
+			f.addChoices(f.Given, p.Choices, p.Choices)
+		case jobs.Bool:
+			chosen := f.Given
+			if v, err := p.Value(f.Given); err == nil && (f.Given != "" || !f.Needed) {
+				chosen = fmt.Sprint(v)
+			}
+			f.addChoices(chosen, []string{"false", "true"}, []string{"no", "yes"})
 		}
 		fields = append(fields, f)
 	}
 	return fields
+}
+
+// addChoices adds the options of a list. Unless one of them is chosen, an empty one comes first,
+// since a browser would select the first choice: a rerun in staging would go to production.
+func (f *promptField) addChoices(chosen string, values, labels []string) {
+	if f.Needed = !slices.Contains(values, chosen); f.Needed {
+		f.Options = []selectOption{{"", "Choose…", true}}
+		if chosen != "" {
+			f.Note = fmt.Sprintf("The earlier value %.100q is no longer a choice.", chosen)
+		}
+	}
+	for i, value := range values {
+		f.Options = append(f.Options, selectOption{value, labels[i], value == chosen})
+	}
+}
+
+// addCheckboxes adds the options of a multiselect prompt. An earlier selection that is no longer a
+// choice stays ticked, so that the form is refused until the user gives it up.
+func (f *promptField) addCheckboxes() {
+	selected := f.Selected(f.Given)
+	for _, c := range f.Choices {
+		f.Options = append(f.Options, selectOption{c, c, slices.Contains(selected, c)})
+	}
+	for _, c := range selected {
+		if !slices.Contains(f.Choices, c) {
+			f.Options = append(f.Options, selectOption{c, c + " (no longer a choice)", true})
+		}
+	}
+}
+
+// ModuleOptions returns the choices of the module of an ad hoc command.
+func (page *jobPage) ModuleOptions() (options []selectOption) {
+	chosen := page.Command.Module
+	for _, name := range page.Modules {
+		options = append(options, selectOption{name, name, name == chosen})
+	}
+	if chosen != "" && !slices.Contains(page.Modules, chosen) { // its arguments must not go to another module
+		options = append(options, selectOption{chosen, chosen + " (not allowed)", true})
+	}
+	return options
 }
 
 func promptRange(p jobs.Prompt) string {

@@ -10,56 +10,8 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/requests"
 	"volant/controller/server/runspec"
 )
-
-// submit requests a run from the form on a job's page.
-func (p *jobPages) submit(w http.ResponseWriter, r *http.Request) error { return p.submitOn(w, r, nil) }
-
-// submitOn is submit, limited to a selection of hosts unless that is nil.
-func (p *jobPages) submitOn(w http.ResponseWriter, r *http.Request, selected *selection) error {
-	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
-	if what := form.Get("what"); what != "run" && what != "check" { // a partial form starts nothing
-		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
-	}
-	page := &jobPage{
-		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: requests.Which(form.Get("on")),
-		Reason: form.Get("reason"), Anyway: form.Get("anyway") != "",
-	}
-	o := model.Options{Limit: page.Limit}
-	var err error
-	if page.Again != "" {
-		if o, err = p.rerunOptions(r.Context(), project, job, page); err != nil {
-			return err
-		}
-	}
-	page.Selection = selected
-	if selected != nil {
-		o.Hosts = selected.Hosts
-	}
-	if form.Has("module") {
-		c := model.Command{}
-		if o.Command != nil { // a rerun keeps the options that the form lacks
-			c = *o.Command
-		}
-		c.Pattern, c.Module, c.Args, c.Become = strings.TrimSpace(form.Get("pattern")), form.Get("module"), form.Get("args"), form.Get("become") != ""
-		page.Command = &c
-	}
-	o.Check, o.Force, o.Command = form.Get("what") == "check", page.Anyway, page.Command
-	readLaunch(form, &o)
-	page.Launch = o
-	q, err := p.Services.Requests.SubmitOnce(r.Context(), project, job, o, page.Reason)
-	switch {
-	case errors.As(err, new(model.UserError)):
-		page.Mistake = err.Error()
-		return p.showJob(w, r, http.StatusUnprocessableEntity, page)
-	case err != nil:
-		return err
-	default:
-		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
-	}
-}
 
 // pause holds all runs, or resumes them.
 func (p *jobPages) pause(w http.ResponseWriter, r *http.Request) error {

@@ -117,7 +117,7 @@ func (p *runPages) undo(w http.ResponseWriter, r *http.Request) error {
 	if page.Of == nil {
 		err = model.UserError(page.Refusal)
 	} else if err = page.read(r.PostForm); err == nil {
-		q, err = p.Services.Requests.SubmitOnce(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
+		q, err = p.Services.Requests.Submit(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
 	}
 	switch {
 	case errors.As(err, new(model.UserError)):
