@@ -48,6 +48,7 @@ func (pv Previews) ConfirmStart(ctx context.Context, q *model.Request, spec mode
 	if o.Previewed == nil || o.Parent != nil || o.PlanFor != 0 {
 		return nil
 	}
+	ctx = model.Unrestricted(ctx) // the queue acts for no user
 	check, err := pv.checkRequest(ctx, spec, o.Previewed.Check)
 	if err != nil {
 		return err

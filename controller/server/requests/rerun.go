@@ -1,8 +1,10 @@
 package requests
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -105,8 +107,7 @@ func (rs *Service) carryAnswers(before *model.Request, o *model.Options) {
 			delete(o.Answers, name)
 			o.SecretAnswers = append(o.SecretAnswers, name)
 		case prompt.Type == jobs.Secret, answered, !had, o.Undo != nil:
-		case strings.Contains(text, record.Hidden), strings.Contains(text, "{{"): // an answer is never a template
-		case !isDefault(prompt, text):
+		case hadOtherDefault(prompt, before.Definition.Prompts[name].Value, text):
 			if o.Answers == nil {
 				o.Answers = map[string]string{}
 			}
@@ -115,10 +116,19 @@ func (rs *Service) carryAnswers(before *model.Request, o *model.Options) {
 	}
 }
 
-func isDefault(prompt jobs.Prompt, text string) bool {
+// hadOtherDefault reports whether a prompt had a default that is no longer its default, and that an
+// answer can stand for. An answer is never a template or a structure. text is stored as an answer.
+func hadOtherDefault(prompt jobs.Prompt, stored json.RawMessage, text string) bool {
+	isStructure := bytes.HasPrefix(stored, []byte("{")) || (bytes.HasPrefix(stored, []byte("[")) && prompt.Type != jobs.Multiselect)
+	if isStructure || strings.Contains(text, record.Hidden) || strings.Contains(text, "{{") || strings.Contains(text, "{%") {
+		return false
+	}
+	if now, err := json.Marshal(prompt.Default); err == nil && bytes.Equal(now, stored) {
+		return false
+	}
 	value, err := prompt.Value(text)
 	byDefault, _ := prompt.Value(prompt.DefaultText()) // nil if there is none
-	return err == nil && reflect.DeepEqual(value, byDefault)
+	return err != nil || !reflect.DeepEqual(value, byDefault)
 }
 
 // requireSecretsAgain refuses a rerun that lacks a secret answer of its run, even to an optional

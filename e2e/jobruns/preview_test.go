@@ -1,0 +1,231 @@
+package jobruns_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var previewSeed = flag.Uint64("preview-seed", 1, "the seed of TestHostsGetWhatWasPreviewedOrNothing")
+
+const (
+	inStaging      = `{"answers": {"env": "staging"}}`
+	checkInStaging = `{"answers": {"env": "staging"}, "check": true, "reason": "Ticket 7"}`
+)
+
+// previewButton shows a preview of a project's job. It returns the hosts of the preview, and the
+// click that follows it.
+type previewButton struct {
+	name string
+	show func(s *previewSite, project string) (hosts []string, click func())
+}
+
+// clickOn returns the click on Run, after it has confirmed that the page shows the state.
+func (s *previewSite) clickOn(f pageForm) func() {
+	s.t.Helper()
+	expectTexts(s.t, "the preview", f.page, "+"+strings.TrimSpace(s.state.filesFor([]string{"web1"})["web1"]), "Migrate")
+	return func() { s.press(f, "run") }
+}
+
+// callWith returns the call of an operation with the token of its preview.
+func (s *previewSite) callWith(route, body string) (hosts []string, click func()) {
+	s.t.Helper()
+	p := s.must("ben", route+"/preview", body)
+	if p.Prediction == nil {
+		s.t.Fatalf("expected a prediction for %s", route)
+	}
+	return p.Prediction.Hosts, func() { s.send("ben", route, fmt.Sprintf(`{"shown": %q, %s`, p.Shown, body[1:])) }
+}
+
+// earlierRun returns a real run, whose files are removed and then previewed again.
+func (s *previewSite) earlierRun(project string) string {
+	s.t.Helper()
+	run := s.run(project+"/site", inStaging)
+	s.takeFiles()
+	s.run(project+"/site", checkInStaging)
+	return run
+}
+
+var previewButtons = []previewButton{
+	{"Apply", func(s *previewSite, project string) ([]string, func()) {
+		return s.state.hosts, s.clickOn(s.launchForm("/runs/" + s.run(project+"/site", checkInStaging) + "/again/all"))
+	}},
+	{"Rerun", func(s *previewSite, project string) ([]string, func()) {
+		return s.state.hosts, s.clickOn(s.launchForm("/runs/" + s.earlierRun(project) + "/again/all"))
+	}},
+	{"a selection", func(s *previewSite, project string) ([]string, func()) {
+		s.run(project+"/site", checkInStaging)
+		_, page := s.post("ben", "/jobs", url.Values{"job": {project + "/site"}, "host": {"web1"}})
+		f := s.formOf(page, `name="what"`)
+		f.fields.Set("prompt.env", "staging")
+		f.fields.Set("what", "current")
+		_, page = s.post("ben", f.action, f.fields)
+		return []string{"web1"}, s.clickOn(s.formOf(page, `name="what"`))
+	}},
+	{"apply-check", func(s *previewSite, project string) ([]string, func()) {
+		check := s.run(project+"/site", checkInStaging)
+		return s.state.hosts, func() { s.send("ben", "POST /runs/"+check+"/apply", "{}") }
+	}},
+	{"launch-job", func(s *previewSite, project string) ([]string, func()) {
+		s.run(project+"/site", checkInStaging)
+		return s.callWith("POST /jobs/"+project+"/site/launch", `{"limit": "web2", "answers": {"env": "staging"}}`)
+	}},
+	{"rerun", func(s *previewSite, project string) ([]string, func()) {
+		return s.callWith("POST /runs/"+s.earlierRun(project)+"/rerun", `{"on": "all"}`)
+	}},
+}
+
+// previewChanges are what can change after a preview, by name.
+var previewChanges = map[string]func(s *previewSite, project string){
+	"nothing":               func(*previewSite, string) {},
+	"the playbook":          func(s *previewSite, project string) { s.state.release++; s.writeProject(project) },
+	"a prompt's definition": func(s *previewSite, project string) { s.state.choices = "production, test"; s.writeProject(project) },
+	"a host variable":       func(s *previewSite, _ string) { s.state.tier++; s.writeOutside() },
+	"the list of hosts":     func(s *previewSite, _ string) { s.state.hosts = []string{"web1", "web2", "web3"}; s.writeOutside() },
+	"a secret":              func(s *previewSite, _ string) { s.state.secret++; s.writeOutside() },
+	"a right":               func(s *previewSite, _ string) { s.setRole("viewer") },
+}
+
+// TestHostsGetWhatWasPreviewedOrNothing makes each change before a click and while its request is
+// queued, in git and in a directory. The seed decides their order and their buttons.
+func TestHostsGetWhatWasPreviewedOrNothing(t *testing.T) {
+	s, random := newPreviewSite(t), rand.New(rand.NewPCG(*previewSeed, 0)) //nolint:gosec // it must be repeatable
+	var trials []previewTrial
+	for _, change := range slices.Sorted(maps.Keys(previewChanges)) {
+		for _, project := range []string{"git", "dir"} {
+			trials = append(trials, previewTrial{project: project, change: change}, previewTrial{project: project, change: change, queued: true})
+		}
+	}
+	random.Shuffle(len(trials), func(i, j int) { trials[i], trials[j] = trials[j], trials[i] })
+	for i, trial := range trials {
+		trial.button = previewButtons[i%len(previewButtons)]
+		s.try(trial)
+	}
+}
+
+type previewTrial struct {
+	project, change string
+	queued          bool // the change follows the click
+	button          previewButton
+}
+
+func (s *previewSite) try(trial previewTrial) {
+	s.state.choices, s.state.hosts = "production, staging", []string{"web1", "web2"}
+	s.writeProject(trial.project)
+	s.writeOutside()
+	hosts, click := trial.button.show(s, trial.project)
+	shown := s.state.filesFor(hosts)
+
+	s.must("ana", "PUT /pause", `{"reason": "A change is under way"}`)
+	if trial.queued {
+		click()
+	}
+	previewChanges[trial.change](s, trial.project)
+	if !trial.queued {
+		click()
+	}
+	s.must("ana", "DELETE /pause", "")
+	q := s.ended(s.lastRequest())
+	s.setRole("operator")
+
+	// A refusal must have a cause: a queued request keeps its commit, and a limit excludes a new host.
+	changesProject := trial.change == "the playbook" || trial.change == "a prompt's definition"
+	mustRun := trial.change == "nothing" || (changesProject && trial.queued && trial.project == "git") || (trial.change == "the list of hosts" && len(hosts) == 1)
+	mustNotRun := trial.change == "a right"
+	if got := s.takeFiles(); ((mustRun || len(got) > 0) && !maps.Equal(got, shown)) || (mustNotRun && len(got) > 0) {
+		s.t.Errorf("seed %d: %s in %s, with a change of %s (queued: %t): the preview showed %q, the hosts got %q, and the last request is %+v",
+			*previewSeed, trial.button.name, trial.project, trial.change, trial.queued, shown, got, q)
+	}
+}
+
+// TestUserChoosesThePreviewedRevision: only a job with approvals has a copy of its directory.
+func TestUserChoosesThePreviewedRevision(t *testing.T) {
+	s := newPreviewSite(t)
+	for _, job := range []string{"git/site", "dir/guarded", "dir/site"} {
+		project, _, _ := strings.Cut(job, "/")
+		s.state.choices = "production, staging"
+		s.writeProject(project)
+		check, shown := s.run(job, checkInStaging), s.state.filesFor(s.state.hosts)
+		f := s.launchForm("/runs/" + check + "/again/all")
+		previewChanges["the playbook"](s, project)
+		previewChanges["a prompt's definition"](s, project)
+
+		f = s.formOf(s.press(f, "run"), `name="what"`)
+		expectTexts(t, job, f.page, "Nothing was run", "The project has changed")
+		expectNoTexts(t, job, f.page, `value="run"`)
+		if r := s.send("ben", "POST /runs/"+check+"/apply", "{}"); r.Status != http.StatusConflict {
+			t.Errorf("%s: expected a conflict, got %d: %s", job, r.Status, r.Body)
+		}
+		if job == "dir/site" {
+			expectTexts(t, job, f.page, "no longer has the previewed files")
+			expectTexts(t, job, s.send("ben", "POST /runs/"+check+"/apply", `{"previewed_revision": true}`).Body, "no longer has the previewed files")
+			continue
+		}
+
+		s.press(s.formOf(s.press(f, "previewed"), `name="what"`), "run")
+		id := s.lastRequest()
+		if job == "dir/guarded" {
+			s.must("ana", fmt.Sprint("POST /requests/", id, "/approve"), fmt.Sprintf(`{"digest": %q}`, s.must("ana", fmt.Sprint("GET /requests/", id), "").Digest))
+		}
+		if q := s.ended(id); q.Reason != "Ticket 7" || q.Error != "" {
+			t.Errorf("%s: expected a run with the reason of its check, got %+v", job, q)
+		}
+		s.expectFiles(job, shown)
+	}
+}
+
+func TestEditedFormDoesNotRunUnderThePrediction(t *testing.T) {
+	s := newPreviewSite(t)
+	check := s.run("dir/site", `{"answers": {"env": "staging", "pin": "-first-pin"}, "check": true, "limit": "web1"}`)
+	for _, c := range []struct{ env, pin, want string }{
+		{"production", "-first-pin", "other prompt values"},
+		{"staging", "-other-pin", "other values for the secret prompts"},
+		{"staging", "", "pin is not stored"},
+	} {
+		f := s.launchForm("/runs/" + check + "/again/all")
+		expectNoTexts(t, "the preview on web1", f.page, "web2")
+		f.fields.Set("prompt.env", c.env)
+		f.fields.Set("prompt.pin", c.pin)
+		expectTexts(t, c.env+c.pin, s.press(f, "run"), c.want)
+	}
+	for _, answers := range []string{`{}`, `{"pin": ""}`} {
+		expectTexts(t, answers, s.send("ben", "POST /runs/"+check+"/rerun", `{"answers": `+answers+`}`).Body, "pin is not stored")
+	}
+	if id := s.lastRequest(); id != 1 {
+		t.Fatalf("expected no request after the check, got %d", id)
+	}
+
+	s.ended(s.must("ben", "POST /runs/"+check+"/apply", `{"answers": {"pin": "-first-pin"}}`).ID)
+	want := s.state.filesFor([]string{"web1"})
+	want["web1.secret"] += "-first-pin"
+	s.expectFiles("with the values of the check", want)
+}
+
+func TestRerunNeverReplacesAValue(t *testing.T) {
+	s := newPreviewSite(t)
+	if env := s.launchForm("/jobs/dir/site").fields.Get("prompt.env"); env != "" {
+		t.Errorf("expected no preselected choice, got %q", env)
+	}
+	setDefault := func(env string) {
+		s.write(map[string]string{"volant.yml": strings.Replace(fmt.Sprintf(previewJobs, s.state.choices), "]}", "], default: "+env+"}", 1)})
+	}
+	setDefault("staging")
+	run := s.run("dir/site", "{}")
+	s.takeFiles()
+	setDefault("production")
+	s.ended(s.must("ben", "POST /runs/"+run+"/rerun", "{}").ID)
+	s.expectFiles("after the default has changed", s.state.filesFor(s.state.hosts))
+
+	previewChanges["a prompt's definition"](s, "dir")
+	f := s.launchForm("/runs/" + run + "/again/all")
+	expectTexts(t, "the form", f.page, `"staging" is no longer a choice`)
+	expectTexts(t, "the form as it is", s.press(f, "run"), "is not one of")
+	expectTexts(t, "the API", s.send("ben", "POST /runs/"+run+"/rerun", "{}").Body, "is not one of")
+	s.expectFiles("after the choice was removed", map[string]string{})
+}
