@@ -174,7 +174,8 @@ func groupItems(r *record.Report, lines func(*record.Undone) []summary.Line) []*
 			g.add(u.Host, key)
 		}
 	}
-	for _, u := range r.Undone {
+	byHost := func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) }
+	for _, u := range slices.SortedStableFunc(slices.Values(r.Undone), byHost) { // not as they finished
 		reason := groupKey{Change: wire.Change{Note: u.Reason}, status: wire.UndoNotReversed}
 		if u.NotReached {
 			reason.result.Did = "not reached"
