@@ -175,7 +175,7 @@ suite() {
   hosts)
     VOLANT_SYSTEMD_LAB=1 without_skips hosts "select scripts/skips.txt system" -parallel 4 \
       ./e2e/{undo,journeys,undo/truth,week,browser,undo/property,image} ./hostagent/modules \
-      ./e2e/{multiserver,rollouts,lock,visibility} ./bootstrap ./e2e/agent ./hostagent/watch
+      ./e2e/{multiserver,rollouts,pageflows,lock,visibility} ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
   promises) VOLANT_SYSTEMD_LAB=1 without_skips promises "promises scripts/skips.txt scripts/promises.txt" -parallel 4 ;;
   postgres)

@@ -98,13 +98,13 @@ func (u *team) restartWithBacklog() {
 func (u *team) pair() []*Node { return []*Node{u.first, u.join()} }
 
 // runOn drains all servers but one.
-func (u *team) runOn(runner *Node) {
-	for _, n := range u.Nodes {
+func (s *Site) runOn(runner *Node) {
+	for _, n := range s.Nodes {
 		action := "/drain"
 		if n == runner {
 			action = "/undrain"
 		}
-		u.must(runner.call("/api/v2/servers/"+n.id+action, "{}", nil))
+		s.must(runner.call("/api/v2/servers/"+n.id+action, "{}", nil))
 	}
 }
 
