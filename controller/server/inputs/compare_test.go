@@ -198,7 +198,13 @@ func TestSnapshotOfFormat1OpensWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := Encode(newWorld().report(true, true)); text != strings.TrimSpace(string(stored)) {
+	if _, err := Decode(string(stored)); err != nil {
+		t.Fatal(err)
+	}
+
+	// The key in_sync repeats the facts of the hosts, so it is no longer written.
+	want := strings.Replace(strings.TrimSpace(string(stored)), `"in_sync":"0-2",`, "", 1)
+	if text := Encode(newWorld().report(true, true)); text != want {
 		t.Errorf("expected the stored text, without the host db, got %s", text)
 	}
 }

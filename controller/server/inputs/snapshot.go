@@ -19,12 +19,10 @@ type stored struct {
 	Groups map[string]string `json:"groups,omitempty"`
 	// Reached are the hosts of the run that answered, and Failed those that failed or did not
 	// answer.
-	Reached string `json:"reached,omitempty"`
-	Failed  string `json:"failed,omitempty"`
-	Check   bool   `json:"check,omitempty"`
-	// InSync are the hosts on which a check has found nothing to change.
-	InSync string       `json:"in_sync,omitempty"`
-	Reads  record.Reads `json:"reads"`
+	Reached string       `json:"reached,omitempty"`
+	Failed  string       `json:"failed,omitempty"`
+	Check   bool         `json:"check,omitempty"`
+	Reads   record.Reads `json:"reads"`
 	unreadValues
 	// UnreadBy has the values with a heldValue.reader.
 	UnreadBy map[string]*unreadValues `json:"unread_by,omitempty"`
@@ -55,7 +53,7 @@ type Snapshot struct {
 	unreadInputs map[input]bool          // of any host
 
 	// These are sorted lists of hosts, in the maps by what they have read.
-	reached, failed, inSync, hidden       []string
+	reached, failed, hidden               []string
 	variables, groups, peers, environment map[string][]string
 	stores                                map[string][]string
 }
@@ -150,7 +148,7 @@ func newStored(r *record.Report) *stored {
 		s.Reads.Values[name] = convertAll(digests)
 	}
 
-	var reached, failed, inSync []string
+	var reached, failed []string
 	for _, h := range r.Recaps() {
 		state := h.State()
 		if state != record.StateUnreachable || h.OK > 0 {
@@ -159,13 +157,9 @@ func newStored(r *record.Report) *stored {
 		if state == record.StateUnreachable || state == record.StateFailed {
 			failed = append(failed, h.Host)
 		}
-		if state == record.StateOK && r.Check && ranToItsEnd(r) {
-			inSync = append(inSync, h.Host)
-		}
 	}
 	s.Reached = rangesOf(reached, place)
 	s.Failed = rangesOf(failed, place)
-	s.InSync = rangesOf(inSync, place)
 	return s
 }
 
@@ -174,10 +168,6 @@ func readsOf(r *record.Report) *record.Reads {
 		return &record.Reads{}
 	}
 	return r.Reads
-}
-
-func ranToItsEnd(r *record.Report) bool {
-	return slices.Contains([]record.State{record.StateOK, record.StateChanged, record.StateSomeFailed, record.StateSomeUnreachable}, r.State)
 }
 
 // relevantHosts returns stored.Hosts.
@@ -249,7 +239,7 @@ func (s *stored) snapshot() *Snapshot {
 	out := &Snapshot{
 		Check:     s.Check,
 		inventory: NewInventory(listing, slices.Collect(maps.Keys(s.Reads.Variables))), secrets: map[secretUse]string{},
-		reached: hosts(s.Reached), failed: hosts(s.Failed), inSync: hosts(s.InSync), hidden: hosts(s.Reads.Hidden),
+		reached: hosts(s.Reached), failed: hosts(s.Failed), hidden: hosts(s.Reads.Hidden),
 		variables: readers(s.Reads.Variables), groups: readers(s.Reads.Groups), peers: readers(s.Reads.Peers),
 		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable, handlers: s.Reads.Handlers, unread: s.unreadByHost(),
 		handlerHosts: newTaskReaders(s.Reads.ByHandlers, s.Hosts), onlyFailed: newTaskReaders(s.Reads.OnlyFailed, s.Hosts),
@@ -355,9 +345,6 @@ func (s *Snapshot) Contradicts(inv *Inventory) bool { return s.inventory.contrad
 
 // Had reports whether a host of the run was in its inventory.
 func (s *Snapshot) Had(host string) bool { return s.inventory.Has(host) }
-
-// InSync reports whether the run is a check that has found nothing to change on a host.
-func (s *Snapshot) InSync(host string) bool { return contains(s.inSync, host) }
 
 // Lists reports whether the run has seen a host as a member of a group that it is still in.
 func (s *Snapshot) Lists(host string, now *Inventory) bool {

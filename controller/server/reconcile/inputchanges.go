@@ -38,7 +38,7 @@ func (e *evidence) inputsOf(host string) hostInputs {
 	in := hostInputs{applied: e.changesSince(run.Run, withInventory), last: e.changesSince(r.Run, withInventory), visitedSince: r.Run > run.Run}
 	switch {
 	case !in.visitedSince || in.last == nil:
-	case in.last.InSync(host):
+	case in.last.Check && r.Facts.Last.Found == model.HostInSync: // also one that would only reload
 		in.check = in.last
 	case !in.last.Check && r.Found() == model.HostInSync: // it has ended since the revisions were read
 		in.applied = in.last
