@@ -241,7 +241,7 @@ func TestBadBodyChangesNothing(t *testing.T) {
 			continue
 		case strings.Contains(route, "/api/"):
 			bodies = documents
-		case route == "POST /runs/99/again", route == "POST /jobs", route == "POST /jobs/99/99/hosts": // they have a higher limit
+		case route == "POST /runs/99/again", route == "POST /jobs", route == "POST /jobs/99/99/hosts", route == "POST /jobs/99/99/remediate": // they have a higher limit
 			bodies = append([]body{{formType, strings.Repeat("on=1&", 4<<20/5+1), http.StatusRequestEntityTooLarge}}, forms[1:]...)
 		}
 		for _, b := range bodies {

@@ -96,7 +96,7 @@ func (r *remote) act(ctx context.Context, method, path string, body any, done st
 }
 
 // submit requests a run, and prints the request without waiting for it.
-func (r *remote) submit(ctx context.Context, path string, in input) error {
+func (r *remote) submit(ctx context.Context, path string, in any) error {
 	return printResult(ctx, r, http.MethodPost, path, in, func(q request) error {
 		return r.printLines(slices.Concat([]string{q.summary()}, q.Warnings, []string{fmt.Sprintf("%s/requests/%d", r.URL, q.ID)})...)
 	})

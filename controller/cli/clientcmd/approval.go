@@ -30,8 +30,8 @@ type approval struct {
 		Subject         string    `json:"commit_subject"`
 		Author          string    `json:"commit_author"`
 		Expires         time.Time `json:"expires_at"`
-		LastCheck       run       `json:"last_check"`
-		WindowsClosed   bool      `json:"windows_closed"`
+		Preview         preview
+		WindowsClosed   bool `json:"windows_closed"`
 
 		NotUndoable []plan.Irreversible `json:"not_undoable"`
 		NoUndoData  []plan.Irreversible `json:"no_undo_data"` // without tasks
@@ -66,17 +66,7 @@ func (q *request) overview() *details {
 	for i, wave := range review.Waves {
 		d.add(fmt.Sprint("Stage ", i+1), wave.Name+": "+cmp.Or(wave.Team, hostrange.Join(wave.Hosts)))
 	}
-	if check := review.LastCheck; check.ID != "" {
-		parts := []string{check.ID, check.status()}
-		if check.Limit != "" {
-			parts = append(parts, "limit "+model.LimitText(check.Limit))
-		}
-		bothKnown := q.Content.Commit != "" && check.Commit != ""
-		if bothKnown && check.Commit != q.Content.Commit {
-			parts = append(parts, "at another commit")
-		}
-		d.add("Last check", parts...)
-	}
+	review.Preview.addTo(d)
 	if !review.Expires.IsZero() {
 		d.add("Expires", localTime(review.Expires))
 	}

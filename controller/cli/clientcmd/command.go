@@ -46,6 +46,7 @@ var RequestsCommand = &cli.Command{
 			{Name: "list", Aliases: []string{""}, Options: listFlags, Summary: "list the newest requests (the default)"},
 			{Name: "show", Args: "ID", Options: "on json", Summary: "show what a request runs, and its digest", Text: "Includes its plan while it awaits approval, except with --json."},
 			{Name: "approve", Args: "ID", Options: "on json digest", Summary: "approve a request", Text: "On a terminal, it shows the request and asks for confirmation. Otherwise, and with --json, it requires the digest that volant requests show printed. The server accepts the approval only for the request as it was shown. To approve a manual gate or the undo of a pipeline, use volant pipeline approve."},
+			{Name: "preview", Args: "ID", Options: "on json", Summary: "request a check of a request that awaits approval", Text: "Once it has finished, volant requests show has its changes."},
 			{Name: "reject", Args: "ID", Options: "on json reason", Summary: "reject a request"},
 			{Name: "cancel", Args: "ID", Options: "on json", Summary: "cancel a request, or interrupt its run"},
 		},

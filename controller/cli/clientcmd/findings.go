@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
+	"volant/controller/server/model"
 	"volant/internal/hostrange"
 	"volant/internal/manual"
 	"volant/internal/timespan"
@@ -25,8 +26,8 @@ var FindingsCommand = &cli.Command{
 		Text:    []string{"A finding is a failure or a difference, with the hosts on which it is the same. Its ID in the list stands for the hosts shown there, so an action is refused if they have changed. " + tokenText},
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: "on json job group host status silenced", Summary: "list findings, the most severe first (the default)"},
-			{Name: "show", Args: "ID", Options: "on json", Summary: "show the error or diff of a finding"},
-			{Name: "remediate", Args: "ID", Options: "on json host check extra-vars ignore-windows reason", Summary: "request the finding's job on its hosts", Text: "The whole job runs, including pending changes; preview it with --check. Prints the request, and does not wait for it."},
+			{Name: "show", Args: "ID", Options: "on json", Summary: "show the error or diff of a finding, and what remediate would run"},
+			{Name: "remediate", Args: "ID", Options: "on json host check extra-vars ignore-windows reason", Summary: "request the finding's job on its hosts", Text: "Drifted hosts get the revision that was last applied to them, and new or pending ones the present revision. The whole job runs; preview it with --check. Hosts with different revisions need separate calls with --host. Prints the request, and does not wait for it."},
 			{Name: "acknowledge", Args: "ID", Options: "on json host reason", Summary: "show others that you handle a finding"},
 			{Name: "silence", Args: "ID", Options: "on json host reason for", Summary: "suppress the alerts of a finding for a time", Text: "Requires --for and --reason."},
 			{Name: "unmark", Args: "MARK", Options: "on json", Summary: "end an acknowledgment or a silence", Text: "MARK is the number in that column of the list."},
@@ -50,10 +51,31 @@ type finding struct {
 	Since     time.Time
 	Hosts     []string
 	Mark      mark
+	Remedies  []remedy
 	ChangedBy []struct {
 		User, Command string
 		Guess         bool
 	} `json:"changed_by"`
+}
+
+// remedy is a run that the action remediate requests for some hosts of a finding.
+type remedy struct {
+	Hosts   []string
+	Repeats string `json:"repeats_run_id"`
+	Refusal string
+	Preview preview
+}
+
+func (r *remedy) addTo(d *details) {
+	what := "the present revision"
+	if r.Repeats != "" {
+		what = "the revision of run " + r.Repeats
+	}
+	if commit := r.Preview.Content.Commit; commit != "" {
+		what += ", commit " + model.ShortCommit(commit)
+	}
+	d.add("Remedy", someHosts(r.Hosts)+": "+cmp.Or(r.Refusal, what))
+	r.Preview.addTo(d)
 }
 
 // cause returns the task and its error in one line. It leaves out a diff.
@@ -173,6 +195,9 @@ func (r *remote) showFinding(f finding) error {
 	}
 	d.add("Mark", f.markText())
 	d.add("Reason", f.Mark.Reason)
+	for _, remedy := range f.Remedies {
+		remedy.addTo(&d)
+	}
 	if f.Varied {
 		d.add("Note", "This is the diff of one host. It differs on others.")
 	}

@@ -93,12 +93,14 @@ func requestsMain(ctx context.Context, p *cli.Process, args []string) error {
 	case opt.Action == "show" && !opt.JSON:
 		_, err = r.review(ctx, opt.ID)
 		return err
+	case opt.Action == "preview":
+		return r.submit(ctx, fmt.Sprintf("requests/%d/preview", opt.ID), nil)
 	case opt.Action == "cancel":
 		err = r.Cancel(ctx, opt.ID)
 	case opt.Action == "reject":
 		err = r.Reject(ctx, opt.ID, valueOf(opt.Reason))
 	case opt.Action == "approve" && opt.Digest != nil:
-		err = r.Approve(ctx, opt.ID, *opt.Digest)
+		err = r.Approve(ctx, opt.ID, *opt.Digest, "")
 	case opt.Action == "approve":
 		err = r.askAndApprove(ctx, opt.ID)
 	}
@@ -152,5 +154,5 @@ func (r *remote) askAndApprove(ctx context.Context, id int64) error {
 	if !yes {
 		return fmt.Errorf("request %d was not approved", id)
 	}
-	return r.Approve(ctx, id, q.Digest)
+	return r.Approve(ctx, id, q.Digest, q.Review.Preview.Shown)
 }

@@ -16,13 +16,14 @@ func TestApprovalsIncludePipelines(t *testing.T) {
 	}
 }
 
-func TestUnknownCommitOfACheckIsNotAnother(t *testing.T) {
-	for commit, want := range map[string]bool{"": false, "a": false, "b": true} {
-		got := answer(t, map[string]string{
-			"requests/7": `{"id":7,"parameters":[{}],"content":{"commit":"a"},"review":{"last_check":{"id":"r","commit":"` + commit + `"}}}`,
-		}, RequestsCommand, "show", "7")
-		if strings.Contains(got, "at another commit") != want {
-			t.Errorf("expected another commit to be %v for %q, got:\n%s", want, commit, got)
+func TestApproverSeesThePredictionOrWhyThereIsNone(t *testing.T) {
+	for preview, want := range map[string]string{
+		`{"message":"No check has previewed this run."}`:                                                       "No check has previewed this run.",
+		`{"prediction":{"check":{"id":"r"},"results":[{"task":"motd","outcome":"changed","hosts":["web1"]}]}}`: "motd on web1",
+	} {
+		got := answer(t, map[string]string{"requests/7": `{"id":7,"parameters":[{}],"review":{"preview":` + preview + `}}`}, RequestsCommand, "show", "7")
+		if !strings.Contains(got, want) {
+			t.Errorf("expected %q, got:\n%s", want, got)
 		}
 	}
 }
@@ -43,14 +44,5 @@ func TestRequestHasTheSubstatusOfItsPipeline(t *testing.T) {
 	}, RequestsCommand)
 	if !strings.Contains(got, "Rolling back") {
 		t.Errorf("expected Rolling back, got:\n%s", got)
-	}
-}
-
-func TestLimitOfACheckNamesNoFileDescriptor(t *testing.T) {
-	got := answer(t, map[string]string{
-		"requests/7": `{"id":7,"parameters":[{}],"review":{"last_check":{"id":"r","limit":"web,&@/proc/self/fd/3"}}}`,
-	}, RequestsCommand, "show", "7")
-	if want := "limit web, narrowed to individually selected hosts"; !strings.Contains(got, want) {
-		t.Errorf("expected %q, got:\n%s", want, got)
 	}
 }

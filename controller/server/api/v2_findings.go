@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -29,7 +30,17 @@ type Finding struct {
 	ChangedBy  List[Cause]  `json:"changed_by"`
 	Mark       *Mark        `json:"mark,omitempty" doc:"Its acknowledgment or silence"`
 	Remediable bool         `json:"remediable" doc:"A job of this server can remediate it"`
-	RejectedBy int64        `json:"rejected_by_request_id,omitempty" doc:"The rollout or run that has rejected the job's present revision. The finding is then not remediable"`
+	RejectedBy int64        `json:"rejected_by_request_id,omitempty" doc:"The rollout or run that has rejected the job's present revision. Only drift is remediable then"`
+
+	Remedies List[Remedy] `json:"remedies,omitempty" doc:"Only from get-finding, for a user who may run the job: the runs that its hosts need, one for each revision"`
+}
+
+// Remedy is a run that remediate-finding requests for some hosts of a finding.
+type Remedy struct {
+	Hosts   List[string] `json:"hosts"`
+	Repeats string       `json:"repeats_run_id,omitempty" doc:"The run whose revision it applies again. Without it, the hosts get the present revision"`
+	Refusal string       `json:"refusal,omitempty" doc:"Why only a check of the present revision can be requested"`
+	Preview *Preview     `json:"preview,omitempty"`
 }
 
 // Cause is a user or command that caused drift.
@@ -83,9 +94,32 @@ func (v *v2) findingOf(ctx context.Context) func(*runindex.Finding) Finding {
 	return func(f *runindex.Finding) Finding {
 		out := plainFinding(f)
 		out.RejectedBy = rejectedBy(f.Job)
-		out.Remediable = out.RejectedBy == 0 && v.Services.Reconciler.Remediates(f)
+		out.Remediable = (out.RejectedBy == 0 || f.State == model.HostDrifted) && v.Services.Reconciler.Remediates(f)
 		return out
 	}
+}
+
+func (v *v2) remediesOf(ctx context.Context, f *runindex.Finding) (out []Remedy, _ error) {
+	const maxPreviews = 10 // each may need a listing of the hosts
+
+	project, job, _ := strings.Cut(f.Job, "/")
+	if v.Services == nil || !v.Services.Reconciler.Remediates(f) || !v.Services.Requests.Derived().MayRequest(ctx, project, job) {
+		return nil, nil
+	}
+	remedies, err := v.Services.Reconciler.Remedies(ctx, project, job, f.Hosts, nil)
+	for i, r := range remedies {
+		o := r.Spec.Options
+		remedy := Remedy{Hosts: o.Hosts, Repeats: cmp.Or(o.Remediation, &model.Remediation{}).Run, Refusal: r.Refusal}
+		if r.Refusal == "" && i < maxPreviews {
+			p, err := v.Services.Reconciler.PreviewOf(ctx, r)
+			if err != nil {
+				return nil, err
+			}
+			remedy.Preview = previewOf(p)
+		}
+		out = append(out, remedy)
+	}
+	return out, err
 }
 
 func plainFinding(f *runindex.Finding) Finding {
@@ -136,7 +170,9 @@ func (v *v2) findings() {
 		if err != nil {
 			return out, err
 		}
-		return v.findingOf(ctx)(f), nil
+		out = v.findingOf(ctx)(f)
+		out.Remedies, err = v.remediesOf(ctx, f)
+		return out, err
 	})
 	create(v, http.StatusCreated, op("POST /findings/{id}/acknowledge", "acknowledge-finding", "Acknowledge a finding"), func(ctx context.Context, in *IDBody[string, Acknowledgment]) (Mark, string, error) {
 		return v.markFinding(ctx, in.ID, Silence{Acknowledgment: in.Body})

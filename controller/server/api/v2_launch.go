@@ -55,6 +55,12 @@ type Rerun struct {
 	Bound
 }
 
+// Remediate is the input of remediate-finding.
+type Remediate struct {
+	Answered
+	Shown string `json:"shown,omitempty" minLength:"1" maxLength:"200" doc:"The token of the preview of a remedy. If the run would differ from it, answer 409 and request nothing"`
+}
+
 // Command is an ad hoc command.
 type Command struct {
 	Pattern    string `json:"pattern" minLength:"1" doc:"A host pattern"`
@@ -150,7 +156,7 @@ func (v *v2) launches() {
 		return v.launch(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason, in.Body.Cautious)
 	})
 	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", v.rerun)
-	submit(v, "POST /findings/{id}/remediate", "remediate-finding", "Request a run of a finding's job on its hosts", v.remediate)
+	submit(v, "POST /findings/{id}/remediate", "remediate-finding", "Request the remedy of a finding on its hosts", v.remediate)
 	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Run a read-only query on the hosts of a job"), func(ctx context.Context, in *JobBody[Question]) (*Answers, error) {
 		r, err := v.Services.Remote.AskHosts(ctx, in.Project, in.Job, in.Body.Question)
 		if err != nil {
@@ -199,7 +205,7 @@ func (v *v2) rerun(ctx context.Context, in *RunBody[Rerun]) (*model.Request, err
 	return v.Services.Requests.Submit(ctx, before.Project, before.Job, o, in.Body.Reason)
 }
 
-func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*model.Request, error) {
+func (v *v2) remediate(ctx context.Context, in *IDBody[string, Remediate]) (*model.Request, error) {
 	f, err := v.History.FindingToActOn(ctx, in.ID, in.Body.Hosts)
 	if err != nil {
 		return nil, err
@@ -208,26 +214,7 @@ func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*mode
 		return nil, model.Conflict("No job of this server can remediate this finding.")
 	}
 	o := in.Body.options()
-	switch request, err := v.Services.Reconciler.RejectedBy(ctx, f.Job); {
-	case err != nil:
-		return nil, err
-	case request != 0 && !o.Check:
-		return nil, model.Conflict(fmt.Sprintf("The project's present revision was rejected: request %d failed a gate or was undone. Launch the job to apply it again.", request))
-	}
-	o.Hosts = f.Hosts
+	o.Hosts, o.Binding = f.Hosts, model.Binding{Shown: in.Body.Shown}
 	project, job, _ := strings.Cut(f.Job, "/")
-	definition, err := v.Services.Projects.VisibleJob(ctx, project, job)
-	if err != nil {
-		return nil, err
-	}
-	var mixed []string
-	if o.Answers, mixed, err = requests.FindingAnswers(ctx, v.Services.Env, project, definition, o.Hosts); err != nil {
-		return nil, err
-	}
-	for _, name := range mixed {
-		if _, given := o.Values[name]; !given {
-			return nil, model.Conflict("The last runs on these hosts had different values for the prompt " + name + ". Set it, or select fewer hosts.")
-		}
-	}
-	return v.Services.Requests.Submit(ctx, project, job, o, in.Body.Reason)
+	return v.Services.Reconciler.Remediate(ctx, project, job, o, in.Body.Reason)
 }

@@ -81,7 +81,8 @@ type Review struct {
 	WindowsClosed bool         `json:"windows_closed,omitempty" doc:"Once approved, it waits for a maintenance window"`
 	Subject       string       `json:"commit_subject,omitempty"`
 	Author        string       `json:"commit_author,omitempty"`
-	LastCheck     *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode, or the latest preview of an undo"`
+	LastCheck     *Run         `json:"last_check,omitempty" doc:"The check of the preview's prediction, if it has one"`
+	Preview       *Preview     `json:"preview,omitempty" doc:"What a check of the same run has found. preview-request requests one"`
 
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"The tasks of its plan that an undo would not reverse"`
 
@@ -120,6 +121,7 @@ type ChosenOptions struct {
 // Approval is the input of approve-request.
 type Approval struct {
 	Digest string `json:"digest" minLength:"64" maxLength:"64" doc:"The digest of the request, as it was reviewed"`
+	Shown  string `json:"shown,omitempty" minLength:"1" maxLength:"200" doc:"The token of the review's preview. If that no longer predicts the run, answer 409"`
 }
 
 // Reason is the input of an operation that takes an optional reason.
@@ -170,8 +172,12 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 	out.Review.NoUndoData = v.Services.Reviews.WithoutUndoData(ctx, q)
 	stages, why := v.Services.Reviews.Waves(ctx, q)
 	out.Review.Waves, out.Review.WavesError = each(stages, plannedWaveOf), why
-	if r.LastCheck != nil {
-		out.Review.LastCheck = new(runOf(r.LastCheck))
+	expected, err := v.Services.Reviews.Expected(ctx, q)
+	if err != nil {
+		return out, err
+	}
+	if out.Review.Preview = previewOf(expected.Preview); expected.Prediction != nil {
+		out.Review.LastCheck = &out.Review.Preview.Prediction.Check
 	}
 	return out, nil
 }
@@ -233,7 +239,10 @@ func (v *v2) requests() {
 		return v.requestOf(ctx, q)
 	})
 	act(v, op("POST /requests/{id}/approve", "approve-request", "Approve a request"), func(ctx context.Context, in *IDBody[int64, Approval]) error {
-		return v.Services.Requests.Approve(ctx, in.ID, in.Body.Digest)
+		return v.Services.Reviews.Approve(ctx, in.ID, in.Body.Digest, in.Body.Shown)
+	})
+	submit(v, "POST /requests/{id}/preview", "preview-request", "Request a check of a request that awaits approval", func(ctx context.Context, in *ByID[int64]) (*model.Request, error) {
+		return v.Services.Reviews.RequestPreview(ctx, in.ID)
 	})
 	act(v, op("POST /requests/{id}/reject", "reject-request", "Reject a request"), func(ctx context.Context, in *IDBody[int64, *Reason]) error {
 		return v.Services.Requests.Reject(ctx, in.ID, in.Body.text())

@@ -136,8 +136,12 @@ func (c *Client) Cancel(ctx context.Context, id int64) error {
 }
 
 // Approve approves a request, provided that it has this digest.
-func (c *Client) Approve(ctx context.Context, id int64, digest string) error {
-	return c.Do(ctx, http.MethodPost, fmt.Sprintf("requests/%d/approve", id), map[string]string{"digest": digest}, nil)
+func (c *Client) Approve(ctx context.Context, id int64, digest, shown string) error {
+	body := map[string]string{"digest": digest}
+	if shown != "" { // the token of the preview that the user has seen
+		body["shown"] = shown
+	}
+	return c.Do(ctx, http.MethodPost, fmt.Sprintf("requests/%d/approve", id), body, nil)
 }
 
 // Reject rejects a request. The reason may be empty.

@@ -146,7 +146,7 @@ func TestActionIsRepeatedOnlyAfterTooManyRequests(t *testing.T) {
 				w.Header().Set(model.ReleaseHeader, wire.Number)
 				w.WriteHeader(http.StatusNoContent)
 			})
-			err := client.Approve(t.Context(), 1, "d")
+			err := client.Approve(t.Context(), 1, "d", "")
 			if calls.Load() != c.calls || (err == nil) != (c.calls > c.failures) {
 				t.Errorf("expected %d calls, got %d and %v", c.calls, calls.Load(), err)
 			}

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -60,12 +61,14 @@ func TestRollbackIsRefusedIfItIsNotTheOneThatWasShown(t *testing.T) {
 		form := func() requests.RollbackOptions {
 			s, err := rb.RollbackSpec(r.ana, "infra", "site", good)
 			must(t, err)
-			return requests.RollbackOptions{Shown: requests.EffectDigest(s)}
+			preview, err := rb.Preview(r.ana, s)
+			must(t, err)
+			return requests.RollbackOptions{Shown: preview.Shown}
 		}
 
 		stale := form()
 		r.release("3")
-		if _, err := rb.RollBack(r.ana, "infra", "site", good, stale, ""); !strings.Contains(model.Refusal(err), "since the form was shown") {
+		if _, err := rb.RollBack(r.ana, "infra", "site", good, stale, ""); !errors.As(err, new(*model.PreviewError)) {
 			t.Errorf("expected the earlier form to be refused, got %v", err)
 		}
 		_, err := rb.RollBack(r.ana, "infra", "site", good, form(), "")

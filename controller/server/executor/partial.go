@@ -38,7 +38,7 @@ func (e *Executor) PassPartial(ctx context.Context, s model.RunSpec, cmd *exec.C
 
 func partialKind(s model.RunSpec) jobenv.PartialKind {
 	switch {
-	case len(s.Options.Hosts) == 0:
+	case len(s.Options.Hosts) == 0, s.RepairsForUser(): // a user has chosen the hosts
 		return ""
 	case s.Options.Remediation != nil:
 		return jobenv.PartialRepair

@@ -110,7 +110,6 @@ type Review struct {
 	// Subject and Author are those of the commit, if they are known.
 	Subject, Author string
 	Prompts         map[string]string // secrets are masked
-	LastCheck       *Run              // the job's latest check run, or the latest preview of an undo, or nil
 	Plan            string            // the summary of its plan, if it has one
 }
 

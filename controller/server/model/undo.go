@@ -161,3 +161,10 @@ func HoldsByHost(holds []Hold) map[string]*Hold {
 	}
 	return byHost
 }
+
+// WithoutConsent returns the undo without the choice about mixed hosts, as its preview has it.
+func (u *Undo) WithoutConsent() Undo {
+	preview := *u
+	preview.Exact, preview.AllowMixed = false, nil
+	return preview
+}

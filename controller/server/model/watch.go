@@ -57,6 +57,11 @@ type Remediation struct {
 	Compares string `json:"compares,omitempty"` // the check whose pending changes may hide drift, if this request only looks for that
 }
 
+// RepairsForUser reports whether a user, and not automatic remediation, has requested a repair or its check.
+func (s RunSpec) RepairsForUser() bool {
+	return s.Options.Remediation != nil && s.Requester.Kind == ByUser
+}
+
 // ComparisonRef is the ref in the record of a comparison, which thus does not stand for its job.
 const ComparisonRef = "applied revision"
 

@@ -27,7 +27,7 @@ func (n *Notifier) ConvergenceStopped(ctx context.Context, tx *store.Tx, project
 
 // repairEvents returns the notification for a closed request of remediation, unless that is a check.
 func (n *Notifier) repairEvents(ctx context.Context, o store.RequestResult) []event {
-	if o.Options.Remediation == nil || o.Options.Check {
+	if o.Options.Remediation == nil || o.Options.Check || o.Requester.Kind == model.ByUser {
 		return nil
 	}
 	var changed []*record.Finding

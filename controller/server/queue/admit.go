@@ -82,7 +82,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = "The job now requires approval, and this run was not approved. Request it again."
 	case d.NeedsApproval && c.Policy.Teams[groups[0]].Empty():
 		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in server.yml.", groups[0])
-	case closed && q.State == "" && !q.Options.Repeats() && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
+	case closed && q.State == "" && (!q.Options.Repeats() || q.RepairsForUser()) && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
 		d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. Check mode is allowed at any time."
 		if q.Options.Rollback != nil {
 			d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. An administrator can roll back with --force and a reason."

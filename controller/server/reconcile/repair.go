@@ -50,7 +50,7 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 			break
 		}
 
-		s, err := rc.repairOf(ctx, project, job, host, f.Findings[host])
+		s, err := rc.repairOf(ctx, project, job, host, f.Findings[host], model.ByRemediation)
 		switch o := &spec.Options; {
 		case err != nil:
 			if err := block(err, host); err != nil {
@@ -74,8 +74,8 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 }
 
 // repairOf returns the spec that repeats on a drifted host what was last applied there. If that is
-// not possible, the error has a refusal.
-func (rc *Service) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding) (s model.RunSpec, _ error) {
+// not possible, the error has a refusal. by is who asks for the repair.
+func (rc *Service) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding, by model.RequesterKind) (s model.RunSpec, _ error) {
 	s = model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByRemediation)}
 	p, j, err := rc.CurrentJob(&model.Request{RunSpec: s})
 	if err != nil {
@@ -113,6 +113,9 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 		}
 	}
 
+	if by == model.ByUser { // an acknowledgment only keeps the server from acting by itself
+		last.Claimed = false
+	}
 	content, _, _ := rc.Projects.Content(p) // reproduce reports an error
 	if why := unsafeToRepeat(last, was, drift, content); why != "" {
 		return refuse(why)
@@ -192,6 +195,8 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	}
 
 	switch {
+	case requests.IsRepair(q) && q.RepairsForUser():
+		err = rc.confirmRemedy(ctx, q, j)
 	case requests.IsRepair(q):
 		err = rc.confirmDrift(ctx, q, j)
 	case q.Options.Converge != nil && q.Options.Check:
@@ -236,7 +241,7 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 	}
 
 	for _, host := range q.Options.Hosts {
-		s, err := rc.repairOf(ctx, q.Project, q.Job, host, f.Findings[host])
+		s, err := rc.repairOf(ctx, q.Project, q.Job, host, f.Findings[host], model.ByRemediation)
 		switch why := cmp.Or(f.Findings[host].Wait, model.Refusal(err)); {
 		case why != "":
 			return model.Errorf("%s: %s", host, why)

@@ -136,6 +136,14 @@ func (pv Previews) previewBy(ctx context.Context, q, check *model.Request) (*Pre
 	return &Preview{Spec: q.RunSpec, Shown: token{effectOf(q.RunSpec), check.Run}.String(), Prediction: prediction}, nil
 }
 
+// HaveSameEffect reports whether two requests would do the same on the same hosts, apart from check mode.
+func HaveSameEffect(a, b *model.Request) bool {
+	return HasCompleteSpec(a) && HasCompleteSpec(b) && effectOf(a.RunSpec) == effectOf(b.RunSpec)
+}
+
+// Unpredicted returns the preview of a complete spec for which no check is to be used.
+func Unpredicted(s model.RunSpec) *Preview { return withoutPrediction(s, model.MismatchNoCheck) }
+
 func withoutPrediction(s model.RunSpec, why model.Mismatch) *Preview {
 	return &Preview{Spec: s, Shown: token{effect: effectOf(s)}.String(), Missing: why}
 }

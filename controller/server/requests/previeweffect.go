@@ -31,6 +31,9 @@ func effectOf(s model.RunSpec) effect {
 	if o.Ref != "" { // the branches of its requirements are unknown until it starts
 		content.Branches = ""
 	}
+	if o.Undo != nil { // the user gives it after the preview
+		o.Undo = new(o.Undo.WithoutConsent())
+	}
 	return effect{
 		project:   projectDigest(s),
 		files:     digestOf(content),

@@ -33,20 +33,17 @@ type RollbackOptions struct {
 
 	SkipUnreachable bool // as in model.Rollback
 	NoDrain         bool // as in model.Rollback
-	// Shown is the EffectDigest of the rollback that the user has confirmed, or "" for any.
+	// Shown is the token of the Preview that the user has confirmed, or "" for any.
 	Shown string
 }
 
-// EffectDigest identifies what the confirmation of a rollback shows: what it applies, what it
-// rejects, and what it leaves as it is.
-func EffectDigest(s model.RunSpec) string {
-	r := s.Options.Rollback
-	var replaced []string
-	for _, other := range r.Replaces {
-		replaced = append(replaced, other.ID)
+// Preview returns the preview of a spec from RollbackSpec.
+func (rb Rollbacks) Preview(ctx context.Context, s model.RunSpec) (*Preview, error) {
+	q, err := rb.Derived().Draft(ctx, s)
+	if err != nil {
+		return nil, err
 	}
-	slices.Sort(replaced)
-	return store.Digest(r.Revision, store.Digest(replaced...), store.Digest(r.Unselected...), store.Digest(s.Options.LaterInventory.Variables...))
+	return Unpredicted(q.RunSpec), nil
 }
 
 // RollBack requests a rollback for the user of ctx. to is as in revision.History.Target. A double
@@ -55,9 +52,6 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 	s, err := rb.RollbackSpec(ctx, project, job, to)
 	if err != nil {
 		return nil, err
-	}
-	if o.Shown != "" && o.Shown != EffectDigest(s) {
-		return nil, model.Conflict("The job's revisions or hosts have changed since the form was shown, so nothing was requested. Review the rollback, and confirm it again.")
 	}
 	if s.Reason, err = runspec.CleanReason(reason); err != nil {
 		return nil, err
@@ -73,6 +67,9 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 	}
 	if revision.ID(q.RunSpec) != s.Options.Rollback.Revision {
 		return nil, model.Conflict("The variables of that release cannot be reproduced. Revert the commits and run the job.")
+	}
+	if err := rb.Previews().Bind(ctx, q, model.Binding{Shown: o.Shown}); err != nil {
+		return nil, err
 	}
 
 	stored := q

@@ -9,7 +9,6 @@
 package review
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -48,16 +47,7 @@ func (rv *Service) Review(ctx context.Context, q *model.Request) (*model.Review,
 	if p, err := rv.Requests.PlanOf(ctx, q); err == nil { // the page shows an error
 		r.Plan = strings.TrimSpace(p.Summary().String() + " " + rv.Requests.PlanNotice(ctx, q))
 	}
-	if q.Options.Undo != nil {
-		var err error
-		r.LastCheck, err = rv.lastPreview(ctx, q.Options.Undo.Target())
-		return r, err
-	}
-	checks, err := rv.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", NoUndo: true, NoComparison: true, Limit: 1})
-	if len(checks) > 0 && q.Options.Command == nil {
-		r.LastCheck = checks[0]
-	}
-	return r, err
+	return r, nil
 }
 
 // AwaitingUser returns the requests and pipelines that the user of ctx may approve, without outdated ones.
@@ -66,16 +56,4 @@ func (rv *Service) AwaitingUser(ctx context.Context) ([]*model.Request, error) {
 	return slices.DeleteFunc(open, func(q *model.Request) bool {
 		return (q.State != model.RequestAwaitingApproval || !rv.Requests.MayDecide(ctx, q) || rv.Requests.Outdated(q) != "") && !rv.Rollouts.AwaitsDecision(ctx, q)
 	}), err
-}
-
-// lastPreview returns the latest undo of a run in check mode, or nil.
-func (rv *Service) lastPreview(ctx context.Context, run string) (*model.Run, error) {
-	list, err := rv.DB.ReversalsOf(ctx, run)
-	for _, v := range slices.Backward(list) {
-		if v.Check && v.Run != "" {
-			runs, err := rv.DB.RunsByIDPrefix(ctx, v.Run, 1)
-			return cmp.Or(runs...), err
-		}
-	}
-	return nil, err
 }

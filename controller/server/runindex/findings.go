@@ -298,19 +298,16 @@ func (h *History) JobFindings(ctx context.Context, job string, limit []string) (
 	return findings, omitted, nil
 }
 
-// FindingRuns returns the runs that left some hosts out of sync in a job. A Finding has only the
+// FindingRuns returns, by host, the run that left it out of sync in a job. A Finding has only the
 // latest of its runs.
-func (f *Fleet) FindingRuns(job string, hosts []string) []string {
-	hosts = slices.Sorted(slices.Values(hosts))
-	var runs []string
+func (f *Fleet) FindingRuns(job string) map[string]string {
+	runs := map[string]string{}
 	for _, r := range f.outOfSync.results {
-		_, wanted := slices.BinarySearch(hosts, f.hosts[r.Host])
-		if wanted && f.outOfSync.jobs[r.Job].Name == job {
-			runs = append(runs, r.Run)
+		if host := f.hosts[r.Host]; host != "" && f.outOfSync.jobs[r.Job].Name == job {
+			runs[host] = r.Run
 		}
 	}
-	slices.Sort(runs)
-	return slices.Compact(runs)
+	return runs
 }
 
 // RunFindings returns all findings of a run on the hosts on which it is its job's last one.

@@ -13,8 +13,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// The ID of a finding is CONTENT[-HOSTS][@GROUP]. CONTENT and HOSTS are digests. GROUP is the filter
-// of the list that showed it, so that an action on it reaches no host outside that filter.
+// The ID of a finding is CONTENT[-HOSTS][@GROUP]. CONTENT and HOSTS are digests. GROUP is the
+// filter of the list that showed it, so that an action on it reaches no host outside that filter.
 const hostsSeparator, groupSeparator = "-", "@"
 
 // ID identifies a finding in a URL for as long as its content stays the same.

@@ -22,7 +22,8 @@ const (
 
 const errMayNotMark = model.ForbiddenError("This requires the right to run the job.")
 
-// Mark acknowledges or silences a finding on the hosts of its key. Invalid marks return a model.UserError.
+// Mark acknowledges or silences a finding on the hosts of its key. Invalid marks return a
+// model.UserError.
 func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	m.At = time.Now()
 	if u := auth.From(ctx); u != nil {

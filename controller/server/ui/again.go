@@ -85,6 +85,9 @@ func (p *runPages) againOn(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if q := p.requestOfRun(r, s.ID, s.Request); q != nil && q.RepairsForUser() && q.Options.Check { // a rerun has the present revision
+		return redirect(w, r, remediateURL(q.Project, q.Job, q.Options.Hosts, url.Values{"run": {s.ID}}))
+	}
 	return redirect(w, r, againURL(s, requests.Which(r.PathValue("which"))))
 }
 

@@ -127,7 +127,7 @@ func TestMarkCoversOnlyTheHostsThatWereShown(t *testing.T) {
 	run = failsIn(map[string]string{"web1": "no space", "web2": "no space", "web3": "no space", "db1": "no memory"})
 	run.Begun = time.Now().Add(-time.Minute)
 	s.add(run)
-	if page := s.postForm("/findings", stale, http.StatusConflict); !strings.Contains(page, "has changed since it was shown") {
+	if page := s.postForm("/findings", stale, http.StatusUnprocessableEntity); !strings.Contains(page, "has changed since it was shown") {
 		t.Errorf("expected a refusal after web3 has joined the finding, got %s", page)
 	}
 

@@ -18,7 +18,7 @@ const (
 )
 
 // hostForms are the routes whose forms name hosts.
-var hostForms = []string{"POST /runs/{run}/again", "POST /jobs", "POST /jobs/{project}/{job}/hosts"}
+var hostForms = []string{"POST /runs/{run}/again", "POST /jobs", "POST /jobs/{project}/{job}/hosts", "POST /jobs/{project}/{job}/remediate"}
 
 // withForm fills r.PostForm before the handler of mux runs. A body that is too long or
 // malformed reaches no handler, so none can take it for an empty form.

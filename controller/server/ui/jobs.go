@@ -26,7 +26,6 @@ type jobPage struct {
 	Runs       []*model.Run
 	Findings   []*runindex.Finding // of the last run on each host
 	Omitted    []runindex.Omitted
-	FoundBy    []string     // see otherPromptValues
 	Hosts      int          // of the last run; 0 if that is not known
 	Open       bool         // its windows
 	Paused     *model.Pause // nil: runs begin

@@ -3,16 +3,13 @@ package ui
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 )
 
@@ -179,38 +176,4 @@ func (page *jobPage) Verbosities() []selectOption {
 		options = append(options, selectOption{strconv.Itoa(n), strconv.Itoa(n) + " (-" + strings.Repeat("v", n) + ")", n == page.Launch.Verbosity})
 	}
 	return options
-}
-
-// otherPromptValues returns, as NAME=VALUE, the answers of the runs behind findings that differ from
-// the job's defaults.
-func (p *jobPages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*runindex.Finding) (values []string) {
-	seen := map[string]bool{}
-	for _, f := range findings {
-		if len(j.Prompts) == 0 || seen[f.Run] {
-			continue
-		}
-		seen[f.Run] = true
-		if _, s, err := p.History.Summary(r.Context(), f.Run); err == nil {
-			if q := p.requestOfRun(r, f.Run, s.Request); q != nil {
-				values = append(values, otherAnswers(q.RunSpec, j)...)
-			}
-		}
-	}
-	slices.Sort(values)
-	return slices.Compact(values)
-}
-
-func otherAnswers(s model.RunSpec, j *jobs.Job) (values []string) {
-	shown := runspec.PromptValues(s)
-	for name, text := range s.Options.Answers {
-		prompt, ok := j.Prompts[name]
-		if !ok {
-			continue
-		}
-		given, _ := prompt.Value(text) // nil if the prompt does not accept it
-		if v, _ := prompt.Value(prompt.DefaultText()); !reflect.DeepEqual(v, given) {
-			values = append(values, fmt.Sprintf("%s=%.200q", name, shown[name]))
-		}
-	}
-	return values
 }

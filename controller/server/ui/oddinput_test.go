@@ -33,7 +33,7 @@ func TestRemediationSelectsHostsByName(t *testing.T) {
 			t.Fatalf("want a link that remediates %q, got none", name)
 		}
 		s.expectRows(`name="selected" value="([^"]*)"`, map[string]string{links[0]: url.QueryEscape(name)})
-		if page := s.expect(links[0], `action="/jobs/infra/site/hosts"`); strings.Contains(page, `name="limit"`) {
+		if page := s.expect(links[0], `action="/jobs/infra/site/remediate"`); strings.Contains(page, `name="limit"`) {
 			t.Errorf("the form for %q has a limit, want only the selection", name)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/review"
 	"volant/controller/server/rollouts"
 	"volant/internal/plural"
 )
@@ -32,6 +33,7 @@ type pipelinePage struct {
 	Gates    []gateView
 
 	NotUndoable *irreversibleView // while it awaits approval
+	Expected    *review.Expected  // the same, for steps
 	PlanNotice  string
 	ReleaseNote string
 
@@ -118,6 +120,9 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	if page.State == model.PipelineAwaitingApproval {
 		page.NotUndoable = p.newIrreversibleView(r, q)
 		lists = append(lists, page.NotUndoable.List)
+		if page.Expected, err = p.Services.Reviews.Expected(ctx, q); err != nil {
+			return err
+		}
 	}
 	page.PlanNotice = p.Services.Requests.PlanNotice(ctx, q)
 	if strings.Contains(page.Message, page.PlanNotice) {

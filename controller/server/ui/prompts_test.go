@@ -37,7 +37,7 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 	}
 
 	const remediate = "/jobs/infra/site/remediate?limit=web1"
-	if strings.Contains(s.expect(remediate, `name="prompt.version" value="7"`), "hunter22") {
+	if strings.Contains(s.expect(remediate, `<code>version</code>: 7<`, `name="prompt.db_password" type="password"`), "hunter22") {
 		t.Error("expected the form to leave out the masked answer")
 	}
 
@@ -61,9 +61,9 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 		storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
 			VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers(`{"version": "for-`+host+`"}`), run)
 	}
-	s.expect(remediate, `name="prompt.version" value="for-web1"`)
-	if strings.Contains(s.expect(remediate+",web2", "had different values"), "prompt.version") {
-		t.Error("expected no form for hosts with different prompt values")
+	s.expect(remediate, "for-web1")
+	if page := s.expect(remediate+",web2", "need 2 separate runs", "for-web1", "for-web2"); strings.Count(page, "Run on 1 host") != 2 {
+		t.Error("expected a button for each host, since their prompt values differ")
 	}
 }
 

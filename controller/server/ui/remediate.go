@@ -2,13 +2,17 @@ package ui
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/reconcile"
 	"volant/controller/server/requests"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 )
@@ -26,14 +30,20 @@ func (p *fleetPages) remediation(ctx context.Context, f *runindex.Finding) strin
 	if !p.Services.Requests.MayRun(ctx, project, name) {
 		return ""
 	}
-	to := jobURL(project, name) + "/remediate?"
-	if limit := strings.Join(f.Hosts, ","); len(limit) <= maxLimitLength {
-		if strings.Count(limit, ",") >= len(f.Hosts) { // a name has a comma
-			return to + url.Values{"host": f.Hosts}.Encode()
-		}
-		return to + "limit=" + url.QueryEscape(limit)
+	return remediateURL(project, name, f.Hosts, url.Values{"finding": {f.ID()}})
+}
+
+// remediateURL returns the address of the remediatePage of some hosts. It names them by their
+// source if they are too many.
+func remediateURL(project, job string, hosts []string, source url.Values) string {
+	to, limit := jobURL(project, job)+"/remediate?", strings.Join(hosts, ",")
+	switch {
+	case len(limit) > maxLimitLength:
+		return to + source.Encode()
+	case strings.Count(limit, ",") >= len(hosts): // a name has a comma
+		return to + url.Values{"host": hosts}.Encode()
 	}
-	return to + "finding=" + url.QueryEscape(f.ID())
+	return to + "limit=" + url.QueryEscape(limit)
 }
 
 // hostRemediations returns the addresses of the previews for a host, by job.
@@ -50,6 +60,11 @@ func (p *fleetPages) hostRemediations(ctx context.Context, h *runindex.Host) map
 // wantedHosts returns the hosts that an address of a job asks for.
 func (p *jobPages) wantedHosts(r *http.Request) []string {
 	v := r.URL.Query()
+	if run := v.Get("run"); run != "" {
+		if report, err := p.History.Report(r.Context(), run); err == nil {
+			return requests.Participants(report)
+		}
+	}
 	id := v.Get("finding")
 	if id == "" {
 		return strings.Split(v.Get("limit"), ",")
@@ -60,12 +75,25 @@ func (p *jobPages) wantedHosts(r *http.Request) []string {
 	return []string{"!all"} // an empty limit would mean all hosts
 }
 
-// remediatePage previews a run of a job on hosts that are out of sync. Its form is sent to the job.
+// shownRemedies bounds the runs that one page offers, since each needs a preview.
+const shownRemedies = 10
+
+// remediatePage previews the runs of a job on hosts that are out of sync.
 type remediatePage struct {
 	*jobPage
-	Names []string // of the hosts; none if the job has no findings on them
-	Verb  string
-	Mixed []string // see requests.FindingAnswers
+	Names    []string // of the hosts; none if the job has no findings on them
+	Verb     string
+	Remedies []remedyView
+	Later    []string // the hosts of the remedies beyond shownRemedies
+	RollBack string   // the address of the job's rollback, or ""
+}
+
+// remedyView is a run that the page offers.
+type remedyView struct {
+	*reconcile.Remedy
+	Selection    *selection        // as a limit, a name could match other hosts
+	Preview      *requests.Preview // nil if the run is refused
+	PromptFields []promptField     // the secrets, which are not stored
 }
 
 func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
@@ -87,18 +115,16 @@ func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		page.Holds, err = p.holds(ctx, project, name, "", r.URL.RequestURI())
 	}
-	if err == nil {
-		page.Revisions, err = p.jobRevisions(ctx, project, name)
-	}
 	if err != nil {
 		return err
 	}
 	page.selectHosts(wanted)
 	page.Findings = p.withOwnDiffs(ctx, page.Findings)
-	if page.Launch.Answers, page.Mixed, err = requests.FindingAnswers(ctx, p.Services.Env, project, job, page.Names); err != nil {
-		return err
+	if page.May && len(page.Names) > 0 {
+		if err := p.addRemedies(ctx, page); err != nil {
+			return err
+		}
 	}
-	page.FoundBy = p.otherPromptValues(r, job, page.Findings)
 	page.Open = runspec.RulesOf(job).InWindow(p.Services.Now())
 	page.Admin = isAdmin(ctx)
 	return p.show(w, r, http.StatusOK, "remediate", &Page{Title: "Remediate: " + name, Section: "fleet", Data: page})
@@ -122,5 +148,61 @@ func (page *remediatePage) selectHosts(wanted []string) {
 		}
 		return len(f.Hosts) == 0
 	})
-	page.Selection = &selection{Hosts: page.Names} // as a limit, a name could match other hosts
+}
+
+// addRemedies adds the runs for the hosts of a page.
+func (p *jobPages) addRemedies(ctx context.Context, page *remediatePage) error {
+	remedies, err := p.Services.Reconciler.Remedies(ctx, page.Project, page.Job.Name, page.Names, nil)
+	if err != nil {
+		return err
+	}
+	for i, r := range remedies {
+		o := r.Spec.Options
+		if i >= shownRemedies {
+			page.Later = append(page.Later, o.Hosts...)
+			continue
+		}
+
+		view := remedyView{Remedy: r, Selection: &selection{Hosts: o.Hosts}}
+		if !r.Repeats() {
+			fields := (&jobPage{Job: page.Job, Launch: o, Chosen: o}).PromptFields()
+			view.PromptFields = slices.DeleteFunc(fields, func(f promptField) bool { return f.Type != jobs.Secret })
+		}
+		if r.Refusal == "" {
+			if view.Preview, err = p.Services.Reconciler.PreviewOf(ctx, r); err != nil {
+				return err
+			}
+		}
+		page.Remedies = append(page.Remedies, view)
+	}
+
+	history, err := p.History.Revisions(ctx, page.Project, page.Job.Name)
+	if slices.ContainsFunc(history.Targets(), func(r revision.Release) bool { return r.Revision.Content.Commit != "" }) {
+		page.RollBack = jobURL(page.Project, page.Job.Name) + "/rollback"
+	}
+	return err
+}
+
+// submitRemedy requests one run of a remediatePage, or its check.
+func (p *jobPages) submitRemedy(w http.ResponseWriter, r *http.Request) error {
+	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
+	if err := p.Services.Requests.RequireOnJob(r.Context(), model.RightRun, project, job); err != nil {
+		return err
+	}
+	o := model.Options{Check: form.Get("what") == "check", Force: form.Get("anyway") != "", Binding: model.Binding{Shown: form.Get("shown")}}
+	if isRun := form.Get("what") == "run" && o.Binding.Shown != ""; !isRun && !o.Check { // a partial form starts nothing
+		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
+	}
+	selected, err := decodeSelection(form["selected"])
+	if err != nil {
+		return err
+	}
+
+	o.Hosts = selected.Hosts
+	readLaunch(form, &o)
+	q, err := p.Services.Reconciler.Remediate(r.Context(), project, job, o, form.Get("reason"))
+	if err != nil {
+		return err
+	}
+	return redirect(w, r, fmt.Sprint("/requests/", q.ID))
 }

@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/review"
 	"volant/controller/server/runspec"
 )
 
@@ -28,6 +29,7 @@ func (p *jobPages) pause(w http.ResponseWriter, r *http.Request) error {
 type requestPage struct {
 	*model.Request
 	Review               *model.Review
+	Expected             *review.Expected // nil if it has a plan
 	Plan                 *planView
 	Waves                *wavesView
 	NotUndoable          *irreversibleView
@@ -67,6 +69,9 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 	if page.Waits, err = p.Services.Requests.Waits(ctx, q); err == nil {
 		page.Review, err = p.Services.Reviews.Review(ctx, q)
 	}
+	if err == nil && !q.Options.Planned() && !q.NeedsPlan() {
+		page.Expected, err = p.Services.Reviews.Expected(ctx, q)
+	}
 	if err != nil {
 		return err
 	}
@@ -80,13 +85,18 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 	return p.show(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "requests", Live: "/live", Version: version, Data: page})
 }
 
-// decide approves, rejects or cancels a request and shows it again.
+// decide approves, previews, rejects or cancels a request and shows it again.
 func (p *jobPages) decide(w http.ResponseWriter, r *http.Request) error {
 	var err error
 	id := requestID(r)
 	switch r.PathValue("action") {
 	case "approve":
-		err = p.Services.Requests.Approve(r.Context(), id, r.PostFormValue("digest"))
+		err = p.Services.Reviews.Approve(r.Context(), id, r.PostFormValue("digest"), r.PostFormValue("shown"))
+	case "preview":
+		var check *model.Request
+		if check, err = p.Services.Reviews.RequestPreview(r.Context(), id); err == nil && check.PipelineKind() == model.PipelineSteps {
+			id = check.ID // a pipeline makes no prediction, so its own page has the results
+		}
 	case "reject":
 		err = p.Services.Requests.Reject(r.Context(), id, r.PostFormValue("reason"))
 	case "cancel":
@@ -100,7 +110,7 @@ func (p *jobPages) decide(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return err
 	default:
-		return redirect(w, r, fmt.Sprintf("/requests/%d", requestID(r)))
+		return redirect(w, r, fmt.Sprintf("/requests/%d", id))
 	}
 }
 

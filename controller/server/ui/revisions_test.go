@@ -33,11 +33,13 @@ func TestRejectedRevisionIsNotOfferedWithoutAWarning(t *testing.T) {
 	const button, link = "/jobs/infra/site/remediate?", `rejected by <a href="/requests/7">`
 	rejected := revision.Event{Request: 7, Revision: "0123456789ab", Content: content, Verdict: revision.Rejected, Gate: true}
 	save(rejected)
-	for _, path := range []string{"/", "/hosts/web1", button + "limit=web1"} {
+	for _, path := range []string{"/", "/hosts/web1"} {
 		if strings.Contains(s.expect(path, link), `class="button" href="`+button) {
 			t.Errorf("%s: expected no button that applies the rejected revision", path)
 		}
 	}
+	s.expect(button+"limit=web1", "rejected by request 7", ">Preview<")
+	s.expectNone(button+"limit=web1", "Run on 1 host")
 	save(rejected, revision.Event{Request: 8, Revision: "ba9876543210", Content: content, Verdict: revision.Released})
 	s.expect("/", button)
 	s.expect("/hosts/web1", button)

@@ -21,7 +21,7 @@ type rollbackPage struct {
 	Refusal      string
 	Paused       *model.Pause
 	Warnings     []string
-	Shown        string // see requests.EffectDigest
+	Shown        string // see requests.Preview
 
 	Open, Admin, Plans, Converges, Drains bool
 }
@@ -38,6 +38,10 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 		return page, nil
 	}
 	s, err := p.Services.Requests.Rollbacks().RollbackSpec(ctx, page.Project, page.Job, to)
+	var preview *requests.Preview
+	if err == nil {
+		preview, err = p.Services.Requests.Rollbacks().Preview(ctx, s)
+	}
 	if page.Refusal = model.Refusal(err); page.Refusal != "" {
 		return page, nil
 	}
@@ -63,7 +67,7 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 		return nil, err
 	}
 	page.Spec = &s
-	page.Shown = requests.EffectDigest(s)
+	page.Shown = preview.Shown
 	page.Rules = runspec.RulesOf(j)
 	page.Plans = j.Plan || j.Rollout != nil
 	page.Converges = j.Converge.On
@@ -102,7 +106,7 @@ func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
 	if refusal == nil {
 		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
 	}
-	if !errors.As(refusal, new(model.UserError)) {
+	if !errors.As(refusal, new(*model.PreviewError)) { // only then is the page out of date
 		return refusal
 	}
 

@@ -117,6 +117,7 @@ func (p *jobPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /jobs/{project}/{job}/rollback", p.serveRecords(p.rollbackForm))
 	mux.HandleFunc("POST /jobs/{project}/{job}/rollback", p.serveRecords(p.rollBack))
 	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.serveRecords(p.remediate))
+	mux.HandleFunc("POST /jobs/{project}/{job}/remediate", p.serveRecords(p.submitRemedy))
 	mux.HandleFunc("GET /jobs/{project}/{job}/updates", p.serveRecords(p.previewUpdate))
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.serveRecords(p.pauseSchedule))
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.serveRecords(p.resumeSchedule))
