@@ -154,10 +154,10 @@ func (a *Access) Accept(ctx context.Context, secret, name, password string) (*mo
 	}
 	u := &model.User{Role: i.Role}
 	if u.Name, err = NameOf(cmp.Or(i.Name, name)); err != nil {
-		return nil, err
+		return nil, model.AtField("name", err)
 	}
 	if err := checkPassword(u.Name, password); err != nil {
-		return nil, err
+		return nil, model.AtField("password", err)
 	}
 	hash, err := a.hasher.hash(ctx, password)
 	if err != nil {

@@ -96,12 +96,12 @@ func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 	}
 	if _, err := a.Login(With(ctx, nil), p.Name, old); err != nil {
 		if errors.Is(err, errBadCredentials) {
-			return inputErrorf("The current password is incorrect.")
+			return model.AtField("old", inputErrorf("The current password is incorrect."))
 		}
 		return err
 	}
 	if err := checkPassword(p.Name, password); err != nil {
-		return err
+		return model.AtField("password", err)
 	}
 	hash, err := a.hasher.hash(ctx, password)
 	if err != nil {

@@ -75,21 +75,21 @@ func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, p
 	case p == nil || p.Token != "":
 		return "", errToken
 	case name == "" || utf8.RuneCountInString(name) > maxTokenName || record.Cell(name) != name || !utf8.ValidString(name):
-		return "", inputErrorf("Enter a token name of at most %d characters, such as the name of the program that will use it.", maxTokenName)
+		return "", model.AtField("name", inputErrorf("Enter a token name of at most %d characters, such as the name of the program that will use it.", maxTokenName))
 	case scope.Role() == "":
-		return "", inputErrorf("Choose a scope for the token.")
+		return "", model.AtField("scope", inputErrorf("Choose a scope for the token."))
 	case project != "" && scope != model.ScopeReport && scope != model.ScopeAlert:
-		return "", inputErrorf("Only a token with the scope report or alert can have a project.")
+		return "", model.AtField("project", inputErrorf("Only a token with the scope report or alert can have a project."))
 	case project != "" && !slices.Contains(a.ReportProjects(ctx), project):
-		return "", inputErrorf("Choose a project whose jobs you can run.")
+		return "", model.AtField("project", inputErrorf("Choose a project whose jobs you can run."))
 	case project == "" && scope == model.ScopeReport && !p.Role.May(model.Operator):
-		return "", inputErrorf("Your role does not allow reporting runs.")
+		return "", model.AtField("scope", inputErrorf("Your role does not allow reporting runs."))
 	case scope == model.ScopeMetrics && !p.Role.May(model.Administrator):
-		return "", inputErrorf("Only administrators can create a token for the metrics of all projects.")
+		return "", model.AtField("scope", inputErrorf("Only administrators can create a token for the metrics of all projects."))
 	case days == 0 && !p.Role.May(model.Administrator):
-		return "", inputErrorf("Only administrators can create a token that never expires.")
+		return "", model.AtField("days", inputErrorf("Only administrators can create a token that never expires."))
 	case days < 0 || days > maxTokenDays:
-		return "", inputErrorf("The token lifetime must be between 1 and %d days.", maxTokenDays)
+		return "", model.AtField("days", inputErrorf("The token lifetime must be between 1 and %d days.", maxTokenDays))
 	}
 	t, until := model.Token{Name: name, Scope: scope, Project: project, Created: time.Now()}, "no expiry"
 	if days > 0 {
@@ -107,7 +107,7 @@ func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, p
 		case len(others) >= mostTokens:
 			return inputErrorf("You already have %d tokens. Delete unused ones first.", len(others))
 		case slices.ContainsFunc(others, func(o model.Token) bool { return o.Name == name }):
-			return inputErrorf("You already have a token with this name.")
+			return model.AtField("name", inputErrorf("You already have a token with this name."))
 		}
 		return errors.Join(tx.AddToken(ctx, p.ID, digest(secret), t), Audit(ctx, tx, "token made", name, string(scope)+", "+until))
 	})

@@ -43,21 +43,21 @@ func allows(link *model.Enrollment, name string) bool {
 func checkEnrollment(e *model.Enrollment) error {
 	switch {
 	case e.Hosts < 1 || e.Hosts > MostHosts:
-		return invalid("the number of hosts must be between 1 and %d, not %d", MostHosts, e.Hosts)
+		return model.AtField("hosts", invalid("the number of hosts must be between 1 and %d, not %d", MostHosts, e.Hosts))
 	case !e.Expires.After(e.Created) || e.Expires.After(e.Created.Add(LongestTime)):
-		return invalid("an enrollment link must expire within 400 days")
+		return model.AtField("days", invalid("an enrollment link must expire within 400 days"))
 	case e.Ephemeral != 0 && (e.Ephemeral < shortestEphemeral || e.Ephemeral > longestEphemeral):
-		return invalid("ephemeral hosts must expire after 10 seconds to 400 days, not %s", e.Ephemeral)
+		return model.AtField("ephemeral", invalid("ephemeral hosts must expire after 10 seconds to 400 days, not %s", e.Ephemeral))
 	case e.Replaces != "" && (e.Hosts != 1 || len(e.Names) > 0 || e.Proof):
-		return invalid("a link that replaces a host is for one host, and has neither name patterns nor a proof")
+		return model.AtField("replace", invalid("a link that replaces a host is for one host, and has neither name patterns nor a proof"))
 	case e.Replaces != "" && hostName(e.Replaces) != e.Replaces:
-		return invalid("invalid host name %.220q: use letters, digits and . _ -", e.Replaces)
+		return model.AtField("replace", invalid("invalid host name %.220q: use letters, digits and . _ -", e.Replaces))
 	case len(e.Names) > mostNames:
-		return invalid("a link can have at most %d name patterns", mostNames)
+		return model.AtField("names", invalid("a link can have at most %d name patterns", mostNames))
 	}
 	for _, pattern := range e.Names {
 		if !patternForm.MatchString(pattern) {
-			return invalid("invalid name pattern %.220q: use letters, digits and . _ - with the wildcards * and ?", pattern)
+			return model.AtField("names", invalid("invalid name pattern %.220q: use letters, digits and . _ - with the wildcards * and ?", pattern))
 		}
 	}
 	return cmp.Or(checkGroups(e.Groups), checkVariables(e.Variables), refuseSecrets(e.Variables, nil))
@@ -65,14 +65,14 @@ func checkEnrollment(e *model.Enrollment) error {
 
 func checkGroups(groups []string) error {
 	if len(groups) > mostGroups {
-		return invalid("a host can join at most %d groups", mostGroups)
+		return model.AtField("groups", invalid("a host can join at most %d groups", mostGroups))
 	}
 	for _, g := range groups {
 		if g == "all" || g == "ungrouped" {
-			return invalid("invalid group name %q: the inventory decides which hosts are in all and ungrouped", g)
+			return model.AtField("groups", invalid("invalid group name %q: the inventory decides which hosts are in all and ungrouped", g))
 		}
 		if !groupForm.MatchString(g) {
-			return invalid("invalid group name %.120q: use letters, digits and _, and do not start with a digit", g)
+			return model.AtField("groups", invalid("invalid group name %.120q: use letters, digits and _, and do not start with a digit", g))
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 // and the project of the host that it replaces.
 func (h *Hosts) completeLink(ctx context.Context, e *model.Enrollment) (err error) {
 	if e.Proof && len(h.Projects.Settings.Current().Relay.Admit) == 0 {
-		return invalid("A link can require a proof only if server.yml has relay.admit.")
+		return model.AtField("proof", invalid("A link can require a proof only if server.yml has relay.admit."))
 	}
 	var old *model.EnrolledHost
 	if e.Replaces != "" {
@@ -124,12 +124,12 @@ func (h *Hosts) completeLink(ctx context.Context, e *model.Enrollment) (err erro
 		e.Project = cmp.Or(e.Project, old.Project)
 		for _, name := range old.Jobs {
 			if project, job, _ := strings.Cut(name, "/"); len(e.Jobs) == 0 && !model.PermissionsFrom(ctx).May(model.RightRun, project, job) {
-				return invalid("You may not run all jobs of the host %s.", old.Name)
+				return model.AtField("replace", invalid("You may not run all jobs of the host %s.", old.Name))
 			}
 		}
 	}
 	e.Jobs, err = h.checkJobs(ctx, e.Jobs, e.Project)
-	return err
+	return model.AtField("jobs", err)
 }
 
 // describe returns the details of a link for the audit log.
@@ -149,7 +149,7 @@ func (h *Hosts) checkProject(project string) error {
 		return nil
 	}
 	if _, ok := h.Projects.Settings.Current().Projects[project]; !ok {
-		return auth.InputError(fmt.Sprintf("There is no project %.120q.", project))
+		return model.AtField("project", auth.InputError(fmt.Sprintf("There is no project %.120q.", project)))
 	}
 	return nil
 }

@@ -34,25 +34,25 @@ var magicVariables = strings.Fields(`environment group_names groups hostvars inv
 
 func checkVariables(variables model.HostVariables) error {
 	if len(variables) > mostVariables {
-		return invalid("a host can have at most %d variables", mostVariables)
+		return model.AtField("variables", invalid("a host can have at most %d variables", mostVariables))
 	}
 	for _, name := range variables.Names() {
 		lower := strings.ToLower(name)
 		switch {
 		case !groupForm.MatchString(name) || strings.HasPrefix(name, "_"):
-			return invalid("invalid variable name %.120q: use letters, digits and _, and start with a letter", name)
+			return model.AtField("variables", invalid("invalid variable name %.120q: use letters, digits and _, and start with a letter", name))
 		case strings.HasPrefix(lower, "ansible_") || strings.HasPrefix(lower, "volant_"):
-			return invalid("the variable %s cannot be set: names that start with ansible_ or volant_ are reserved", name)
+			return model.AtField("variables", invalid("the variable %s cannot be set: names that start with ansible_ or volant_ are reserved", name))
 		case slices.Contains(magicVariables, name):
-			return invalid("the variable %s cannot be set: Ansible uses that name itself", name)
+			return model.AtField("variables", invalid("the variable %s cannot be set: Ansible uses that name itself", name))
 		}
 		if problem := valueProblem(variables[name], 1); problem != "" {
-			return invalid("the variable %s %s", name, problem)
+			return model.AtField("variables", invalid("the variable %s %s", name, problem))
 		}
 	}
 	text, err := json.Marshal(variables)
 	if len(text) > maxVariablesSize {
-		return invalid("the variables of a host can have at most %d KiB as JSON", maxVariablesSize>>10)
+		return model.AtField("variables", invalid("the variables of a host can have at most %d KiB as JSON", maxVariablesSize>>10))
 	}
 	return err
 }
@@ -62,8 +62,8 @@ func checkVariables(variables model.HostVariables) error {
 func refuseSecrets(variables, stored model.HostVariables) error {
 	for _, name := range variables.Names() {
 		if record.SecretName(name) && !reflect.DeepEqual(variables[name], stored[name]) {
-			return invalid("the variable %s cannot be set: its name is that of a secret, and these variables are not encrypted; "+
-				"use a vault or the secrets of the job", name)
+			return model.AtField("variables", invalid("the variable %s cannot be set: its name is that of a secret, and these variables are not encrypted; "+
+				"use a vault or the secrets of the job", name))
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	}
 	q, err := questions.Parse(question)
 	if err != nil {
-		return nil, model.Errorf("Invalid query: %s.", err)
+		return nil, model.AtField("question", model.Errorf("Invalid query: %s.", err))
 	}
 	// The job's login may be root, and repeated questions would spell out /etc/shadow.
 	if q.ReadsFile() && jobs.UnderApproval(p.Jobs, job) {

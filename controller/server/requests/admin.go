@@ -49,7 +49,7 @@ func (rs *Service) SetPause(ctx context.Context, hold bool, reason string) error
 	action, pause := "runs go on", (*model.Pause)(nil)
 	if hold {
 		if reason == "" {
-			return model.Errorf("Enter a reason for the pause. Other users will see it.")
+			return model.AtField("reason", model.Errorf("Enter a reason for the pause. Other users will see it."))
 		}
 		action, pause = "runs paused", &model.Pause{Who: user.Name, Reason: reason, Since: rs.Now()}
 	}

@@ -22,13 +22,13 @@ var (
 func validateCommand(c *model.Command, a *jobs.Adhoc) error {
 	switch {
 	case strings.TrimSpace(c.Pattern) == "":
-		return model.Errorf("Specify the hosts to run the command on.")
+		return model.AtField("pattern", model.Errorf("Specify the hosts to run the command on."))
 	case strings.Contains(c.Pattern, "{{"), strings.Contains(c.Pattern, "{%"), strings.Contains(c.Pattern, "{#"):
-		return model.Errorf("The host pattern cannot contain a template, because templates run code on the server.")
+		return model.AtField("pattern", model.Errorf("The host pattern cannot contain a template, because templates run code on the server."))
 	case !moduleForm.MatchString(c.Module):
-		return model.Errorf("%.100q is not a valid module name.", c.Module)
+		return model.AtField("module", model.Errorf("%.100q is not a valid module name.", c.Module))
 	case !a.May(c.Module):
-		return model.Errorf("The module %s is not allowed by default, because it may also run code on the server. To allow it, list it in %s under adhoc.modules.", c.Module, jobs.Name)
+		return model.AtField("module", model.Errorf("The module %s is not allowed by default, because it may also run code on the server. To allow it, list it in %s under adhoc.modules.", c.Module, jobs.Name))
 	case c.BecomeUser != "" && !userForm.MatchString(c.BecomeUser):
 		return model.Errorf("%.100q is not a valid username.", c.BecomeUser)
 	}

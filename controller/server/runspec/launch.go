@@ -36,16 +36,16 @@ func validateLaunch(o model.Options, j *jobs.Job) error {
 		{"inventory", o.Inventory != "", len(j.Launch.Inventories) > 0},
 	} {
 		if option.chosen && !option.allowed {
-			return model.Errorf("The job %s does not allow the launch option %s. Allowed options are listed under launch in %s.", j.Name, option.name, jobs.Name)
+			return model.AtField(option.name, model.Errorf("The job %s does not allow the launch option %s. Allowed options are listed under launch in %s.", j.Name, option.name, jobs.Name))
 		}
 	}
 	switch {
 	case o.Verbosity < 0 || o.Verbosity > MaxVerbosity:
-		return model.Errorf("The verbosity must be between 0 and %d.", MaxVerbosity)
+		return model.AtField("verbosity", model.Errorf("The verbosity must be between 0 and %d.", MaxVerbosity))
 	case o.Inventory != "" && !j.Launch.Inventory(o.Inventory):
-		return model.Errorf("The inventory %.100q is not allowed. Choose one of: %s.", o.Inventory, strings.Join(Values(j.Launch.Inventories), ", "))
+		return model.AtField("inventory", model.Errorf("The inventory %.100q is not allowed. Choose one of: %s.", o.Inventory, strings.Join(Values(j.Launch.Inventories), ", ")))
 	case len(o.Ref) > maxRef || o.Ref != "" && !plainWord(o.Ref):
-		return model.Errorf("%.100q is not a valid ref.", o.Ref)
+		return model.AtField("ref", model.Errorf("%.100q is not a valid ref.", o.Ref))
 	}
 	return validateTags(o, j)
 }
@@ -53,21 +53,25 @@ func validateLaunch(o model.Options, j *jobs.Job) error {
 func validateTags(o model.Options, j *jobs.Job) error {
 	switch {
 	case o.Tags != nil && len(o.Tags) == 0:
-		return model.Errorf("The list of tags is empty. To run all tasks of the job, leave it out.")
+		return model.AtField("tags", model.Errorf("The list of tags is empty. To run all tasks of the job, leave it out."))
 	case len(o.Tags) > maxTags || len(o.SkipTags) > maxTags:
-		return model.Errorf("A run can have at most %d tags and %[1]d skipped tags.", maxTags)
+		return model.AtField("tags", model.Errorf("A run can have at most %d tags and %[1]d skipped tags.", maxTags))
 	case slices.Contains(o.SkipTags, "all"): // Ansible then runs every task tagged always, whatever else is skipped
-		return model.Errorf("The tag all cannot be skipped.")
+		return model.AtField("skip_tags", model.Errorf("The tag all cannot be skipped."))
 	}
 	for _, tag := range slices.Concat(o.Tags, o.SkipTags) {
 		if len(tag) > maxTagLength || !plainWord(tag) || strings.Contains(tag, ",") {
-			return model.Errorf("%.100q is not a valid tag.", tag)
+			field := "tags"
+			if !slices.Contains(o.Tags, tag) {
+				field = "skip_tags"
+			}
+			return model.AtField(field, model.Errorf("%.100q is not a valid tag.", tag))
 		}
 	}
 	own := jobs.SplitTags(j.Tags...)
 	for _, tag := range o.Tags {
 		if len(own) > 0 && !slices.Contains(own, tag) && !slices.Contains(own, "all") {
-			return model.Errorf("The tag %q is not allowed. Choose among the job's tags: %s.", tag, strings.Join(own, ", "))
+			return model.AtField("tags", model.Errorf("The tag %q is not allowed. Choose among the job's tags: %s.", tag, strings.Join(own, ", ")))
 		}
 	}
 	return nil
@@ -128,11 +132,11 @@ func Within(own, asked string) (string, error) {
 		return own, nil
 	}
 	if strings.TrimSpace(strings.Join(parts, "")) == "" { // it would be no limit
-		return "", model.Errorf("The limit %q does not select any host.", asked)
+		return "", model.AtField("limit", model.Errorf("The limit %q does not select any host.", asked))
 	}
 	for part := range strings.FieldsSeq(strings.Join(parts, " ")) {
 		if strings.HasPrefix(strings.TrimLeft(part, "!&"), "@") { // its lines would be shown in warnings
-			return "", model.Errorf("The limit must list hosts or groups. It cannot refer to a file on the server.")
+			return "", model.AtField("limit", model.Errorf("The limit must list hosts or groups. It cannot refer to a file on the server."))
 		}
 	}
 	if own == "" {
@@ -148,7 +152,7 @@ func Within(own, asked string) (string, error) {
 			case p[0] == '~': // it need not match the whole name
 				some = append(some, "(?:"+p[1:]+").*")
 			case strings.Contains(p, "["):
-				return "", model.Errorf("%q cannot be combined with the job's own limit. List the hosts or groups by name.", p)
+				return "", model.AtField("limit", model.Errorf("%q cannot be combined with the job's own limit. List the hosts or groups by name.", p))
 			default:
 				some = append(some, wildcards.Replace(regexp.QuoteMeta(p)))
 			}

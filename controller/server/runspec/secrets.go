@@ -46,11 +46,11 @@ func SplitSecrets(o model.Options, j *jobs.Job) (_ model.Options, secrets map[st
 	o.Command, c.Module = &c, cmp.Or(c.Module, "command")
 	switch {
 	case strings.Contains(c.Args, record.Hidden):
-		return o, nil, model.Errorf("The arguments contain %s in place of a secret. Enter them again.", record.Hidden)
+		return o, nil, model.AtField("args", model.Errorf("The arguments contain %s in place of a secret. Enter them again.", record.Hidden))
 	case !utf8.ValidString(c.Args): // storing them would change them
-		return o, nil, model.Errorf("The arguments are not valid UTF-8.")
+		return o, nil, model.AtField("args", model.Errorf("The arguments are not valid UTF-8."))
 	case len(c.Args) > maxArguments:
-		return o, nil, model.Errorf("The arguments are %d bytes long; the maximum is %d.", len(c.Args), maxArguments)
+		return o, nil, model.AtField("args", model.Errorf("The arguments are %d bytes long; the maximum is %d.", len(c.Args), maxArguments))
 	}
 	shown := record.MaskArguments(c.Module, c.Args).Text
 	if c.Hidden = shown != c.Args; c.Hidden {

@@ -130,7 +130,7 @@ func Validate(s model.RunSpec, j *jobs.Job) error {
 	case len(o.Hosts) > MaxHosts:
 		return model.Errorf("The list has %d hosts; the maximum is %d. Name groups in the limit.", len(o.Hosts), MaxHosts)
 	case o.Force && s.Reason == "":
-		return model.Errorf("Enter a reason for running outside the maintenance windows. It is recorded in the audit log.")
+		return model.AtField("reason", model.Errorf("Enter a reason for running outside the maintenance windows. It is recorded in the audit log."))
 	}
 	for _, h := range o.Hosts {
 		if strings.TrimSpace(h) != h || h == "" || strings.ContainsAny(h, "\r\n\x00") { // it would be another host, or several
@@ -150,7 +150,7 @@ func Validate(s model.RunSpec, j *jobs.Job) error {
 // CleanReason trims a reason. One without a visible character becomes "".
 func CleanReason(reason string) (string, error) {
 	if utf8.RuneCountInString(reason) > MaxReason {
-		return "", model.Errorf("The reason has more than %d characters.", MaxReason)
+		return "", model.AtField("reason", model.Errorf("The reason has more than %d characters.", MaxReason))
 	}
 	return strings.TrimFunc(strings.ToValidUTF8(reason, "?"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) }), nil
 }

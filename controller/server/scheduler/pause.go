@@ -55,7 +55,7 @@ func (s *Scheduler) setPaused(ctx context.Context, project, job, id string, paus
 	case user == nil || !rights.May(model.RightRun, project, job):
 		return model.ForbiddenError("This requires the right to run the job.")
 	case utf8.RuneCountInString(reason) > maxReason || !utf8.ValidString(reason) || strings.Contains(reason, "\x00"):
-		return model.UserError(fmt.Sprintf("The reason must be text of up to %d characters.", maxReason))
+		return model.AtField("reason", model.UserError(fmt.Sprintf("The reason must be text of up to %d characters.", maxReason)))
 	}
 	e, now := entries[i], s.Now()
 	return s.DB.Update(ctx, func(tx *store.Tx) error {

@@ -8,20 +8,12 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/internal/shorten"
 )
 
-// form holds the errors and the results of a page's forms, by the name of the form.
+// form holds the result of a page's forms. Their errors are not part of the page: see refuse.
 type form struct {
-	Problem map[string]string
-	Secret  string // a token or a link, which is shown once
-	Done    string // what the last form did
-	Values  map[string]string
-}
-
-// wrong is the form of a page whose input has a problem.
-func wrong(name string, err error, values map[string]string) form {
-	return form{Problem: map[string]string{name: err.Error()}, Values: values}
+	Secret string // a token or a link, which is shown once
+	Done   string // what the last form did
 }
 
 // pathID returns a number in the path. It is -1, which no object has, if that is malformed.
@@ -60,7 +52,7 @@ func doneIn(r *http.Request) string { return done[r.URL.Query().Get("done")] }
 
 // loginPage asks for a name and a password.
 type loginPage struct {
-	form
+	Problem string // of a login with the provider or with a link
 	Next string
 	OIDC string // what the provider is called, "" for none
 	LDAP bool
@@ -88,17 +80,12 @@ func (p *accountPages) submitLogin(w http.ResponseWriter, r *http.Request) error
 	if err == nil && who.Role == "" {
 		err = auth.ErrNoRole
 	}
-	if isInputError(err) {
-		return p.showLogin(w, r, http.StatusUnprocessableEntity, &loginPage{Next: next, form: wrong("login", err, map[string]string{"name": clipped(name)})})
-	} else if err != nil {
-		return err
+	if err != nil {
+		return model.AtField("password", err)
 	}
 	p.Access.Begin(w, r, who, auth.ByPassword)
 	return redirect(w, r, next)
 }
-
-// clipped shortens user input that is shown again.
-func clipped(s string) string { return shorten.Text(s, 200, "") }
 
 func (p *accountPages) logout(w http.ResponseWriter, r *http.Request) error {
 	p.Access.Log(r.Context(), "logout", "", "")
@@ -114,7 +101,7 @@ func (p *accountPages) oidcLogin(w http.ResponseWriter, r *http.Request) error {
 	next := auth.Local(r.URL.Query().Get("next"))
 	to, err := o.Start(w, r, next, false)
 	if isInputError(err) {
-		return p.showLogin(w, r, http.StatusBadGateway, &loginPage{Next: next, form: wrong("oidc", err, nil)})
+		return p.showLogin(w, r, http.StatusBadGateway, &loginPage{Next: next, Problem: err.Error()})
 	} else if err != nil {
 		return err
 	}
@@ -128,7 +115,7 @@ func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) erro
 	}
 	who, next, err := o.Finish(w, r)
 	if isInputError(err) {
-		return p.showLogin(w, r, http.StatusForbidden, &loginPage{Next: auth.Local(next), form: wrong("oidc", err, nil)})
+		return p.showLogin(w, r, http.StatusForbidden, &loginPage{Next: auth.Local(next), Problem: err.Error()})
 	} else if err != nil {
 		return err
 	}
@@ -136,12 +123,6 @@ func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) erro
 		p.Access.Begin(w, r, who, auth.ByOIDC)
 	}
 	return redirect(w, r, next)
-}
-
-// invitedPage lets a user choose a password.
-type invitedPage struct {
-	form
-	*model.Invitation // nil for an invalid link
 }
 
 // hideSecret removes the secret of a link from the path of a request, which an error would log.
@@ -152,44 +133,41 @@ func hideSecret(r *http.Request) {
 }
 
 func (p *accountPages) invited(w http.ResponseWriter, r *http.Request) error {
-	return p.showInvitation(w, r, http.StatusOK, form{})
-}
-
-func (p *accountPages) showInvitation(w http.ResponseWriter, r *http.Request, status int, f form) error {
 	hideSecret(r)
 	i, err := p.Access.Invited(r.Context(), r.PathValue("secret"))
 	if err != nil {
 		return notFoundIfInvalid(err)
 	}
-	return p.show(w, r, status, "invited", &Page{Title: "Choose a password", Data: &invitedPage{f, i}})
+	return p.show(w, r, http.StatusOK, "invited", &Page{Title: "Choose a password", Data: i})
 }
 
 func (p *accountPages) accept(w http.ResponseWriter, r *http.Request) error {
 	hideSecret(r)
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
-	err := error(auth.InputError("The passwords do not match."))
-	var who *model.User
-	if password == r.PostForm.Get("again") {
-		who, err = p.Access.Accept(r.Context(), r.PathValue("secret"), name, password)
+	if _, err := p.Access.Invited(r.Context(), r.PathValue("secret")); err != nil {
+		return notFoundIfInvalid(err)
 	}
+	if password != r.PostForm.Get("again") {
+		return model.AtField("again", auth.InputError("The passwords do not match."))
+	}
+	who, err := p.Access.Accept(r.Context(), r.PathValue("secret"), name, password)
 	switch {
-	case isInputError(err):
-		return p.showInvitation(w, r, http.StatusUnprocessableEntity, wrong("password", err, map[string]string{"name": clipped(name)}))
 	case err != nil:
 		return err
 	case who.Role == "":
-		return p.showLogin(w, r, http.StatusOK, &loginPage{Next: "/", form: wrong("login", auth.ErrNoRole, nil)})
+		return p.showLogin(w, r, http.StatusOK, &loginPage{Next: "/", Problem: auth.ErrNoRole.Error()})
 	}
 	p.Access.Begin(w, r, who, auth.ByLink)
 	return redirect(w, r, "/")
 }
 
-// scopes are the token scopes that a user may choose, with their descriptions.
+// scopes are the token scopes that a user may choose, with their descriptions. The first is
+// the default, and works with volant login.
 func scopes(r model.Role, may *model.Permissions) []choice {
 	all := []choice{
-		{string(model.ScopeReport), "report: upload runs"},
-		{string(model.ScopeRead), "read: view only"},
 		{string(model.ScopeAdmin), "admin: your own rights, for volant login"},
+		{string(model.ScopeRead), "read: view only"},
+		{string(model.ScopeReport), "report: upload runs"},
 		{string(model.ScopeAlert), "alert: send alerts"},
 		{string(model.ScopePlan), "plan: plan and check jobs, for CI"},
 	}

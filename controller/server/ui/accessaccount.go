@@ -17,6 +17,7 @@ type accountPage struct {
 	Sessions []model.Session
 	Tokens   []model.Token
 	List     *List // of the tokens
+	Scope model.Scope // of the new token
 	Scopes   []choice
 	Lasting  []choice
 	Rights   userRights
@@ -27,12 +28,13 @@ type accountPage struct {
 }
 
 func (p *accountPages) account(w http.ResponseWriter, r *http.Request) error {
-	return p.showAccount(w, r, http.StatusOK, form{Done: doneIn(r)})
+	return p.showAccount(w, r, http.StatusOK, &accountPage{form: form{Done: doneIn(r)}})
 }
 
-func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) error {
+func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, status int, page *accountPage) error {
 	ctx, me := r.Context(), auth.From(r.Context())
-	page := &accountPage{form: f, Scopes: scopes(me.Role, model.PermissionsFrom(ctx)), Lasting: tokenLifetimes(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
+	page.Scopes, page.Lasting = scopes(me.Role, model.PermissionsFrom(ctx)), tokenLifetimes(me.Role)
+	page.Server, page.Pending = p.Access.Base(r), p.Access.PendingGroups(*me)
 	page.Rights = rightsOf(p.Access.Policy(), me)
 	if page.Projects = p.Access.ReportProjects(ctx); len(page.Projects) > 0 && !me.Role.May(model.Operator) {
 		page.Scopes = scopes(model.Operator, nil)
@@ -60,13 +62,10 @@ func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, statu
 
 func (p *accountPages) changePassword(w http.ResponseWriter, r *http.Request) error {
 	password := r.PostForm.Get("password")
-	err := error(auth.InputError("The new passwords do not match."))
-	if password == r.PostForm.Get("again") {
-		err = p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password)
+	if password != r.PostForm.Get("again") {
+		return model.AtField("again", auth.InputError("The new passwords do not match."))
 	}
-	if isInputError(err) {
-		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("password", err, nil))
-	} else if err != nil {
+	if err := p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password); err != nil {
 		return err
 	}
 	return back(w, r, "/account", "password")
@@ -80,7 +79,7 @@ func (p *accountPages) connectOIDC(w http.ResponseWriter, r *http.Request) error
 	}
 	to, err := o.Start(w, r, "/account?done=connected", true)
 	if isInputError(err) {
-		return p.showAccount(w, r, http.StatusBadGateway, wrong("oidc", err, nil))
+		return &statusError{http.StatusFailedDependency, err}
 	} else if err != nil {
 		return err
 	}
@@ -96,12 +95,10 @@ func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 		days = -1 // NewToken names the range
 	}
 	secret, err := p.Access.NewToken(r.Context(), name, model.Scope(scope), r.PostForm.Get("project"), days)
-	if isInputError(err) {
-		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope, "project": clipped(r.PostForm.Get("project"))}))
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
-	return p.showAccount(w, r, http.StatusCreated, form{Secret: secret})
+	return p.showAccount(w, r, http.StatusCreated, &accountPage{form: form{Secret: secret}, Scope: model.Scope(scope)})
 }
 
 // removeToken also serves the page of all tokens.

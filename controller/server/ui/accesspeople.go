@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"errors"
 	"math"
 	"net/http"
 	"net/url"
@@ -86,10 +87,8 @@ func (page *accessPage) paginate(r *http.Request) {
 func (p *adminPages) invite(w http.ResponseWriter, r *http.Request) error {
 	name, role := r.PostForm.Get("name"), r.PostForm.Get("role")
 	link, err := p.Access.Invite(r.Context(), name, model.Role(role))
-	if isInputError(err) {
-		return p.showAccess(w, r, http.StatusUnprocessableEntity, &accessPage{form: wrong("invite", err, map[string]string{"name": clipped(name), "role": role})})
-	} else if err != nil {
-		return err
+	if err != nil {
+		return model.AtField("name", err)
 	}
 	return p.showAccess(w, r, http.StatusCreated, &accessPage{form: form{Secret: p.Access.Base(r) + link}, For: name})
 }
@@ -161,7 +160,7 @@ func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error 
 	var err error
 	switch action {
 	case "role":
-		err = p.Access.SetRole(ctx, name, model.Role(r.PostForm.Get("role")), reason)
+		err = model.AtField("role", p.Access.SetRole(ctx, name, model.Role(r.PostForm.Get("role")), reason))
 	case "remove":
 		if err = p.Services.Remote.RemoveUser(ctx, name, reason); err == nil {
 			return redirect(w, r, page) // which says what is left to do
@@ -178,8 +177,8 @@ func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error 
 	default:
 		return errNoPage
 	}
-	if isInputError(err) {
-		return p.showPerson(w, r, http.StatusUnprocessableEntity, wrong(action, err, map[string]string{"reason": clipped(reason)}))
+	if errors.Is(err, auth.ErrNoUser) {
+		return notFoundIfInvalid(err)
 	} else if err != nil {
 		return err
 	}

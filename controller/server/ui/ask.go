@@ -14,7 +14,6 @@ type askPage struct {
 	Jobs     []string
 	Job      string
 	Question string
-	Mistake  string
 	Result   *ask.Result
 	Matching []string
 	Forms    any
@@ -25,10 +24,10 @@ type askPage struct {
 func (page *askPage) Selection() *selection { return &selection{Hosts: page.Matching} }
 
 func (p *jobPages) askForm(w http.ResponseWriter, r *http.Request) error {
-	return p.showAsk(w, r, http.StatusOK, &askPage{Job: r.URL.Query().Get("job"), Question: r.URL.Query().Get("question")})
+	return p.showAsk(w, r, &askPage{Job: r.URL.Query().Get("job"), Question: r.URL.Query().Get("question")})
 }
 
-func (p *jobPages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) error {
+func (p *jobPages) showAsk(w http.ResponseWriter, r *http.Request, page *askPage) error {
 	for _, project := range p.Services.Projects.Visible(r.Context()) {
 		for _, j := range project.Jobs {
 			page.HasJobs = true
@@ -38,16 +37,15 @@ func (p *jobPages) showAsk(w http.ResponseWriter, r *http.Request, status int, p
 		}
 	}
 	page.Forms = ask.Forms
-	return p.show(w, r, status, "ask", &Page{Title: "Query hosts", Section: "hosts", Data: page})
+	return p.show(w, r, http.StatusOK, "ask", &Page{Title: "Query hosts", Section: "hosts", Data: page})
 }
 
 func (p *jobPages) askHosts(w http.ResponseWriter, r *http.Request) error {
 	page := &askPage{Job: r.PostForm.Get("job"), Question: strings.TrimSpace(r.PostForm.Get("question"))}
 	project, name, _ := strings.Cut(page.Job, "/")
 	result, err := p.Services.Remote.AskHosts(r.Context(), project, name, page.Question)
-	if errors.As(err, new(model.UserError)) || errors.As(err, new(model.NotFoundError)) {
-		page.Mistake = err.Error()
-		return p.showAsk(w, r, http.StatusUnprocessableEntity, page)
+	if errors.As(err, new(model.NotFoundError)) {
+		return model.AtField("job", model.UserError(err.Error()))
 	}
 	if err != nil {
 		return err
@@ -58,5 +56,5 @@ func (p *jobPages) askHosts(w http.ResponseWriter, r *http.Request) error {
 			page.Matching = append(page.Matching, g.Hosts...)
 		}
 	}
-	return p.showAsk(w, r, http.StatusOK, page)
+	return p.showAsk(w, r, page)
 }

@@ -15,7 +15,7 @@ import (
 // callerPage has the form for the groups and variables of an enrolled host.
 type callerPage struct {
 	form
-	Name string
+	Name, Groups, Variables string
 }
 
 func (p *adminPages) caller(w http.ResponseWriter, r *http.Request) error {
@@ -32,8 +32,9 @@ func (p *adminPages) caller(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	values := map[string]string{"groups": strings.Join(host.Groups, ", "), "variables": variables.String()}
-	return p.showCaller(w, r, http.StatusOK, &callerPage{form{Done: doneIn(r), Values: values}, host.Name})
+	page := adminPage("Enrolled hosts", &callerPage{form{Done: doneIn(r)}, host.Name, strings.Join(host.Groups, ", "), variables.String()})
+	page.Title = host.Name
+	return p.show(w, r, http.StatusOK, "caller", page)
 }
 
 func (p *adminPages) configurableHost(r *http.Request) (*model.EnrolledHost, error) {
@@ -44,12 +45,6 @@ func (p *adminPages) configurableHost(r *http.Request) (*model.EnrolledHost, err
 	return host, err
 }
 
-func (p *adminPages) showCaller(w http.ResponseWriter, r *http.Request, status int, data *callerPage) error {
-	page := adminPage("Enrolled hosts", data)
-	page.Title = data.Name
-	return p.show(w, r, status, "caller", page)
-}
-
 func (p *adminPages) configureCaller(w http.ResponseWriter, r *http.Request) error {
 	host, err := p.configurableHost(r)
 	if err != nil {
@@ -58,17 +53,14 @@ func (p *adminPages) configureCaller(w http.ResponseWriter, r *http.Request) err
 	if !r.PostForm.Has("groups") || !r.PostForm.Has("variables") {
 		return model.UserError("The form lacks the field groups or variables. Nothing was changed.")
 	}
-	values := map[string]string{"groups": r.PostForm.Get("groups"), "variables": r.PostForm.Get("variables")}
 	err = p.Relay.Hosts.Configure(r.Context(), []string{host.Name}, func(h *model.EnrolledHost) (err error) {
-		h.Groups = groupList(values["groups"])
-		h.Variables, err = variablesIn(values["variables"])
+		h.Groups = groupList(r.PostForm.Get("groups"))
+		h.Variables, err = variablesIn(r.PostForm.Get("variables"))
 		return err
 	})
 	switch {
 	case errors.Is(err, relay.ErrNoHost):
 		return model.NotFoundError(relay.ErrNoHost)
-	case isInputError(err):
-		return p.showCaller(w, r, http.StatusUnprocessableEntity, &callerPage{wrong("host", err, values), host.Name})
 	case err != nil:
 		return err
 	}
@@ -81,14 +73,15 @@ func groupList(text string) []string {
 
 // variablesIn reads a field with a JSON object, or with a line NAME=TEXT for each variable.
 func variablesIn(text string) (model.HostVariables, error) {
-	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		return relay.ParseVariables(text)
-	}
-	var lines []string
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" {
-			lines = append(lines, line)
+	lines := []string{text}
+	if !strings.HasPrefix(strings.TrimSpace(text), "{") {
+		lines = nil
+		for line := range strings.Lines(text) {
+			if line = strings.TrimSpace(line); line != "" {
+				lines = append(lines, line)
+			}
 		}
 	}
-	return relay.ParseVariables(lines...)
+	variables, err := relay.ParseVariables(lines...)
+	return variables, model.AtField("variables", err)
 }

@@ -93,35 +93,32 @@ func (page *callersPage) paginate(r *http.Request) {
 		byNumber("expires", func(e model.Enrollment) int64 { return e.Expires.Unix() }))
 }
 
+const errNotWhole = auth.InputError("The numbers of hosts and days must be whole numbers.")
+
 // enroll creates the command that installs the agent on hosts.
 func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
-	values := map[string]string{}
-	for _, field := range []string{"hosts", "days", "groups", "project", "jobs", "names", "replace", "ephemeral", "proof", "variables"} {
-		values[field] = r.PostForm.Get(field)
-	}
-	hosts, hostsErr := strconv.Atoi(values["hosts"])
-	days, daysErr := strconv.ParseInt(values["days"], 10, 32)
-	e := &model.Enrollment{
-		Hosts: hosts, Project: values["project"], Expires: time.Now().AddDate(0, 0, int(days)),
-		Groups: groupList(values["groups"]),
-		Jobs:   commaList(values["jobs"]), Names: commaList(values["names"]), Replaces: strings.TrimSpace(values["replace"]), Proof: values["proof"] != "",
-	}
-	var command string
-	var err, variablesErr error
-	e.Variables, variablesErr = variablesIn(values["variables"])
-	switch e.Ephemeral, err = time.ParseDuration(cmp.Or(strings.TrimSpace(values["ephemeral"]), "0")); {
+	field := r.PostForm.Get
+	hosts, hostsErr := strconv.Atoi(field("hosts"))
+	days, daysErr := strconv.ParseInt(field("days"), 10, 32)
+	ephemeral, ephemeralErr := time.ParseDuration(cmp.Or(strings.TrimSpace(field("ephemeral")), "0"))
+	variables, err := variablesIn(field("variables"))
+	switch {
+	case ephemeralErr != nil:
+		return model.AtField("ephemeral", auth.InputError("The time after which absent hosts are removed must be a duration, such as 30m."))
 	case err != nil:
-		err = auth.InputError("The time after which absent hosts are removed must be a duration, such as 30m.")
-	case variablesErr != nil:
-		err = variablesErr
-	case hostsErr != nil || daysErr != nil:
-		err = auth.InputError("The numbers of hosts and days must be whole numbers.")
-	default:
-		command, err = p.Relay.Enroll(r.Context(), e)
+		return err
+	case hostsErr != nil:
+		return model.AtField("hosts", errNotWhole)
+	case daysErr != nil:
+		return model.AtField("days", errNotWhole)
 	}
-	if isInputError(err) {
-		return p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, values)})
-	} else if err != nil {
+	e := &model.Enrollment{
+		Hosts: hosts, Project: field("project"), Expires: time.Now().AddDate(0, 0, int(days)), Ephemeral: ephemeral,
+		Groups: groupList(field("groups")), Variables: variables, Jobs: commaList(field("jobs")),
+		Names: commaList(field("names")), Replaces: strings.TrimSpace(field("replace")), Proof: field("proof") != "",
+	}
+	command, err := p.Relay.Enroll(r.Context(), e)
+	if err != nil {
 		return err
 	}
 	return p.showCallers(w, r, http.StatusCreated, &callersPage{form: form{Secret: command}, Until: e.Expires})
@@ -144,10 +141,8 @@ func (p *adminPages) admitCaller(w http.ResponseWriter, r *http.Request) error {
 	switch err := p.Relay.Hosts.Admit(r.Context(), []string{r.PathValue("host")}, relay.SetJobs(commaList(r.PostForm.Get("jobs")))); {
 	case errors.Is(err, relay.ErrNoHost):
 		return model.NotFoundError(relay.ErrNoHost)
-	case isInputError(err):
-		return p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, nil)})
 	case err != nil:
-		return err
+		return model.AtField("jobs", err)
 	}
 	return back(w, r, "/access/callers", "admitted")
 }
@@ -167,7 +162,7 @@ func (p *adminPages) assignCaller(w http.ResponseWriter, r *http.Request) error 
 	if errors.Is(err, relay.ErrNoHost) {
 		return model.NotFoundError(err.Error())
 	} else if err != nil {
-		return err
+		return model.AtField("project", err)
 	}
 	return back(w, r, "/access/callers", "assigned")
 }
