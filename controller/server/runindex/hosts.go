@@ -141,6 +141,9 @@ type HostQuery struct {
 	Descending    bool
 
 	OnlyDeparted, WithoutDeparted bool
+
+	OnlyNamed bool // only the hosts among Names
+	Names     []string
 }
 
 // Hosts returns a page of hosts, in the order of q, and the number of hosts on all pages.
@@ -191,8 +194,9 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	if i := slices.IndexFunc(hosts, func(host store.Host) bool { return host.Name == q.After }); i >= 0 {
 		after = hosts[i]
 	}
+	named := setOf(q.Names)
 	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool {
-		if (q.OnlyDeparted && !departed(host)) || (q.WithoutDeparted && departed(host)) {
+		if (q.OnlyDeparted && !departed(host)) || (q.WithoutDeparted && departed(host)) || (q.OnlyNamed && !named[host.Name]) {
 			return true
 		}
 		return q.State != "" && status(host) != q.State || q.After != "" && compare(host, after) <= 0

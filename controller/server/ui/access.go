@@ -53,9 +53,9 @@ func doneIn(r *http.Request) string { return done[r.URL.Query().Get("done")] }
 // loginPage asks for a name and a password.
 type loginPage struct {
 	Problem string // of a login with the provider or with a link
-	Next string
-	OIDC string // what the provider is called, "" for none
-	LDAP bool
+	Next    string
+	OIDC    string // what the provider is called, "" for none
+	LDAP    bool
 }
 
 func (p *accountPages) showLogin(w http.ResponseWriter, r *http.Request, status int, page *loginPage) error {

@@ -16,8 +16,8 @@ type accountPage struct {
 	*model.Account
 	Sessions []model.Session
 	Tokens   []model.Token
-	List     *List // of the tokens
-	Scope model.Scope // of the new token
+	List     *List       // of the tokens
+	Scope    model.Scope // of the new token
 	Scopes   []choice
 	Lasting  []choice
 	Rights   userRights

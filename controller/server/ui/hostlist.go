@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -26,7 +27,7 @@ const hostsPerPage = 100
 const departedFilter = "departed"
 
 // hostsQuery reads the filters and the order of a list of hosts.
-func hostsQuery(l *List, groups []string) runindex.HostQuery {
+func (p *views) hostsQuery(ctx context.Context, l *List, groups []string) (runindex.HostQuery, error) {
 	statuses := []string{"", "All statuses"}
 	for _, s := range model.HostStatuses {
 		statuses = append(statuses, string(s), hostStatus(s).Word)
@@ -40,7 +41,8 @@ func hostsQuery(l *List, groups []string) runindex.HostQuery {
 	q.Group = l.chooseName("group", "Group", "All groups", groups)
 	l.sortBy("name", "-status", "-last_seen", "system", "kernel")
 	q.Order, q.Descending = l.Order, l.Descending
-	return q
+	err := p.filterByRevision(ctx, l, &q)
+	return q, err
 }
 
 func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
@@ -48,8 +50,8 @@ func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
 	version, _ := p.History.Changes.Value()
 	groups, groupsErr := p.History.Index.GroupNames(ctx)
 	l := newList(r, "", "Filter by name")
-	q := hostsQuery(l, groups)
-	if err := listError(l); err != nil {
+	q, err := p.hostsQuery(ctx, l, groups)
+	if err = cmp.Or(err, listError(l)); err != nil {
 		return err
 	}
 	l.Size = hostsPerPage
@@ -63,7 +65,11 @@ func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
 	if err = errors.Join(err, groupsErr); err != nil {
 		return err
 	}
-	page := &hostsPage{List: l, Hosts: hosts, Filter: url.Values{"text": {q.Text}, "state": {l.query.Get("state")}, "group": {q.Group}}.Encode()}
+	filter := url.Values{"text": {q.Text}, "state": {l.Value("state")}, "group": {q.Group}}
+	if q.OnlyNamed {
+		filter.Set("revision", l.Value("revision"))
+	}
+	page := &hostsPage{List: l, Hosts: hosts, Filter: filter.Encode()}
 	page.Jobs, page.MoreJobs = p.runnableJobs(ctx)
 	return p.show(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
 }

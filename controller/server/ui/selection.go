@@ -29,7 +29,7 @@ func (s *selection) Field() string {
 	return strings.Join(names, ",")
 }
 
-const errNoSelection = model.UserError("No hosts are selected. Go back and select at least one host.")
+const errNoSelection = model.UserError("No hosts are selected. Select at least one host.")
 
 // decodeSelection reads form fields, each with URL-encoded names between commas.
 func decodeSelection(fields []string) (*selection, error) {
@@ -52,9 +52,13 @@ func decodeSelection(fields []string) (*selection, error) {
 // matchingHosts selects the hosts that match the query string of their list.
 func (p *jobPages) matchingHosts(ctx context.Context, filter string) (*selection, error) {
 	l := newList(&http.Request{URL: &url.URL{RawQuery: filter}}, "", "")
-	q := hostsQuery(l, nil)
-	if len(l.query) != 3 || len(l.Kept()) > 0 || !l.query.Has("text") || l.query.Has("page") { // a missing or misspelled filter would select more hosts
-		l.fail("The filter of the hosts is incomplete. Go back and reload the list.")
+	q, err := p.hostsQuery(ctx, l, nil)
+	if err != nil {
+		return nil, err
+	}
+	complete := l.query.Has("text") && l.query.Has("state") && l.query.Has("group")
+	if !complete || len(l.Kept()) > 0 || l.query.Has("page") { // a missing or misspelled filter would select more hosts
+		l.fail("The filter of the hosts is incomplete. Reload the list.")
 	}
 	if l.err != nil {
 		return nil, l.err
@@ -65,7 +69,7 @@ func (p *jobPages) matchingHosts(ctx context.Context, filter string) (*selection
 		s.Hosts = append(s.Hosts, h.Name)
 	}
 	if err == nil && len(hosts) == 0 {
-		err = model.UserError("No hosts match the filter. Go back and change it.")
+		err = model.UserError("No hosts match the filter. Change it.")
 	}
 	return s, err
 }
@@ -79,10 +83,11 @@ func (p *jobPages) previewSelection(w http.ResponseWriter, r *http.Request) erro
 	}
 	project, job, ok := strings.Cut(strings.TrimSpace(form.Get("job")), "/")
 	if err == nil && !ok {
-		err = model.UserError("No job is chosen. Go back and choose one, such as infra/site.")
+		err = model.AtField("job", model.UserError("No job is chosen. Choose one, such as infra/site."))
 	}
 	if err == nil {
 		_, err = p.Services.Projects.VisibleJob(ctx, project, job)
+		err = model.AtField("job", err)
 	}
 	if err == nil && !p.Services.Requests.MayRun(ctx, project, job) {
 		err = model.ForbiddenError("You do not have permission to run this job.")
