@@ -10,21 +10,22 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"volant/e2e/harness"
 )
 
-// pageRoutes returns the GET patterns of the pages, from their source.
-func (s *Site) pageRoutes() (routes []string) {
-	s.t.Helper()
-	files, _ := filepath.Glob(filepath.Join(harness.Root(s.t), "controller", "server", "ui", "*.go")) // the pattern is valid
-	route := regexp.MustCompile(`\.Handle(?:Func)?\("GET ([^"]*)"`)
+// routesOf returns the patterns of the pages for a method, from their source.
+func routesOf(t *testing.T, method string) (routes []string) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(harness.Root(t), "controller", "server", "ui", "*.go")) // the pattern is valid
+	route := regexp.MustCompile(`\.Handle(?:Func)?\("` + method + ` ([^"]*)"`)
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
-			s.t.Fatal(err)
+			t.Fatal(err)
 		}
 		for _, m := range route.FindAllSubmatch(source, -1) {
 			routes = append(routes, string(m[1]))
@@ -48,7 +49,7 @@ func (s *Site) await(script string) string {
 func (s *Site) crawl(perRoute int, seeds ...string) (pages []string, reached map[string]bool) {
 	s.t.Helper()
 	mux := http.NewServeMux()
-	for _, route := range s.pageRoutes() {
+	for _, route := range routesOf(s.t, http.MethodGet) {
 		mux.Handle(route, http.NotFoundHandler())
 	}
 	reached = map[string]bool{}

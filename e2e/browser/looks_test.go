@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -33,6 +34,7 @@ var notPages = map[string]string{
 	"/static/":        "static files",
 	"/live":           "an event stream",
 	"/live/{run}":     "an event stream",
+	"/results/{result}": "the page that answers a form",
 	"/oidc/login":     "a redirect",
 	"/oidc/callback":  "a redirect",
 	"/first/{secret}": "the same page as /invite/{secret}",
@@ -93,7 +95,7 @@ func checkEveryPage(t *testing.T, exhaustive bool) {
 		t.Errorf("expected axe-core to find a heading without contrast, got %q", found)
 	}
 
-	for _, route := range s.pageRoutes() {
+	for _, route := range routesOf(t, http.MethodGet) {
 		if !reached[route] && notPages[route] == "" {
 			t.Errorf("expected a link to the route %s; add a seed to the crawl, or the route to notPages", route)
 		}
