@@ -107,6 +107,7 @@ var pageOperations = map[string]string{
 // pagesOnly has the routes that need no operation, by reason.
 var pagesOnly = map[string][]string{
 	"static files":                         {"GET /static/"},
+	"the API answers a request itself":     {"GET /results/{result}"},
 	"the API needs a login already":        {"GET /login", "POST /login", "GET /first/{secret}", "POST /first/{secret}", "GET /invite/{secret}", "POST /invite/{secret}"},
 	"OpenID Connect redirects a browser":   {"GET /oidc/login", "GET /oidc/callback", "POST /account/oidc"},
 	"git hosts call it in their own forms": {"POST /hooks/{project}"},

@@ -39,7 +39,7 @@ func (s *teamSite) wildcardValues() map[string]objects {
 		"tokens":      number("SELECT max(id) FROM tokens WHERE project <> ''"),
 		"sessions":    number("SELECT min(id) FROM sessions WHERE person IN (SELECT id FROM people WHERE role = 'administrator')"),
 		"invitations": {absent: "98765"}, "enrollments": number("SELECT min(id) FROM enrolments"),
-		"name": user, "users": user, "teams": unknown, "server": unknown, "servers": unknown, "notification-targets": unknown, "secret": unknown,
+		"name": user, "users": user, "teams": unknown, "server": unknown, "servers": unknown, "notification-targets": unknown, "secret": unknown, "result": unknown,
 		"which": {visible: "failed"}, "action": {visible: "cancel"}, "$": {},
 	}
 }

@@ -67,7 +67,7 @@ func (s *teamSite) probes() (all []probe) {
 	wildcards := map[string][]string{
 		"run": {s.finished, s.running, s.reported}, "other": {s.finished}, "host": {hidden + "-host", "shared"}, "project": {hidden}, "job": {job},
 		"task": {"3"}, "number": {"3"}, "request": {"1", pipeline}, "mark": {"1"}, "hold": {"1"}, "which": {"failed"}, "action": {"approve", "reject", "cancel", "resume", "skip", "undo"},
-		"name": {"owner"}, "user": {"owner"}, "server": {"local"}, "schedule": {hidden + "-schedule"}, "secret": {"x"}, "$": {""},
+		"name": {"owner"}, "user": {"owner"}, "server": {"local"}, "schedule": {hidden + "-schedule"}, "secret": {"x"}, "result": {"x"}, "$": {""},
 	}
 	queries := url.Values{
 		"q": {hidden, "any", s.finished}, "job": {hidden + "/" + job}, "project": {hidden}, "host": {hidden + "-host", "shared"}, "group": {hidden + "-group"},

@@ -31,13 +31,13 @@ var (
 
 // notPages are the GET routes to which no page links, with the reason.
 var notPages = map[string]string{
-	"/static/":        "static files",
-	"/live":           "an event stream",
-	"/live/{run}":     "an event stream",
+	"/static/":          "static files",
+	"/live":             "an event stream",
+	"/live/{run}":       "an event stream",
 	"/results/{result}": "the page that answers a form",
-	"/oidc/login":     "a redirect",
-	"/oidc/callback":  "a redirect",
-	"/first/{secret}": "the same page as /invite/{secret}",
+	"/oidc/login":       "a redirect",
+	"/oidc/callback":    "a redirect",
+	"/first/{secret}":   "the same page as /invite/{secret}",
 }
 
 // TestEveryPage expects every page, with real runs, to have no serious accessibility finding and no

@@ -140,7 +140,7 @@ func (s *site) wildcards() map[string][]string {
 		"run": runs, "other": s.list("/api/v2/runs?job=infra/zqjob_name", "id")[:1], "request": requests, "requests": requests, "pipelines": pipelines,
 		"host": {"zqweb_name", "zqdb_name", "zqidle_name"}, "job": s.list("/api/v2/jobs", "name"), "project": {"infra"}, "projects": {"infra"},
 		"findings": s.list("/api/v2/findings", "id"), "schedule": {"zqjob_schedule"}, "enrolled-hosts": {"zqdb_name"},
-		"task": {"2"}, "number": {"2"}, "which": {"all"}, "action": {"approve"}, "secret": {"x"},
+		"task": {"2"}, "number": {"2"}, "which": {"all"}, "action": {"approve"}, "secret": {"x"}, "result": {"x"},
 		"mark": {"1"}, "marks": {"1"}, "hold": {"1"}, "holds": {"1"}, "enrollments": {"1"}, "invitations": {"1"}, "tokens": {"999"}, "sessions": {"999"},
 		"name": {"olga"}, "users": {"olga"}, "teams": {"owners"}, "server": {"local"}, "servers": {"local"}, "notification-targets": {"ops"},
 	}

@@ -36,7 +36,7 @@ func TestOnlyOneFirstAdministrator(t *testing.T) {
 	}
 	s.browser().get(path).want(t, http.StatusOK, "first administrator")
 	s.browser().post(path, "name", "ana", "password", password, "again", "another").want(t, http.StatusUnprocessableEntity, "do not match")
-	s.browser().post(path, "name", "ana", "password", "short", "again", "short").want(t, http.StatusUnprocessableEntity, "at least 12", `value="ana"`)
+	s.browser().post(path, "name", "ana", "password", "short", "again", "short").want(t, http.StatusUnprocessableEntity, "at least 12")
 
 	var wg sync.WaitGroup
 	won := make(chan string, 8)
@@ -69,9 +69,9 @@ func TestLogin(t *testing.T) {
 	b := s.browser()
 	b.get("/runs?state=bad").want(t, http.StatusSeeOther, "/login?next=%2Fruns%3Fstate%3Dbad")
 	b.get("/login?next=/runs").want(t, http.StatusOK, `value="/runs"`, "Username")
-	wrong := b.post("/login", "name", "ana", "password", "four blue kettles").want(t, http.StatusUnprocessableEntity, "Incorrect username or password", `value="ana"`)
+	wrong := b.post("/login", "name", "ana", "password", "four blue kettles").want(t, http.StatusUnprocessableEntity, "Incorrect username or password")
 	unknown := b.post("/login", "name", "ben", "password", password).want(t, http.StatusUnprocessableEntity)
-	if strings.ReplaceAll(unknown.Body, "ben", "ana") != wrong.Body {
+	if unknown.Body != wrong.Body {
 		t.Error("the answer tells who has an account")
 	}
 	b.post("/login", "name", " ANA ", "password", password, "next", "/runs").want(t, http.StatusSeeOther, "/runs")

@@ -31,14 +31,14 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	}
 	switch {
 	case len(m.Reason) > maxReason || !utf8.ValidString(m.Reason):
-		return model.UserError(fmt.Sprintf("The reason has more than %d characters.", maxReason))
+		return model.AtField("reason", model.UserError(fmt.Sprintf("The reason has more than %d characters.", maxReason)))
 	case m.Until.IsZero():
 	case m.Reason == "":
-		return model.UserError("Enter a reason for the silence.")
+		return model.AtField("reason", model.UserError("Enter a reason for the silence."))
 	case !m.Until.After(m.At):
-		return model.UserError("The end of the silence is in the past.")
+		return model.AtField("until", model.UserError("The end of the silence is in the past."))
 	case m.Until.Sub(m.At) > longestSilence:
-		return model.UserError("A silence can last at most one year.")
+		return model.AtField("until", model.UserError("A silence can last at most one year."))
 	}
 	fleet, err := h.Fleet(ctx, "")
 	if err != nil {

@@ -1,6 +1,7 @@
 package runindex_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -48,7 +49,7 @@ func TestMarksAcknowledgeAndSilence(t *testing.T) {
 		"over":          {User: "ana", Reason: "known", Until: time.Now().Add(-time.Hour), Key: about},
 		"for ever":      {User: "ana", Reason: "known", Until: time.Now().AddDate(2, 0, 0), Key: about},
 	} {
-		if _, ok := f.Mark(t.Context(), m).(model.UserError); !ok { //nolint:errorlint // it is not wrapped
+		if _, ok := errors.AsType[model.UserError](f.Mark(t.Context(), m)); !ok {
 			t.Errorf("%s: it is taken", name)
 		}
 	}

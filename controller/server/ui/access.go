@@ -1,6 +1,8 @@
 package ui
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -141,16 +143,31 @@ func (p *accountPages) invited(w http.ResponseWriter, r *http.Request) error {
 	return p.show(w, r, http.StatusOK, "invited", &Page{Title: "Choose a password", Data: i})
 }
 
+// useLink sets the password that a form has. If the answer to an earlier submission was lost, the
+// link is used up, and the password logs the user in.
+func (p *accountPages) useLink(r *http.Request) (*model.User, error) {
+	ctx, form := r.Context(), r.PostForm
+	_, err := p.Access.Invited(ctx, r.PathValue("secret"))
+	if err = notFoundIfInvalid(err); err == nil {
+		if form.Get("password") != form.Get("again") {
+			return nil, model.AtField("again", auth.InputError("The passwords do not match."))
+		}
+		var who *model.User
+		if who, err = p.Access.Accept(ctx, r.PathValue("secret"), form.Get("name"), form.Get("password")); err == nil {
+			return who, nil
+		}
+	}
+	if form.Has(keyField) && !errors.As(err, new(*model.FieldError)) {
+		if who, loginErr := p.Access.Login(ctx, cmp.Or(form.Get("username"), form.Get("name")), form.Get("password")); loginErr == nil {
+			return who, nil
+		}
+	}
+	return nil, err
+}
+
 func (p *accountPages) accept(w http.ResponseWriter, r *http.Request) error {
 	hideSecret(r)
-	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
-	if _, err := p.Access.Invited(r.Context(), r.PathValue("secret")); err != nil {
-		return notFoundIfInvalid(err)
-	}
-	if password != r.PostForm.Get("again") {
-		return model.AtField("again", auth.InputError("The passwords do not match."))
-	}
-	who, err := p.Access.Accept(r.Context(), r.PathValue("secret"), name, password)
+	who, err := p.useLink(r)
 	switch {
 	case err != nil:
 		return err

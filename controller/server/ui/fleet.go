@@ -218,9 +218,9 @@ func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
 
 	m := &model.Mark{Reason: strings.TrimSpace(r.PostForm.Get("reason")), Key: f.Key()}
 	if r.PostForm.Get("what") == "silence" {
-		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
+		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), readerZone(r))
 		if err != nil {
-			return model.UserError("Choose the last day of the silence.")
+			return model.AtField("until", model.UserError("Choose the last day of the silence."))
 		}
 		m.Until = day.AddDate(0, 0, 1) // the day counts
 	}

@@ -22,7 +22,7 @@ import (
 // A request without a key comes from a program, and is handled each time.
 
 const (
-	// keyField is the hidden field with the key. Handlers do not see it.
+	// keyField is the hidden field with the key. Only the handlers that begin a session see it.
 	keyField = "submission"
 	// byScript is the header of a form that the script submits without leaving the page.
 	byScript = "Volant-Form"
@@ -60,15 +60,15 @@ func withSubmissionKeys(page []byte) []byte {
 // submit passes a form to its handler, unless it was submitted before.
 func (p *renderer) submit(mux *http.ServeMux, w http.ResponseWriter, r *http.Request) {
 	key, user := r.PostForm.Get(keyField), auth.From(r.Context())
-	r.PostForm.Del(keyField)
 	if key == "" {
 		mux.ServeHTTP(w, r)
 		return
 	}
-	if user == nil { // strangers must not write to the database, and logging in twice does no harm
+	if user == nil || beginsSession(r) { // strangers must not write to the database
 		handle(mux, r).send(w, r)
 		return
 	}
+	r.PostForm.Del(keyField)
 	id := digestOf(user.Name, key, r.URL.RequestURI(), r.PostForm.Encode())
 	a, err := p.answerOnce(mux, r, id)
 	if err != nil {
@@ -76,6 +76,11 @@ func (p *renderer) submit(mux *http.ServeMux, w http.ResponseWriter, r *http.Req
 		return
 	}
 	a.send(w, r)
+}
+
+// beginsSession reports whether a form logs a user in. Doing that twice does no harm.
+func beginsSession(r *http.Request) bool {
+	return r.URL.Path == "/login" || strings.HasPrefix(r.URL.Path, "/first/") || strings.HasPrefix(r.URL.Path, "/invite/")
 }
 
 func digestOf(parts ...string) string {
