@@ -83,7 +83,11 @@ func (p *renderer) seal(r *http.Request, id string, a *answer) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return sealer.Seal(keyField, a)
+	stored := *a
+	if stored.Form != nil {
+		stored.Body = nil
+	}
+	return sealer.Seal(keyField, stored)
 }
 
 const errNoResult = model.NotFoundError("The result of this form is no longer available. A new token or link is shown for 10 minutes, and other results for a day.")

@@ -2,7 +2,7 @@
 // Passwords and fields with autocomplete="off" are secrets, and are never stored.
 
 const prefix = `draft ${main.dataset.user} ${location.pathname} `
-const nameOf = form => prefix + (form.closest("[id]").id + " " + form.getAttribute("action"))
+const nameOf = form => prefix + form.closest("[id]").getAttribute("id") + " " + targetOf(form)
 const postedForms = () => main.dataset.user ? [...document.forms].filter(form => form.getAttribute("method") === "post") : []
 const fieldsOf = form => [...form.elements].filter(e => e.name && e.matches("input, select, textarea") &&
   !e.matches("[type=hidden], [type=password], [autocomplete=off], [readonly]"))

@@ -53,7 +53,7 @@ async function send(form, button) {
   const type = answer.headers.get("Content-Type") || ""
   if (type.includes("problem+json")) {
     showRefusal(form, (await answer.json()).detail, decodeURIComponent(answer.headers.get("Volant-Field") || ""))
-  } else if (answer.ok && !answer.redirected && type.includes("text/html")) { // the server could not store this result
+  } else if (!answer.redirected && type.includes("text/html")) { // the server could not store this result
     main.innerHTML = new DOMParser().parseFromString(await answer.text(), "text/html").getElementById("main").innerHTML
     main.dispatchEvent(new Event("refreshed"))
   } else {

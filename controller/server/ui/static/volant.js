@@ -77,11 +77,14 @@ function mergeNode(shown, fresh) {
   mergeChildren(shown, fresh)
 }
 
+// What a form acts on. The forms of a list of hosts have the same action.
+const targetOf = form => form.getAttribute("action") + " " + (form.querySelector("[type=hidden][name=host]")?.value ?? "")
+
 // Nodes that are still there are kept, and with them the focus, typed text and what the reader opened.
 function mergeChildren(shown, fresh) {
+  const formKey = form => form ? targetOf(form) : ""
   const key = n => !n.attributes ? n.nodeName : n.nodeName + " " +
-    (n.getAttribute("id") || n.getAttribute("href") || n.getAttribute("name") ||
-      (n.nodeName === "FORM" ? n : n.querySelector("form"))?.getAttribute("action") || "")
+    (n.getAttribute("id") || n.getAttribute("href") || n.getAttribute("name") || formKey(n.nodeName === "FORM" ? n : n.querySelector("form")))
   const unused = new Map()
   for (const n of [...shown.childNodes].reverse()) (unused.get(key(n)) || unused.set(key(n), []).get(key(n))).push(n)
   const nodes = [...fresh.childNodes].map(n => {
