@@ -49,7 +49,7 @@ type formSite struct {
 	repo    *gittest.Remote
 	direct  string // the server's own address
 	file    string // that the playbook writes
-	ben     *harness.ServerClient
+	ben     http.Client // has the session of an operator
 }
 
 func newFormSite(t *testing.T) *formSite {
@@ -109,11 +109,11 @@ func (s *formSite) invite(name string) string {
 // request requests a run as the operator ben, and returns the path of the request.
 func (s *formSite) request(job string) string {
 	s.t.Helper()
-	if s.ben == nil {
-		s.ben = harness.ServerLogin(s.t, &http.Client{}, s.direct+s.invite("ben"), "ben")
+	if s.ben.Jar == nil {
+		harness.ServerLogin(s.t, &s.ben, s.direct+s.invite("ben"), "ben")
 	}
 	var q struct{ ID int64 }
-	if err := s.ben.Call(s.direct+"/api/v2/jobs/infra/"+job+"/launch", "{}", &q); err != nil {
+	if err := harness.NewServerClient(s.t, &s.ben).Call(s.direct+"/api/v2/jobs/infra/"+job+"/launch", "{}", &q); err != nil {
 		s.t.Fatal(err)
 	}
 	return fmt.Sprint("/requests/", q.ID)
@@ -126,9 +126,9 @@ func (s *formSite) release(text string) string {
 	s.post("/jobs/infra", nil)
 	s.reloadUntil("/jobs", s.repo.Git("rev-parse", "HEAD")[:7])
 	request := s.request("site")
-	var q struct{ Status, Run string }
+	var q struct{ Status string }
 	testwait.Until(s.t, "the run to finish", func() bool {
-		return s.ben.Call(s.direct+"/api/v2"+request, "", &q) == nil && q.Status == "finished"
+		return harness.NewServerClient(s.t, &s.ben).Call(s.direct+"/api/v2"+request, "", &q) == nil && q.Status == "finished"
 	})
 	s.Open(request)
 	return s.script("location.pathname")

@@ -24,7 +24,7 @@ func (rs *Service) pinRef(ctx context.Context, q *model.Request) error {
 	d := runspec.Launched(q.RunSpec)
 	p, err := rs.Projects.ResolveRef(ctx, base, q.Options.Ref, slices.Concat(d.Playbooks, d.HealthPaths(), d.Inventories))
 	if err != nil {
-		return err
+		return model.AtField("ref", err)
 	}
 	secrets := rs.Unseal(q)
 	q.Content = model.Content{Commit: p.Commit, Path: p.Directory, Base: base.Commit, Lock: rs.Projects.Lock(p)}

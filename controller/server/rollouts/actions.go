@@ -102,7 +102,7 @@ func (ro *Service) act(ctx context.Context, id int64, action model.PipelineActio
 		return model.Conflict(fmt.Sprintf("The pipeline is not at stage %d. Review it again.", stage))
 	}
 	if action == model.PipelineSkip && reason == "" {
-		return model.Errorf("Enter a reason for skipping the gates. It is recorded in the audit log.")
+		return model.AtField("reason", model.Errorf("Enter a reason for skipping the gates. It is recorded in the audit log."))
 	}
 	if action == model.PipelineUndo {
 		if err := ro.refuseSplitSecret(ctx, q, p); err != nil {

@@ -74,7 +74,7 @@ func (p *runPages) marked(w http.ResponseWriter, r *http.Request) error {
 	}
 	which := requests.Marked(places, len(requests.Participants(report)))
 	if which == "" {
-		return model.UserError("Select at least one host.")
+		return model.AtField("on", model.UserError("Select at least one host."))
 	}
 	return redirect(w, r, againURL(report.Summary, which))
 }

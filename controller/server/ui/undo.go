@@ -120,7 +120,7 @@ func (p *runPages) undo(w http.ResponseWriter, r *http.Request) error {
 		q, err = p.Services.Requests.Submit(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
 	}
 	switch {
-	case errors.As(err, new(model.UserError)):
+	case errors.Is(err, errOtherMixed): // the form is out of date
 		page.Refusal = err.Error()
 		return p.show(w, r, http.StatusUnprocessableEntity, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
 	case err != nil:
@@ -154,7 +154,7 @@ func (page *undoPage) read(form url.Values) error {
 	case scope == "selected":
 		return err
 	case form.Has("host"):
-		return model.UserError("Some hosts are selected, but so is All hosts. Choose one or the other.")
+		return model.AtField("scope", model.UserError("Some hosts are selected, but so is All hosts. Choose one or the other."))
 	}
 	return nil
 }
@@ -174,7 +174,9 @@ const withoutMixed = "no"
 
 // errNoChoice refuses a form without a choice about mixed hosts. There is no default, because
 // either choice can leave a state that never existed.
-var errNoChoice = model.UserError("Choose whether to undo the mixed hosts too.")
+var errNoChoice = model.AtField("mixed", model.UserError("Choose whether to undo the mixed hosts too."))
+
+const errOtherMixed = model.UserError("The preview has found other mixed hosts. Review them and submit the form again.")
 
 // readConsent limits the undo to the hosts that are not mixed, and to the mixed ones that the form
 // has shown if the user chose them. That choice is their number, since the preview may still have
@@ -191,9 +193,9 @@ func (page *undoPage) readConsent(choice string) error {
 	case choice == strconv.Itoa(len(mixed)):
 		u.AllowMixed = mixed
 	case choice != "" && choice != withoutMixed:
-		return model.UserError("The preview has found other mixed hosts. Review them and submit the form again.")
+		return errOtherMixed
 	case page.Preview.AllMixed():
-		return model.UserError("Only mixed hosts can be undone. To undo them, check their box. If they have changed, preview again.")
+		return model.AtField("mixed", model.UserError("Only mixed hosts can be undone. To undo them, check their box. If they have changed, preview again."))
 	case choice == "" && len(mixed) > 0:
 		return errNoChoice
 	}
