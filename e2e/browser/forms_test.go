@@ -188,7 +188,10 @@ func (s *formSite) fleetCases() []formCase {
 		return after(func() { s.updateDatabase(do) }, path)
 	}
 	failure := func() {
-		s.addRun("other", []string{"db1"}, map[string]sample.Outcome{"db1": {Is: record.Failed, Message: "no space"}})
+		task := sample.Task{Name: "Configure", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Failed, Message: "no space"} }}
+		if _, err := sample.Write(s.Records, sample.Run{Begun: time.Now(), Hosts: []string{"db1"}, Tasks: []sample.Task{task}}); err != nil {
+			s.t.Fatal(err)
+		}
 		s.reloadUntil(attention, "no space")
 	}
 	day := time.Now().AddDate(0, 0, 3)
@@ -243,10 +246,16 @@ func TestHostsStayLiveAndSelected(t *testing.T) {
 	s.gateway.live.Store(true)
 	s.Login()
 	hosts := sample.Names("web", 120)
-	s.addRun("site", hosts, nil)
 	s.addRevisions("site", hosts[:110], hosts[110:])
+	s.addRun("site", hosts, nil)
 	s.reloadUntil("/hosts", "1 to 100 of 120")
 	selection := formCase{route: "/jobs", values: entries{"job": "infra/site", "host": hosts[1]}}
+	s.leave(`(select => { select.selectedIndex = 1; select.form.requestSubmit() })(document.querySelector("select[name=revision]"))`)
+	s.says("1 to 10 of 10")
+	s.fill(selection, entries{"job": "infra/site"})
+	s.follow("Run on all 10 matching", "10 selected hosts")
+
+	s.Open("/hosts")
 	s.fill(selection, selection.values)
 	s.addRun("site", []string{"db1"}, nil)
 	s.says("Run on all 121")
@@ -263,10 +272,5 @@ func TestHostsStayLiveAndSelected(t *testing.T) {
 	s.says("2 selected, 1 of them not on this page")
 	s.click("Clear selection")
 	s.holds("no selection", `document.getElementById("selected").hidden && !document.querySelector("#hosts :checked")`)
-
-	s.leave(`(select => { select.selectedIndex = 1; select.form.requestSubmit() })(document.querySelector("select[name=revision]"))`)
-	s.says("1 to 10 of 10")
-	s.fill(selection, entries{"job": "infra/site"})
-	s.follow("Run on all 10 matching", "10 selected hosts")
 	s.expectNoProblems()
 }

@@ -74,8 +74,8 @@ func (s *Site) keeps(c formCase, after string, loaded bool) {
 // leave runs a script that loads a page, and waits for that.
 func (s *Site) leave(script string) {
 	s.t.Helper()
-	s.script("(window.previous = true, " + script + ")")
-	s.holds("another page", `!window.previous && location.protocol === "http:"`)
+	s.script("(window.previous = true, setTimeout(() => " + script + "))")
+	s.holds("another page", `!window.previous && location.protocol !== "chrome-error:"`)
 }
 
 // pressEnter presses Enter in the last text field of the form, or on its button.

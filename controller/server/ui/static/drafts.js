@@ -63,7 +63,9 @@ function load() {
     if (!draft) continue
     restore(form)
     save(form)
-    if (draft.state === "postponed") form.dispatchEvent(new Event("resumed", { bubbles: true }))
+    if (draft.state !== "postponed") continue
+    // Until the page has loaded, the browser scrolls to the fragment of the address.
+    addEventListener("load", () => setTimeout(() => form.dispatchEvent(new Event("resumed", { bubbles: true }))))
   }
 }
 
