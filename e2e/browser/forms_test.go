@@ -145,7 +145,7 @@ func (s *formSite) enrollmentCases() []formCase {
 func (s *formSite) runCases() []formCase {
 	var run string
 	const decide, preview = "/requests/{request}/{action}", "what=check"
-	guarded := func() string { return s.request("guarded") }
+	guarded := func() string { return s.request("guarded", "{}") }
 	selection := func() string {
 		s.Open("/hosts")
 		c := formCase{route: "/jobs"}
@@ -163,8 +163,9 @@ func (s *formSite) runCases() []formCase {
 		{route: "/ask", page: at("/ask"), values: entries{"question": "file /etc is there", "job": "infra/site"}, wrong: entries{"question": "?"}, then: "of 1 host match"},
 		{route: "/runs/{run}/again", page: func() string { run = s.release("two"); return run + "/again" }, values: entries{"on": "0"}, then: "Preview"},
 		{route: "/runs/{run}/undo", page: func() string { return run + "/undo" }, values: entries{"purge": "yes", "reason": "Too early"}, sends: preview, then: "site"},
+		{route: "/jobs/{project}/{job}/remediate", page: after(s.drift, "/jobs/infra/site/remediate?host=web1"), values: entries{"reason": "Edited"}, then: "site"},
 		{route: "/jobs/{project}/{job}/rollback", page: at("/jobs/infra/site/rollback"), values: entries{"run_once": "yes", "reason": "Broken"}, then: "site"},
-		{route: decide, page: guarded, form: "[action$='/reject']", values: entries{"reason": "Not today"}, then: "Not today"},
+		{route: decide, page: func() string { return guarded() + "?action=reject" }, form: "[action$='/reject']", values: entries{"reason": "Not today"}, then: "Not today"},
 		{route: decide, page: guarded, form: "[action$='/cancel']", then: "Canceled"},
 		{route: decide, page: guarded, form: "[action$='/approve']", then: "guarded"},
 		{route: "/pipelines/{request}/{action}", page: func() string { return s.addHaltedRollout() + "?action=cancel" }, values: entries{"reason": "Give up"}, then: "Canceled"},

@@ -107,13 +107,13 @@ func (s *formSite) invite(name string) string {
 }
 
 // request requests a run as the operator ben, and returns the path of the request.
-func (s *formSite) request(job string) string {
+func (s *formSite) request(job, options string) string {
 	s.t.Helper()
 	if s.ben.Jar == nil {
 		harness.ServerLogin(s.t, &s.ben, s.direct+s.invite("ben"), "ben")
 	}
 	var q struct{ ID int64 }
-	if err := harness.NewServerClient(s.t, &s.ben).Call(s.direct+"/api/v2/jobs/infra/"+job+"/launch", "{}", &q); err != nil {
+	if err := harness.NewServerClient(s.t, &s.ben).Call(s.direct+"/api/v2/jobs/infra/"+job+"/launch", options, &q); err != nil {
 		s.t.Fatal(err)
 	}
 	return fmt.Sprint("/requests/", q.ID)
@@ -125,7 +125,21 @@ func (s *formSite) release(text string) string {
 	s.commit(text)
 	s.post("/jobs/infra", nil)
 	s.reloadUntil("/jobs", s.repo.Git("rev-parse", "HEAD")[:7])
-	request := s.request("site")
+	return s.run("{}")
+}
+
+// drift changes the file of the job site by hand, and lets a check find that.
+func (s *formSite) drift() {
+	s.t.Helper()
+	writeFiles(s.t, filepath.Dir(s.file), map[string]string{filepath.Base(s.file): "edited"})
+	s.run(`{"check": true}`)
+	s.reloadUntil("/hosts/web1", "Drifted")
+}
+
+// run runs the job site, and returns the path of the run.
+func (s *formSite) run(options string) string {
+	s.t.Helper()
+	request := s.request("site", options)
 	var q struct{ Status string }
 	testwait.Until(s.t, "the run to finish", func() bool {
 		return harness.NewServerClient(s.t, &s.ben).Call(s.direct+"/api/v2"+request, "", &q) == nil && q.Status == "finished"
