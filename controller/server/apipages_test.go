@@ -26,7 +26,7 @@ var pageOperations = map[string]string{
 	"GET /updates/hosts.csv":            "list-update-hosts",
 	"GET /jobs/{project}/{job}/updates": "list-update-hosts launch-update",
 
-	"GET /runs":                       "list-runs",
+	"GET /runs":                       "list-runs list-requests list-queue list-pipelines",
 	"GET /runs.csv":                   "list-runs",
 	"GET /runs/{run}":                 "get-run list-run-tasks list-run-hosts list-run-results get-run-record",
 	"GET /runs/{run}/log":             "list-run-tasks list-task-results get-run-output",
@@ -46,7 +46,7 @@ var pageOperations = map[string]string{
 	"POST /runs/{run}/again":          "rerun",
 	"GET /runs/{run}/again/{which}":   "rerun preview-rerun",
 
-	"GET /jobs":                                              "list-projects list-jobs list-queue get-pause get-configuration",
+	"GET /jobs":                                              "list-projects list-jobs list-queue list-holds get-pause get-configuration",
 	"GET /requests":                                          "list-requests",
 	"POST /jobs":                                             "list-hosts list-job-inventory preview-launch",
 	"POST /jobs/{project}/{job}/hosts":                       "launch-job run-adhoc-command",

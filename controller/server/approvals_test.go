@@ -21,7 +21,7 @@ func TestApprovalFiltersIncludeManualGates(t *testing.T) {
 		check(t, sample.AddPipeline(t.Context(), s.db, p, model.RunSpec{Reason: reason, Requester: model.Requester{Kind: model.ByUser, Name: "owner"}}))
 	}
 	for _, path := range []string{
-		"/api/v2/requests?status=awaiting_approval", "/api/v2/queue?status=awaiting_approval", "/requests?state=asked", "/jobs?queue.state=asked",
+		"/api/v2/requests?status=awaiting_approval", "/api/v2/queue?status=awaiting_approval", "/runs?state=asked",
 	} {
 		if got := s.want(200, "GET "+path, ""); !strings.Contains(got, "at-a-gate") || strings.Contains(got, "after-a-failure") {
 			t.Errorf("%s: expected only the rollout at a gate, got %s", path, got)

@@ -61,7 +61,7 @@ func TestApprovalPageIsBoundedAndNamesItsPages(t *testing.T) {
 	text := s.want(http.StatusOK, page, "")
 	rest := text
 	for _, want := range []string{
-		"Plan: 120 commands, on 10000 of 10000 hosts", "starting with web0, web1.", "120 tasks cannot be undone", "120 resources on 2 pages", "/reject",
+		"?action=reject", "Plan: 120 commands, on 10000 of 10000 hosts", "starting with web0, web1.", "120 tasks cannot be undone", "120 resources on 2 pages",
 		`id="waves"`, "and 9,798 more", `id="notundoable"`, "1 to 10 of 120", `id="plan"`, "1 to 100 of 120", "migrate 99", "Parameters",
 	} {
 		_, after, found := strings.Cut(rest, want)

@@ -154,6 +154,7 @@ func TestLongListsOpenInASecond(t *testing.T) {
 	t.Logf("runs indexed after %v", time.Since(started).Round(time.Second))
 	s.Login()
 	texts := map[string]string{"/": "9,994 more", "/search?q=web": "Show all matching hosts", "/search?q=job": "Only the first 200", "/search?q=install": "Only the first 200"}
+	texts["/runs"], texts["/runs?text=job"], texts["/runs?sort=-duration&page=100"] = "of more than 1000", "of more than 1000", "4951 to 5000"
 	for _, path := range []string{
 		"/", "/search?q=web", "/search?q=job", "/search?q=install",
 		"/hosts", "/hosts?sort=-last_seen&page=50", "/hosts?state=ok", "/hosts?text=web&group=web&state=ok&sort=-status",

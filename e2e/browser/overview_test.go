@@ -79,7 +79,7 @@ func (s *Site) savePages(fleet string) {
 	}
 	s.Open("/runs?job=infra/shop")
 	run := s.collect("td.name > a", "e.pathname")[0]
-	for _, path := range []string{run, "/runs", "/", "/jobs/infra/shop", "/hosts/web1", run + "/hosts", "/requests", "/search?q=web"} {
+	for _, path := range []string{run, "/runs", "/", "/jobs/infra/shop", "/hosts/web1", run + "/hosts", "/search?q=web"} {
 		s.Open(path)
 		s.evaluate(freezeScript)
 		s.saveTabs(fleet + strings.Replace(path, run, "/run", 1))

@@ -232,8 +232,8 @@ func TestRunOutlivesServer(t *testing.T) {
 	if again := f.during(at, "Take a while"); again != run {
 		t.Errorf("after the restart it is the run %s, not %s", again, run)
 	}
-	if _, body := f.get("ana", "/jobs"); !strings.Contains(body, `class="state going">Running<`) {
-		t.Errorf("the list of jobs does not show it:\n%s", body)
+	if _, body := f.get("ana", "/runs?state=open"); !strings.Contains(body, `class="state going">Running<`) {
+		t.Errorf("the list of runs does not show it:\n%s", body)
 	}
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, ">Canceled<")

@@ -201,7 +201,7 @@ func (w *team) wrongMetrics() string {
 }
 
 func (w *team) wrongPages() (problems string) {
-	pages := map[string][]string{"/": nil, "/jobs": {"site", "motd"}, "/runs": nil, "/requests": nil, "/jobs/shop/site": {fmt.Sprint(len(w.want.Watched), " hosts watched")}}
+	pages := map[string][]string{"/": nil, "/jobs": {"site", "motd"}, "/runs": nil, "/jobs/shop/site": {fmt.Sprint(len(w.want.Watched), " hosts watched")}}
 	for host, status := range w.want.hostStatus() {
 		pages["/hosts/"+host] = []string{hostStatuses[status].label}
 	}

@@ -167,7 +167,7 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 	}
 	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author, NotUndoable: v.Services.Reviews.Irreversible(ctx, q)}
 	out.Review.Scope = q.ApprovalScope()
-	out.Review.Outdated = v.Services.Requests.Outdated(q)
+	out.Review.Outdated = v.Services.Requests.Unrunnable(ctx, q)
 	out.Review.WindowsClosed = !q.Options.Force && !q.Options.Check && !q.Rules.InWindow(v.Services.Now())
 	out.Review.NoUndoData = v.Services.Reviews.WithoutUndoData(ctx, q)
 	stages, why := v.Services.Reviews.Waves(ctx, q)

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,4 +114,28 @@ func TestPlanOfARollbackIsNotOfAWithdrawnCommit(t *testing.T) {
 			t.Errorf("expected no check of the commit that is being replaced, got %d", n)
 		}
 	})
+}
+
+func TestRequestThatCannotRunCannotBeApproved(t *testing.T) {
+	for change, want := range map[string]string{
+		"UPDATE people SET role = 'viewer' WHERE name = 'ana'": "requires the role operator",
+		"UPDATE people SET removed = 1 WHERE name = 'ana'":     "no longer has access",
+	} {
+		storetest.Simulate(t, func(t *testing.T) {
+			e, ana, ben := inDirectory(t, site("approve: leads"))
+			q := ask(ana, t, e, model.Options{})
+			if !e.Reviews.AwaitsUser(ben, q) {
+				t.Fatal("expected the request to await ben")
+			}
+
+			storetest.Exec(t, e.DB, change)
+			if e.Reviews.AwaitsUser(ben, q) {
+				t.Errorf("after %q, the request still awaits ben", change)
+			}
+			if err := e.Requests.Approve(ben, q.ID, ""); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("after %q: got %v, want a refusal with %q", change, err, want)
+			}
+			must(t, e.Requests.Reject(ben, q.ID, ""))
+		})
+	}
 }

@@ -124,11 +124,13 @@ type RunQuery struct {
 	Before string // runs older than this one
 	Limit  int
 	States []record.State // any of these
+	IDs    []string       // any of these
 
 	Project string
 	JobName string // Job without its project
 	Adhoc   bool   // Job, with or without its project, is that of ad hoc commands
 	Search  string // in the title, the reason or the recorded subject of the commit
+	Reason  string // in the reason
 	NoUndo  bool   // leave out undos and their previews
 	Drift   string // "yes" for only the checks of schedules and of watching, or "no" for all others
 

@@ -114,3 +114,31 @@ func newestFile(path string) string {
 	}
 	return fmt.Sprintf(" The most recent change is to %q.", path)
 }
+
+// Unrunnable says why a pending request that needs approval would not run, or "". Nobody is asked
+// to approve it, such as after its requester has lost the right to run the job.
+func (rs *Service) Unrunnable(ctx context.Context, q *model.Request) string {
+	if text := rs.Outdated(q); text != "" || q.State != model.RequestAwaitingApproval {
+		return text
+	}
+	if _, j, err := rs.CurrentJob(q); err == nil && !pinned(q) {
+		if err := runspec.Validate(q.RunSpec, j); err != nil {
+			return err.Error()
+		}
+	}
+	return rs.Refusal(ctx, q)
+}
+
+// Refusal says why the current rules and rights do not allow a request, or "". It leaves the
+// content of the project aside.
+func (rs *Service) Refusal(ctx context.Context, q *model.Request) string {
+	c := rs.Conditions(q)
+	var err error
+	if c.Requester, err = rs.ActiveUser(ctx, q.Requester.Name); err == nil && q.Approver != "" {
+		c.Approver, err = rs.ActiveUser(ctx, q.Approver)
+	}
+	if err != nil {
+		return "" // the admission before its start decides
+	}
+	return queue.Admit(q, c).Refusal
+}

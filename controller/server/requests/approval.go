@@ -32,7 +32,7 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 	if err := rs.requireDecide(user, q); err != nil {
 		return err
 	}
-	if text := rs.Outdated(q); text != "" {
+	if text := rs.Unrunnable(ctx, q); text != "" {
 		return model.Conflict(text)
 	}
 	err = rs.ReplaceOldPlan(ctx, q)

@@ -40,15 +40,9 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	if before == nil {
 		return nil, o, model.Errorf("This run cannot be rerun, because this server did not start it.")
 	}
-	if before.Options.Parent != nil {
-		return nil, o, ErrStage(before)
+	if o, err = rs.rerunOptions(before); err != nil {
+		return nil, o, err
 	}
-	if before.Options.LaterInventory != nil && before.Options.Undo == nil { // a rerun has the project's present commit
-		return nil, o, model.Conflict("This run has the revision of a rollback, and a rerun would not. Roll the job back to " + model.ShortCommit(before.Content.Commit) + " again.")
-	}
-	o = before.Options.Requestable()
-	o.Force = false
-	rs.carryAnswers(before, &o)
 	if (which == All || which == "") && only == nil {
 		return before, o, nil
 	}
@@ -71,6 +65,29 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	}
 	o.Alerts = slices.DeleteFunc(slices.Clone(o.Alerts), func(a model.Alert) bool { return !slices.Contains(o.Hosts, a.Host) })
 	return before, o, nil
+}
+
+// RerunRequest is Rerun on all hosts for a request that may have no run, such as a rollout.
+func (rs *Service) RerunRequest(ctx context.Context, id int64) (before *model.Request, o model.Options, err error) {
+	if before, err = rs.Request(ctx, id); err != nil {
+		return nil, o, err
+	}
+	o, err = rs.rerunOptions(before)
+	return before, o, err
+}
+
+// rerunOptions returns the options that repeat a request.
+func (rs *Service) rerunOptions(before *model.Request) (o model.Options, _ error) {
+	if before.Options.Parent != nil {
+		return o, ErrStage(before)
+	}
+	if before.Options.LaterInventory != nil && before.Options.Undo == nil { // a rerun has the project's present commit
+		return o, model.Conflict("This run has the revision of a rollback, and a rerun would not. Roll the job back to " + model.ShortCommit(before.Content.Commit) + " again.")
+	}
+	o = before.Options.Requestable()
+	o.Force = false
+	rs.carryAnswers(before, &o)
+	return o, nil
 }
 
 // requestOfRun returns the request of a run, or nil if this server did not start it.

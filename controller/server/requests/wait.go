@@ -83,7 +83,7 @@ func (rs *Service) Waits(ctx context.Context, q *model.Request) (string, error) 
 	}
 	if q.State == model.RequestAwaitingApproval {
 		approvers, err := rs.approvers(ctx, q)
-		return cmp.Or(rs.Outdated(q), approvers), err
+		return cmp.Or(rs.Unrunnable(ctx, q), approvers), err
 	}
 	if q.State != model.RequestQueued {
 		return "", nil

@@ -53,7 +53,13 @@ func (rv *Service) Review(ctx context.Context, q *model.Request) (*model.Review,
 // AwaitingUser returns the requests and pipelines that the user of ctx may approve, without outdated ones.
 func (rv *Service) AwaitingUser(ctx context.Context) ([]*model.Request, error) {
 	open, err := rv.DB.OpenRequests(ctx)
-	return slices.DeleteFunc(open, func(q *model.Request) bool {
-		return (q.State != model.RequestAwaitingApproval || !rv.Requests.MayDecide(ctx, q) || rv.Requests.Outdated(q) != "") && !rv.Rollouts.AwaitsDecision(ctx, q)
-	}), err
+	return slices.DeleteFunc(open, func(q *model.Request) bool { return !rv.AwaitsUser(ctx, q) }), err
+}
+
+// AwaitsUser reports whether the user of ctx can approve a request or its pipeline now.
+func (rv *Service) AwaitsUser(ctx context.Context, q *model.Request) bool {
+	if q.State == model.RequestAwaitingApproval {
+		return rv.Requests.MayDecide(ctx, q) && rv.Requests.Unrunnable(ctx, q) == ""
+	}
+	return rv.Rollouts.AwaitsDecision(ctx, q)
 }

@@ -191,6 +191,9 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 		if text := ro.refuseStageApprover(q, p, auth.From(ctx)); text != "" {
 			return model.ForbiddenError(text)
 		}
+		if text := ro.Unrunnable(ctx, q, p); text != "" && action == model.PipelineApprove {
+			return model.Conflict(text)
+		}
 	case action == model.PipelineSkip && len(queue.ApproverGroups(q, c)) > 0:
 		if text := queue.RefuseApprover(q, auth.From(ctx), c); text != "" {
 			return model.ForbiddenError("The gates are part of the approved request, so skipping them is an approval. " + text)
@@ -203,6 +206,15 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 		return model.Conflict("The values of secret prompts are deleted when a pipeline ends. Request the job again.")
 	}
 	return nil
+}
+
+// Unrunnable says why the stages that await an approval would be refused, or "". An undo has a
+// requester of its own, and the steps have the rules of their own jobs.
+func (ro *Service) Unrunnable(ctx context.Context, q *model.Request, p *model.Pipeline) string {
+	if p.Undo != nil || !slices.ContainsFunc(p.Stages, func(s model.Stage) bool { return s.State == model.StageNotStarted }) {
+		return ""
+	}
+	return ro.Requests.Refusal(ctx, q)
 }
 
 // refuseStageApprover says why a user may not decide the approval that a pipeline awaits.

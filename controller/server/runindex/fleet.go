@@ -211,7 +211,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 		finding.Group = group
 	}
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
-	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
+	f.trends = &trendCache{byPeriod: map[trendKey]*Trend{}}
 	if group == "" {
 		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
 	}

@@ -73,9 +73,10 @@ func (h *History) searchRuns(ctx context.Context, f *Found, text string, limit, 
 	}
 	byID, idErr := h.db.RunsByIDPrefix(ctx, text, limit+1)
 	byJob, jobErr := h.db.RunsByJobName(ctx, text, jobRuns+1)
+	byReason, reasonErr := h.db.Runs(ctx, model.RunQuery{Reason: text, Limit: limit + 1})
 	seen := map[string]bool{}
-	return slices.DeleteFunc(slices.Concat(byID, byCommit, truncate(f, "runs", byJob, jobRuns)), func(r *model.Run) bool {
+	return slices.DeleteFunc(slices.Concat(byID, byCommit, byReason, truncate(f, "runs", byJob, jobRuns)), func(r *model.Run) bool {
 		defer func() { seen[r.ID] = true }()
 		return seen[r.ID]
-	}), errors.Join(commitErr, idErr, jobErr)
+	}), errors.Join(commitErr, idErr, jobErr, reasonErr)
 }

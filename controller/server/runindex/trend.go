@@ -53,7 +53,13 @@ type TrendPoint struct {
 // trendCache has the trends of a cached Fleet.
 type trendCache struct {
 	mu       sync.Mutex
-	byPeriod map[Period]*Trend
+	byPeriod map[trendKey]*Trend
+}
+
+// trendKey keeps the trends of readers in different time zones apart.
+type trendKey struct {
+	Period
+	offset time.Duration // of the zone, within a step
 }
 
 // Trend returns the history of the hosts that are in a group today, or of all hosts if group is "".
@@ -65,10 +71,10 @@ func (h *History) Trend(ctx context.Context, group string, period Period, now ti
 	_, offset := now.Zone()
 	zone := time.Duration(offset) * time.Second // intervals start at local midnight
 	t := &Trend{Period: period, Start: now.Add(zone).Truncate(period.Step).Add(period.Step - zone - period.Length)}
-	c := fleet.trends
+	c, key := fleet.trends, trendKey{period, zone % period.Step}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if cached := c.byPeriod[period]; cached != nil && cached.Start.Equal(t.Start) {
+	if cached := c.byPeriod[key]; cached != nil && cached.Start.Equal(t.Start) {
 		return cached, nil
 	}
 	first, err := h.db.FirstRunStarted(ctx)
@@ -84,7 +90,7 @@ func (h *History) Trend(ctx context.Context, group string, period Period, now ti
 	for len(t.Points) > 1 && !t.Points[1].Start.After(first) {
 		t.Points = t.Points[1:]
 	}
-	c.byPeriod[period] = t
+	c.byPeriod[key] = t
 	return t, nil
 }
 

@@ -65,7 +65,7 @@ func (s *Scheduler) setPaused(ctx context.Context, project, job, id string, paus
 		}
 		p, action := e.lastPause(pauses), "schedule resumed"
 		if pause {
-			p, action = store.SchedulePause{Project: project, Job: job, Key: e.Key(), Name: e.Name}, "schedule paused"
+			p, action = store.SchedulePause{Project: project, Job: job, Key: e.Key(), Name: e.Name, Schedules: knownSchedules(e.job)}, "schedule paused"
 			p.Pause = model.Pause{Who: user.Name, Reason: strings.TrimSpace(reason), Since: now}
 		} else {
 			p.Resumed, err = now, tx.AdvanceSchedule(ctx, e.name, now)

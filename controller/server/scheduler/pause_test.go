@@ -67,3 +67,46 @@ func TestPauseAndResume(t *testing.T) {
 		t.Errorf("got the audit log %+v, %v; want the pause and its end", entries, err)
 	}
 }
+
+func TestEditedScheduleStaysPaused(t *testing.T) {
+	const nightly, noon = `{cron: "0 3 * * *", zone: UTC}`, `{cron: "0 12 * * *", zone: UTC, check: true}`
+	for name, c := range map[string]struct {
+		edits []string // of [nightly, noon], of which the first is paused
+		want  []bool   // whether each schedule is paused
+	}{
+		"zone":     {[]string{`{cron: "0 3 * * *", zone: Europe/Berlin}, ` + noon}, []bool{true, false}},
+		"time":     {[]string{noon + `, {cron: "15 4 * * *", zone: UTC}`}, []bool{false, true}},
+		"limit":    {[]string{`{cron: "0 3 * * *", zone: UTC, limit: web}, ` + noon}, []bool{true, false}},
+		"interval": {[]string{`{every: 1h}, ` + noon}, []bool{true, false}},
+		"all zones": {
+			[]string{`{cron: "0 12 * * *", zone: Asia/Tokyo, check: true}, {cron: "0 3 * * *", zone: Asia/Tokyo}`}, []bool{false, true},
+		},
+		"two edits":             {[]string{`{every: 1h}`, `{name: often, every: 2h}`}, []bool{true}},
+		"added":                 {[]string{nightly + ", " + noon + ", {every: 1h}"}, []bool{true, false, false}},
+		"added, then removed":   {[]string{nightly + ", {every: 1h}", "{every: 1h}"}, []bool{false}},
+		"removed, then added":   {[]string{"", "{every: 1h}"}, []bool{false}},
+		"removed, other edited": {[]string{`{cron: "0 13 * * *", zone: UTC, check: true}`}, []bool{false}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "["+nightly+", "+noon+"]")
+			ana := auth.With(t.Context(), &model.User{Name: "ana", Role: model.Operator})
+			must(t, f.Pause(ana, "infra", "site", f.entries()[0].ID(), "freeze"))
+			for _, edit := range c.edits {
+				f.schedule("[" + edit + "]")
+				f.expect(0, 0)
+			}
+			list, err := f.Schedules(ana, "infra", f.jobs[0], 1)
+			must(t, err)
+			for i, s := range list {
+				if paused := s.Paused != nil; paused != c.want[i] || paused && s.Paused.Reason != "freeze" {
+					t.Errorf("schedule %d: got the pause %+v, want paused: %t", i+1, s.Paused, c.want[i])
+				}
+				must(t, f.Resume(ana, "infra", "site", s.ID()))
+			}
+			f.expect(0, 0)
+			if paused, err := f.PausedSchedules(ana); err != nil || len(paused) > 0 {
+				t.Errorf("after Resume: got the paused schedules %v, %v; want none", paused, err)
+			}
+		})
+	}
+}

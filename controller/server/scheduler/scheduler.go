@@ -193,8 +193,13 @@ func (s *Scheduler) fireDue(ctx context.Context, now time.Time) (next time.Time,
 	next = now.Add(reloadInterval)
 	entries := s.entries()
 	s.logWarnings(entries)
-	if len(entries) == 0 {
+	err = s.carryPauses(ctx)
+	if len(entries) == 0 { // no run is late because of an error
+		s.logFailure(ctx, err)
 		return next, nil
+	}
+	if err != nil { // an edited schedule would fire although it is paused
+		return next, err
 	}
 	if err := s.CheckClock(); err != nil { // it would fire early, or rewind what others fired
 		return next, err

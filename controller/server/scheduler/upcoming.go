@@ -57,6 +57,21 @@ func (s *Scheduler) NextTimes(ctx context.Context) (map[string]time.Time, error)
 	return out, err
 }
 
+// PausedSchedules returns the number of paused schedules of each job that has any, by PROJECT/JOB.
+func (s *Scheduler) PausedSchedules(ctx context.Context) (map[string]int, error) {
+	pauses, err := s.DB.SchedulePauses(ctx)
+	if len(pauses) == 0 {
+		return nil, err
+	}
+	out := map[string]int{}
+	for _, e := range s.entries() {
+		if e.paused(pauses) != nil {
+			out[e.project+"/"+e.job.Name]++
+		}
+	}
+	return out, nil
+}
+
 // Skipped returns the latest firings of each schedule of a job that requested no run, newest first.
 func (s *Scheduler) Skipped(ctx context.Context, project string, j *jobs.Job) ([]model.Firing, error) {
 	var out []model.Firing

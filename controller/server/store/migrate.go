@@ -105,7 +105,7 @@ func newMigrator(db *sql.DB, engine goose.Dialect, words *strings.Replacer) (mig
 	if err != nil {
 		return migrator{}, err
 	}
-	p, err := goose.NewProvider(engine, db, dialect{files, words}, goose.WithGoMigrations(specsMigration(), factsMigration(words)))
+	p, err := goose.NewProvider(engine, db, dialect{files, words}, goose.WithGoMigrations(specsMigration(), factsMigration(words), workMigration()))
 	if err != nil {
 		return migrator{}, fmt.Errorf("reading the migrations: %w", err)
 	}

@@ -20,10 +20,8 @@ import (
 // status, and the server derives them again when it starts.
 func factsMigration(words *strings.Replacer) *goose.Migration {
 	migrate := func(ctx context.Context, tx *sql.Tx) error {
-		for statement := range strings.SplitSeq(words.Replace(factsSchema), ";\n") {
-			if _, err := tx.ExecContext(ctx, statement); err != nil {
-				return fmt.Errorf("adding the facts of hosts: %w", err)
-			}
+		if err := executeScript(ctx, tx, words.Replace(factsSchema)); err != nil {
+			return fmt.Errorf("adding the facts of hosts: %w", err)
 		}
 		if err := convertResults(ctx, tx); err != nil {
 			return fmt.Errorf("converting the statuses of hosts: %w", err)

@@ -53,7 +53,12 @@ func (r Reader) Pipelines(ctx context.Context, q model.PipelineQuery) ([]*model.
 	if q.Before != 0 {
 		f.add("id < ?", q.Before)
 	}
-	list, err := selectAll(ctx, r, scanJSON[*model.Pipeline], fmt.Sprintf("SELECT body FROM pipelines%s ORDER BY id DESC LIMIT %d OFFSET %d", f.where(), q.Limit, max(0, q.Offset)), f.args...)
+	return r.pipelineHeads(ctx, fmt.Sprintf("%s ORDER BY id DESC LIMIT %d OFFSET %d", f.where(), q.Limit, max(0, q.Offset)), f.args...)
+}
+
+// pipelineHeads returns the pipelines that some clauses select, without their stages.
+func (r Reader) pipelineHeads(ctx context.Context, clauses string, args ...any) ([]*model.Pipeline, error) {
+	list, err := selectAll(ctx, r, scanJSON[*model.Pipeline], "SELECT body FROM pipelines"+clauses, args...)
 	for _, p := range list {
 		if err := r.hideSteps(ctx, p); err != nil {
 			return nil, err
@@ -78,9 +83,10 @@ func (tx *Tx) UpdatePipeline(ctx context.Context, before, after *model.Pipeline)
 	if err != nil {
 		return err
 	}
-	stored, err := tx.modifies(ctx, `INSERT INTO pipelines (id, project, job, kind, state, version, body) VALUES ($1, $2, $3, $4, $5, $6, $7)
-		ON CONFLICT (id) DO UPDATE SET state = excluded.state, version = excluded.version, body = excluded.body WHERE pipelines.version = excluded.version - 1`,
-		after.ID, after.Project, after.Job, string(after.Kind), string(after.State), after.Version, string(body))
+	stored, err := tx.modifies(ctx, `INSERT INTO pipelines (id, project, job, kind, state, version, body, duration) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
+		ON CONFLICT (id) DO UPDATE SET state = excluded.state, version = excluded.version, body = excluded.body, duration = excluded.duration
+		WHERE pipelines.version = excluded.version - 1`,
+		after.ID, after.Project, after.Job, string(after.Kind), string(after.State), after.Version, string(body), after.Duration().Milliseconds())
 	if !stored {
 		return cmp.Or(err, ErrRequestChanged)
 	}

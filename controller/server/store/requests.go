@@ -164,10 +164,11 @@ func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) (err error) {
 	if q.ID, err = tx.nextID(ctx, "requests"); err != nil {
 		return err
 	}
-	return tx.execute(ctx, `INSERT INTO requests (id, project, job, who, reason, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)`,
+	return tx.execute(ctx, `INSERT INTO requests (id, project, job, who, reason, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since,
+		part_of, checked)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)`,
 		q.ID, q.Project, q.Job, q.Requester.Name, q.Reason, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
-		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince))
+		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince), q.Options.PartOf(), q.Options.Check)
 }
 
 // UpdateRequest is the only write that changes the state of a request. It stores after if the row
@@ -183,11 +184,12 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 	}
 	updated, err := tx.modifies(ctx, `UPDATE requests SET spec = coalesce($1, spec), sealed = $2, state = $3, cause = $4, error = $5, begun = $6,
 		approved = $7, approved_digest = $8, server = $9, lease = $10, hosts = $11, process = $12, run = $13, stop = $14, stopped = $15, may_retry = $16, retry = $17,
-		awaiting_since = $21, listing = $22, approved_at = $23
+		awaiting_since = $21, listing = $22, approved_at = $23, empty_plan = $24, checked = $25
 		WHERE id = $18 AND state = $19 AND run = $20`,
 		spec, after.Sealed, storedState(after), string(after.Cause), after.Error, millisOrZero(after.Started),
 		after.Approver, after.ApprovedDigest, after.Server, after.Lease, after.Load, after.Process, after.Run, after.Interrupts, after.InterruptsSent, after.MayRetry, after.Retry,
-		before.ID, storedState(before), before.Run, millisOrZero(after.AwaitingSince), string(listing), millisOrZero(after.Approved))
+		before.ID, storedState(before), before.Run, millisOrZero(after.AwaitingSince), string(listing), millisOrZero(after.Approved),
+		after.HasEmptyPlan(), after.Options.Check)
 	if updated || err != nil {
 		return err
 	}
@@ -196,11 +198,13 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 
 // DeleteRequests deletes the closed requests that were made before a time, except some, and their pipelines.
 func (tx *Tx) DeleteRequests(ctx context.Context, before time.Time, except []int64) error {
-	kept := []string{"0"}
-	for _, id := range except {
-		kept = append(kept, fmt.Sprint(id))
+	if err := tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND id NOT IN "+idList(except)+" AND NOT "+requestIsOpen, before.UnixMilli()); err != nil {
+		return err
 	}
-	if err := tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND id NOT IN ("+strings.Join(kept, ", ")+") AND NOT "+requestIsOpen, before.UnixMilli()); err != nil {
+
+	// A run may be kept for longer than its pipeline. It then needs a row in the list of work.
+	const orphans = " SET part_of = 0 WHERE part_of > 0 AND part_of NOT IN (SELECT id FROM requests)"
+	if err := tx.executeAll(ctx, []string{"UPDATE requests" + orphans, "UPDATE runs" + orphans}); err != nil {
 		return err
 	}
 	return tx.deletePipelines(ctx, "NOT IN (SELECT id FROM requests)")
@@ -223,12 +227,6 @@ func (r Reader) Requests(ctx context.Context, q model.RequestQuery) ([]*model.Re
 		f.add(after, q.After)
 	}
 	return r.requests(ctx, fmt.Sprintf("%s%s ORDER BY %s LIMIT %d OFFSET %d", selectRequests, f.and(), order, q.Limit, max(0, q.Offset)), f.args...)
-}
-
-// CountRequests returns the number of requests that match the filters of q.
-func (r Reader) CountRequests(ctx context.Context, q model.RequestQuery) (int, error) {
-	f := r.requestFilter(q)
-	return selectValue[int](ctx, r, "SELECT count(*) FROM requests"+f.where(), f.args...)
 }
 
 func (r Reader) requestFilter(q model.RequestQuery) (f filter) {

@@ -19,6 +19,9 @@ const (
 	runHostSet      = "coalesce(r.started_set, r.host_set)"
 	runInGroup      = runHostSet + " IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
 	runsWithHosts   = " CROSS JOIN set_hosts s" // see runFilter; SQLite keeps runs as the outer loop
+
+	// unsuccessfulStates are those that need attention. Only pipelines have the last two.
+	unsuccessfulStates = "('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts', 'halted', 'undone')"
 )
 
 // runOrders has what the values of RunQuery.Order sort by, before the ID.
@@ -57,16 +60,12 @@ func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error
 	return append([]*model.Run{}, runs...), err
 }
 
-// CountRuns returns the number of runs that match the filters of q.
-func (r Reader) CountRuns(ctx context.Context, q model.RunQuery) (int, error) {
-	f, from := r.runFilter(q), "runs r"
-	if q.Host != "" {
-		from += runsWithHosts
-	}
-	return selectValue[int](ctx, r, "SELECT count(*) FROM "+from+f.where(), f.args...)
+func (r Reader) runFilter(q model.RunQuery) (f filter) {
+	r.addRunFilters(&f, q)
+	return f
 }
 
-func (r Reader) runFilter(q model.RunQuery) (f filter) {
+func (r Reader) addRunFilters(f *filter, q model.RunQuery) {
 	f.addIf("s.host_set = "+runHostSet+" AND s.host = (SELECT id FROM hosts WHERE name = ?)", q.Host)
 	if q.Adhoc {
 		f.addIf("r.job IS NULL AND r.origin = '' AND "+endsWith("'/' || r.owner", "/"+q.Job), "/"+q.Job)
@@ -83,10 +82,11 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	f.addIf(runInGroup, q.Group)
 	f.addIf("r.who = ?", q.User)
 	f.addIf(r.matches("r.title || ' ' || r.commit_subject || ' ' || "+runReason, "?"), containing(q.Search))
+	f.addIf("r.id IN (SELECT q.run FROM requests q WHERE "+r.matches("q.reason", "?")+")", containing(q.Reason))
 	f.addIf("r.id < ?", q.Before)
 	switch q.State {
 	case "bad":
-		f.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts')")
+		f.add("r.state IN " + unsuccessfulStates)
 	case string(record.StateNoHosts):
 		f.add("(r.state = ? OR r.error = ?)", q.State, model.NoTargetError)
 	case "changed":
@@ -95,7 +95,10 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 		f.addIf("r.state = ?", q.State)
 	}
 	if len(q.States) > 0 {
-		addIn(&f, "r.state", q.States)
+		addIn(f, "r.state", q.States)
+	}
+	if len(q.IDs) > 0 {
+		addIn(f, "r.id", q.IDs)
 	}
 	if q.Commit != "" {
 		f.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // g follows the hexadecimal digits
@@ -113,7 +116,6 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 		f.add(cmp.Or(map[string]string{"yes": runIsDriftCheck}[q.Drift], "NOT "+runIsDriftCheck))
 	}
 	f.addPeriod("r.begun", q.Since, q.Until)
-	return f
 }
 
 // endsWith is the condition that a text ends with the next argument, which is suffix.

@@ -177,9 +177,11 @@ func scanRunContent(rows *sql.Rows, run *IndexedRun) error {
 		&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs, unixMillis{&run.Started})
 }
 
-// RunUsers returns the users who started runs.
+// RunUsers returns the users who started runs. It reads one run of each.
 func (r Reader) RunUsers(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT who FROM runs ORDER BY who")
+	return selectAll(ctx, r, scanValue[string], `SELECT who FROM (WITH RECURSIVE starters (who) AS (SELECT min(who) FROM runs
+		UNION ALL SELECT (SELECT min(r.who) FROM runs r WHERE r.who > starters.who) FROM starters WHERE starters.who IS NOT NULL)
+		SELECT who FROM starters) AS found WHERE who IS NOT NULL ORDER BY who`)
 }
 
 // RunCounts counts the runs by state.
@@ -215,6 +217,9 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
 		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline,
 		string(r.StoppedOutcomes), nullID(r.StartedSet), string(r.ErrorKind))
+	if err == nil && r.Request > 0 {
+		err = tx.execute(ctx, `UPDATE runs AS r SET part_of = q.part_of FROM requests q WHERE r.id = $1 AND q.part_of > 0 AND `+runOfRequest, r.ID)
+	}
 	if err != nil || r.State != record.StateInterrupted {
 		return err
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"time"
 
 	"volant/controller/server/model"
@@ -14,13 +15,22 @@ type SchedulePause struct {
 	Key, Name    string // of the schedule
 	model.Pause
 	Resumed time.Time // zero while it is paused
+	// Schedules are those that the job had when it last had this one. They are nil once the pause
+	// has outlived its schedule.
+	Schedules []KnownSchedule
+}
+
+// KnownSchedule identifies a schedule within its job.
+type KnownSchedule struct {
+	Key  string `json:"key"`
+	Name string `json:"name,omitempty"`
 }
 
 // SchedulePauses returns the pauses of all schedules, current ones first.
 func (r Reader) SchedulePauses(ctx context.Context) ([]SchedulePause, error) {
 	return selectAll(ctx, r, func(rows *sql.Rows, p *SchedulePause) error {
-		return rows.Scan(&p.Project, &p.Job, &p.Key, &p.Name, &p.Who, &p.Reason, unixMillis{&p.Since}, unixMillis{&p.Resumed})
-	}, "SELECT project, job, schedule, name, who, reason, since, resumed FROM schedule_pauses ORDER BY resumed > 0, since DESC")
+		return rows.Scan(&p.Project, &p.Job, &p.Key, &p.Name, &p.Who, &p.Reason, unixMillis{&p.Since}, unixMillis{&p.Resumed}, jsonColumn{&p.Schedules})
+	}, "SELECT project, job, schedule, name, who, reason, since, resumed, schedules FROM schedule_pauses ORDER BY resumed > 0, since DESC")
 }
 
 // SetSchedulePause stores a pause in place of those with the same key or name.
@@ -29,8 +39,9 @@ func (tx *Tx) SetSchedulePause(ctx context.Context, p SchedulePause) error {
 	if err != nil {
 		return err
 	}
-	return tx.execute(ctx, "INSERT INTO schedule_pauses (project, job, schedule, name, who, reason, since, resumed) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
-		p.Project, p.Job, p.Key, p.Name, p.Who, p.Reason, p.Since.UnixMilli(), millisOrZero(p.Resumed))
+	schedules, _ := json.Marshal(p.Schedules) // strings always encode
+	return tx.execute(ctx, "INSERT INTO schedule_pauses (project, job, schedule, name, who, reason, since, resumed, schedules) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
+		p.Project, p.Job, p.Key, p.Name, p.Who, p.Reason, p.Since.UnixMilli(), millisOrZero(p.Resumed), string(schedules))
 }
 
 // AdvanceSchedule moves a schedule's cursor forward to a time, without a firing.

@@ -24,12 +24,12 @@ func TestViewSeesOneStateAndFollowsPermissions(t *testing.T) {
 	}
 
 	err = db.View(ctx, func(r store.Reader) error {
-		if n, err := r.CountRequests(model.WithPermissions(ctx, &model.Permissions{}), model.RequestQuery{}); n != 0 || err != nil {
-			t.Errorf("expected no request without permissions, got %d, %v", n, err)
+		if list, err := r.Requests(model.WithPermissions(ctx, &model.Permissions{}), model.RequestQuery{Limit: 9}); len(list) != 0 || err != nil {
+			t.Errorf("expected no request without permissions, got %d, %v", len(list), err)
 		}
 		for range 2 {
-			if n, err := r.CountRequests(ctx, model.RequestQuery{}); n != 1 || err != nil {
-				t.Errorf("expected only the request from before the view, got %d, %v", n, err)
+			if list, err := r.Requests(ctx, model.RequestQuery{Limit: 9}); len(list) != 1 || err != nil {
+				t.Errorf("expected only the request from before the view, got %d, %v", len(list), err)
 			}
 			if err := db.Update(ctx, add); err != nil {
 				return err

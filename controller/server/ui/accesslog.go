@@ -23,17 +23,17 @@ type auditPage struct {
 	CSV     string
 }
 
-func logQuery(v url.Values) (model.AuditQuery, error) {
+func logQuery(v url.Values, zone *time.Location) (model.AuditQuery, error) {
 	q := model.AuditQuery{Who: v.Get("who"), Action: v.Get("action"), Text: v.Get("text")}
 	q.Before, _ = strconv.ParseInt(v.Get("before"), 10, 64) // 0 for none
-	days, err := queryOf(v)
+	days, err := queryOf(v, zone)
 	q.Since, q.Until = days.Since, days.Until
 	return q, err
 }
 
 func (p *adminPages) log(w http.ResponseWriter, r *http.Request) error {
 	ctx, values := r.Context(), r.URL.Query()
-	q, err := logQuery(values)
+	q, err := logQuery(values, readerZone(r))
 	if err != nil {
 		return &statusError{http.StatusBadRequest, err}
 	}
@@ -90,7 +90,7 @@ func (p *adminPages) auditList(r *http.Request) (*List, error) {
 
 // logSpreadsheet writes the audit log as CSV.
 func (p *adminPages) logSpreadsheet(w http.ResponseWriter, r *http.Request) error {
-	q, err := logQuery(r.URL.Query())
+	q, err := logQuery(r.URL.Query(), readerZone(r))
 	if err != nil {
 		return &statusError{http.StatusBadRequest, err}
 	}

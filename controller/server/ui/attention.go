@@ -60,12 +60,7 @@ func pipelineItem(p *model.Pipeline) attentionItem {
 
 func approvalItems(requests []*model.Request) (items []attentionItem) {
 	for _, q := range requests {
-		title := q.FullName()
-		if q.Options.Undo != nil {
-			title = "Undo of " + title
-		} else if q.Options.RollsBack() {
-			title = "Rollback of " + title
-		}
+		title := requestTitle(q)
 		if where := q.Options.Where(); where != "" {
 			title += " on " + where
 		}

@@ -30,13 +30,13 @@ func TestChecksDoNotHideRunsInCharts(t *testing.T) {
 		{0, 30, 0, 30, "Duration of the last 30 runs: median 15.5 s, longest 30.0 s"},
 	} {
 		runs, got := chartRuns(c.checks, c.applied), map[bool]int{}
-		for _, m := range newStrip(runs).Marks {
+		for _, m := range newStrip(runs, time.UTC).Marks {
 			got[m.Check]++
 		}
 		if got[true] != c.wantChecks || got[false] != c.wantApplied {
 			t.Errorf("%+v: the strip has %d checks and %d other runs", c, got[true], got[false])
 		}
-		chart := newDurationChart(runs)
+		chart := newDurationChart(runs, time.UTC)
 		if chart.Label != c.wantLabel {
 			t.Errorf("%+v: the duration chart has the label %q", c, chart.Label)
 		}

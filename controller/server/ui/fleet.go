@@ -125,7 +125,7 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 			})
 		}
 	}
-	if err = p.addHistory(ctx, page, period); err == nil {
+	if err = p.addHistory(ctx, page, period, readerZone(r)); err == nil {
 		page.Groups, err = p.History.Index.GroupNames(ctx)
 	}
 	if err == nil {
@@ -178,12 +178,12 @@ func tiles(f *runindex.Fleet) (out []tile) {
 }
 
 // addHistory adds the chart and the jobs with their recent runs.
-func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period runindex.Period) error {
-	trend, err := p.History.Trend(ctx, page.Group, period, time.Now())
+func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period runindex.Period, zone *time.Location) error {
+	trend, err := p.History.Trend(ctx, page.Group, period, time.Now().In(zone))
 	if err != nil {
 		return err
 	}
-	page.Trend = newTrendChart(trend, page.Group)
+	page.Trend = newTrendChart(trend, page.Group, zone)
 	jobs := page.JobsWithStates(shownFleetJobs)
 	var names []string
 	for _, j := range jobs {
@@ -200,7 +200,7 @@ func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period run
 		last := cmp.Or(runs[j.Name]...)
 		page.Lines = append(page.Lines, jobLine{
 			JobLine: j, Cells: page.Grid.line(j.States), Last: last, Pipeline: model.LeadingPipeline(pipelines[j.Name], last),
-			Strip: newStrip(runs[j.Name]), Configured: missing == nil,
+			Strip: newStrip(runs[j.Name], zone), Configured: missing == nil,
 		})
 	}
 	return err

@@ -45,6 +45,7 @@ func functions() template.FuncMap {
 		"outcome":      outcomeLabel,
 		"past":         func(t time.Time) bool { return !t.After(time.Now()) },
 		"promptValues": runspec.PromptList,
+		"requestTitle": requestTitle,
 		"runStatus":    runLabel,
 		"seconds":      func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
 		"short":        short,

@@ -18,7 +18,7 @@ type gateChart struct {
 }
 
 // newGateChart draws the values of a gate, and its bounds. It returns nil without values.
-func newGateChart(g model.GateResult, started time.Time) *gateChart {
+func newGateChart(g model.GateResult, started time.Time, zone *time.Location) *gateChart {
 	low, high, found := 0.0, 0.0, false
 	include := func(v *float64) {
 		if v != nil {
@@ -41,7 +41,7 @@ func newGateChart(g model.GateResult, started time.Time) *gateChart {
 	y := func(v float64) string { // halves do not overflow
 		return fmt.Sprintf("%.1f", plotBottom-(v/2-low/2)/(high/2-low/2)*(plotBottom-plotTop))
 	}
-	from, to := g.Chart[0].Time, g.Chart[len(g.Chart)-1].Time
+	from, to := g.Chart[0].Time.In(zone), g.Chart[len(g.Chart)-1].Time.In(zone)
 	x := func(t time.Time) float64 { return t.Sub(from).Seconds() / max(0.001, to.Sub(from).Seconds()) }
 	path := func(value func(model.ChartPoint) *float64) string {
 		var b strings.Builder

@@ -19,16 +19,16 @@ import (
 	"volant/controller/server/settings"
 )
 
-// jobsPage lists the queue, the jobs of all projects, and the projects.
+// jobsPage lists the jobs of all projects, and the projects.
 type jobsPage struct {
-	List, QueueList, ProjectList *List
+	List, ProjectList *List
 
 	Jobs     []*listedJob
-	Queue    []*model.Request
 	Projects []*projectLine
 	Problems []*projectLine // projects with failures, errors or warnings
 
-	AllJobs, AllQueued int
+	AllJobs int
+	Open    int // requests
 
 	Paused   *model.Pause
 	Settings string // the file that names projects
@@ -53,6 +53,8 @@ type listedJob struct {
 	Pipeline          *model.Pipeline // see model.LeadingPipeline
 	Strip             *strip
 	MayRun            bool
+	PausedSchedules   int
+	Held              []string // hosts
 }
 
 // Playbooks returns the playbooks or steps of the job, separated by commas.
@@ -96,16 +98,18 @@ func (p *jobPages) jobs(w http.ResponseWriter, r *http.Request) error {
 	}
 	page.Admin = isAdmin(ctx)
 	visible := p.Services.Projects.Visible(ctx)
-	page.List, page.QueueList, page.ProjectList = newList(r, "", "Filter jobs"), newList(r, "queue.", "Filter the queue"), newList(r, "projects.", "Filter projects")
+	page.List, page.ProjectList = newList(r, "", "Filter jobs"), newList(r, "projects.", "Filter projects")
+	open, openErr := p.Services.DB.OpenRequests(ctx)
+	page.Open = len(slices.DeleteFunc(open, func(q *model.Request) bool { return q.Options.PartOf() != 0 }))
 	var err error
 	page.Paused, err = p.Services.DB.Pause(ctx)
-	if err = errors.Join(err, p.listJobs(ctx, page, visible), p.listQueue(ctx, page), p.listProjects(ctx, page, visible)); err != nil {
+	if err = errors.Join(err, openErr, p.listJobs(ctx, page, visible, readerZone(r)), p.listProjects(ctx, page, visible)); err != nil {
 		return err
 	}
-	return p.show(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page}, page.List, page.QueueList, page.ProjectList)
+	return p.show(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page}, page.List, page.ProjectList)
 }
 
-func (p *jobPages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
+func (p *jobPages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project, zone *time.Location) error {
 	last, lastErr := p.History.Index.LatestRuns(ctx)
 	next, nextErr := p.Scheduler.NextTimes(ctx)
 	pipelines, pipelinesErr := p.Services.DB.LatestPipelines(ctx)
@@ -149,28 +153,23 @@ func (p *jobPages) listJobs(ctx context.Context, page *jobsPage, visible []*proj
 	}
 	recent, err := p.History.Index.RecentRuns(ctx, names, stripRuns)
 	for _, j := range page.Jobs {
-		j.Strip, j.MayRun = newStrip(recent[j.FullName]), p.Services.Requests.MayRun(ctx, j.Project, j.Name)
+		j.Strip, j.MayRun = newStrip(recent[j.FullName], zone), p.Services.Requests.MayRun(ctx, j.Project, j.Name)
 	}
-	return errors.Join(lastErr, nextErr, pipelinesErr, err)
+	return errors.Join(lastErr, nextErr, pipelinesErr, err, p.addStops(ctx, page.Jobs))
 }
 
-func (p *jobPages) listQueue(ctx context.Context, page *jobsPage) error {
-	open, err := p.Services.DB.OpenRequests(ctx)
-	l := page.QueueList
-	page.AllQueued, l.Size, l.Anchor = len(open), 10, "queue"
-	switch state := model.RequestState(l.choose("state", "Status", requestStates[:8]...)); state {
-	case "":
-	case model.RequestAwaitingApproval:
-		open = slices.DeleteFunc(open, func(q *model.Request) bool { return !q.AwaitsApproval() })
-	default:
-		open = slices.DeleteFunc(open, func(q *model.Request) bool { return q.State != state })
+// addStops adds the paused schedules and the holds of the listed jobs.
+func (p *jobPages) addStops(ctx context.Context, listed []*listedJob) error {
+	paused, pausedErr := p.Scheduler.PausedSchedules(ctx)
+	holds, holdsErr := p.Services.DB.Holds(ctx, "", "")
+	held := map[string][]string{}
+	for _, h := range holds {
+		held[h.Project+"/"+h.Job] = append(held[h.Project+"/"+h.Job], h.Hosts...)
 	}
-	page.Queue = pageOf(l, open, func(q *model.Request) string { return q.FullName() + " " + q.Initiator() + " " + q.Reason },
-		byNumber("requested", func(q *model.Request) int64 { return q.ID }),
-		byText("job", func(q *model.Request) string { return q.FullName() }),
-		byText("status", func(q *model.Request) string { return requestStatus(q).Word }),
-		byText("user", func(q *model.Request) string { return q.Initiator() }))
-	return err
+	for _, j := range listed {
+		j.PausedSchedules, j.Held = paused[j.FullName], slices.Compact(slices.Sorted(slices.Values(held[j.FullName])))
+	}
+	return errors.Join(pausedErr, holdsErr)
 }
 
 func (p *jobPages) listProjects(ctx context.Context, page *jobsPage, visible []*projects.Project) error {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
@@ -30,7 +31,7 @@ type jobPage struct {
 	Open       bool         // its windows
 	Paused     *model.Pause // nil: runs begin
 	Limit      string
-	Again      string         // a run that this one repeats
+	Again      string         // a run that this one repeats, or the number of a request
 	On         requests.Which // on these of its hosts
 	Chosen     model.Options  // the resulting options, including the hosts
 	Command    *model.Command // for ad-hoc commands
@@ -101,7 +102,7 @@ func (p *jobPages) repeats(ctx context.Context, page *jobPage) error {
 // rerunOptions returns the request and the options of the run that a page repeats, which must be a
 // run of its job.
 func (p *jobPages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (*model.Request, model.Options, error) {
-	before, o, err := p.Services.Requests.Rerun(ctx, page.Again, page.On, nil)
+	before, o, err := p.repeated(ctx, page.Again, page.On)
 	if err == nil && (before.Project != project || before.Job != job) {
 		err = model.UserError("That run belongs to another job.")
 	} else if err == nil && o.Undo != nil {
@@ -143,7 +144,7 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 		page.May, page.Admin = p.Services.Requests.MayRun(r.Context(), project, name), who.Role.May(model.Administrator)
 	}
 	full := project + "/" + name
-	if err = p.addJobHistory(r.Context(), page); err == nil {
+	if err = p.addJobHistory(r.Context(), page, readerZone(r)); err == nil {
 		page.Asked, err = p.Services.DB.RequestsWithoutRun(r.Context(), project, name)
 	}
 	if err == nil {
@@ -197,7 +198,7 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 }
 
 // addJobHistory adds the runs of a job to its page.
-func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
+func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage, zone *time.Location) (err error) {
 	full := page.Project + "/" + page.Job.Name
 	if page.Runs, err = p.History.Index.Runs(ctx, model.RunQuery{Job: full, Adhoc: page.Job.Adhoc != nil, Drift: "no", Limit: 10}); err != nil {
 		return err
@@ -208,7 +209,7 @@ func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage) (err error)
 		recent = page.Runs
 	}
 	if len(recent) > 0 {
-		page.Last, page.Strip, page.Durations = recent[0], newStrip(recent), newDurationChart(recent)
+		page.Last, page.Strip, page.Durations = recent[0], newStrip(recent, zone), newDurationChart(recent, zone)
 	}
 	whole := slices.DeleteFunc(slices.Clone(recent), func(run *model.Run) bool { // these are for single hosts
 		return slices.Contains([]model.RequesterKind{model.ByWatch, model.ByRemediation, model.ByAlert, model.ByConverge}, model.RequesterKind(run.User))

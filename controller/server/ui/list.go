@@ -30,8 +30,9 @@ type List struct {
 	Text       string // the filter
 	Order      string // a sort key, without "-"
 	Descending bool
-	Size       int // rows on a page
-	Total      int // rows that match, on all pages
+	Size       int  // rows on a page
+	Total      int  // rows that match, on all pages
+	More       bool // there are more rows than Total, which were not counted
 	Hint       string
 	Selects    []listSelect
 	Anchor     string // the id of an element to which links and the form scroll

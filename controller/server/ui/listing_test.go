@@ -62,8 +62,8 @@ func failOn(name string) []sample.Task {
 func TestListsRejectInvalidParameters(t *testing.T) {
 	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
 	for path := range strings.FieldsSeq(`/runs?sort=x /runs?sort=--started /runs?check=maybe /runs?state=x /runs?since=x /runs?page=0
-		/runs?job=a&job=b /runs?text=%zz /runs.csv?sort=x /runs.csv?check=x /hosts?sort=x /hosts?state=x /jobs?sort=x /jobs?status=x /jobs?queue.page=x
-		/jobs?projects.sort=x /requests?state=x /requests?sort=x /search?q=a&hosts.page=-1 /search?kind=x /jobs/infra/site?hosts.sort=x`) {
+		/runs?job=a&job=b /runs?text=%zz /runs.csv?sort=x /runs.csv?check=x /hosts?sort=x /hosts?state=x /jobs?sort=x /jobs?status=x
+		/jobs?projects.sort=x /runs?kind=x /runs.csv?kind=x /search?q=a&hosts.page=-1 /search?kind=x /jobs/infra/site?hosts.sort=x`) {
 		s.get(path, http.StatusBadRequest)
 	}
 	s.get("/hosts?text="+strings.Repeat("x", 501), http.StatusBadRequest)
@@ -105,7 +105,6 @@ func TestRunsHideDriftChecksAndCSVFollows(t *testing.T) {
 	}
 	s.expectRows(`,infra/(\w+),`, map[string]string{"/runs.csv": want["/runs?check=all"]})
 	s.expect("/runs", "1 scheduled drift check is hidden", "1 unsuccessful", "Rotate &lt;keys&gt;", `aria-sort="descending"><a class="sort" href="/runs?sort=started">`)
-	s.expectRows(`>infra/(\w+)</a>`, map[string]string{"/requests?text=KEYS&sort=job": "real", "/requests?state=waiting": "", "/requests?project=other": ""})
 }
 
 func TestJobsFilterSortAndPage(t *testing.T) {

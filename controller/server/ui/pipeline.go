@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -25,8 +26,9 @@ type pipelinePage struct {
 	Plan     string // its summary, if that can be read
 	Hosts    pipeline.HostProgress
 	Bar      template.HTML
-	Actions  []pipelineButton
-	Confirm  *pipelineButton // the action that the reader has chosen, or nil
+	Actions  workActions
+	Buttons  []pipelineButton // the other actions
+	Confirm  *pipelineButton  // the action that the reader has chosen, or nil
 	List     *List
 	Rows     []stageRow
 	Selected *stageRow // its details are shown; nil for none
@@ -34,6 +36,7 @@ type pipelinePage struct {
 
 	NotUndoable *irreversibleView // while it awaits approval
 	Expected    *review.Expected  // the same, for steps
+	Unrunnable  string            // why it cannot be approved
 	PlanNotice  string
 	ReleaseNote string
 
@@ -99,10 +102,11 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	page.addStages()
+	page.addStages(readerZone(r))
 	lists := []*List{page.List}
 	live := "/live"
 	page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline))
+	page.Actions.Rerun = p.rerunURL(ctx, q)
 	if err := p.addLeftAlone(ctx, page); err != nil {
 		return err
 	}
@@ -118,6 +122,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 		page.Plan = report.Summary().String()
 	}
 	if page.State == model.PipelineAwaitingApproval {
+		page.Unrunnable = p.Services.Rollouts.Unrunnable(ctx, q, page.Pipeline)
 		page.NotUndoable = p.newIrreversibleView(r, q)
 		lists = append(lists, page.NotUndoable.List)
 		if page.Expected, err = p.Services.Reviews.Expected(ctx, q); err != nil {
@@ -134,7 +139,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= page.Hosts.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts, q.Options.Check)
 	}
-	return p.show(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "pipelines", Live: live, Version: version, Data: page}, lists...)
+	return p.show(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page}, lists...)
 }
 
 // addLeftAlone adds the hosts that the undo has left alone, and the actions that deal with them.
@@ -145,7 +150,7 @@ func (p *jobPages) addLeftAlone(ctx context.Context, page *pipelinePage) (err er
 	}
 
 	page.LeftAlone.Overridden = page.Confirm != nil && page.UndoChoices.Override
-	mayUndo := slices.ContainsFunc(page.Actions, func(b pipelineButton) bool { return b.Action == model.PipelineUndo })
+	mayUndo := slices.ContainsFunc(page.Buttons, func(b pipelineButton) bool { return b.Action == model.PipelineUndo })
 	if !mayUndo || page.Confirm != nil {
 		return nil
 	}
@@ -157,7 +162,7 @@ func (p *jobPages) addLeftAlone(ctx context.Context, page *pipelinePage) (err er
 }
 
 // addStages adds a page of stages, and the details of the one that the address or the pipeline is at.
-func (page *pipelinePage) addStages() {
+func (page *pipelinePage) addStages(zone *time.Location) {
 	const shownStages = 25
 	l, rows := page.List, make([]stageRow, len(page.Stages))
 	for i := range page.Stages {
@@ -183,7 +188,7 @@ func (page *pipelinePage) addStages() {
 	if number > 0 {
 		page.Selected = &rows[number-1]
 		for _, g := range page.Selected.Gates {
-			page.Gates = append(page.Gates, gateView{g, newGateChart(g, page.Selected.Started)})
+			page.Gates = append(page.Gates, gateView{g, newGateChart(g, page.Selected.Started, zone)})
 		}
 	}
 }
@@ -198,7 +203,9 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 		} else if b.Action == model.PipelineUndo {
 			b.Label += " " + formatCount(pipeline.HostsToUndo(page.Pipeline), "host")
 		}
-		page.Actions = append(page.Actions, b)
+		if !page.Actions.add(page, b.Action) {
+			page.Buttons = append(page.Buttons, b)
+		}
 		if b.Effect != "" && string(b.Action) == page.List.Value("action") {
 			page.Confirm = &b
 		}

@@ -36,7 +36,7 @@ func TestLargeRolloutHasASmallPage(t *testing.T) {
 	s.get("/pipelines/1?stage=401", http.StatusBadRequest)
 	s.get("/pipelines/2", http.StatusNotFound)
 	s.get("/requests/1", http.StatusSeeOther)
-	for _, path := range []string{"/pipelines?state=halted&job=infra/site", "/jobs", "/jobs/infra/site"} {
+	for _, path := range []string{"/runs?state=halted&job=infra/site", "/jobs", "/jobs/infra/site"} {
 		s.expect(path, `href="/pipelines/1"`, "Halted")
 	}
 }
@@ -56,7 +56,7 @@ func TestSlicesCountEachHostOnce(t *testing.T) {
 		{Kind: model.StageSlice, State: model.StageSucceeded, Attempts: []model.Attempt{interrupted, attempt("", "e", "f")}},
 	}})
 	s.expect("/pipelines/1", `aria-label="5 ok, 1 failed"`)
-	s.expectRows(`<td class="short"><span class="state \w+">(\w+)`, map[string]string{"/requests": "Failed"})
+	s.expectRows(`<td class="words"><span class="state \w+">(\w+)`, map[string]string{"/runs?kind=pipeline": "Failed"})
 }
 
 func TestRolloutThatLeftOutHeldHostsSaysSo(t *testing.T) {
@@ -65,8 +65,7 @@ func TestRolloutThatLeftOutHeldHostsSaysSo(t *testing.T) {
 	p.State, p.Stages[0].State, p.Held = model.PipelineSucceeded, model.StageSucceeded, []string{"db1"}
 	s.addPipeline(p)
 	s.expect("/pipelines/1", "Hosts left out", "2 of 3 hosts succeeded", "1 held")
-	s.expect("/pipelines", "Hosts left out")
-	s.expect("/requests", "Hosts left out")
+	s.expect("/runs", "Hosts left out")
 }
 
 func TestRollbackOfRolloutHasOneName(t *testing.T) {
@@ -74,8 +73,7 @@ func TestRollbackOfRolloutHasOneName(t *testing.T) {
 	p := sample.Rollout("infra", "site", 1, 2, 1)
 	p.State, p.Undo = model.PipelineUndoing, &model.PipelineUndoRequest{Rollback: true}
 	s.addPipeline(p)
-	s.expect("/pipelines", "Rolling back")
-	s.expect("/requests", "Rolling back")
+	s.expect("/runs", "Rolling back")
 }
 
 func TestUndoneRolloutDoesNotCountSuccesses(t *testing.T) {
@@ -141,7 +139,7 @@ func TestWaveWithFailedHostsIsNotCalledSucceeded(t *testing.T) {
 func TestListsMarkAPipelineInCheckMode(t *testing.T) {
 	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
 	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineSteps, State: model.PipelineSucceeded, Check: true})
-	for _, path := range []string{"/pipelines", "/jobs", "/jobs/infra/site"} {
+	for _, path := range []string{"/runs", "/jobs", "/jobs/infra/site"} {
 		s.expect(path, "check mode</span>")
 	}
 }

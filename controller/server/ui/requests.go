@@ -28,17 +28,19 @@ func (p *jobPages) pause(w http.ResponseWriter, r *http.Request) error {
 // requestPage is a request without a run.
 type requestPage struct {
 	*model.Request
-	Review               *model.Review
-	Expected             *review.Expected // nil if it has a plan
-	Plan                 *planView
-	Waves                *wavesView
-	NotUndoable          *irreversibleView
-	PlanNotice           string
-	Leftovers            []model.Leftover
-	RollbackWarnings     []string
-	Waits, Outdated      string
-	Closed               bool // its windows
-	MayDecide, MayCancel bool
+	Review           *model.Review
+	Expected         *review.Expected // nil if it has a plan
+	Plan             *planView
+	Waves            *wavesView
+	NotUndoable      *irreversibleView
+	PlanNotice       string
+	Leftovers        []model.Leftover
+	RollbackWarnings []string
+	Waits, Outdated  string
+	Closed           bool // its windows
+	MayDecide        bool
+	Rejects          bool // the reader has chosen Reject
+	Actions          workActions
 }
 
 func requestID(r *http.Request) int64 { return pathID(r, "request") }
@@ -57,8 +59,8 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 		return redirect(w, r, "/runs/"+url.PathEscape(q.Run))
 	}
 	page := &requestPage{
-		Request: q, Outdated: p.Services.Requests.Outdated(q), Closed: !q.Rules.InWindow(p.Services.Now()),
-		MayDecide: p.Services.Requests.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Services.Requests.MayCancel(ctx, q), PlanNotice: p.Services.Requests.PlanNotice(ctx, q),
+		Request: q, Outdated: p.Services.Requests.Unrunnable(ctx, q), Closed: !q.Rules.InWindow(p.Services.Now()),
+		MayDecide: p.Services.Requests.MayDecide(ctx, q), PlanNotice: p.Services.Requests.PlanNotice(ctx, q),
 	}
 	page.Leftovers = p.Services.Requests.Rollbacks().Leftovers(ctx, q)
 	if q.Options.RollsBack() {
@@ -75,6 +77,7 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	page.Actions, page.Rejects = p.requestActions(ctx, page), page.MayDecide && r.URL.Query().Get("action") == "reject"
 	if q.Options.Plan != nil {
 		report, hidden, err := p.Services.Reviews.ShownPlan(ctx, "", q, true)
 		page.Plan, page.Waves, page.NotUndoable = newPlanView(r, report, hidden, err), p.newWavesView(r, q), p.newIrreversibleView(r, q)
@@ -82,7 +85,7 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return p.show(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "requests", Live: "/live", Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "runs", Live: "/live", Version: version, Data: page})
 }
 
 // decide approves, previews, rejects or cancels a request and shows it again.

@@ -106,7 +106,7 @@ type jobPages struct {
 
 func (p *jobPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /jobs", p.serve(p.jobs))
-	mux.HandleFunc("GET /requests", p.serve(p.requests))
+	mux.HandleFunc("GET /requests", p.serve(redirectRequests))
 	mux.HandleFunc("GET /ask", p.serveRecords(p.askForm))
 	mux.HandleFunc("POST /ask", p.serveRecords(p.askHosts))
 	mux.HandleFunc("POST /jobs", p.serveRecords(p.previewSelection))
@@ -129,7 +129,7 @@ func (p *jobPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /hooks/{project}", p.webhook)
 	mux.HandleFunc("GET /requests/{request}", p.serveRecords(p.request))
 	mux.HandleFunc("POST /requests/{request}/{action}", p.serveRecords(p.decide))
-	mux.HandleFunc("GET /pipelines", p.serve(p.pipelines))
+	mux.HandleFunc("GET /pipelines", p.serve(redirectPipelines))
 	mux.HandleFunc("GET /pipelines/{request}", p.serveRecords(p.pipeline))
 	mux.HandleFunc("POST /pipelines/{request}/{action}", p.serveRecords(p.actOnPipeline))
 }

@@ -15,7 +15,8 @@ const (
 	durationRuns = 60
 )
 
-// chartTime formats the times in the tooltips of charts, which no script converts to the reader's zone.
+// chartTime formats the times in the tooltips of charts. No script converts them, so they must
+// be in the reader's zone.
 const chartTime = "2 Jan 15:04 MST"
 
 // runMark is the bar of a run in a chart.
@@ -26,13 +27,13 @@ type runMark struct {
 	Center, Left      string // in percent of a duration chart
 }
 
-func newRunMark(r *model.Run) runMark {
+func newRunMark(r *model.Run, zone *time.Location) runMark {
 	label := listedRunLabel(r)
 	title := label.Word
 	if r.Check {
 		title += " (check mode)"
 	}
-	title += ", " + r.Started.Format(chartTime)
+	title += ", " + r.Started.In(zone).Format(chartTime)
 	if d := r.Duration(); d > 0 {
 		title += ", " + took(d)
 	}
@@ -48,7 +49,7 @@ type strip struct {
 
 // newStrip draws a job's runs as RecentRuns returns them. Checks fill only the places that other
 // runs leave, except that the last check always has one.
-func newStrip(runs []*model.Run) *strip {
+func newStrip(runs []*model.Run, zone *time.Location) *strip {
 	const step, bottom, shortest, tallest = 7, 25, 5, 17
 	applied := len(withMode(runs, false))
 	left := map[bool]int{true: min(len(runs)-applied, max(1, stripRuns-applied))}
@@ -65,7 +66,7 @@ func newStrip(runs []*model.Run) *strip {
 	}
 	s := &strip{Label: fmt.Sprintf("%s, %d failed", plural.Count(len(shown), "recent run"), failed), Width: stripRuns * step}
 	for _, r := range slices.Backward(shown) {
-		m := newRunMark(r)
+		m := newRunMark(r, zone)
 		m.Height = shortest + int((tallest-shortest)*max(0, r.Duration().Seconds())/longest.Seconds())
 		m.X, m.Y = len(s.Marks)*step, bottom-m.Height
 		s.Marks = append(s.Marks, m)
@@ -123,7 +124,7 @@ type durationChart struct {
 
 // newDurationChart draws the durations of a job's runs as RecentRuns returns them. Checks take
 // a different time, so it shows them only for a job that has no other finished runs.
-func newDurationChart(runs []*model.Run) *durationChart {
+func newDurationChart(runs []*model.Run, zone *time.Location) *durationChart {
 	runs = slices.DeleteFunc(slices.Clone(runs), func(r *model.Run) bool { return r.Duration() <= 0 })
 	noun := "check"
 	if applied := withMode(runs, false); len(applied) > 0 {
@@ -155,16 +156,16 @@ func newDurationChart(runs []*model.Run) *durationChart {
 		Label:  fmt.Sprintf("Duration of the last %s: median %s, longest %s", plural.Count(n, noun), took(median), took(longest)),
 		Width:  percent(0.7 * slot),
 		Values: valueAxis(func(steps int) string { return fmt.Sprintf("%d %s", steps*step, name) }),
-		Time:   []tick{{At: "0", Text: runs[0].Started.Format(chartTime), Anchor: "start"}},
+		Time:   []tick{{At: "0", Text: runs[0].Started.In(zone).Format(chartTime), Anchor: "start"}},
 	}
 	if n == 1 {
 		c.Label = fmt.Sprintf("Duration of the last %s: %s", noun, took(longest))
 	}
 	if end := float64(n) * slot; end > 0.3 {
-		c.Time = append(c.Time, tick{At: percent(end), Text: runs[n-1].Started.Format(chartTime), Anchor: "end", Minor: end < 0.9})
+		c.Time = append(c.Time, tick{At: percent(end), Text: runs[n-1].Started.In(zone).Format(chartTime), Anchor: "end", Minor: end < 0.9})
 	}
 	for i, r := range runs {
-		m := newRunMark(r)
+		m := newRunMark(r, zone)
 		m.Height = max(2, int((plotBottom-plotTop)*r.Duration().Seconds()/(2*float64(step)*unit.Seconds())))
 		m.Y, m.Left, m.Center = plotBottom-m.Height, percent((float64(i)+0.15)*slot), percent((float64(i)+0.5)*slot)
 		c.Marks = append(c.Marks, m)

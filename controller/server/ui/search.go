@@ -13,12 +13,14 @@ import (
 // searchPage has a page of each kind of match.
 type searchPage struct {
 	*runindex.Found
-	Jobs  []*listedJob
-	Form  *List
-	Query string
-	Lists map[string]*List // by the keys of Found.Truncated
-	Limit int
-	Empty bool
+	Jobs []*listedJob
+	// Requests have no run of their own, and the text in their reason.
+	Requests []model.Work
+	Form     *List
+	Query    string
+	Lists    map[string]*List // by the keys of Found.Truncated
+	Limit    int
+	Empty    bool
 }
 
 const (
@@ -29,7 +31,7 @@ const (
 func (p *fleetPages) search(w http.ResponseWriter, r *http.Request) error {
 	page := &searchPage{Form: newList(r, "", ""), Lists: map[string]*List{}, Limit: maxMatches}
 	page.Query = strings.TrimSpace(page.Form.filter("q"))
-	kinds := []string{"jobs", "Jobs", "hosts", "Hosts", "findings", "Results", "tasks", "Tasks", "runs", "Runs", "packages", "Packages"}
+	kinds := []string{"jobs", "Jobs", "hosts", "Hosts", "findings", "Results", "tasks", "Tasks", "runs", "Runs", "requests", "Requests", "packages", "Packages"}
 	only := page.Form.choose("kind", "Kind", append([]string{"", "Everything"}, kinds...)...)
 	if err := listError(page.Form); err != nil {
 		return err
@@ -45,6 +47,9 @@ func (p *fleetPages) search(w http.ResponseWriter, r *http.Request) error {
 	page.Found, page.Empty = f, true
 	pageMatches(f, page.Lists)
 	page.Jobs = pageOf(page.Lists["jobs"], p.matchingJobs(r.Context(), page.Query), nil, byText("name", func(j *listedJob) string { return j.FullName }))
+	if err := p.addRequests(r.Context(), page); err != nil {
+		return err
+	}
 	for kind, l := range page.Lists {
 		if err := listError(l); err != nil {
 			return err
@@ -56,6 +61,20 @@ func (p *fleetPages) search(w http.ResponseWriter, r *http.Request) error {
 	}
 	p.Services.Projects.DescribeRuns(r.Context(), f.Runs...)
 	return p.show(w, r, http.StatusOK, "search", &Page{Title: "Search", Query: page.Query, Data: page})
+}
+
+// addRequests adds the rollouts and the requests without a run that match by their reason.
+func (p *fleetPages) addRequests(ctx context.Context, page *searchPage) error {
+	if page.Query == "" {
+		return nil
+	}
+	keys, err := p.History.Index.WorkKeys(ctx, model.WorkQuery{Kind: model.WorkRequests, RunQuery: model.RunQuery{Reason: page.Query, Limit: maxMatches + 1}})
+	if err != nil {
+		return err
+	}
+	page.Truncated["requests"] = len(keys) > maxMatches
+	page.Requests, err = p.History.Index.Work(ctx, pageOf(page.Lists["requests"], keys[:min(len(keys), maxMatches)], nil), "")
+	return err
 }
 
 // matchingJobs returns the visible jobs that have a text in their name, description or playbooks.

@@ -203,6 +203,8 @@ func requestStatus(q *model.Request) statusLabel {
 		return runLabels[record.StateRunning]
 	case q.Cause == model.CauseUpgradesKept:
 		return pipelineLabels[model.PipelineFailed]
+	case q.HasEmptyPlan():
+		return statusLabel{"ok", "No changes"}
 	case q.State == model.RequestFinished:
 		return statusLabel{"none", "Finished"}
 	case q.Cause == model.CauseRejected, q.Cause == model.CauseNotAdmitted:

@@ -26,7 +26,7 @@ func TestStoppedHostsAreNotShownAsOK(t *testing.T) {
 	s.expect(run+"/hosts/web3", "Not run")
 	s.expect("/hosts/web1", "Incomplete")
 	s.expect("/runs?host=web1", "Incomplete", "3 hosts, 1 failed, 1 incomplete, 1 not run", `aria-label="1 failed, 1 incomplete, 1 not run"`)
-	s.expect("/runs.csv", ",error,incomplete,not_run\n", ",false,0,0,1,0,,1,1\n")
+	s.expect("/runs.csv", ",error,incomplete,not_run,request,reason\n", ",false,0,0,1,0,,1,1,,\n")
 	if n := strings.Count(s.expect(run+"/again", "3 hosts that did not finish"), " checked>"); n != 3 {
 		t.Errorf("expected 3 hosts to be selected for a rerun, got %d", n)
 	}

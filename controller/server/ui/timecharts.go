@@ -69,12 +69,12 @@ type trendPart struct {
 	Y, Height int
 }
 
-func newTrendChart(t *runindex.Trend, group string) *trendChart {
+func newTrendChart(t *runindex.Trend, group string, zone *time.Location) *trendChart {
 	intervals := int(t.Length / t.Step)
 	slot, skipped := 1/float64(intervals), intervals-len(t.Points)
 	c := &trendChart{
-		Period: t.Period, Periods: periodLinks("/", group, t.Period), Step: took(t.Step), Zone: time.Now().Format("MST"),
-		Width: percent(0.8 * slot), Time: timeAxis(t.Start, t.Length),
+		Period: t.Period, Periods: periodLinks("/", group, t.Period), Step: took(t.Step), Zone: time.Now().In(zone).Format("MST"),
+		Width: percent(0.8 * slot), Time: timeAxis(t.Start.In(zone), t.Length),
 	}
 	if skipped > 0 {
 		c.NoData = percent(float64(skipped) * slot)
@@ -105,7 +105,7 @@ func newTrendChart(t *runindex.Trend, group string) *trendChart {
 			}
 		}
 		if len(bar.Parts) > 0 {
-			bar.Title = fmt.Sprintf("%s to %s: %s", p.Start.Format("2 Jan 15:04"), p.Start.Add(t.Step).Format("15:04 MST"), counts(p))
+			bar.Title = fmt.Sprintf("%s to %s: %s", p.Start.In(zone).Format("2 Jan 15:04"), p.Start.Add(t.Step).In(zone).Format("15:04 MST"), counts(p))
 			c.Bars = append(c.Bars, bar)
 		}
 	}
@@ -133,7 +133,7 @@ type timelineSpan struct{ Run, Class, Title, Left, Width string }
 // shownStatusChanges bounds the table below a timeline.
 const shownStatusChanges = 20
 
-// newTimeline draws the result of History.Timeline.
+// newTimeline draws the result of History.Timeline, in the zone of now.
 func newTimeline(host string, spans []runindex.Span, period runindex.Period, now time.Time) *timeline {
 	const narrowest = 0.004 // a short span stays visible
 	start := now.Add(-period.Length)
@@ -143,13 +143,13 @@ func newTimeline(host string, spans []runindex.Span, period runindex.Period, now
 		if len(t.Rows) == 0 || t.Rows[len(t.Rows)-1].Job != s.Job {
 			t.Rows = append(t.Rows, timelineRow{Job: s.Job})
 		}
-		label, end := hostStatus(s.Status), s.End.Format(chartTime)
+		label, end := hostStatus(s.Status), s.End.In(now.Location()).Format(chartTime)
 		if s.End.Equal(now) {
 			end = "now"
 		}
 		left := min(position(s.Start), 1-narrowest)
 		drawn := timelineSpan{
-			Run: s.Run, Class: label.Class, Title: fmt.Sprintf("%s from %s to %s", label.Word, s.Start.Format(chartTime), end),
+			Run: s.Run, Class: label.Class, Title: fmt.Sprintf("%s from %s to %s", label.Word, s.Start.In(now.Location()).Format(chartTime), end),
 			Left: percent(left), Width: percent(max(narrowest, position(s.End)-left)),
 		}
 		row := &t.Rows[len(t.Rows)-1]
@@ -174,7 +174,7 @@ func (p *fleetPages) timelineOf(r *http.Request, host string) (*timeline, error)
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now()
+	now := time.Now().In(readerZone(r))
 	spans, err := p.History.Timeline(r.Context(), host, period, now)
 	return newTimeline(host, spans, period, now), err
 }

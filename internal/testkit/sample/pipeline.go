@@ -55,7 +55,7 @@ func errorRate(s model.Stage, rising bool) model.GateResult {
 
 // AddPipeline stores a pipeline and a request for it, and sets its ID.
 func AddPipeline(ctx context.Context, db *store.DB, p *model.Pipeline, spec model.RunSpec) error {
-	spec.Project, spec.Job = p.Project, p.Job
+	spec.Project, spec.Job, spec.Options.Check = p.Project, p.Job, spec.Options.Check || p.Check
 	return db.Update(ctx, func(tx *store.Tx) error {
 		q := &model.Request{RunSpec: spec, State: model.RequestFailed, Cause: model.CausePipelineFailed, Requested: p.Started, Attempt: 1}
 		if err := tx.AddRequest(ctx, q); err != nil {
