@@ -213,16 +213,19 @@ func TestAPIRequests(t *testing.T) {
 		}
 	}
 	judge(revision.Rejected)
-	ben.call(200, "GET "+finding, "").has(t, "remediable", "false", "rejected_by_request_id", "1")
+	ben.call(200, "GET "+finding, "").has(t, "remediable", "true", "rejected_by_request_id", "1", "remedies.0.hosts", `["web1","web2"]`)
 	s.token.call(409, "POST "+finding+"/remediate", "{}")
 	judge(revision.Released)
-	remediation := s.token.call(202, "POST "+finding+"/remediate", "{}").has(t, "options.hosts", `["web1","web2"]`)
+	s.token.call(409, "POST "+finding+"/remediate", "{}") // no request of this server has applied the job
+	remediation := s.token.call(202, "POST /jobs/infra/site/launch", `{"hosts": ["web1", "web2"]}`)
+	ben.call(200, "GET "+remediation.header.Get("Location"), "").has(t, "review.preview.missing", `"no_check"`)
 	ben.call(204, "POST "+remediation.header.Get("Location")+"/reject", `{"reason": "not today"}`)
 	for status, want := range map[string]string{"rejected": remediation.at("id"), "canceled": launched.at("id"), "queued": ""} {
 		if got := ben.call(200, "GET /requests?limit=1&job=infra/site&status="+status, "").has(t, "next_cursor", "null").all("id"); got != want {
 			t.Errorf("%s requests: want %q, got %q", status, want, got)
 		}
 	}
+	s.token.call(202, "POST "+finding+"/remediate", `{"check": true}`).has(t, "options.hosts", `["web1","web2"]`)
 
 	until := `"expires_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"}`
 	ben.call(422, "POST "+finding+"/silence", `{"reason": "known", "hosts": ["web10"], `+until)
