@@ -150,7 +150,7 @@ func TestRerunStaysInLimit(t *testing.T) {
 		t.Errorf("the choice of hosts:\n%s", body)
 	}
 	f.write(map[string]string{"broken": ""})
-	if _, body := f.get("ana", "/runs/"+first+"/again/failed"); !strings.Contains(body, "<p>web2</p>") || !strings.Contains(body, "Choose Preview to run one") {
+	if _, body := f.get("ana", "/runs/"+first+"/again/failed"); !strings.Contains(body, "<p>web2</p>") || !strings.Contains(body, "Choose Preview to find out") {
 		t.Errorf("the preview:\n%s", body)
 	}
 	at, _ = f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"check"}, "again": {first}, "on": {"failed"}})

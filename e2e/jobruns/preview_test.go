@@ -229,3 +229,47 @@ func TestRerunNeverReplacesAValue(t *testing.T) {
 	expectTexts(t, "the API", s.send("ben", "POST /runs/"+run+"/rerun", "{}").Body, "is not one of")
 	s.expectFiles("after the choice was removed", map[string]string{})
 }
+
+// TestApplyWithAStaticInventory covers the runs that are not a plain playbook, and hosts with
+// different diffs.
+func TestApplyWithAStaticInventory(t *testing.T) {
+	s := newPreviewSite(t)
+	s.write(map[string]string{
+		"hosts": "web1 tier=1\nweb2 tier=2\n[all:vars]\nansible_connection=local\n",
+		"volant.yml": `
+adhoc: {inventory: hosts, modules: [copy]}
+defaults: {playbook: site.yml, inventory: hosts, vars: {env: staging, db: long-password-0, pin: ""}}
+jobs: {site: {}, planned: {plan: true}, waves: {rollout: {waves: [1, 100%]}}}
+`,
+	})
+	s.state.tier = 2
+	for _, job := range []string{"dir/site", "dir/planned", "dir/waves"} {
+		check := s.run(job, `{"check": true}`)
+		_, page := s.post("ben", "/jobs", url.Values{"job": {job}, "host": {"web2"}})
+		expectTexts(t, job, s.formOf(page, `name="what"`).page, "+release-0 staging tier-2")
+		expectNoTexts(t, job, page, "tier-1")
+		s.ended(s.must("ben", "POST /runs/"+check+"/apply", `{"hosts": ["web2"]}`).ID)
+		s.expectFiles(job, s.state.filesFor([]string{"web2"}))
+	}
+
+	command := fmt.Sprintf(`{"pattern": "web1", "module": "copy", "args": "content=adhoc dest=%s/web1", "check": true}`, s.out)
+	check := s.ended(s.must("ana", "POST /projects/dir/adhoc", command).ID).Run
+	s.says("/runs/"+check+"/again/all", "the check of")
+	s.ended(s.must("ana", "POST /runs/"+check+"/apply", "{}").ID)
+	s.expectFiles("an ad hoc command", map[string]string{"web1": "adhoc"})
+}
+
+func TestClientAppliesACheck(t *testing.T) {
+	s := newPreviewSite(t)
+	volant := s.laptopOf("ben")
+	check, shown := s.run("git/site", checkInStaging), s.state.filesFor(s.state.hosts)
+	previewChanges["the playbook"](s, "git")
+	if out, err := volant("runs", "apply", check).CombinedOutput(); err == nil || !strings.Contains(string(out), "The project has changed") {
+		t.Errorf("expected a refusal, got %v: %s", err, out)
+	}
+	if out, err := volant("runs", "apply", check, "--previewed-revision").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	s.ended(s.lastRequest())
+	s.expectFiles("with the previewed revision", shown)
+}

@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
+	"volant/internal/shorten"
 )
 
 // Prediction is what a check has found on the hosts of a run.
@@ -211,10 +212,13 @@ func predictionOn(report *record.Report, hosts []string) *Prediction {
 	cut := func(findings []*record.Finding) (out []*record.Finding) {
 		for _, f := range findings {
 			some := *f
-			if some.Hosts = within(f.Hosts); len(some.Hosts) > 0 {
-				some.Varied = f.Varied && (len(some.Hosts) > 1 || some.Hosts[0] != f.Hosts[0]) // Diff is that of the first host
-				out = append(out, &some)
+			if some.Hosts = within(f.Hosts); len(some.Hosts) == 0 {
+				continue
 			}
+			if f.Varied && some.Hosts[0] != f.Hosts[0] { // the diff is that of the first host
+				some.Diff = ""
+			}
+			out = append(out, &some)
 		}
 		return out
 	}
@@ -245,6 +249,34 @@ func skippedTasks(report *record.Report) []*record.Finding {
 	}
 	slices.SortStableFunc(skipped, func(a, b *record.Finding) int { return a.Number - b.Number })
 	return skipped
+}
+
+// addOwnDiffs gives findings the diffs of their first hosts, where the report has only that of a
+// host outside the run. It reads the record for a few hosts at most.
+func (pv Previews) addOwnDiffs(ctx context.Context, p *Prediction, run string) error {
+	const maxReads, maxDiff = 3, 4000
+
+	dir, err := pv.History.Record(ctx, run)
+	if err != nil {
+		return fmt.Errorf("finding the record of the check %s: %w", run, err)
+	}
+	diffs := map[string]map[int]string{} // by host and task
+	for _, f := range p.Findings {
+		host := f.Hosts[0]
+		if f.Varied && f.Diff == "" && diffs[host] == nil && len(diffs) < maxReads {
+			_, details, err := dir.HostDetails(run, host)
+			if err != nil {
+				return fmt.Errorf("reading the diffs of the check %s: %w", run, err)
+			}
+			diffs[host] = map[int]string{}
+			for _, d := range details {
+				diffs[host][d.Task.Number] = shorten.Text(diffs[host][d.Task.Number]+d.Diff, maxDiff, "...")
+			}
+		}
+		f.Diff = cmp.Or(f.Diff, diffs[host][f.Number])
+		f.Varied = f.Varied && (len(f.Hosts) > 1 || f.Diff == "")
+	}
+	return nil
 }
 
 // addRuns adds to a prediction what only its readers need.

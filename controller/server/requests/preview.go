@@ -130,7 +130,7 @@ func (pv Previews) previewBy(ctx context.Context, q, check *model.Request) (*Pre
 	if why != "" {
 		return withoutPrediction(q.RunSpec, why), nil
 	}
-	if err := pv.addRuns(ctx, prediction, check); err != nil {
+	if err := cmp.Or(pv.addRuns(ctx, prediction, check), pv.addOwnDiffs(ctx, prediction, check.Run)); err != nil {
 		return nil, err
 	}
 	return &Preview{Spec: q.RunSpec, Shown: token{effectOf(q.RunSpec), check.Run}.String(), Prediction: prediction}, nil

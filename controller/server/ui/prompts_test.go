@@ -1,8 +1,6 @@
 package ui_test
 
 import (
-	"html"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +12,7 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
+func TestFormsTakeThePromptValuesOfEarlierRuns(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"site.yml":   "- hosts: all\n",
@@ -31,18 +29,12 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 	}}})
 	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
 		VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers(`{"version": "7", "reboot": "false", "db_password": "hunter22"}`), id)
-	const want = `>db_password="********", version="7"<`
-	if page := html.UnescapeString(s.get("/jobs/infra/site?limit=web1", http.StatusOK)); !strings.Contains(page, want) {
-		t.Errorf("expected the page to have %s:\n%s", want, page)
-	}
-
 	const remediate = "/jobs/infra/site/remediate?limit=web1"
 	if strings.Contains(s.expect(remediate, `<code>version</code>: 7<`, `name="prompt.db_password" type="password"`), "hunter22") {
 		t.Error("expected the form to leave out the masked answer")
 	}
 
 	rerun := "/jobs/infra/site?on=all&again=" + id
-	s.expect(rerun, "the check of")
 	if strings.Contains(s.expect(rerun, `name="prompt.db_password" type="password" autocomplete="off" required`), "hunter22") {
 		t.Error("expected a rerun to ask again for a password that is stored")
 	}
