@@ -93,18 +93,16 @@ func (page *jobPage) options() model.Options {
 // dropUnknownAnswers removes the answers for which the form has no field, and returns them.
 func dropUnknownAnswers(page *jobPage) (dropped []droppedAnswer) {
 	o := &page.Launch
-	shown := runspec.PromptValues(model.RunSpec{Options: *o})
-	for _, name := range page.Chosen.SecretAnswers {
-		shown[name] = ""
-	}
+	names := slices.AppendSeq(slices.Clone(page.Chosen.SecretAnswers), maps.Keys(o.Answers))
+	slices.Sort(names)
+	shown := runspec.PromptValues(model.RunSpec{Options: page.Chosen}) // what the form has sent may be secret
 	o.Answers, o.Values = maps.Clone(o.Answers), maps.Clone(o.Values)
-	for _, name := range slices.Sorted(maps.Keys(shown)) {
-		if _, exists := page.Job.Prompts[name]; exists {
-			continue
+	for _, name := range slices.Compact(names) {
+		if _, exists := page.Job.Prompts[name]; !exists {
+			delete(o.Answers, name)
+			delete(o.Values, name)
+			dropped = append(dropped, droppedAnswer{name, shown[name]})
 		}
-		delete(o.Answers, name)
-		delete(o.Values, name)
-		dropped = append(dropped, droppedAnswer{name, shown[name]})
 	}
 	return dropped
 }
