@@ -68,6 +68,23 @@ var previewButtons = []previewButton{
 		_, page = s.post("ben", f.action, f.fields)
 		return []string{"web1"}, s.clickOn(s.formOf(page, `name="what"`))
 	}},
+	{"Remediate", func(s *previewSite, project string) ([]string, func()) {
+		s.earlierRun(project)
+		path := "/jobs/" + project + "/site/remediate?limit=web1,web2"
+		s.says(path, "Based on")
+		return s.state.hosts, s.clickOn(s.launchForm(path))
+	}},
+	{"Approve", func(s *previewSite, project string) ([]string, func()) {
+		s.run(project+"/guarded", checkInStaging)
+		id := s.must("ben", "POST /jobs/"+project+"/guarded/launch", inStaging).ID
+		f := s.formOf(s.says(fmt.Sprint("/requests/", id), "Based on"), `/approve"`)
+		return s.state.hosts, func() {
+			s.post("ana", f.action, f.fields)
+			if s.must("ana", fmt.Sprint("GET /requests/", id), "").Status == "awaiting_approval" { // it was refused
+				s.send("ana", fmt.Sprint("POST /requests/", id, "/cancel"), "")
+			}
+		}
+	}},
 	{"apply-check", func(s *previewSite, project string) ([]string, func()) {
 		check := s.run(project+"/site", checkInStaging)
 		return s.state.hosts, func() { s.send("ben", "POST /runs/"+check+"/apply", "{}") }
@@ -107,6 +124,9 @@ func TestHostsGetWhatWasPreviewedOrNothing(t *testing.T) {
 		trial.button = previewButtons[i%len(previewButtons)]
 		s.try(trial)
 	}
+	for _, button := range previewButtons { // only the queue can notice this change
+		s.try(previewTrial{project: "git", change: "a secret", queued: true, button: button})
+	}
 }
 
 type previewTrial struct {
@@ -134,9 +154,11 @@ func (s *previewSite) try(trial previewTrial) {
 	q := s.ended(s.lastRequest())
 	s.setRole("operator")
 
-	// A refusal must have a cause: a queued request keeps its commit, and a limit excludes a new host.
+	// A refusal must have a cause. A queued request keeps its commit unless it has an approval, and a
+	// limit excludes a new host.
+	keepsCommit := trial.queued && trial.project == "git" && trial.button.name != "Approve"
 	changesProject := trial.change == "the playbook" || trial.change == "a prompt's definition"
-	mustRun := trial.change == "nothing" || (changesProject && trial.queued && trial.project == "git") || (trial.change == "the list of hosts" && len(hosts) == 1)
+	mustRun := trial.change == "nothing" || (changesProject && keepsCommit) || (trial.change == "the list of hosts" && len(hosts) == 1)
 	mustNotRun := trial.change == "a right"
 	if got := s.takeFiles(); ((mustRun || len(got) > 0) && !maps.Equal(got, shown)) || (mustNotRun && len(got) > 0) {
 		s.t.Errorf("seed %d: %s in %s, with a change of %s (queued: %t): the preview showed %q, the hosts got %q, and the last request is %+v",
@@ -163,8 +185,8 @@ func TestUserChoosesThePreviewedRevision(t *testing.T) {
 			t.Errorf("%s: expected a conflict, got %d: %s", job, r.Status, r.Body)
 		}
 		if job == "dir/site" {
-			expectTexts(t, job, f.page, "no longer has the previewed files")
-			expectTexts(t, job, s.send("ben", "POST /runs/"+check+"/apply", `{"previewed_revision": true}`).Body, "no longer has the previewed files")
+			expectTexts(t, job, f.page, "has no copy of the previewed files")
+			expectTexts(t, job, s.send("ben", "POST /runs/"+check+"/apply", `{"previewed_revision": true}`).Body, "has no copy of the previewed files")
 			continue
 		}
 
@@ -272,4 +294,37 @@ func TestClientAppliesACheck(t *testing.T) {
 	}
 	s.ended(s.lastRequest())
 	s.expectFiles("with the previewed revision", shown)
+}
+
+// TestRollbackAppliesTheRevisionThatWasShown: the form of a rollback shows a revision, not a check.
+func TestRollbackAppliesTheRevisionThatWasShown(t *testing.T) {
+	s := newPreviewSite(t)
+	release := func() {
+		previewChanges["the playbook"](s, "git")
+		s.run("git/site", inStaging)
+		s.takeFiles()
+	}
+	open := func() pageForm {
+		s.says("/jobs/git/site/rollback", `id="rollback"`)
+		_, page := s.get("ben", "/jobs/git/site/rollback")
+		return s.formOf(page, `id="rollback"`)
+	}
+	release()
+	release()
+	shown, f := s.state.filesFor(s.state.hosts), open()
+	release()
+	last := s.lastRequest()
+	if s.post("ben", f.action, f.fields); s.lastRequest() != last {
+		t.Error("expected no rollback from a form that is older than the last release")
+	}
+
+	s.says("/jobs/git/site/rollback", "Release 2")
+	f = open()
+	s.must("ana", "PUT /pause", `{"reason": "A change is under way"}`)
+	s.post("ben", f.action, f.fields)
+	id := s.lastRequest()
+	previewChanges["the playbook"](s, "git")
+	s.must("ana", "DELETE /pause", "")
+	s.ended(id)
+	s.expectFiles("after a commit while the rollback was queued", shown)
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // previewSite is a server with the projects "git" and "dir", which have the same files. Their jobs
-// write everything that they read to a file for each host. ben requests runs, and ana approves them.
+// write all that they read to files for each host. ben requests runs, and ana approves them.
 type previewSite struct {
 	*fixture
 	repository   *gittest.Remote

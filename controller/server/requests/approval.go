@@ -20,12 +20,21 @@ var ErrDecided = model.Conflict("This run is no longer awaiting approval.")
 // Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be
 // "" unless the plan was replaced: nothing else changes a spec once it can be approved.
 func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
+	return rs.Previews().Approve(ctx, id, digest, nil)
+}
+
+// Approve is Service.Approve for a user who has seen the prediction of a check, unless previewed is
+// nil. A request that has no check or plan of its own is then held to that one while it is queued.
+func (pv Previews) Approve(ctx context.Context, id int64, digest string, previewed *model.Previewed) error {
+	rs := pv.Service
 	q, err := rs.Request(ctx, id)
 	if err != nil {
 		return err
 	}
 	user := auth.From(ctx)
-	repeated := user != nil && q.Approver == user.Name && slices.Contains([]string{"", q.ApprovedDigest, q.Digest()}, digest)
+	unbound := q.RunSpec // as it was before an approval bound it
+	unbound.Options.Previewed = nil
+	repeated := user != nil && q.Approver == user.Name && slices.Contains([]string{"", q.ApprovedDigest, q.Digest(), unbound.Digest()}, digest)
 	if repeated && q.State != model.RequestCanceled && q.State != model.RequestFailed && q.Pipeline != model.PipelineAwaitingApproval { // a double click
 		return nil
 	}
@@ -37,7 +46,7 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 	}
 	err = rs.ReplaceOldPlan(ctx, q)
 	if errors.Is(err, store.ErrRequestChanged) {
-		return rs.Approve(ctx, id, digest)
+		return pv.Approve(ctx, id, digest, previewed)
 	}
 	if err != nil {
 		return err
@@ -55,7 +64,10 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 		return model.Conflict("The digest does not match this request. Review the request again.")
 	}
 	err = rs.Apply(ctx, q, queue.Approve, func(next *model.Request) {
-		next.Approver, next.ApprovedDigest, next.Approved = user.Name, q.Digest(), rs.Now()
+		if next.Options.Previewed == nil && !next.Options.Planned() {
+			next.Options.Previewed = previewed
+		}
+		next.Approver, next.ApprovedDigest, next.Approved = user.Name, next.Digest(), rs.Now()
 	})
 	if errors.Is(err, store.ErrRequestChanged) {
 		return ErrDecided

@@ -28,7 +28,7 @@ type Prediction struct {
 	Hosts         []string // sorted
 	// Findings are the failures, and then the changes.
 	Findings []*record.Finding
-	// Skipped are the commands and other tasks that check mode cannot evaluate. A run executes them.
+	// Skipped are the tasks that check mode cannot evaluate, such as commands.
 	Skipped []*record.Finding
 	// Unfinished are the hosts on which the check ended before the last task.
 	Unfinished []string

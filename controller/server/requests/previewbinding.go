@@ -11,7 +11,7 @@ import (
 )
 
 // Bind returns a *model.PreviewError unless a request would do what its preview showed. If the
-// preview had a prediction, it sets Options.Previewed, so that ConfirmStart holds the request to it.
+// preview had a prediction, it sets Options.Previewed, to which ConfirmStart holds the request.
 func (pv Previews) Bind(ctx context.Context, q *model.Request, b model.Binding) error {
 	run, err := checkOf(b)
 	if err != nil {

@@ -145,7 +145,8 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 // A user may also choose the revision of a preview.
 func pinned(q *model.Request) bool {
 	o := q.Options
-	return o.KeepsPreviewed() || (o.Undo != nil || o.Repeats() || o.Parent != nil || o.Rollback != nil) && q.Content.Commit != ""
+	hasEarlierCommit := o.Undo != nil || o.Repeats() || o.Parent != nil || o.Rollback != nil
+	return o.KeepsPreviewed() || (hasEarlierCommit && q.Content.Commit != "")
 }
 
 // UndoneJob returns the job of a request at the commit that defined it.

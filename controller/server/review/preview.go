@@ -95,10 +95,11 @@ func (rv *Service) Approve(ctx context.Context, id int64, digest, shown string) 
 	if err != nil {
 		return err
 	}
+	bound := *q
 	if rv.Requests.MayDecide(ctx, q) && rv.Requests.Outdated(q) == "" && requests.HasCompleteSpec(q) { // otherwise the approval says why
-		if err := rv.Requests.Previews().Bind(ctx, new(*q), model.Binding{Shown: shown}); err != nil {
+		if err := rv.Requests.Previews().Bind(ctx, &bound, model.Binding{Shown: shown}); err != nil {
 			return err
 		}
 	}
-	return rv.Requests.Approve(ctx, id, digest)
+	return rv.Requests.Previews().Approve(ctx, id, digest, bound.Options.Previewed)
 }
