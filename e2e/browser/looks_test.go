@@ -79,7 +79,7 @@ func checkEveryPage(t *testing.T, exhaustive bool) {
 
 	s.addHolds(fleet.Failed)
 	s.addEnrolledHost()
-	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed, false), "/runs/"+fleet.DriftCheck, s.addPlan(), s.addUpdates(), "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
+	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed, false), "/runs/"+fleet.DriftCheck, s.addPlan(), s.addUpdates(), "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation, "/requests", "/pipelines", "/requests/1")
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
 			s.Open(path)

@@ -122,8 +122,8 @@ func TestRequestThatCannotRunCannotBeApproved(t *testing.T) {
 		"UPDATE people SET removed = 1 WHERE name = 'ana'":     "no longer has access",
 	} {
 		storetest.Simulate(t, func(t *testing.T) {
-			e, ana, ben := inDirectory(t, site("approve: leads"))
-			q := ask(ana, t, e, model.Options{})
+			e, ana, _ := inDirectory(t, site("approve: leads"))
+			q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
 			if !e.Reviews.AwaitsUser(ben, q) {
 				t.Fatal("expected the request to await ben")
 			}

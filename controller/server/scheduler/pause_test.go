@@ -98,7 +98,7 @@ func TestEditedScheduleStaysPaused(t *testing.T) {
 			list, err := f.Schedules(ana, "infra", f.jobs[0], 1)
 			must(t, err)
 			for i, s := range list {
-				if paused := s.Paused != nil; paused != c.want[i] || paused && s.Paused.Reason != "freeze" {
+				if paused := s.Paused != nil; paused != c.want[i] || (paused && s.Paused.Reason != "freeze") {
 					t.Errorf("schedule %d: got the pause %+v, want paused: %t", i+1, s.Paused, c.want[i])
 				}
 				must(t, f.Resume(ana, "infra", "site", s.ID()))
