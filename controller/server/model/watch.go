@@ -57,7 +57,8 @@ type Remediation struct {
 	Compares string `json:"compares,omitempty"` // the check whose pending changes may hide drift, if this request only looks for that
 }
 
-// RepairsForUser reports whether a user, and not automatic remediation, has requested a repair or its check.
+// RepairsForUser reports whether a user, and not automatic remediation, has requested a repair or
+// its check.
 func (s RunSpec) RepairsForUser() bool {
 	return s.Options.Remediation != nil && s.Requester.Kind == ByUser
 }

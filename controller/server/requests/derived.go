@@ -52,7 +52,8 @@ func (d Derived) Submit(ctx context.Context, s model.RunSpec, b model.Binding, r
 	return q, nil
 }
 
-// Draft returns the request of a spec for Previews.Of. It needs no window, approval or secret answer.
+// Draft returns the request of a spec for Previews.Of. It needs no window, approval or secret
+// answer.
 func (d Derived) Draft(ctx context.Context, s model.RunSpec) (*model.Request, error) {
 	s.Options.Check, s.Options.WithholdsSecrets = true, true
 	return d.request(ctx, s)

@@ -136,7 +136,8 @@ func (pv Previews) previewBy(ctx context.Context, q, check *model.Request) (*Pre
 	return &Preview{Spec: q.RunSpec, Shown: token{effectOf(q.RunSpec), check.Run}.String(), Prediction: prediction}, nil
 }
 
-// HaveSameEffect reports whether two requests would do the same on the same hosts, apart from check mode.
+// HaveSameEffect reports whether two requests would do the same on the same hosts, apart from
+// check mode.
 func HaveSameEffect(a, b *model.Request) bool {
 	return HasCompleteSpec(a) && HasCompleteSpec(b) && effectOf(a.RunSpec) == effectOf(b.RunSpec)
 }
