@@ -16,8 +16,8 @@ var basePathForm = lazyregexp.New(`^(/[\w~-][\w.~-]*)+/?$`)
 // which a proxy has removed the base path could not be told from one that still has it.
 var ownPaths = []string{
 	"access", "account", "api", "ask", "findings", "first", "healthz", "hooks", "hosts", "invite", "jobs", "live", "login", "logout",
-	"metrics", "notices", "oidc", "pause", "pipelines", "projects", "requests", "runs", "runs.csv", "search", "servers", "static",
-	"updates", "updates.csv",
+	"metrics", "notices", "oidc", "pause", "pipelines", "projects", "requests", "results", "runs", "runs.csv", "search", "servers",
+	"static", "updates", "updates.csv",
 }
 
 // BasePath returns the path of URL without a final slash, such as /volant. It is "" for a server
