@@ -154,8 +154,8 @@ func (s *previewSite) try(trial previewTrial) {
 	q := s.ended(s.lastRequest())
 	s.setRole("operator")
 
-	// A refusal must have a cause. A queued request keeps its commit unless it has an approval, and a
-	// limit excludes a new host.
+	// A refusal must have a cause. A queued request keeps its commit unless it has an approval,
+	// and a limit excludes a new host.
 	keepsCommit := trial.queued && trial.project == "git" && trial.button.name != "Approve"
 	changesProject := trial.change == "the playbook" || trial.change == "a prompt's definition"
 	mustRun := trial.change == "nothing" || (changesProject && keepsCommit) || (trial.change == "the list of hosts" && len(hosts) == 1)
