@@ -42,7 +42,9 @@ func TestEveryFormIsInTheTable(t *testing.T) {
 // need what an earlier one has done.
 func TestEveryForm(t *testing.T) {
 	s := newFormSite(t)
-	s.do(command(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: readerZone}))
+	for _, tab := range []*Site{s.Site, s.other} {
+		tab.do(command(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: readerZone}))
+	}
 	for _, c := range s.cases() {
 		t.Run(strings.ReplaceAll(c.route, "/", " "), func(sub *testing.T) {
 			s.t, s.other.t = sub, sub
@@ -241,7 +243,7 @@ func (s *formSite) addHaltedRollout() string {
 	return fmt.Sprint("/pipelines/", p.ID)
 }
 
-// TestHostsStayLiveAndSelected ticks hosts on two pages while the list changes, and returns to them.
+// TestHostsStayLiveAndSelected ticks hosts on two pages while the list changes.
 func TestHostsStayLiveAndSelected(t *testing.T) {
 	s := newFormSite(t)
 	s.gateway.live.Store(true)

@@ -41,7 +41,7 @@ notify: {ops: {webhook: {url: "%[3]s/provider/login"}}}
 oidc: {issuer: "%[3]s/provider", client_id: volant, groups: {ops: operator}}
 `
 
-// formSite is a server with everything that has a form, and two tabs that reach it through a gateway.
+// formSite is a server with all forms, and two tabs that reach it through a gateway.
 type formSite struct {
 	*Site
 	other   *Site // the second tab
@@ -93,7 +93,7 @@ func (s *formSite) commit(text string) {
 	s.repo.Commit(formJobs)
 }
 
-// post submits a form as a program does, with the browser's session. It returns the page that follows.
+// post submits a form as a program does, with the browser's session, and returns the next page.
 func (s *formSite) post(path string, form url.Values) string {
 	s.t.Helper()
 	s.Open("/access/teams")

@@ -29,7 +29,7 @@ const (
 
 	// handlingTimeout limits the handler of a form, which continues if the browser disconnects.
 	handlingTimeout = 10 * time.Minute
-	// claimTimeout limits each write of a submission, so that a stuck database does not block Cancel.
+	// claimTimeout limits each write, so that a stuck database does not block Cancel.
 	claimTimeout = 5 * time.Second
 	// repeatTimeout is how long a repeated submission waits for the answer to the first.
 	repeatTimeout  = time.Minute

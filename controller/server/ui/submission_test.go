@@ -40,7 +40,13 @@ func TestFormActsOnceOnTwoServers(t *testing.T) {
 	t.Parallel()
 	const job = "/jobs/infra/site"
 	s, second := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}")), http.NewServeMux()
-	pages, err := ui.New(ui.Options{History: s.history, Services: s.services, Log: slog.New(slog.DiscardHandler)})
+	log := slog.New(slog.DiscardHandler)
+	access, err := auth.New(s.services.DB, log, auth.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.services.Access = access
+	pages, err := ui.New(ui.Options{History: s.history, Services: s.services, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
