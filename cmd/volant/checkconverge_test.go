@@ -15,9 +15,9 @@ func TestServeCheckWarnsAboutWhatConvergenceAffects(t *testing.T) {
     - {debug: {}, when: "ansible_play_hosts | length > 1"}
     - template: {src: peers.j2, dest: /etc/peers}
 `
-	others := []string{"site.yml:2 serial", "site.yml:6 the", "peers.j2:2 hostvars"}
+	others := []string{"site.yml:6 the", "peers.j2:2 hostvars"}
 	for converge, want := range map[string][]string{
-		"false": nil, "true": slices.Insert(slices.Clone(others), 1, "site.yml:4 run_once"), "{run_once: true}": others, "{skip_tags: [migrate]}": others,
+		"false": {"site.yml:4 run_once"}, "true": slices.Insert(slices.Clone(others), 0, "site.yml:4 run_once"), "{run_once: true}": others, "{skip_tags: [migrate]}": others,
 	} {
 		out, code := called(t, "serve", "check", writeTree(t, map[string]string{
 			"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled, converge: " + converge + "}\n",
@@ -40,14 +40,14 @@ func TestServeCheckNamesTheTasksThatStopPartialRuns(t *testing.T) {
 		"alerts: {match: {alertname: Full}}":          {"run for an alert"},
 		"schedules: [{every: 1h, catch_up: 1d}]":      {"run of catch_up"},
 		"schedules: [{every: 1h}]":                    nil,
-		"remediate: true, converge: {run_once: true}": {""}, // only about hostvars
+		"remediate: true, converge: {run_once: true}": nil,
 	} {
 		out, code := called(t, "serve", "check", writeTree(t, map[string]string{
 			"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled, watch: true, " + keys + "}\n",
 			"site.yml":   "- hosts: all\n  tasks:\n    - {command: migrate, run_once: true, tags: migrate}\n    - debug: {var: hostvars.db.a}\n",
 		}))
 		var got []string
-		for _, m := range regexp.MustCompile(`site.yml:\d+:\d+: warning: job site: (?:run_once stops a (.*) if the task)?`).FindAllStringSubmatch(out, -1) {
+		for _, m := range regexp.MustCompile(`site.yml:\d+:\d+: warning: job site: run_once on "command" stops a (.*) if it`).FindAllStringSubmatch(out, -1) {
 			got = append(got, m[1])
 		}
 		if code != 0 || !slices.Equal(got, want) {

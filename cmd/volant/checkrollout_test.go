@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func writeTree(t *testing.T, files map[string]string) string {
@@ -35,37 +33,29 @@ func TestCheckWarnsAboutSplitJobs(t *testing.T) {
   serial: 2
   roles: [web]
   tasks:
-    - {ping: {}, run_once: true}
+    - {file: {path: /a, state: touch}, run_once: true, register: ready}
     - {ping: {}, run_once: false, name: hostvars}
     - {ping: {}, when: "hostvars.db.ready"}
-    - debug: {msg: "{{ hostvars[inventory_hostname].x }} hostvars"}
+    - debug: {msg: "{{ hostvars[inventory_hostname].ready }} {{ peers }} {{ db }} hostvars"}
       when: false
 `,
 		"inv/hosts":                     "web1\n",
-		"inv/group_vars/all.yml":        "peers: '{{ hostvars.values() }}'\n",
+		"inv/group_vars/all.yml":        "peers: '{{ hostvars.values() | map(attribute=\"ansible_fqdn\") }}'\n",
 		"roles/web/tasks/main.yml":      "- template: src=a.j2 dest=/a\n",
-		"roles/web/defaults/main.yml":   "own: '{{ hostvars[inventory_hostname].x }}'\ndb: '{{ hostvars.db.x }}'\n",
+		"roles/web/defaults/main.yml":   "unread: '{{ hostvars.db.ready }}'\ndb: '{{ hostvars.db.ready }}'\n",
 		"roles/web/templates/a.j2":      "{% include 'b.j2' %}\n",
-		"roles/web/templates/b.j2":      "{% include 'a.j2' %}\n{{ hostvars.db.x }}\n",
-		"roles/web/templates/unused.j2": "{{ hostvars }}\n",
+		"roles/web/templates/b.j2":      "{% include 'a.j2' %}\n{{ hostvars.db.ansible_facts.fqdn }}\n",
+		"roles/web/templates/unused.j2": "{{ hostvars.db.ready }}\n",
 	})
-	out, code := called(t, "serve", "check", dir)
-	if strings.Contains(out, "job waves: serial") || !strings.Contains(out, "job waves: run_once") {
-		t.Errorf("expected a rollout to get a warning about run_once, but none about serial:\n%s", out)
-	}
-	var got []string
-	for line := range strings.Lines(strings.ReplaceAll(out, dir+"/", "")) {
-		if place, text, ok := strings.Cut(line, ": warning: job sliced: "); ok {
-			got = append(got, place+" "+strings.Fields(text)[0])
-		}
-	}
 	want := []string{
-		"inv/group_vars/all.yml:1:8 hostvars", "site.yml:2:11 serial", "roles/web/defaults/main.yml:2:5 hostvars",
-		"roles/web/templates/b.j2:2:4 hostvars", "site.yml:5:28 run_once", "site.yml:7:24 hostvars",
+		"inv/group_vars/all.yml:1:8: warning: jobs sliced, waves: hostvars reads the fact ansible_fqdn",
+		"roles/web/defaults/main.yml:2:5: warning: jobs sliced, waves: hostvars reads the result ready",
+		"roles/web/templates/b.j2:2:4: warning: jobs sliced, waves: hostvars reads the fact ansible_facts",
+		"site.yml:2:11: warning: job sliced: serial keeps",
+		`site.yml:5:7: warning: job sliced: run_once on "file" stops a slice`,
+		"site.yml:7:24: warning: jobs sliced, waves: hostvars reads the result ready",
 	}
-	if diff := cmp.Diff(want, got); code != 0 || diff != "" || strings.Contains(out, "whole") {
-		t.Errorf("exit code %d, want 0 and no warnings for the whole job (-want +got):\n%s\n%s", code, diff, out)
-	}
+	expectWarnings(t, dir, want...)
 }
 
 func TestCheckFindsAnInvalidVerifyPlaybook(t *testing.T) {

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 const (
 	hiddenTasks = "tasks that depend on the content of a vault, and are not shown"
 	hiddenGaps  = "A part that depends on the content of a vault could not be searched."
+	hiddenSplit = "a file in a vault has run_once, serial or hostvars that this job's runs may not support; check a decrypted copy to see where"
 )
 
 // Scan loads the playbooks of a job in dir, and finds the tasks that must stay in check mode.
@@ -42,17 +42,17 @@ func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Pro
 	return &jobs.ScanResult{
 		Tasks: publicRemarks(full.Tasks, public.Tasks, hiddenTasks),
 		Gaps:  publicRemarks(full.Gaps, public.Gaps, hiddenGaps),
-		Split: publicRemarks(full.Split, public.Split, ""),
+		Split: publicRemarks(full.Split, public.Split, hiddenSplit),
 	}
 }
 
 // publicRemarks returns the remarks of full that public has too. The others lose their position,
-// and get the text hidden unless that is "".
+// and get the text hidden.
 func publicRemarks(full, public []jobs.Remark, hidden string) []jobs.Remark {
 	var remarks []jobs.Remark
 	for _, r := range full {
 		if !slices.Contains(public, r) {
-			r = jobs.Remark{Text: cmp.Or(hidden, r.Text)}
+			r = jobs.Remark{Text: hidden, Dynamic: r.Dynamic}
 		}
 		if !slices.Contains(remarks, r) {
 			remarks = append(remarks, r)
@@ -64,19 +64,7 @@ func publicRemarks(full, public []jobs.Remark, hidden string) []jobs.Remark {
 // scanOnce scans a project with whatever its files and its engine can decrypt.
 func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *jobs.ScanResult {
 	c := &checker{Project: p, dir: dir, seen: map[string]bool{}, hasAllVariables: !scan.LacksVariables, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
-	s := &scanner{c: c, strict: scan.Strict, texts: splitTexts}
-	if scan.Sequential {
-		s.texts = waveTexts
-	}
-	if scan.Converge != nil {
-		s.texts = convergeTexts
-		if scan.Converge.RunOnce {
-			s.texts.runOnce = ""
-		}
-	}
-	if kind := scan.Partial; kind != "" {
-		s.texts = hazardTexts{runOnce: "run_once stops a " + string(kind) + " if the task would change something; " + kind.Advice()}
-	}
+	s := &scanner{c: c, strict: scan.Strict}
 	paths := make([]string, len(scan.Playbooks))
 	for i, path := range scan.Playbooks {
 		paths[i] = filepath.Join(dir, path)
@@ -94,19 +82,21 @@ func scanOnce(ctx context.Context, dir string, scan jobs.Scan, p *run.Project) *
 		return &s.result
 	}
 	defer c.end()
+	if scan.Split { // a role that only the server has installed must not hide the project's own tasks
+		c.loader.MissingRole = func(name string, pos value.Pos) {
+			s.add(&s.result.Gaps, "The role "+name+" is not installed here. Install the project's requirements, or correct the name.", pos)
+		}
+	}
 	for _, path := range paths {
 		c.load(path, false)
 	}
 	if scan.Split {
-		s.variables = &variableWalker{c, map[*value.Dict]bool{}, func(d *value.Dict) { s.hostvars(d) }}
-		s.variables.project(ctx, scan.Inventories...)
-		for _, p := range c.plays {
-			s.splitPlay(p)
-		}
+		s.prepareSplit(ctx, scan)
 	}
 	compile.Preflight(c.compile(compile.Options{
 		Tags: run.TagList(c.Config.Strings("TAGS_RUN"), scan.Tags), SkipTags: run.TagList(c.Config.Strings("TAGS_SKIP"), scan.SkipTags),
 	}), s)
+	s.finishSplit()
 	for _, f := range c.report.Problems {
 		s.result.Gaps = append(s.result.Gaps, jobs.Remark{File: f.File, Line: f.Line, Column: f.Column, Text: f.Text, Invalid: true})
 	}
@@ -119,9 +109,12 @@ type scanner struct {
 	result jobs.ScanResult
 	strict bool
 
-	texts     hazardTexts
-	variables *variableWalker // nil unless the job is split
-	dirs      []string        // where the templates of the current task may be
+	hazards   hazards
+	others    hostReads
+	variables *variableWalker  // nil unless the job is split
+	mentioned map[string]bool  // the words of the templates that were searched
+	unread    map[string][]any // the values of the other variables
+	dirs      []string         // where the templates of the current task may be
 }
 
 var _ compile.Watcher = (*scanner)(nil)
@@ -164,5 +157,9 @@ func (s *scanner) Unloadable(t *playbook.Task, err error) {
 
 // Unfollowed implements compile.Watcher.
 func (s *scanner) Unfollowed(t *playbook.Task) {
+	known := len(s.result.Gaps)
 	s.add(&s.result.Gaps, "The target of this dynamic include is known only during a run.", t.Pos)
+	if len(s.result.Gaps) > known {
+		s.result.Gaps[known].Dynamic = true
+	}
 }

@@ -1,12 +1,20 @@
 package check
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"volant/controller/change/plan"
+	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
+	"volant/controller/server/jobs"
+	"volant/internal/jobenv"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -14,47 +22,143 @@ import (
 const maxTemplateSize = 1 << 20
 
 var (
-	// hostvarsUse has a group that matches if a host reads only its own variables.
-	hostvarsUse  = lazyregexp.New(`\bhostvars\b(\[\s*inventory_hostname\s*\])?`)
-	playHostsUse = lazyregexp.New(`\b(ansible_play_(hosts(_all)?|batch)|play_hosts)\b`)
+	// playHostsUse has a group that matches if only the first host is read, which every run has.
+	playHostsUse = lazyregexp.New(`\b(?:ansible_play_(?:hosts(?:_all)?|batch)|play_hosts)\b(\[0\]|\s*\|\s*first\b)?`)
 	templateName = lazyregexp.New(`(?:\b(?:include|import|extends|from)\s+|template['"]\s*,\s*)['"]([^'"]+)['"]`)
+	identifier   = lazyregexp.New(`\w+`)
 )
 
-// hazardTexts say how a feature behaves in a run on a part of a job's hosts. One without a text is not reported.
-type hazardTexts struct{ serial, runOnce, hostvars, playHosts string }
+// hazards say what goes wrong with a feature in one kind of run, and what to do about it. A feature
+// without a text works there.
+type hazards struct {
+	serial, playHosts string
+	// runOnce follows the name of a task. stops limits it to some of the tasks that may make a change.
+	runOnce string
+	stops   func(t *playbook.Task, kw playbook.Keywords) bool
+	// hostvars says that the run lacks the facts and results of the job's other hosts.
+	hostvars bool
+}
 
-var (
-	splitTexts = hazardTexts{
-		serial:   "serial keeps the job in one slice",
-		runOnce:  "run_once stops a slice if it would change something (with a plan, only in a handler); move it into a step without slices",
-		hostvars: "hostvars lacks the facts and results of hosts in other waves or slices",
+// hazardsOf returns the hazards of the kind of run that a scan is about.
+func (s *scanner) hazardsOf(scan jobs.Scan) hazards {
+	const ifChanged = " if it would change something; "
+	switch {
+	case scan.Rollback:
+		return hazards{
+			runOnce: "makes volant rollback refuse the job, because check mode cannot tell what it changes; " +
+				"give it creates or removes, move it into a job of its own, or roll back with --run-once",
+			stops: func(t *playbook.Task, kw playbook.Keywords) bool { return compile.LacksCheckMode(s.c.names, t, kw) },
+		}
+	case scan.Partial != "":
+		return hazards{
+			runOnce: "stops a " + string(scan.Partial) + ifChanged + scan.Partial.Advice(),
+			stops: func(_ *playbook.Task, kw playbook.Keywords) bool {
+				return scan.Partial != jobenv.PartialAlert || !strings.Contains(value.Repr(playbook.Plain(kw.Value(playbook.When))), "not volant_alerts")
+			},
+		}
+	case scan.Converge != nil:
+		h := hazards{playHosts: "the list of the play's hosts has only those of one convergence run; use groups instead", hostvars: true}
+		if !scan.Converge.RunOnce {
+			h.runOnce = "stops a convergence run or a rollback" + ifChanged + "list one of its tags in converge.skip_tags, or set converge.run_once: true"
+		}
+		return h
+	case scan.Sequential: // the plan gives a task with run_once to one wave
+		return hazards{
+			runOnce:  "runs in each wave that notifies it; make it a task if it must run only once",
+			stops:    func(t *playbook.Task, _ playbook.Keywords) bool { return t.Handler },
+			hostvars: true,
+		}
 	}
-	waveTexts = hazardTexts{
-		runOnce:  "run_once makes changes only on the planned host, whose wave comes first; a handler runs once in each wave that notifies it",
-		hostvars: splitTexts.hostvars,
+	return hazards{
+		serial:   "serial keeps the job in one slice; remove serial or slices",
+		runOnce:  "stops a slice if it would change something (with a plan, only as a handler); move it into a step without slices",
+		hostvars: true,
 	}
-	convergeTexts = hazardTexts{
-		serial:    "serial makes convergence runs wait for each other, and a percentage refers to the hosts of one run",
-		runOnce:   "run_once stops a convergence run if the task would change something; list one of its tags in converge.skip_tags, or set converge.run_once: true",
-		hostvars:  "hostvars lacks the facts and results of hosts outside a convergence run",
-		playHosts: "the list of the play's hosts has only those of one convergence run; use groups instead",
+}
+
+// prepareSplit starts the search for hazards, and covers the plays and the project's variables.
+func (s *scanner) prepareSplit(ctx context.Context, scan jobs.Scan) {
+	s.hazards = s.hazardsOf(scan)
+	s.mentioned, s.unread = map[string]bool{}, map[string][]any{}
+	s.others = hostReads{
+		results: map[string]bool{}, declared: map[string]bool{}, delegated: map[string]bool{},
+		hasFacts: !strings.HasSuffix(s.c.Config.String("CACHE_PLUGIN"), "memory"),
 	}
-)
+	s.variables = &variableWalker{s.c, map[*value.Dict]bool{}, s.define}
+	s.variables.project(ctx, scan.Inventories...)
+	for _, p := range s.c.plays {
+		s.splitPlay(p)
+	}
+}
+
+// finishSplit reports the reads of other hosts, which can be judged only once all tasks are known.
+func (s *scanner) finishSplit() {
+	for _, r := range s.others.reads {
+		if text := s.others.warning(r); text != "" && s.hazards.hostvars {
+			s.add(&s.result.Split, text, r.pos)
+		}
+	}
+}
+
+// define searches the variables of a mapping that the job reads, and keeps the others until it
+// does. Otherwise every job would be warned about the group_vars that only one of them uses.
+func (s *scanner) define(d *value.Dict) {
+	for key, v := range d.All() {
+		name := value.Str(key)
+		s.others.declared[name] = true
+		if s.mentioned[name] || strings.HasPrefix(name, "ansible_") { // a connection reads those
+			s.searchValue(v)
+		} else {
+			s.unread[name] = append(s.unread[name], v)
+		}
+	}
+}
+
+// mention searches the values of a variable that the job may read.
+func (s *scanner) mention(name string) {
+	values := s.unread[name]
+	s.mentioned[name] = true
+	delete(s.unread, name)
+	for _, v := range values {
+		s.searchValue(v)
+	}
+}
+
+// runsOnce reports whether one host runs a task for all. Tasks do not inherit the keyword of a
+// dynamic include, but only one host includes them.
+func runsOnce(t *playbook.Task, kw playbook.Keywords) bool {
+	isSet := func(kw playbook.Keywords) bool {
+		v := kw.Value(playbook.RunOnce)
+		once, _ := playbook.ToBool(v)
+		return v != nil && (once || playbook.MaybeTemplate(v))
+	}
+	return isSet(kw) || slices.ContainsFunc(t.Includes(), func(outer *playbook.Task) bool {
+		return outer.Include != playbook.NotInclude && isSet(outer.Keywords)
+	})
+}
+
+// mayChange reports whether a run would guard a task with run_once, as task.onceGuard does.
+func (s *scanner) mayChange(t *playbook.Task, kw playbook.Keywords) bool {
+	if readOnly, _ := compile.ReadOnly(t); readOnly || kw.Value(playbook.CheckMode) == true {
+		return false
+	}
+	declared := &plan.Item{Task: t, Module: t.Resolved, Args: t.Args}
+	return !declared.DeclaredReader(compile.LacksCheckMode(s.c.names, t, kw))
+}
 
 // splitPlay reports a play that behaves differently if its hosts are divided among runs.
 func (s *scanner) splitPlay(p *playbook.Play) {
-	if p.Keywords.Has(playbook.Serial) && s.texts.serial != "" {
-		s.add(&s.result.Split, s.texts.serial, p.Keywords.PosOf(playbook.Serial))
+	if p.Keywords.Has(playbook.Serial) && s.hazards.serial != "" {
+		s.add(&s.result.Split, s.hazards.serial, p.Keywords.PosOf(playbook.Serial))
 	}
 }
 
 // splitTask is splitPlay for a task, with its variables and templates.
 func (s *scanner) splitTask(t *playbook.Task, kw playbook.Keywords) {
-	if v := kw.Value(playbook.RunOnce); v != nil && s.texts.runOnce != "" {
-		if once, _ := playbook.ToBool(v); once || playbook.MaybeTemplate(v) {
-			s.add(&s.result.Split, s.texts.runOnce, kw.PosOf(playbook.RunOnce))
-		}
+	if h := s.hazards; h.runOnce != "" && runsOnce(t, kw) && s.mayChange(t, kw) && (h.stops == nil || h.stops(t, kw)) {
+		s.add(&s.result.Split, fmt.Sprintf("run_once on %q %s", cmp.Or(t.RawName(), t.ActionName()), h.runOnce), t.Pos)
 	}
+	s.others.noteTask(t, kw)
 	s.dirs = []string{filepath.Dir(t.Pos.File)}
 	if t.Role != nil {
 		s.dirs = []string{t.Role.Path}
@@ -63,10 +167,10 @@ func (s *scanner) splitTask(t *playbook.Task, kw playbook.Keywords) {
 		s.dirs = append(s.dirs, p.Dir)
 	}
 	s.variables.task(t)
-	s.hostvars(t.Args)
+	s.searchValue(t.Args)
 	for _, setting := range kw {
 		if setting.Key != playbook.Name {
-			s.hostvars(setting.Value)
+			s.searchValue(setting.Value)
 		}
 	}
 	if !playbook.Is(t.ActionName(), "template") {
@@ -82,32 +186,34 @@ func (s *scanner) splitTask(t *playbook.Task, kw playbook.Keywords) {
 	})
 }
 
-// hostvars reports the templates and conditions in v that read the variables of other hosts.
-func (s *scanner) hostvars(v any) {
+// searchValue searches the templates and conditions in v.
+func (s *scanner) searchValue(v any) {
 	switch v := v.(type) {
 	case *value.Template:
 		s.search(v.Text, func(int) value.Pos { return v.Pos })
 	case *value.List:
 		for i := 0; v != nil && i < len(v.Items); i++ {
-			s.hostvars(v.Items[i])
+			s.searchValue(v.Items[i])
 		}
 	case *value.Dict:
 		for _, item := range v.All() {
-			s.hostvars(item)
+			s.searchValue(item)
 		}
 	}
 }
 
-// search reports the first use of hostvars and of the play's hosts in a text, and follows the template files that it names.
+// search looks for hostvars and the play's hosts in a text, and follows the variables and the
+// template files that it names.
 func (s *scanner) search(text string, place func(offset int) value.Pos) {
-	for _, m := range hostvarsUse.FindAllStringSubmatchIndex(text, -1) {
-		if m[2] < 0 && s.texts.hostvars != "" {
-			s.add(&s.result.Split, s.texts.hostvars, place(m[0]))
+	s.others.search(text, place)
+	for _, m := range playHostsUse.FindAllStringSubmatchIndex(text, -1) {
+		if m[2] < 0 && s.hazards.playHosts != "" {
+			s.add(&s.result.Split, s.hazards.playHosts, place(m[0]))
 			break
 		}
 	}
-	if m := playHostsUse.FindStringIndex(text); m != nil && s.texts.playHosts != "" {
-		s.add(&s.result.Split, s.texts.playHosts, place(m[0]))
+	for _, name := range identifier.FindAllString(text, -1) {
+		s.mention(name)
 	}
 	for _, m := range templateName.FindAllStringSubmatch(text, -1) {
 		s.template(m[1])

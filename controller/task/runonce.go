@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -95,7 +96,8 @@ func (it onceGuard) stop(effect string) error {
 	case it.runner.opt.RollsBack:
 		why = "which a rollback does not repeat. Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags."
 	}
-	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d %s, %s", filepath.Base(at.File), at.Line, effect, why)
+	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d (%s) %s, %s",
+		filepath.Base(at.File), at.Line, cmp.Or(it.Task.RawName(), it.Task.ActionName()), effect, why)
 	it.out.refused, it.out.IgnoreErrors = true, false
 	return it.fatal
 }

@@ -107,6 +107,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 		c.noteLocal(it)
 		if t.RunOnce {
 			c.host(cmp.Or(t.StandbyFor, it.Host)).runsOnce = true
+			c.noteRunOnce(it)
 			c.noteLeader(it, t)
 		}
 	case acts && it.short() == "fetch":

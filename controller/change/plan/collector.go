@@ -42,6 +42,7 @@ type Collector struct {
 	local    bool           // a change is pending on the controller
 	order    map[string]int // of task IDs, as they were first seen
 	leaders  []leader       // see Report.LeadingHosts
+	runOnce  []Task         // see Report.RunOnceTasks
 	entries  map[entryKey]*entryHosts
 	bindings map[Binding]map[*host]int // how often each host has it
 }
@@ -196,6 +197,11 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 	}
 	report.Entries = c.report(report.Hosts)
 	report.LeadingHosts = c.leadingHosts()
+	if len(report.RunOnceHosts) > 0 {
+		for _, t := range c.runOnce {
+			report.RunOnceTasks = append(report.RunOnceTasks, c.hideTask(t))
+		}
+	}
 	c.files.digests(c.key, c.sources, c.inputs.Files)
 	return &Plan{
 		Report: report, Salt: c.key.salt, KeyCheck: c.key.Digest(nil, false), Options: opt, Inputs: c.inputs, Bindings: c.sortedBindings(),

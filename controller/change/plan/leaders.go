@@ -16,6 +16,13 @@ func (c *Collector) noteLeader(it *Item, t *Trial) {
 	}
 }
 
+// noteRunOnce notes the task of such an item, which may be a handler. mu is held.
+func (c *Collector) noteRunOnce(it *Item) {
+	if !slices.ContainsFunc(c.runOnce, func(t Task) bool { return t.ID == it.ID }) {
+		c.runOnce = append(c.runOnce, c.describe(it))
+	}
+}
+
 // leadingHosts returns Report.LeadingHosts.
 func (c *Collector) leadingHosts() (hosts []string) {
 	for _, l := range c.leaders {

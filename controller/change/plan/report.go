@@ -57,6 +57,8 @@ type Report struct {
 	// RunOnceHosts are those on which a task with run_once would or may change something.
 	// The plan of a rollback has them too.
 	RunOnceHosts []string `json:"run_once_hosts,omitempty"`
+	// RunOnceTasks are those tasks, in their order.
+	RunOnceTasks []Task `json:"run_once_tasks,omitempty"`
 }
 
 // Task identifies a task of a plan.

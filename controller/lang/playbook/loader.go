@@ -95,6 +95,9 @@ type Loader struct {
 	// MayLeaveCheckMode is called for each check_mode keyword that is not literally true, and for each
 	// dynamic include, whose tasks are not known yet. May be nil.
 	MayLeaveCheckMode func()
+	// MissingRole is told of a role that is not found, which then counts as empty. If it is nil, as
+	// in a run, such a role is an error.
+	MissingRole func(name string, pos value.Pos)
 	// LocateErrors gives an error without a position that of the import or role entry that led to
 	// it. A run does not set it, because ansible-core shows no position there.
 	LocateErrors bool

@@ -152,6 +152,11 @@ func (l *Loader) findRole(u *roleUse, name string, opt roleOptions) error {
 		u.name, u.path = filepath.Base(strings.TrimRight(name, "/")), real(path)
 		return nil
 	}
+	if l.MissingRole != nil {
+		l.MissingRole(name, u.pos)
+		u.name, u.path = name, join(search[0], name)
+		return nil
+	}
 	places := strings.Join(slices.Concat(opt.collections, search), ":")
 	err := usererr.New(usererr.Generic, u.pos, "the role '%s' was not found in %s", name, places)
 	if l.Behavior.Has(compat.LoadErrorsReworded) {

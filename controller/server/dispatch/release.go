@@ -3,6 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -42,8 +43,16 @@ func refuseRunOnce(q *model.Request, report *plan.Report) error {
 	if !q.GuardsRunOnce() || len(report.RunOnceHosts) == 0 {
 		return nil
 	}
-	return model.Errorf("A task with run_once would change something on %s, which a rollback does not repeat. "+
-		"Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags.", model.HostList(report.RunOnceHosts))
+	var tasks []string
+	for _, t := range report.RunOnceTasks {
+		tasks = append(tasks, fmt.Sprintf("%q (%s)", t.Name, t.Path))
+	}
+	advice := "Allow that with volant rollback --run-once"
+	if q.Converges() { // other jobs have no converge.skip_tags
+		advice += ", or list a tag of each in converge.skip_tags"
+	}
+	return model.Errorf("A rollback does not repeat tasks with run_once, and these would change something on %s: %s. %s.",
+		model.HostList(report.RunOnceHosts), model.HostList(tasks), advice)
 }
 
 // closeUnchanged closes an admitted rollback, or request of a job with converge, whose plan has no

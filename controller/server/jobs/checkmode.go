@@ -24,6 +24,8 @@ type Scan struct {
 	Converge *model.Converge `json:",omitempty"`
 	// Partial makes ScanResult.Split about the run_once tasks that stop a run of this kind.
 	Partial jobenv.PartialKind `json:",omitempty"`
+	// Rollback makes ScanResult.Split about the run_once tasks for which a rollback is refused.
+	Rollback bool `json:",omitempty"`
 	// LacksVariables says that a run has further ones, so that an undefined variable is no error.
 	LacksVariables bool `json:",omitempty"`
 }
@@ -79,6 +81,14 @@ func (j *Job) PartialScans() (scans []Scan) {
 	return scans
 }
 
+// RollbackScan returns the input for a scan of the job's rollbacks, if it needs one. ConvergeScan
+// covers those of a job with converge.
+func (j *Job) RollbackScan() (_ Scan, needed bool) {
+	s := j.Scan()
+	s.Split, s.Rollback, s.Inventories = true, true, nil
+	return s, !j.Converge.On && !j.Check
+}
+
 // ScanResult lists the tasks that behave differently on the server.
 type ScanResult struct {
 	// Tasks set or inherit `check_mode: false`, which check runs ignore for them.
@@ -95,6 +105,7 @@ type Remark struct {
 	Line, Column int
 	Text         string
 	Invalid      bool `json:",omitempty"` // the gap is an error that keeps the playbook from loading
+	Dynamic      bool `json:",omitempty"` // the gap is an include whose target only a run knows
 }
 
 // Position returns FILE:LINE:COLUMN, or only the file if the line is unknown.
