@@ -130,6 +130,7 @@ func (r *reloader) apply(ctx context.Context, text []byte, requested bool, statu
 	if err := r.noteRestricted(ctx); err != nil {
 		r.Log.Error("Storing the settings of access failed", "error", err)
 	}
+	r.auditPolicy(ctx)
 	r.projects.Reload()
 	r.unshared = true
 	if err := errors.Join(r.isolate(), r.extendRelay(ctx)); err != nil {

@@ -40,6 +40,10 @@ func TestReloadAppliesNewSettings(t *testing.T) {
 	shows("/metrics", "volant_server_config_restart_required 1")
 	shows("/api/v2/audit-log", "changed: projects, max_concurrent_runs; restart required: session_lifetime")
 
+	write("listen: 127.0.0.1:1\nteams: {ops: {users: [ben]}}\nprojects: {infra: {git: " + g.Dir + ", access: {run: [ops]}}}\n")
+	shows("/access/log.csv", "team changed,ops,added: user ben")
+	shows("/access/log.csv", "run for the team ops")
+
 	for text, message := range map[string]string{
 		"projects: [": "server.yml:",
 		"":            "missing or empty",

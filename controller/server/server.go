@@ -136,6 +136,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.access.CheckIssuer(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	s.auditPolicy(ctx)
 	if err := s.isolate(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

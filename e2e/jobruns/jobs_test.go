@@ -327,6 +327,8 @@ func TestRequesterCannotApprove(t *testing.T) {
 	f.during(at, "Take a while")
 	f.post("ben", at+"/cancel", nil)
 	f.until(at, ">Canceled<")
+	request := "request " + strings.TrimPrefix(at, "/requests/") + " by ana"
+	f.says("/access/log.csv", "run asked for,infra/guarded,"+request, "run approved,infra/guarded,"+request, "run cancelled,infra/guarded,"+request)
 }
 
 // TestRemoved: the request of a user who has since been removed does not start.

@@ -61,7 +61,7 @@ func confirmUsers(ctx context.Context, j *cli.Session, dir string, _ *serveOptio
 	if err != nil {
 		return err
 	}
-	users, tokens, err := access.ConfirmRestored(ctx)
+	users, tokens, err := access.ConfirmRestored(asCaller(ctx))
 	if err != nil {
 		return fmt.Errorf("confirming the users: %w", err)
 	}

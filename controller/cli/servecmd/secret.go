@@ -22,6 +22,7 @@ import (
 
 // secretWork is one change of the sealed secrets.
 type secretWork struct {
+	dir      string
 	set      *settings.Settings
 	sealed   *secrets.Sealed
 	name     string
@@ -35,7 +36,7 @@ func onSecrets(do func(context.Context, *cli.Session, *secretWork) error) action
 		if err != nil {
 			return err
 		}
-		w := &secretWork{set: set, sealed: secrets.NewSealed(dir, set), projects: opt.Projects}
+		w := &secretWork{dir: dir, set: set, sealed: secrets.NewSealed(dir, set), projects: opt.Projects}
 		if len(opt.Files) > 0 {
 			w.name = opt.Files[0]
 		}
@@ -86,7 +87,7 @@ func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
 		return err
 	}
 	_, err = fmt.Fprintf(j.Stdout, "Secret %s encrypted and stored for %s.\n", w.name, strings.Join(w.projects, ", "))
-	return err
+	return errors.Join(err, audit(ctx, w.dir, "secret set", w.name, "for "+strings.Join(w.projects, ", ")))
 }
 
 // secretText is standard input, or a line that is typed without being shown.

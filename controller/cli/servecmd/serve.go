@@ -27,13 +27,14 @@ import (
 // serveActions implement the actions of Command.
 var serveActions = map[string]action{
 	"": serve, "admin": admitAdministrator, "health": checkHealth, "check": checkFile, "schema": jobsSchema, "convert": convertJobs,
-	"backup": backupServer, "restore": restoreServer, "reindex": reindexServer, "export": exportServer, "import": importToServer,
+	"backup": backupServer, "restore": restoreServer, "export": exportServer,
+	"reindex": audited("index rebuilt", reindexServer), "import": audited("data imported", importToServer),
 	"mark-restored": markRestored, "confirm-users": confirmUsers,
 
 	"secret set":   onSecrets(setSecret),
 	"secret list":  onSecrets(listSecrets),
-	"secret rm":    onSecrets(removeSecret),
-	"secret rekey": onSecrets(rekeySecrets),
+	"secret rm":    audited("secret removed", onSecrets(removeSecret)),
+	"secret rekey": audited("secrets rekeyed", onSecrets(rekeySecrets)),
 
 	"servers": onServers((*serversCommand).list),
 	"drain":   onServers((*serversCommand).drain),

@@ -16,7 +16,6 @@ import (
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server"
-	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
@@ -81,14 +80,6 @@ func (c *serversCommand) target(ctx context.Context) (model.Server, error) {
 	return cluster.Find(ctx, c.db, id)
 }
 
-func (c *serversCommand) audit(ctx context.Context, action string, s model.Server) error {
-	a, err := auth.New(c.db, ServerLog(c.Session), auth.Options{})
-	if err == nil {
-		a.Log(auth.With(ctx, &model.User{Name: run.ControllerName()}), action, s.Name, "on the command line")
-	}
-	return err
-}
-
 func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string) (model.Server, error) {
 	s, err := c.target(ctx)
 	if err == nil && !drain && s.Evicted {
@@ -100,7 +91,7 @@ func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string
 	if err != nil {
 		return s, err
 	}
-	return s, c.audit(ctx, action, s)
+	return s, auditIn(ctx, c.db, action, s.Name, "")
 }
 
 // drain returns when the server has no run left.
@@ -157,5 +148,5 @@ func (c *serversCommand) shutOut(ctx context.Context) error {
 		text += fmt.Sprintf("  %s  %s\n", session.Fingerprint(keys[user]), cmp.Or(user, "server"))
 	}
 	_, err = fmt.Fprintf(c.Stdout, "%s was evicted. %sIf it was compromised, also change the database password, the encryption key and all secrets.\n", s.Name, text)
-	return errors.Join(err, c.audit(ctx, "server shut out", s))
+	return errors.Join(err, auditIn(ctx, c.db, "server shut out", s.Name, ""))
 }

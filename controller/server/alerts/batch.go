@@ -110,7 +110,7 @@ func (b *alertBatch) resolve(ctx context.Context, tx *store.Tx) (statuses []mode
 		var resolved bool
 		if resolved, err = tx.AlertsResolved(ctx, q); resolved {
 			_, err = requests.Transition(ctx, tx, q, queue.Cancel, requests.Because(model.CauseResolved, resolvedMessage))
-			err = cmp.Or(err, auth.Audit(ctx, tx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+resolvedMessage))
+			err = cmp.Or(err, auth.Audit(ctx, tx, "run not started", q.FullName(), requests.AuditText(q, resolvedMessage)))
 		}
 	}
 	return statuses, err

@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"volant/controller/server/model"
@@ -39,7 +38,7 @@ func (v *v2) projects() {
 		case p.Source != "git":
 			return p, model.Conflict("The project " + p.Name + " is not in git.")
 		}
-		if err := v.Services.Projects.Sync(ctx, p.Name); errors.As(err, new(model.ForbiddenError)) { // other errors are among the failures
+		if err := v.Services.Requests.SyncProject(ctx, p.Name); err != nil {
 			return p, err
 		}
 		return all.find(ctx, in.ID)

@@ -3,6 +3,8 @@ package auth
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,6 +46,16 @@ func (a *Access) logEntry(ctx context.Context, e model.AuditEntry) {
 // Audit is Log within the transaction that makes the change.
 func Audit(ctx context.Context, tx *store.Tx, action, target, detail string) error {
 	return tx.AddAuditEntry(ctx, auditEntry(ctx, action, target, detail))
+}
+
+// auditTeams adds an entry if the groups of an identity provider have changed the teams of a user.
+func (a *Access) auditTeams(ctx context.Context, tx *store.Tx, old, u *model.User, why string) error {
+	policy := a.Policy()
+	from, to := policy.TeamsOf(old), policy.TeamsOf(u)
+	if slices.Equal(from, to) {
+		return nil
+	}
+	return Audit(ctx, tx, "teams changed", u.Name, fmt.Sprintf("from %v to %v%s", from, to, why))
 }
 
 // Entries returns entries of the audit log, the latest first.

@@ -225,7 +225,7 @@ func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old 
 	case !errors.Is(err, errLastAdministrator): // who keeps the role, so that wrong groups cannot lock everyone out
 		return err
 	}
-	return storeIdentity(ctx, tx, u, id)
+	return errors.Join(storeIdentity(ctx, tx, u, id), p.a.auditTeams(ctx, tx, &old.User, u, ", by groups"))
 }
 
 // losesRights reports whether an identity lacks the role or a team of its account.

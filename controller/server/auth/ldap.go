@@ -109,11 +109,7 @@ func (a *Access) applyEntry(ctx context.Context, subject, newName string, entry 
 		if u.Role == "" && !isUnreadable(cause) {
 			err = errors.Join(err, revokeAll(ctx, tx, u))
 		}
-		policy := a.Policy()
-		if from, to := policy.TeamsOf(&old.User), policy.TeamsOf(u); !slices.Equal(from, to) {
-			err = errors.Join(err, Audit(ctx, tx, "teams changed", u.Name, fmt.Sprintf("from %v to %v%s", from, to, why)))
-		}
-		return err
+		return errors.Join(err, a.auditTeams(ctx, tx, &old.User, u, why))
 	})
 	return u, err
 }

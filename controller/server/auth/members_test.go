@@ -31,4 +31,5 @@ func TestProviderUserInTeamIsMember(t *testing.T) {
 	p.as(s.browser(), "1", "ben", map[string]any{"groups": []string{"other"}})
 	ben.bearer(token, "GET", "/api/v2/me").want(t, http.StatusUnauthorized)
 	ben.get("/api/v2/me").want(t, http.StatusUnauthorized)
+	s.wantLogged("teams changed", "ben", "from [shop] to []")
 }

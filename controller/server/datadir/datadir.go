@@ -45,6 +45,8 @@ const (
 	Lease = "server.lease"
 	// Address has the local URL of the running server, which locks the file.
 	Address = "server.address"
+	// Policy has the teams and access as the audit log last saw them.
+	Policy = "policy.json"
 	// DatabaseMark shows whether the database was put back to an earlier state.
 	DatabaseMark = "database.mark"
 	// lockName is the file that the server locks. The lock is released however the process exits.

@@ -46,7 +46,7 @@ func (dq *Queue) Cancel(ctx context.Context, id int64) error {
 		return dq.Cancel(ctx, id)
 	}
 	if err == nil {
-		dq.Access.Log(ctx, "run cancelled", q.FullName(), q.Run)
+		dq.Requests.Audit(ctx, "run cancelled", q, q.Run)
 	}
 	return core.Ignore(err, executor.ErrDoubleClick)
 }
@@ -107,7 +107,7 @@ func (dq *Queue) enforceLimits(ctx context.Context, q *model.Request) {
 			dq.Log.Warn("Stopping a run failed", "run", q.Run, "error", err)
 			return
 		}
-		dq.Access.Log(ctx, "run interrupted", q.Run, why)
+		dq.Requests.Audit(ctx, "run interrupted", q, q.Run+": "+why)
 	}
 }
 

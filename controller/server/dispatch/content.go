@@ -64,6 +64,6 @@ func (dq *Queue) keepOutput(ctx context.Context, q *model.Request) string {
 		return ""
 	}
 	dq.Log.Error("Storing the files that a run has written to its project failed", "project", q.Project, "job", q.Job, "error", err)
-	dq.Access.Log(ctx, "files not stored", q.FullName(), err.Error())
+	dq.Requests.Audit(ctx, "files not stored", q, err.Error())
 	return err.Error()
 }

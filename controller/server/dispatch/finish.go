@@ -212,7 +212,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 		dq.auditStats(ctx, q)
 	}
 	if err == nil && q.Cause == model.CauseServerLost {
-		dq.Access.Log(ctx, "run interrupted", q.FullName(), q.Error)
+		dq.Requests.Audit(ctx, "run interrupted", q, q.Error)
 	}
 	return err
 }
@@ -291,6 +291,6 @@ func (dq *Queue) expire(ctx context.Context, q *model.Request) error {
 	if err := dq.Requests.Apply(ctx, q, queue.Expire, requests.Because(model.CauseExpired, message)); err != nil {
 		return err
 	}
-	dq.Access.Log(ctx, "run expired", q.FullName(), "requested by "+q.Requester.Name+": "+message)
+	dq.Requests.Audit(ctx, "run expired", q, message)
 	return nil
 }

@@ -173,7 +173,7 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 	})
 
 	if err == nil && !q.State.Open() {
-		dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+cmp.Or(q.Error, "Its plan has no changes."))
+		dq.Requests.Audit(ctx, "run not started", q, cmp.Or(q.Error, "Its plan has no changes."))
 	}
 	return err
 }

@@ -60,6 +60,6 @@ func (dq *Queue) closeIfVoid(ctx context.Context, q *model.Request) error {
 	if err := dq.Requests.Apply(ctx, q, queue.Expire, requests.Because(model.CauseExpired, why)); err != nil {
 		return err
 	}
-	dq.Access.Log(ctx, "run expired", q.FullName(), "requested by "+q.Requester.Name+": "+why)
+	dq.Requests.Audit(ctx, "run expired", q, why)
 	return nil
 }

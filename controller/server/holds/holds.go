@@ -270,7 +270,7 @@ func (hs *Service) SkipIfHeld(ctx context.Context, q *model.Request, held []stri
 	message := "Skipped: after an undo, a rollback, a lockout or a failed gate, the job is held on all hosts of this run (" + model.HostList(hosts) + "). " + releaseAdvice
 	err := hs.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseHeld, message))
 	if err == nil {
-		hs.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
+		hs.Requests.Audit(ctx, "run not started", q, q.Error)
 	}
 	return true, err
 }

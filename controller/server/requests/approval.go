@@ -73,7 +73,7 @@ func (pv Previews) Approve(ctx context.Context, id int64, digest string, preview
 		return ErrDecided
 	}
 	if err == nil {
-		rs.Access.LogWhole(ctx, "run approved", q.FullName(), strings.TrimSuffix("requested by "+q.Requester.Name+": "+AuditDetail(q), ": "))
+		rs.Access.LogWhole(ctx, "run approved", q.FullName(), AuditText(q, AuditDetail(q)))
 	}
 	return err
 }
@@ -96,7 +96,7 @@ func (rs *Service) Reject(ctx context.Context, id int64, reason string) error {
 		return ErrDecided
 	}
 	if err == nil {
-		rs.Access.Log(ctx, "run rejected", q.FullName(), strings.TrimSuffix("requested by "+q.Requester.Name+": "+reason, ": "))
+		rs.Audit(ctx, "run rejected", q, reason)
 	}
 	return err
 }

@@ -184,7 +184,7 @@ func (rs *Service) Announce(ctx context.Context, q *model.Request) {
 	if q.Requester.Kind != model.ByUser {
 		ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
 	}
-	rs.Access.LogWhole(ctx, model.ActionRequest, q.FullName(), AuditDetail(q))
+	rs.Access.LogWhole(ctx, model.ActionRequest, q.FullName(), AuditText(q, AuditDetail(q)))
 }
 
 // AuditDetail describes a request for the audit log.

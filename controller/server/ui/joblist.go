@@ -195,8 +195,7 @@ func (p *jobPages) listProjects(ctx context.Context, page *jobsPage, visible []*
 
 // syncProject fetches a project. The page Jobs shows the result.
 func (p *jobPages) syncProject(w http.ResponseWriter, r *http.Request) error {
-	err := p.Services.Projects.Sync(r.Context(), r.PathValue("project"))
-	if errors.As(err, new(model.NotFoundError)) || errors.As(err, new(model.ForbiddenError)) {
+	if err := p.Services.Requests.SyncProject(r.Context(), r.PathValue("project")); err != nil {
 		return err
 	}
 	return redirect(w, r, "/jobs")
