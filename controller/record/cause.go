@@ -108,7 +108,7 @@ func (r *Report) Cause() string {
 	default:
 		summary = "No host matches " + strings.Join(r.patterns, ", ")
 		if r.Hosts != nil && r.Limit != "" {
-			summary += " within the limit " + r.Limit
+			summary += " within the limit " + r.ShownLimit()
 		}
 		summary += "."
 	}

@@ -73,6 +73,7 @@ type (
 		Check     bool     `json:"check,omitempty"`
 		Diff      bool     `json:"diff,omitempty"`
 		Core      string   `json:"ansible_core,omitempty"` // the release that the run behaves like
+		Selection
 		// InstalledCore is the version of the ansible-core that gave modules and plugins, if any.
 		InstalledCore string `json:"installed_core,omitempty"`
 		// Lock is the digest of the project's volant.lock, if it has one.

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
 	"volant/controller/plugins"
+	"volant/controller/record"
 	"volant/controller/secrecy"
 	"volant/controller/union"
 	"volant/controller/usererr"
@@ -87,6 +89,8 @@ type Project struct {
 	Metrics   *metrics.Controller // nil: not measured
 	Watch     *stopwatch.Watch    // nil without --profile
 	Lock      string              // the digest of the active lock file, or ""
+
+	Selection record.Selection // Limit sets it
 
 	// CommandLine is plugins.Options.CommandLine. Set it before the inventory is read.
 	CommandLine []string
@@ -304,9 +308,6 @@ func (p *Project) Limit(subset, pattern string) error {
 	if none && p.Config.Bool("LOCALHOST_WARNING") && !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, pattern) {
 		p.tell().Note("provided hosts list is empty, only localhost is available. Note that the implicit localhost does not match 'all'")
 	}
-	if held, _ := p.Getenv(jobenv.HeldHosts); held != "" {
-		p.tell().Note("%s", held)
-	}
 	if subset != "" {
 		if err := p.Inventory.Limit(subset); err != nil {
 			return err
@@ -319,10 +320,17 @@ func (p *Project) Limit(subset, pattern string) error {
 	if err != nil {
 		return err
 	}
-	if len(found) == 0 && !none && !p.HostsComeAndGo() {
-		return &usererr.Error{Msg: "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."}
+	if err := p.explainLimit(subset); err != nil {
+		return err
 	}
-	return nil
+	if len(found) > 0 || none || p.HostsComeAndGo() {
+		return nil
+	}
+	message := "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."
+	if s := p.Selection; s.LimitText != "" { // a page shows the error without the warnings before it
+		message = strings.TrimSpace(message + " " + cmp.Or(s.UnmatchedNote(), s.HeldNote()))
+	}
+	return &usererr.Error{Msg: message}
 }
 
 // rollsBack reports whether the run is a rollback or its plan: see jobenv.RollbackGuard.

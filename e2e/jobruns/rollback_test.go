@@ -91,7 +91,7 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 		"inventory/group_vars/all.yml": "version: 1\n",
 	}))
 
-	volant("rollback infra/site", 1, "Rollback from "+bad+" to "+good, "--run-once")
+	volant("rollback infra/site", 1, "Rollback from "+bad+" to "+good, `"copy" (play.yml:5)`, "--run-once")
 	page := f.says("/jobs/infra/site/rollback", "This is a rollback", "Version 2", "Version 1", filepath.Join(root, "extra"))
 	to := regexp.MustCompile(`name="to" value="(\w+)"`).FindStringSubmatch(page)[1]
 	volant("rollback infra/site --run-once --to "+to, 0, "May stay in place: file "+filepath.Join(root, "extra"), "PLAY RECAP")

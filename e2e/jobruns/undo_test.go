@@ -143,6 +143,8 @@ func TestUndoHoldsTheJob(t *testing.T) {
 	s.commit("push: main", map[string]string{"README": "The job does not read this.\n"})
 	pushed := s.until("/requests/4", "1 host ok")
 	s.says("/runs/"+pushed+"/text", "this run leaves them out: h1")
+	s.says("/runs/"+pushed, "this run leaves them out: h1", "without held hosts")
+	s.says("/api/v2/runs/"+pushed, `"held_hosts":["h1"]`)
 	const schedule = "schedules: [{cron: '@every 2s', zone: UTC, limit: h1}]"
 	s.commit(schedule, map[string]string{})
 	s.says("/jobs/infra/site", "Skipped: after an undo, a rollback, a lockout or a failed gate, the job is held on all hosts of this run (h1).", "A run leaves out held hosts")

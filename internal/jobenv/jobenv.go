@@ -115,9 +115,6 @@ const CombinedCheckout = "VOLANT_COMBINED_CHECKOUT"
 // Server is the environment variable with the URL of the server, for printed commands.
 const Server = "VOLANT_JOB_SERVER"
 
-// HeldHosts is the environment variable with a warning about the hosts that a server leaves out of a run.
-const HeldHosts = "VOLANT_HELD_HOSTS"
-
 // Watch is the environment variable with the scope under which a run leaves its hosts watching what it
 // managed: see wire.WatchKey. WatchAsRoot is set if the run installs the root watcher, and WatchOwnTags
 // if its tags are those of the job, so that it leaves out none of the job's tasks.

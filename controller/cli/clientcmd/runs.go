@@ -54,6 +54,9 @@ type run struct {
 
 	Health  []client.Result
 	Drained []string `json:"drained_hosts"`
+
+	Held      []string `json:"held_hosts"`
+	Unmatched []string `json:"unmatched_limit"`
 }
 
 // currentTask is the task that a run in progress is at.
@@ -305,6 +308,8 @@ func (r *remote) showRun(ctx context.Context, path string, v *run) error {
 	d.add("Job", v.name())
 	d.add("Commit", strings.TrimSpace(model.ShortCommit(v.Commit)+" "+v.Subject))
 	d.add("Limit", model.LimitText(v.Limit))
+	d.add("Matches no host", v.Unmatched...)
+	d.add("Held, left out", v.Held...)
 	d.add("User", v.User)
 	d.add("Reason", v.Reason)
 	d.add("Started", localTime(v.Started))

@@ -237,6 +237,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: j.RequestedLimit(r.Limit), Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
 		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns}, Lock: j.Lock,
+		Selection: j.Selection,
 	}
 	l.Undo = "off"
 	if r.Changes != nil && r.Changes.Off == "" {

@@ -52,7 +52,7 @@ type Run struct {
 	Check       bool                `json:"check"`
 	Undo        bool                `json:"undo,omitempty" doc:"It undoes another run"`
 	UndoResult  string              `json:"undo_result,omitempty" enum:"partly_undone,left_alone,not_undoable" doc:"Set if an undo or its preview has the status failed only because it is incomplete"`
-	Limit       string              `json:"limit,omitempty"`
+	Limit       string              `json:"limit,omitempty" doc:"A pattern, or a description if it has several sources, such as h1 within web"`
 	Tasks       int                 `json:"task_count"`
 	Error       string              `json:"error,omitempty"`
 	NoHosts     bool                `json:"no_hosts_matched,omitempty" doc:"Its plays or its limit selected no host"`
@@ -80,6 +80,9 @@ type RunDetail struct {
 
 	Health  List[model.GateResult] `json:"health,omitempty" doc:"The results of drain, baseline, verify and undrain"`
 	Drained List[string]           `json:"drained_hosts,omitempty" doc:"The hosts that it has drained, and has not undrained"`
+
+	Held      List[string] `json:"held_hosts,omitempty" doc:"The selected hosts that it has left out, because the job is held on them"`
+	Unmatched List[string] `json:"unmatched_limit,omitempty" doc:"The parts of the requested limit that match no host of the job"`
 }
 
 // CurrentTask is the task that a run is at.
@@ -116,7 +119,7 @@ func runOf(r *model.Run) Run {
 		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
 		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check, Undo: r.Undo,
 		UndoResult: r.UndoResult, NoHosts: r.MatchedNoHosts(), NoTask: r.RanNoTask(), Unreachable: r.State == record.StateSomeUnreachable,
-		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.ExportedCounts(), HostOutcome: outcomes[r.Host],
+		Limit: model.LimitText(r.Limit), Tasks: r.Tasks, Error: r.Error, Hosts: r.ExportedCounts(), HostOutcome: outcomes[r.Host],
 		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
 	}
 	if r.Stopped != (model.StoppedCounts{}) {
@@ -236,10 +239,11 @@ func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
 }
 
 func runDetailOf(r *record.Report) *RunDetail {
-	s := r.Spent
+	s, asked := r.Spent, cmp.Or(r.Hosts, &record.Hosts{})
 	return &RunDetail{
+		Held: asked.Held, Unmatched: asked.Unmatched,
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
-		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock, Current: currentTaskOf(r),
+		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: asked.Lock, Current: currentTaskOf(r),
 		Health: runindex.HealthOf(r).Health, Drained: record.StillDrained(r.Health),
 		Repository: cmp.Or(r.Source, &record.Source{}).Repository,
 		Spent:      map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},

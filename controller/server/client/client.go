@@ -339,6 +339,12 @@ func (c *Client) Await(ctx context.Context, r *Request, waiting func(text string
 			return "", fmt.Errorf("request %d may still run, but cannot be followed: %w", r.ID, err)
 		}
 		r.RequestState = now.RequestState // Ctrl-C reads the ID
+		for _, warning := range now.Warnings {
+			if !slices.Contains(r.Warnings, warning) && !now.Ended() { // as of drift that the plan has found
+				r.Warnings = append(r.Warnings, warning)
+				waiting("Warning: " + record.Printable(warning))
+			}
+		}
 	}
 	return r.Run, nil
 }

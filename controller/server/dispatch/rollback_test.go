@@ -176,8 +176,9 @@ func TestRollbackOfAFailedRolloutIncludesItsHeldHosts(t *testing.T) {
 		refused := r.rollBack("")
 		once := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"play.yml"}}}
 		once.Report = plan.Report{Hosts: []string{"web1"}, RunOnceHosts: []string{"web1"}}
+		once.Report.RunOnceTasks = []plan.Task{{Name: "Migrate", Path: "play.yml:4"}}
 		r.record(r.running(), once.Report.Hosts, nil, &record.Plan{Data: once.Encode()})
-		r.expect(t, refused.ID, model.RequestFailed, "--run-once")
+		r.expect(t, refused.ID, model.RequestFailed, `on web1: "Migrate" (play.yml:4). Allow that with volant rollback --run-once`)
 		r.expectHeld(t, "after a refused rollback", "web1")
 
 		r.verdict = model.GatePassed

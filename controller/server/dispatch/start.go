@@ -16,7 +16,6 @@ import (
 	"volant/controller/server/requests"
 	"volant/controller/server/secrets"
 	"volant/controller/server/store"
-	"volant/internal/jobenv"
 	"volant/wire"
 )
 
@@ -152,9 +151,7 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 	}
 
 	cmd.Env = slices.Concat(cmd.Env, watch, executor.UpdatesEnviron(spec), []string{record.RefVariable + "=" + p.Ref})
-	if i := slices.Index(cmd.Args, "--limit"); i > 0 && len(spec.Options.Hosts) == 0 { // any file of hosts in it is from confine
-		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
-	}
+	executor.PassSelection(spec, cmd, files)
 	step, err := dq.Holds.HoldStep(context.WithoutCancel(ctx), q, spec.Options.Held) // the step outlives the task
 	return &prepared{request: q, spec: spec, scope: scope, process: executor.Prepared{Cmd: cmd, Files: files}, step: step}, err
 }
@@ -168,7 +165,7 @@ func (dq *Queue) notStarted(ctx context.Context, q *model.Request, event queue.E
 	if err := dq.Requests.Apply(ctx, q, event, requests.Because(cause, why.Error())); err != nil {
 		return err
 	}
-	dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
+	dq.Requests.Audit(ctx, "run not started", q, q.Error)
 	return nil
 }
 

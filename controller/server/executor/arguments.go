@@ -114,7 +114,7 @@ func adhocArgs(c *model.Command, secrets map[string]string, files *osuser.Files)
 			return nil, model.Errorf("The server restarted before this command started. Its arguments contain a secret and were not stored. Request it again.")
 		}
 	}
-	args := []string{"--module-name", c.Module}
+	args := option("--module-name", c.Module)
 	if text != "" {
 		args = append(args, "--args-file", files.Add(text))
 	}
@@ -122,7 +122,7 @@ func adhocArgs(c *model.Command, secrets map[string]string, files *osuser.Files)
 		args = append(args, "--become")
 	}
 	if c.BecomeUser != "" {
-		args = append(args, "--become-user", c.BecomeUser)
+		args = append(args, option("--become-user", c.BecomeUser)...)
 	}
 	if c.Timeout > 0 {
 		args = append(args, "--task-timeout", strconv.Itoa(c.Timeout))

@@ -58,7 +58,7 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	add := func(name, value string) {
 		if value != "" {
-			args = append(args, name, value)
+			args = append(args, option(name, value)...)
 		}
 	}
 	inventories, err := e.inventoryArgs(ctx, s.Project, &d)
@@ -81,9 +81,6 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	if s.Options.LaterInventory != nil {
 		env = append(env, jobenv.CombinedCheckout+"=true")
-	}
-	if len(s.Options.Held) > 0 {
-		env = append(env, jobenv.HeldHosts+"=After an undo, a rollback, a lockout or a failed gate, the job is held on these hosts, so this run leaves them out: "+record.Cell(model.HostList(s.Options.Held)))
 	}
 	if in := s.Options.Parent; in != nil && s.Options.Plan != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice) {
 		env = append(env, jobenv.PartOfPlan+"=true")
@@ -171,7 +168,7 @@ func (e *Executor) inventoryArgs(ctx context.Context, project string, d *model.D
 			args = append(args, e.EnrolledArgs(project)...)
 			continue
 		}
-		args = append(args, "--inventory", path)
+		args = append(args, option("--inventory", path)...)
 	}
 	return args, nil
 }

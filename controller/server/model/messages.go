@@ -17,17 +17,22 @@ func HostList(hosts []string) string {
 	return NamesOf(hosts, 0).String()
 }
 
-// LimitText formats a limit for display. A long list of hosts was passed as a file.
+// These are parts of the description of a limit.
+const (
+	ChosenHosts      = "individually selected hosts"
+	WithoutHeldHosts = ", without held hosts"
+)
+
+// LimitText formats a recorded limit for display. A long list of hosts was passed as a file.
 func LimitText(limit string) string {
-	const chosen = "individually selected hosts"
 	if own, _, ok := strings.Cut(limit, ",@/proc/self/fd/"); ok {
-		return own + ", without held hosts"
+		return own + WithoutHeldHosts
 	}
 	own, _, ok := strings.Cut(limit, "&@")
 	if own = strings.TrimSuffix(own, ","); ok && own != "" {
-		return own + ", narrowed to " + chosen
+		return own + ", narrowed to " + ChosenHosts
 	} else if ok {
-		return chosen
+		return ChosenHosts
 	}
 	return limit
 }

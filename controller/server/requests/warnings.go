@@ -13,6 +13,16 @@ import (
 
 // Warnings returns what the requester of an open request or of an ended rollback must know.
 func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []string, err error) {
+	warnings, err = rb.warningsOfKind(ctx, q)
+	drift, driftErr := rb.DriftWarning(ctx, q)
+	if drift != "" {
+		warnings = append(warnings, drift)
+	}
+	return warnings, errors.Join(err, driftErr)
+}
+
+// warningsOfKind returns the warnings that depend on whether a request is a run, a rollback or an undo.
+func (rb Rollbacks) warningsOfKind(ctx context.Context, q *model.Request) (warnings []string, err error) {
 	var text string
 	switch {
 	case !q.State.Open():

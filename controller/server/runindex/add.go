@@ -190,7 +190,7 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 		Offline: record.CountOffline(recaps), ErrorKind: r.CauseKind(),
 	}
 	if r.Hosts != nil {
-		run.Limit, run.Variables, run.Check = clipped(r.Limit, maxTitle), r.Variables, r.Check
+		run.Limit, run.Variables, run.Check = clipped(r.ShownLimit(), maxTitle), r.Variables, r.Check
 	}
 	if fingerprint.MatchString(r.Controller) {
 		run.Controller = r.Controller

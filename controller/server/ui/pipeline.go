@@ -39,6 +39,7 @@ type pipelinePage struct {
 	Unrunnable  string            // why it cannot be approved
 	PlanNotice  string
 	ReleaseNote string
+	Drift       string // that it has yet to take back
 
 	UndoWarnings []string          // while the reader confirms an undo
 	UndoChoices  model.UndoChoices // the defaults of that form
@@ -128,6 +129,9 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 		if page.Expected, err = p.Services.Reviews.Expected(ctx, q); err != nil {
 			return err
 		}
+	}
+	if page.Drift, err = p.Services.Requests.DriftWarning(ctx, q); err != nil {
+		return err
 	}
 	page.PlanNotice = p.Services.Requests.PlanNotice(ctx, q)
 	if strings.Contains(page.Message, page.PlanNotice) {

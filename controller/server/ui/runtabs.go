@@ -160,7 +160,7 @@ func (p *runPages) runParameters(w http.ResponseWriter, r *http.Request) error {
 			add("Module", h.Module)
 			add("Pattern", h.Pattern)
 			add("Inventory", h.Inventory...)
-			add("Limit", model.LimitText(h.Limit))
+			add("Limit", model.LimitText(h.ShownLimit()))
 			add("Tags", h.Tags...)
 			add("Skipped tags", h.SkipTags...)
 			add("Check mode", map[bool]string{false: "no", true: "yes"}[h.Check])
