@@ -37,7 +37,6 @@ func TestCheckWarnsAboutSplitJobs(t *testing.T) {
     - {ping: {}, run_once: false, name: hostvars}
     - {ping: {}, when: "hostvars.db.ready"}
     - debug: {msg: "{{ hostvars[inventory_hostname].ready }} {{ peers }} {{ db }} hostvars"}
-      when: false
 `,
 		"inv/hosts":                     "web1\n",
 		"inv/group_vars/all.yml":        "peers: '{{ hostvars.values() | map(attribute=\"ansible_fqdn\") }}'\n",

@@ -33,7 +33,7 @@ func TestServeCheckWarnsOnlyAboutHostvarsThatARunLacks(t *testing.T) {
 		{read: "hostvars[groups['db'][0]]['ansible_default_ipv4'].address", want: fact + "ansible_default_ipv4"},
 		{read: "hostvars[h]['ansible_' + device]", want: fact + "ansible_"},
 		{read: "hostvars[h].get('ansible_fqdn')", want: fact + "ansible_fqdn"},
-		{read: "hostvars.db1.ansible_fqdn", config: "fact_caching = jsonfile"},
+		{read: "hostvars.db1.ansible_fqdn", config: "fact_caching = jsonfile\nfact_caching_connection = facts"},
 		{read: "hostvars.db1.ansible_fqdn", task: "{setup: {}, delegate_to: db1, delegate_facts: true}"},
 		{read: "hostvars.db1.token", task: "{set_fact: {token: a}}", want: result},
 		{read: "hostvars.db1.token", task: "{command: id, register: token}", want: result},

@@ -47,7 +47,8 @@ func TestRolloutSaysWhichDriftItTakesBack(t *testing.T) {
 	before, _, _ := strings.Cut(volant("playbook infra/site --limit h2", 0), "TASK [")
 	expectTexts(t, "the output before the first task", before, "Warning: This also "+warning("h2"))
 
-	edit("h2") // only the plan finds this
+	edit("h1") // only the plan finds these, and the first wave repairs h1
+	edit("h2")
 	id := s.launch("site", "{}")
 	s.reaches(id, "awaiting_approval")
 	s.says(fmt.Sprint("/pipelines/", id), strings.ReplaceAll(warning("h2"), `"`, "&#34;"))

@@ -24,7 +24,7 @@ func (s *stagesSite) commandLine() func(args string, code int, texts ...string) 
 // runOf waits for the run of a request to end.
 func (s *stagesSite) runOf(request string) (run string) {
 	s.t.Helper()
-	s.says("/api/v2/requests/"+request, `"finished_at"`)
+	s.says("/api/v2/requests/"+request, `"status":"finished"`)
 	var q struct {
 		Run string `json:"run_id"`
 	}
