@@ -32,7 +32,7 @@ var (
 // without a text works there.
 type hazards struct {
 	serial, playHosts string
-	// runOnce follows the name of a task. stops limits it to some of the tasks that may make a change.
+	// runOnce follows the name of a task. stops, unless nil, selects among the tasks.
 	runOnce string
 	stops   func(t *playbook.Task, kw playbook.Keywords) bool
 	// hostvars says that the run lacks the facts and results of the job's other hosts.

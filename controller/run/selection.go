@@ -12,7 +12,7 @@ import (
 	"volant/internal/jobenv"
 )
 
-// readSelection returns what the limit of a run stands for. Without a server, that is the limit itself.
+// readSelection returns what the limit of a run stands for: without a server, the limit itself.
 func (p *Project) readSelection(limit string) (s jobenv.Selection, _ error) {
 	path, _ := p.Getenv(jobenv.SelectionFile)
 	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() { // a run that a task starts inherits only the variable
@@ -41,8 +41,8 @@ func (p *Project) matcher(limit string) (func(host string) bool, error) {
 	return func(host string) bool { return names[host] }, err
 }
 
-// explainLimit sets p.Selection, and warns about the hosts that the run leaves out although they were
-// asked for.
+// explainLimit sets p.Selection, and warns about the hosts that the run leaves out although they
+// were asked for.
 func (p *Project) explainLimit(limit string) error {
 	s, err := p.readSelection(limit)
 	if err != nil {

@@ -53,7 +53,7 @@ func (rs *Service) DriftWarning(ctx context.Context, q *model.Request) (string, 
 }
 
 // hostsToChange returns the hosts of a request, or nil for all of its job. They are unknown for
-// launch options, which may leave out tasks, and, until there is a plan, for a limit with operators.
+// launch options, which may leave out tasks, and, without a plan, for a limit with operators.
 func (rs *Service) hostsToChange(ctx context.Context, q *model.Request) (hosts []string, known bool, _ error) {
 	o := q.Options
 	switch {

@@ -21,7 +21,7 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 	return warnings, errors.Join(err, driftErr)
 }
 
-// warningsOfKind returns the warnings that depend on whether a request is a run, a rollback or an undo.
+// warningsOfKind returns the warnings that differ between a run, a rollback and an undo.
 func (rb Rollbacks) warningsOfKind(ctx context.Context, q *model.Request) (warnings []string, err error) {
 	var text string
 	switch {
