@@ -34,7 +34,8 @@ func (rs *Service) DriftWarning(ctx context.Context, q *model.Request) (string, 
 	var changes, effects []string
 	for _, f := range drift {
 		affected := model.Without(f.Hosts, held)
-		switch text := fmt.Sprintf("%q on %s", f.Task, model.HostList(affected)); {
+		text := fmt.Sprintf("%q on %s", f.Task, model.HostList(affected))
+		switch {
 		case len(affected) == 0:
 		case f.Incidental:
 			effects = append(effects, text)
