@@ -71,7 +71,7 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 	page.Rules = runspec.RulesOf(j)
 	page.Plans = j.Plan || j.Rollout != nil
 	page.Converges = j.Converge.On
-	page.Drains = j.Drain.Value != ""
+	page.Drains = preview.Spec.Definition.Drain != "" // of the release, which j may have lost
 	page.Open = page.Rules.InWindow(p.Services.Now())
 	page.Admin = isAdmin(ctx)
 	page.Paused, err = p.Services.DB.Pause(ctx)
