@@ -1,12 +1,16 @@
 package jobruns_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -175,18 +179,24 @@ func TestUserChoosesThePreviewedRevision(t *testing.T) {
 		s.writeProject(project)
 		check, shown := s.run(job, checkInStaging), s.state.filesFor(s.state.hosts)
 		f := s.launchForm("/runs/" + check + "/again/all")
+		if job == "dir/site" { // a copy of the same files, in which its check has not run
+			s.run("dir/guarded", checkInStaging)
+		}
 		previewChanges["the playbook"](s, project)
 		previewChanges["a prompt's definition"](s, project)
 
 		f = s.formOf(s.press(f, "run"), `name="what"`)
 		expectTexts(t, job, f.page, "Nothing was run", "The project has changed")
+		if n := strings.Count(f.page, "has changed"); n != 1 {
+			t.Errorf("%s: expected the page to name the change once, got %d times", job, n)
+		}
 		expectNoTexts(t, job, f.page, `value="run"`)
 		if r := s.send("ben", "POST /runs/"+check+"/apply", "{}"); r.Status != http.StatusConflict {
 			t.Errorf("%s: expected a conflict, got %d: %s", job, r.Status, r.Body)
 		}
 		if job == "dir/site" {
-			expectTexts(t, job, f.page, "has no copy of the previewed files")
-			expectTexts(t, job, s.send("ben", "POST /runs/"+check+"/apply", `{"previewed_revision": true}`).Body, "has no copy of the previewed files")
+			expectNoTexts(t, job, f.page, "previewed revision")
+			expectTexts(t, job, s.send("ben", "POST /runs/"+check+"/apply", `{"previewed_revision": true}`).Body, "The previewed revision is not available")
 			continue
 		}
 
@@ -200,6 +210,33 @@ func TestUserChoosesThePreviewedRevision(t *testing.T) {
 		}
 		s.expectFiles(job, shown)
 	}
+}
+
+// TestPreviewedRunUsesTheDirectoryItself has the tasks that would have another effect in a copy.
+func TestPreviewedRunUsesTheDirectoryItself(t *testing.T) {
+	s := newPreviewSite(t)
+	s.write(map[string]string{"stale": "", "motd.j2": "# {{ template_fullpath }}\n", "site.yml": fmt.Sprintf(`
+- hosts: web1
+  gather_facts: false
+  tasks:
+    - template: {src: motd.j2, dest: %s/motd}
+    - file: {path: "{{ playbook_dir }}/stale", state: absent}
+    - file: {path: "{{ playbook_dir }}/current", src: motd.j2, state: link}
+`, s.out)})
+	s.ended(s.must("ben", "POST /runs/"+s.run("dir/site", checkInStaging)+"/apply", "{}").ID)
+
+	if _, err := os.Lstat(filepath.Join(s.project, "stale")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("expected the run to remove a file of the project, got %v", err)
+	}
+	if _, err := os.Readlink(filepath.Join(s.project, "current")); err != nil {
+		t.Errorf("expected the run to add a link to the project: %v", err)
+	}
+	previewed := s.takeFiles()
+	if len(previewed) != 1 {
+		t.Fatalf("expected the file of the template, got %q", previewed)
+	}
+	s.run("dir/site", inStaging)
+	s.expectFiles("without a preview", previewed)
 }
 
 func TestEditedFormDoesNotRunUnderThePrediction(t *testing.T) {
@@ -327,4 +364,32 @@ func TestRollbackAppliesTheRevisionThatWasShown(t *testing.T) {
 	s.must("ana", "DELETE /pause", "")
 	s.ended(id)
 	s.expectFiles("after a commit while the rollback was queued", shown)
+}
+
+// TestRollbackFormFollowsTheDrainOfTheRelease: a rollback runs the playbooks of its release.
+func TestRollbackFormFollowsTheDrainOfTheRelease(t *testing.T) {
+	s := newPreviewSite(t)
+	for i, drains := range []bool{true, false, true} {
+		keys := ""
+		if drains {
+			keys = "drain: pool.yml, undrain: pool.yml"
+		}
+		writeTree(t, s.repository.Dir, map[string]string{
+			"volant.yml": strings.Replace(fmt.Sprintf(previewJobs, s.state.choices), "site: {}", "site: {"+keys+"}", 1),
+			"site.yml":   fmt.Sprintf(previewPlaybook, i, s.out),
+			"pool.yml":   "- {hosts: all, gather_facts: false, tasks: [{debug: {msg: pool}}]}\n",
+		})
+		s.repository.Git("add", ".")
+		s.repository.Git("commit", "-q", "-m", fmt.Sprint("Release ", i))
+		s.must("ana", "POST /projects/git/sync", "")
+		s.run("git/site", inStaging)
+		if i == 0 {
+			continue
+		}
+
+		page := s.says("/jobs/git/site/rollback", `id="rollback"`)
+		if offered := strings.Contains(page, "Do not drain hosts"); offered == drains {
+			t.Errorf("the job drains: %t, unlike its earlier release, but the form has the option: %t", drains, offered)
+		}
+	}
 }

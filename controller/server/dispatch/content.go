@@ -33,7 +33,8 @@ func (dq *Queue) syncForSchedule(ctx context.Context, q *model.Request) error {
 // filesFor returns the project with the files that an admitted request is to run.
 //
 // The checks of a job that needs approval use the same copy as its other runs. Otherwise a template
-// that has its own path in a comment would always seem to have drifted.
+// that has its own path in a comment would always seem to have drifted. For the same reason,
+// the previews of other jobs use the directory itself.
 func (dq *Queue) filesFor(ctx context.Context, q *model.Request, spec model.RunSpec, p *projects.Project) (*projects.Project, error) {
 	if spec.Options.Undo != nil { // it runs no playbook
 		return p, nil

@@ -83,7 +83,7 @@ func (e *PreviewError) Error() string {
 	case e.Check == "":
 		return text + "Review the request again."
 	case e.Mismatch == MismatchProject:
-		return text + "The server has no copy of the previewed files. Preview the run again."
+		return text + "The previewed revision is not available. Preview the run again."
 	}
 	return text + "Preview the run again."
 }

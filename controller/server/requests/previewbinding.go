@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 )
@@ -155,7 +156,15 @@ func (pv Previews) hasContent(ctx context.Context, check *model.Request) bool {
 	kept := &model.Request{RunSpec: check.RunSpec}
 	kept.Options.Previewed = &model.Previewed{Kept: true}
 	p, err := restoredProject(ctx, pv.Projects, kept, current)
-	return err == nil && (check.Options.Ref != "" || pv.Projects.Provides(p, check.Content))
+	if err != nil {
+		return false
+	}
+	// The copy may be that of another job, while the check ran in the directory. A template that
+	// contains its own path would then make a change that the check has not shown.
+	if check.Content.Commit == "" && !jobs.UnderApproval(p.Jobs, check.Job) {
+		return false
+	}
+	return check.Options.Ref != "" || pv.Projects.Provides(p, check.Content)
 }
 
 // digestSecrets sets Options.SecretsDigest, by which a run is compared with its check.
