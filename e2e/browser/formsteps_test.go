@@ -173,7 +173,7 @@ func (s *formSite) submitOverBadNetwork(c formCase) {
 	s.says(c.then)
 
 	posts := g.takePosts()
-	if len(posts) != 2 || posts[0].status != http.StatusNoContent || c.session != endsSession && posts[0] != posts[1] {
+	if len(posts) != 2 || posts[0].status != http.StatusNoContent || (c.session != endsSession && posts[0] != posts[1]) {
 		s.t.Fatalf("expected Enter and the double click to send the same and to get the same answer, got %+v", posts)
 	}
 	if route := s.routeOf(posts[0].path); route != c.route || !strings.Contains(posts[0].body, c.sends) {

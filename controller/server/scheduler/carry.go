@@ -92,7 +92,7 @@ func knownSchedules(j *jobs.Job) (known []store.KnownSchedule) {
 
 func isAmong(k store.KnownSchedule, list []store.KnownSchedule) bool {
 	return slices.ContainsFunc(list, func(other store.KnownSchedule) bool {
-		return other.Key == k.Key || k.Name != "" && other.Name == k.Name
+		return other.Key == k.Key || (k.Name != "" && other.Name == k.Name)
 	})
 }
 
