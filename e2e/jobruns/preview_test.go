@@ -351,7 +351,8 @@ func TestRollbackAppliesTheRevisionThatWasShown(t *testing.T) {
 	shown, f := s.state.filesFor(s.state.hosts), open()
 	release()
 	last := s.lastRequest()
-	if s.post("ben", f.action, f.fields); s.lastRequest() != last {
+	s.post("ben", f.action, f.fields)
+	if s.lastRequest() != last {
 		t.Error("expected no rollback from a form that is older than the last release")
 	}
 

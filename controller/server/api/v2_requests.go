@@ -176,7 +176,8 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 	if err != nil {
 		return out, err
 	}
-	if out.Review.Preview = previewOf(expected.Preview); expected.Prediction != nil {
+	out.Review.Preview = previewOf(expected.Preview)
+	if expected.Prediction != nil {
 		out.Review.LastCheck = &out.Review.Preview.Prediction.Check
 	}
 	return out, nil

@@ -72,7 +72,8 @@ func (h *workHistory) finished(name, job string, o model.Options, state record.S
 func (h *workHistory) pipeline(name, job string, o model.Options, state model.PipelineState) model.Options {
 	q := h.request(name, job, o, model.RequestQueued, "")
 	h.update(q, func(q *model.Request) {
-		if q.State, q.Started = model.RequestFinished, h.now; state.Open() {
+		q.State, q.Started = model.RequestFinished, h.now
+		if state.Open() {
 			q.State, q.Delegated = model.RequestRunning, true
 		}
 	})
