@@ -62,7 +62,7 @@ func TestHostsWithoutTheReleasedRevisionAreNotInSync(t *testing.T) {
 			t.Errorf("%s: expected departed to be %t, got %t in the list and %t on the host", line.Name, departed, line.Departed, host.Departed)
 		}
 	}
-	for q, want := range map[runindex.HostQuery]int{{OnlyDeparted: true}: 2, {WithoutDeparted: true}: 6} {
+	for want, q := range map[int]runindex.HostQuery{2: {OnlyDeparted: true}, 6: {WithoutDeparted: true}} {
 		if _, total, err := f.Hosts(ctx, q); total != want || err != nil {
 			t.Errorf("%+v: expected %d hosts, got %d, %v", q, want, total, err)
 		}
