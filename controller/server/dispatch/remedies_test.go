@@ -179,3 +179,31 @@ func TestApplyFromAFindingWaitsForNoRollout(t *testing.T) {
 		expectRefusal(t, err, fmt.Sprintf("Pipeline %d of the job has not ended", id))
 	})
 }
+
+func TestApplyTakesTheValuesOfTheLastRealRun(t *testing.T) {
+	for name, c := range map[string]struct {
+		applied *model.Options
+		want    string
+	}{
+		"an answer":      {&model.Options{Answers: map[string]string{"version": "2"}}, `"2"`},
+		"an old default": {&model.Options{}, `"3"`},
+		"no run":         {nil, `"3"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			storetest.Simulate(t, func(t *testing.T) {
+				r, _ := newVersioned(t, "")
+				if c.applied != nil {
+					r.runs(t, *c.applied, "cc")
+				}
+				commit := r.push("prompts: {version: {default: '3'}}")
+				r.runs(t, model.Options{Answers: map[string]string{"version": "666"}, Check: true}, "PP")
+
+				q, err := r.remediate(r.ana, "", "web1")
+				must(t, err)
+				if got := string(q.Definition.Prompts["version"].Value); got != c.want || q.Content.Commit != commit {
+					t.Errorf("expected the version %s at %s, got %s at %s", c.want, commit, got, q.Content.Commit)
+				}
+			})
+		})
+	}
+}

@@ -51,7 +51,7 @@ var reasonTexts = map[ReasonKind]string{
 	ReasonUnreachable:       "The last run could not reach the host",
 	ReasonDrift:             "A check has found that the host has changed",
 	ReasonNeverApplied:      "The job has not been applied to the host",
-	ReasonChanges:           "The project has changes that the host lacks",
+	ReasonChanges:           "The host lacks the revision or the variables of the last check",
 	ReasonLacksRelease:      "The host lacks the released revision",
 	ReasonDiffers:           "The host differs from the released revision",
 	ReasonUnverified:        "Nothing shows yet that the host still has the released revision",

@@ -22,7 +22,8 @@ import (
 //
 // A drifted host gets the revision that it has, as in automatic remediation. So does one that has
 // failed, if that is possible. Any other host gets the project's present revision, with the
-// variables of the run that gave it its status.
+// prompt values of the last run that was applied to it. Those of a check do not count, since it may
+// have tried other values, or previewed a request that was then rejected.
 type Remedy struct {
 	// Spec is for requests.Derived. Its options have the hosts.
 	Spec model.RunSpec
@@ -140,7 +141,7 @@ func (h *hostsOfJob) remedyOf(ctx context.Context, host, run string, values map[
 	}
 	if !isUnresolved || err != nil {
 		r.Refusal = cmp.Or(r.Refusal, h.noApply)
-		if r.Spec, err = h.presentSpec(ctx, run, values); err != nil {
+		if r.Spec, err = h.presentSpec(ctx, h.history.Hosts[host].Run, values); err != nil {
 			return nil, key, err
 		}
 	}
@@ -166,10 +167,11 @@ func (h *hostsOfJob) repairOn(ctx context.Context, host string) (model.RunSpec, 
 	return h.repairOf(ctx, h.project, h.job.Name, host, finding, model.ByUser)
 }
 
-// presentSpec returns the spec of the present revision with the variables of a run.
+// presentSpec returns the spec of the present revision with the variables of a run, or with the
+// defaults if run is "".
 func (h *hostsOfJob) presentSpec(ctx context.Context, run string, values map[string]any) (s model.RunSpec, err error) {
 	o, known := h.values[run]
-	if !known {
+	if !known && run != "" {
 		o, err = h.Requests.Derived().ValuesOfRun(ctx, h.job, run)
 		h.values[run] = o
 	}

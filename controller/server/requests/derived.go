@@ -95,7 +95,10 @@ func (d Derived) ValuesOfRun(ctx context.Context, j *jobs.Job, run string) (mode
 	}
 	d.carryAnswers(was, &o)
 	isGone := func(name string) bool { _, exists := j.Prompts[name]; return !exists }
-	maps.DeleteFunc(o.Answers, func(name, _ string) bool { return isGone(name) })
+	maps.DeleteFunc(o.Answers, func(name, _ string) bool {
+		_, answered := was.Options.Answers[name] // with the old default, a new one would stay pending
+		return isGone(name) || !answered
+	})
 	o.SecretAnswers = slices.DeleteFunc(o.SecretAnswers, isGone)
 	return o, nil
 }

@@ -30,8 +30,8 @@ func TestFormsTakeThePromptValuesOfEarlierRuns(t *testing.T) {
 	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
 		VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers(`{"version": "7", "reboot": "false", "db_password": "hunter22"}`), id)
 	const remediate = "/jobs/infra/site/remediate?limit=web1"
-	if strings.Contains(s.expect(remediate, `<code>version</code>: 7<`, `name="prompt.db_password" type="password"`), "hunter22") {
-		t.Error("expected the form to leave out the masked answer")
+	if strings.Contains(s.expect(remediate, `<code>version</code>: 1<`), "hunter22") {
+		t.Error("expected the form to leave out the answers of a check")
 	}
 
 	rerun := "/jobs/infra/site?on=all&again=" + id
@@ -50,10 +50,13 @@ func TestFormsTakeThePromptValuesOfEarlierRuns(t *testing.T) {
 			Name: "Configure",
 			On:   func(string) sample.Outcome { return sample.Outcome{Is: record.Failed} },
 		}}})
-		storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run)
-			VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2)`, specWithAnswers(`{"version": "for-`+host+`"}`), run)
+		storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, spec, who, reason, asked, run, begun)
+			VALUES ('infra', 'site', 'over', $1, 'ana', '', 0, $2, $3)`,
+			specWithAnswers(`{"version": "for-`+host+`", "db_password": "hunter22"}`), run, time.Now().UnixMilli())
 	}
-	s.expect(remediate, "for-web1")
+	if strings.Contains(s.expect(remediate, "for-web1", `name="prompt.db_password" type="password"`), "hunter22") {
+		t.Error("expected the form to leave out the masked answer")
+	}
 	if page := s.expect(remediate+",web2", "need 2 separate runs", "for-web1", "for-web2"); strings.Count(page, "Run on 1 host") != 2 {
 		t.Error("expected a button for each host, since their prompt values differ")
 	}
