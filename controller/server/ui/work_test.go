@@ -164,3 +164,13 @@ func TestFiltersAndChartsUseTheZoneOfTheReader(t *testing.T) {
 		}
 	}
 }
+
+func TestVoidRequestIsNotCalledLate(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	q := s.addRequest("", model.Options{}, model.RequestCanceled, model.CauseExpired)
+	void := *q
+	void.Error = "The project has changed."
+	s.write(func(tx *store.Tx) error { return tx.UpdateRequest(t.Context(), q, &void) })
+	s.expect("/requests/1", void.Error)
+	s.expectNone("/requests/1", "in time")
+}
