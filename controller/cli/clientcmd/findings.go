@@ -43,6 +43,7 @@ var FindingsCommand = &cli.Command{
 }
 
 type finding struct {
+	Dormant                        bool
 	ID, Status, Job, Task, Message string
 
 	ExactID   string `json:"exact_id"`
@@ -89,6 +90,9 @@ func (f finding) cause() string {
 
 // markText also names the hosts that the mark does not cover, since remediation continues there.
 func (f finding) markText() string {
+	if f.Dormant {
+		return f.Mark.String() + " (no finding now)"
+	}
 	if others := without(f.Hosts, f.Mark.Hosts); f.Mark.ID != 0 && len(others) > 0 {
 		return f.Mark.String() + ", except on " + someHosts(others)
 	}

@@ -29,6 +29,7 @@ type Finding struct {
 	Hosts      List[string] `json:"hosts"`
 	ChangedBy  List[Cause]  `json:"changed_by"`
 	Mark       *Mark        `json:"mark,omitempty" doc:"Its acknowledgment or silence"`
+	Dormant    bool         `json:"dormant,omitempty" doc:"The hosts do not have the finding now, but its silence still stands"`
 	Remediable bool         `json:"remediable" doc:"A job of this server can remediate it"`
 	RejectedBy int64        `json:"rejected_by_request_id,omitempty" doc:"The rollout or run that has rejected the job's present revision. Only drift is remediable then"`
 
@@ -94,7 +95,7 @@ func (v *v2) findingOf(ctx context.Context) func(*runindex.Finding) Finding {
 	return func(f *runindex.Finding) Finding {
 		out := plainFinding(f)
 		out.RejectedBy = rejectedBy(f.Job)
-		out.Remediable = (out.RejectedBy == 0 || f.State == model.HostDrifted) && v.Services.Reconciler.Remediates(f)
+		out.Remediable = !f.Dormant && (out.RejectedBy == 0 || f.State == model.HostDrifted) && v.Services.Reconciler.Remediates(f)
 		return out
 	}
 }
@@ -103,7 +104,7 @@ func (v *v2) remediesOf(ctx context.Context, f *runindex.Finding) (out []Remedy,
 	const maxPreviews = 10 // each may need a listing of the hosts
 
 	project, job, _ := strings.Cut(f.Job, "/")
-	if v.Services == nil || !v.Services.Reconciler.Remediates(f) || !v.Services.Requests.Derived().MayRequest(ctx, project, job) {
+	if v.Services == nil || f.Dormant || !v.Services.Reconciler.Remediates(f) || !v.Services.Requests.Derived().MayRequest(ctx, project, job) {
 		return nil, nil
 	}
 	remedies, err := v.Services.Reconciler.Remedies(ctx, project, job, f.Hosts, nil)
@@ -125,7 +126,7 @@ func (v *v2) remediesOf(ctx context.Context, f *runindex.Finding) (out []Remedy,
 func plainFinding(f *runindex.Finding) Finding {
 	out := Finding{
 		ID: f.ID(), ExactID: f.ExactID(), Status: hostStatuses[f.State], Job: f.Job, Task: f.Task, Message: f.Message, Varied: f.Varied, Run: f.Run, Number: f.Number,
-		Since: f.Since, Hosts: f.Hosts, ChangedBy: each(f.By, func(c *events.Cause) Cause { return Cause(*c) }),
+		Since: f.Since, Hosts: f.Hosts, Dormant: f.Dormant, ChangedBy: each(f.By, func(c *events.Cause) Cause { return Cause(*c) }),
 	}
 	if f.Mark != nil {
 		out.Mark = new(markOf(*f.Mark))
@@ -159,7 +160,7 @@ func (v *v2) findings() {
 			}
 			list := fleet.Findings
 			if in.Silenced {
-				list = fleet.Silenced
+				list = fleet.Silences()
 			}
 			return slices.DeleteFunc(each(list, v.findingOf(ctx)), func(f Finding) bool {
 				return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)

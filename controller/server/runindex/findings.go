@@ -33,6 +33,7 @@ type Finding struct {
 	// Incidental marks a handler, or a task that check mode cannot evaluate.
 	Incidental bool
 	Owner      model.Owner // of Job
+	Dormant    bool        // it only stands for its Mark, as in Fleet.Dormant
 
 	listed bool // it is among the first findings of some host
 }
@@ -322,7 +323,9 @@ func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (o
 		return nil, nil, err
 	}
 	findings, _ := collect(s.results, s.findings, hosts, s.jobs, scope{drifted: maxFindings, other: maxFindings})
-	return h.applyMarks(ctx, findings, now)
+	marks, err := h.db.Marks(ctx, now)
+	open, silenced = applyMarks(marks, findings)
+	return open, silenced, err
 }
 
 func setOf(names []string) map[string]bool {

@@ -26,6 +26,8 @@ type Fleet struct {
 	Findings  []*Finding
 	Omitted   []Omitted
 	Silenced  []*Finding
+	// Dormant has a Finding without a run for each silence that hides nothing on some of its hosts.
+	Dormant []*Finding
 	// Columns has each host in one of its groups.
 	Columns []*Column
 	Jobs    []*JobLine
@@ -71,7 +73,9 @@ func (h *History) Fleet(ctx context.Context, group string) (*Fleet, error) {
 		return nil, err
 	}
 	f := *cached
-	f.Findings, f.Silenced, err = h.applyMarks(ctx, f.Findings, time.Now())
+	marks, err := h.db.Marks(ctx, time.Now())
+	f.Findings, f.Silenced = applyMarks(marks, f.Findings)
+	f.Dormant = f.dormantSilences(marks, group)
 	return &f, err
 }
 

@@ -81,7 +81,7 @@ func (h *History) AnyFinding(ctx context.Context, id string) (*Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range slices.Concat(fleet.Findings, fleet.Silenced) {
+	for _, f := range slices.Concat(fleet.Findings, fleet.Silences()) {
 		if f.contentID() == content {
 			return f, nil
 		}

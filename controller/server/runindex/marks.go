@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -126,10 +127,9 @@ func (h *History) Unmark(ctx context.Context, id int64) error {
 }
 
 // applyMarks splits findings into open and silenced ones. It does not modify them.
-func (h *History) applyMarks(ctx context.Context, findings []*Finding, now time.Time) (open, silenced []*Finding, err error) {
-	marks, err := h.db.Marks(ctx, now)
+func applyMarks(marks []model.Mark, findings []*Finding) (open, silenced []*Finding) {
 	if len(marks) == 0 {
-		return findings, nil, err
+		return findings, nil
 	}
 	open = []*Finding{}
 	for _, f := range findings {
@@ -163,8 +163,41 @@ func (h *History) applyMarks(ctx context.Context, findings []*Finding, now time.
 			open = append(open, &rest)
 		}
 	}
-	return open, silenced, nil
+	return open, silenced
 }
+
+// dormantSilences returns Fleet.Dormant. A silence outlasts its finding, and hides the next one of
+// its task. Users could neither see nor end it in between if it were listed only with a finding.
+func (f *Fleet) dormantSilences(marks []model.Mark, group string) (dormant []*Finding) {
+	if len(marks) == 0 {
+		return nil
+	}
+	hidden := map[int64][]string{} // by mark
+	for _, s := range f.Silenced {
+		hidden[s.Mark.ID] = append(hidden[s.Mark.ID], s.Hosts...)
+	}
+	owners := map[string]model.Owner{}
+	for _, j := range f.outOfSync.jobs {
+		owners[j.Name] = j.Owner
+	}
+	inFleet := setOf(slices.Collect(maps.Values(f.hosts)))
+
+	for _, m := range marks {
+		owner, isVisible := owners[m.Key.Job]
+		if m.Until.IsZero() || (!isVisible && m.Key.Job != "") {
+			continue
+		}
+		isHidden := setOf(hidden[m.ID])
+		m.Key.Hosts = slices.DeleteFunc(slices.Clone(m.Key.Hosts), func(host string) bool { return isHidden[host] || !inFleet[host] })
+		if k := m.Key; len(k.Hosts) > 0 {
+			dormant = append(dormant, &Finding{State: k.State, Job: k.Job, Task: k.Task, Since: m.At, Hosts: k.Hosts, Group: group, Mark: &m, Owner: owner, Dormant: true})
+		}
+	}
+	return dormant
+}
+
+// Silences returns the silenced findings, followed by the dormant silences.
+func (f *Fleet) Silences() []*Finding { return slices.Concat(f.Silenced, f.Dormant) }
 
 // Quiet reports whether a run has problems and all of them are silenced. Pending changes and new
 // hosts are not problems.

@@ -82,5 +82,8 @@ func TestMarksAcknowledgeAndSilence(t *testing.T) {
 	fleet("the further host needs a look", func(f *runindex.Fleet) bool {
 		return len(f.Findings) == 1 && slices.Equal(f.Findings[0].Hosts, []string{"web3"}) && f.Open()["failing"] == 1
 	})
+	fleet("the silence is listed for the repaired host", func(f *runindex.Fleet) bool {
+		return len(f.Silenced) == 1 && len(f.Dormant) == 1 && slices.Equal(f.Dormant[0].Hosts, []string{"web2"}) && f.Dormant[0].Mark.ID == silence.ID
+	})
 	quiet(failing("web1"), time.Now().Add(2*time.Hour), false)
 }

@@ -52,6 +52,12 @@ func TestFindingCanBeSilenced(t *testing.T) {
 	look("All findings are silenced.")
 	post("/findings/2/end", nil, http.StatusSeeOther)
 	look("Acknowledged by ana")
+	look("even another one after a repair")
+
+	post("/findings", form, http.StatusSeeOther)
+	s.add(sample.Run{Begun: time.Now(), Hosts: sample.Names("web", 3), Tasks: []sample.Task{{Name: "Install <nginx>"}}})
+	s.history.ExpireFleet()
+	s.expect("/", "All hosts are in sync.", "1 finding silenced", "do not have the finding now", "End silence")
 }
 
 // TestPagesWarnOfLateSchedules: every page says that schedules are late.
