@@ -74,9 +74,28 @@ type PreviewError struct {
 	Keepable bool
 }
 
+// TextAfter is Text for a refusal. check is the run that made the prediction. If it is "", the
+// requester has seen only the request, and the text does not speak of a preview.
+func (m Mismatch) TextAfter(check string) string {
+	switch {
+	case check != "":
+	case m == MismatchProject:
+		return "The project has changed since the request was shown."
+	case m == MismatchRevisions:
+		return "The job's revisions or hosts have changed since the request was shown."
+	case m == MismatchValues:
+		return "The request was shown with other prompt values."
+	case m == MismatchOptions:
+		return "The request was shown with other options."
+	case m == MismatchHosts:
+		return "The request was shown with other hosts."
+	}
+	return m.Text()
+}
+
 // Error implements error.
 func (e *PreviewError) Error() string {
-	text := e.Mismatch.Text() + " Nothing was run. "
+	text := e.Mismatch.TextAfter(e.Check) + " Nothing was run. "
 	switch {
 	case e.Keepable:
 		return text + "Choose between the previewed revision and a new preview."

@@ -36,15 +36,20 @@ func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 			_, err = prompt.Value(text)
 		}
 		if err != nil {
-			return nil, promptError(name, err)
+			return nil, promptError(name, prompt, err)
 		}
 		answers[name] = prompt.Normalize(text)
 	}
 	return answers, nil
 }
 
-func promptError(name string, why any) error {
-	return model.AtField("prompt."+name, model.Errorf("%s: %s.", name, why))
+// promptError names a prompt by its label, which a form shows, and by its variable, which -e takes.
+func promptError(name string, prompt jobs.Prompt, why any) error {
+	subject := name
+	if prompt.Text != "" {
+		subject = prompt.Text + " (" + name + ")"
+	}
+	return model.AtField("prompt."+name, model.Errorf("%s: %s.", subject, why))
 }
 
 // AddPrompts adds the values of a job's prompts to its definition.
@@ -55,7 +60,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		answered := slices.Contains(o.SecretAnswers, name)
 		if prompt.DeclaredSecret() {
 			if prompt.Needed && !maySkipSecrets && !answered {
-				return promptError(name, "a value is required")
+				return promptError(name, prompt, "a value is required")
 			}
 			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
 			continue
@@ -77,7 +82,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		if v == nil || text != prompt.DefaultText() || prompt.Type == jobs.Multiselect || prompt.Type == jobs.Bool { // the default no is read as a string
 			var err error
 			if v, err = prompt.Value(text); err != nil {
-				return promptError(name, err)
+				return promptError(name, prompt, err)
 			}
 			variable = v
 			if len(prompt.Choices) == 0 { // the project wrote the choices
@@ -90,7 +95,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		}
 		shown, err := json.Marshal(Masked(name, v))
 		if err != nil {
-			return promptError(name, err)
+			return promptError(name, prompt, err)
 		}
 		d.ExtraVars[name], d.Prompts[name] = variable, model.PromptValue{Value: shown, Position: i + 1}
 	}
@@ -110,6 +115,8 @@ func PromptValues(s model.RunSpec) map[string]string {
 		text := string(p.Value)
 		var list []string
 		switch {
+		case p.Secret && p.Value == nil && out[name] == "" && !slices.Contains(s.Options.SecretAnswers, name):
+			text = "" // a mask would suggest that the hosts get a secret
 		case p.Secret:
 			text = record.Hidden
 		case strings.HasPrefix(text, `"`):

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 )
@@ -38,6 +39,11 @@ func (h *runHead) Actions() (a workActions) {
 		a.Rerun = "/runs/" + q.Options.Undo.Run + "/undo?from=" + h.ID
 	}
 	return a
+}
+
+// OffersUndo reports whether the run may have changed a host.
+func (h *runHead) OffersUndo() bool {
+	return !h.Check && h.State != record.StateNoHosts && (h.State != record.StateOK || h.Tab == "runchanges")
 }
 
 // requestActions returns those that the reader may take on a request without a run.
