@@ -53,7 +53,7 @@ var pageOperations = map[string]string{
 	"POST /jobs/{project}":                                   "sync-project",
 	"GET /jobs/{project}/{job}":                              "get-job list-job-inventory list-job-findings scan-job list-skipped-times list-requests list-job-watches",
 	"POST /jobs/{project}/{job}":                             "launch-job run-adhoc-command rerun apply-check remediate-finding",
-	"GET /jobs/{project}/{job}/rollback":                     "list-revisions",
+	"GET /jobs/{project}/{job}/rollback":                     "list-revisions preview-rollback",
 	"POST /jobs/{project}/{job}/rollback":                    "roll-back-job",
 	"POST /jobs/{project}/{job}/remediate":                   "remediate-finding",
 	"GET /jobs/{project}/{job}/remediate":                    "list-job-findings",

@@ -367,6 +367,28 @@ func TestRollbackAppliesTheRevisionThatWasShown(t *testing.T) {
 	s.expectFiles("after a commit while the rollback was queued", shown)
 }
 
+func TestRollbackInTheAPIIsBoundToItsPreview(t *testing.T) {
+	const route = "POST /jobs/git/site/rollback"
+	s := newPreviewSite(t)
+	release := func() map[string]string {
+		previewChanges["the playbook"](s, "git")
+		s.run("git/site", inStaging)
+		return s.takeFiles()
+	}
+	bound := func() string { return fmt.Sprintf(`{"shown": %q}`, s.must("ben", route+"/preview", "{}").Shown) }
+	release()
+	previous, outdated := release(), bound()
+	release()
+
+	last := s.lastRequest()
+	expectTexts(t, "the preview", s.send("ben", route+"/preview", `{"no_drain": true}`).Body, `"release":2`, `"replaces":[`, `"no_drain":true`)
+	if r := s.send("ben", route, outdated); r.Status != http.StatusConflict || s.lastRequest() != last {
+		t.Errorf("expected a conflict and no request after another release, got %d: %s", r.Status, r.Body)
+	}
+	s.ended(s.must("ben", route, bound()).ID)
+	s.expectFiles("with the present token", previous)
+}
+
 // TestRollbackFormFollowsTheDrainOfTheRelease: a rollback runs the playbooks of its release.
 func TestRollbackFormFollowsTheDrainOfTheRelease(t *testing.T) {
 	s := newPreviewSite(t)

@@ -81,7 +81,8 @@ type input struct {
 	Force   bool              `json:"force,omitempty"`
 	Prompts map[string]string `json:"answers,omitempty"`
 
-	PreviewedRevision bool `json:"previewed_revision,omitempty"`
+	Shown             *string `json:"shown,omitempty"`
+	PreviewedRevision bool    `json:"previewed_revision,omitempty"`
 }
 
 // act calls an operation that has no result, and prints a confirmation.

@@ -27,7 +27,7 @@ var FindingsCommand = &cli.Command{
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: "on json job group host status silenced", Summary: "list findings, the most severe first (the default)"},
 			{Name: "show", Args: "ID", Options: "on json", Summary: "show the error or diff of a finding, and what remediate would run"},
-			{Name: "remediate", Args: "ID", Options: "on json host check extra-vars ignore-windows reason", Summary: "request the finding's job on its hosts", Text: "Drifted hosts get the revision that was last applied to them, and new or pending ones the present revision. The whole job runs; preview it with --check. Hosts with different revisions need separate calls with --host. Prints the request, and does not wait for it."},
+			{Name: "remediate", Args: "ID", Options: "on json host check shown extra-vars ignore-windows reason", Summary: "request the finding's job on its hosts", Text: "Drifted hosts get the revision that was last applied to them, and new or pending ones the present revision. The whole job runs; preview it with --check. Hosts with different revisions need separate calls with --host. Prints the request, and does not wait for it."},
 			{Name: "acknowledge", Args: "ID", Options: "on json host reason", Summary: "show others that you handle a finding"},
 			{Name: "silence", Args: "ID", Options: "on json host reason for", Summary: "suppress the alerts of a finding for a time", Text: "Requires --for and --reason."},
 			{Name: "unmark", Args: "MARK", Options: "on json", Summary: "end an acknowledgment or a silence", Text: "MARK is the number in that column of the list."},
@@ -77,6 +77,7 @@ func (r *remedy) addTo(d *details) {
 	}
 	d.add("Remedy", someHosts(r.Hosts)+": "+cmp.Or(r.Refusal, what))
 	r.Preview.addTo(d)
+	d.add("Shown", r.Preview.Shown)
 }
 
 // cause returns the task and its error in one line. It leaves out a diff.
@@ -129,6 +130,7 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 		Silenced bool    `help:"List the silenced findings instead of the open ones."`
 		For      string  `placeholder:"DURATION" help:"The length of the silence, such as 90m or 2d."`
 		Check    bool    `short:"C" help:"Run in check mode."`
+		Shown    *string `placeholder:"TOKEN" help:"Run nothing unless the run is the remedy for which volant findings show printed this token."`
 	}
 	r, err := opt.start(p, &opt, args)
 	if err != nil {
@@ -141,6 +143,9 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 	case "show":
 		return printResult(ctx, r, http.MethodGet, path, nil, r.showFinding)
 	case "remediate":
+		if in.Shown = opt.Shown; opt.Shown != nil && *opt.Shown == "" { // as from an unset variable
+			return cli.UsageError("--shown is empty")
+		}
 		if err := opt.addTo(ctx, r, path, &in); err != nil {
 			return err
 		}

@@ -52,6 +52,13 @@ type Prediction struct {
 	Unfinished List[string] `json:"unfinished_hosts" doc:"The check ended before their last task"`
 }
 
+// RollbackPreview describes a rollback before it is requested. No check predicts a rollback.
+type RollbackPreview struct {
+	Shown    string         `json:"shown" doc:"The token that holds a rollback to this preview"`
+	Rollback model.Rollback `json:"rollback" doc:"The revision that it applies, and those that it rejects"`
+	Warnings List[string]   `json:"warnings"`
+}
+
 func previewOf(p *requests.Preview) *Preview {
 	out := &Preview{Shown: p.Shown, Content: p.Spec.Content, Missing: p.Missing, Message: p.Missing.Text()}
 	if found := p.Prediction; found != nil {
@@ -80,6 +87,7 @@ func (v *v2) previews() {
 			}
 			return v.preview(ctx, before.Project, before.Job, o)
 		})
+	respond(v, op("POST /jobs/{project}/{job}/rollback/preview", "preview-rollback", "Describe the rollback that roll-back-job would request"), v.previewRollback)
 	submit(v, "POST /runs/{run}/apply", "apply-check", "Request exactly the run that a check has previewed", v.apply)
 }
 
@@ -92,6 +100,21 @@ func (v *v2) preview(ctx context.Context, project, job string, o model.Options) 
 		return nil, p.Invalid
 	}
 	return previewOf(p), nil
+}
+
+func (v *v2) previewRollback(ctx context.Context, in *JobBody[RollbackInput]) (*RollbackPreview, error) {
+	rollbacks := v.Services.Requests.Rollbacks()
+	s, err := rollbacks.RollbackSpec(ctx, in.Project, in.Job, in.Body.To)
+	if err != nil {
+		return nil, err
+	}
+	in.Body.options().AddTo(s.Options.Rollback)
+	p, err := rollbacks.Preview(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	warnings, err := rollbacks.RollbackWarnings(ctx, s)
+	return &RollbackPreview{Shown: p.Shown, Rollback: *s.Options.Rollback, Warnings: warnings}, err
 }
 
 func (v *v2) apply(ctx context.Context, in *RunBody[Apply]) (*model.Request, error) {

@@ -37,6 +37,12 @@ type RollbackInput struct {
 
 	SkipUnreachable bool `json:"skip_unreachable,omitempty" doc:"Leave out hosts that cannot be reached. They get the revision when they return"`
 	NoDrain         bool `json:"no_drain,omitempty" doc:"Do not run the drain and undrain playbooks, so hosts change while they are in service"`
+
+	Shown string `json:"shown,omitempty" minLength:"1" maxLength:"200" doc:"The token from preview-rollback. If the rollback would differ from it, answer 409 and request nothing"`
+}
+
+func (b RollbackInput) options() requests.RollbackOptions {
+	return requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce, SkipUnreachable: b.SkipUnreachable, NoDrain: b.NoDrain, Shown: b.Shown}
 }
 
 // RevisionQuery is the input of list-revisions.
@@ -51,9 +57,7 @@ func (v *v2) revisions() {
 	listInOrder(v, op("GET /jobs/{project}/{job}/revisions", "list-revisions", "List the revisions of a job, and the hosts that run them"), v.listRevisions)
 	submit(v, "POST /jobs/{project}/{job}/rollback", "roll-back-job", "Request a rollback to an earlier release",
 		func(ctx context.Context, in *JobBody[RollbackInput]) (*model.Request, error) {
-			b := in.Body
-			o := requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce, SkipUnreachable: b.SkipUnreachable, NoDrain: b.NoDrain}
-			return v.Services.Requests.Rollbacks().RollBack(ctx, in.Project, in.Job, b.To, o, b.Reason)
+			return v.Services.Requests.Rollbacks().RollBack(ctx, in.Project, in.Job, in.Body.To, in.Body.options(), in.Body.Reason)
 		})
 }
 

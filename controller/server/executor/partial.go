@@ -38,9 +38,9 @@ func (e *Executor) PassPartial(ctx context.Context, s model.RunSpec, cmd *exec.C
 
 func partialKind(s model.RunSpec) jobenv.PartialKind {
 	switch {
-	case len(s.Options.Hosts) == 0, s.RepairsForUser(): // a user has chosen the hosts
+	case len(s.Options.Hosts) == 0:
 		return ""
-	case s.Options.Remediation != nil:
+	case s.Options.Remediation != nil: // also that of a user, who has asked only to remove drift
 		return jobenv.PartialRepair
 	case s.Requester.Kind == model.ByAlert:
 		return jobenv.PartialAlert

@@ -9,7 +9,7 @@ import (
 	"volant/internal/jobenv"
 )
 
-func TestOnlyRunsOnHostsThatTheServerChoseArePartial(t *testing.T) {
+func TestOnlyRepairsAndRunsOnHostsThatTheServerChoseArePartial(t *testing.T) {
 	some, repair := []string{"web2"}, &model.Remediation{}
 	for name, c := range map[string]struct {
 		by       model.RequesterKind
@@ -18,6 +18,7 @@ func TestOnlyRunsOnHostsThatTheServerChoseArePartial(t *testing.T) {
 		want     jobenv.PartialKind
 	}{
 		"repair":                {by: model.ByRemediation, options: model.Options{Hosts: some, Remediation: repair}, want: jobenv.PartialRepair},
+		"repair for a user":     {by: model.ByUser, options: model.Options{Hosts: some, Remediation: repair}, want: jobenv.PartialRepair},
 		"catch_up":              {by: model.BySchedule, options: model.Options{Hosts: some}, want: jobenv.PartialCatchUp},
 		"alert":                 {by: model.ByAlert, options: model.Options{Hosts: some}, want: jobenv.PartialAlert},
 		"converge.run_once":     {by: model.ByAlert, options: model.Options{Hosts: some}, converge: &model.Converge{RunOnce: true}},

@@ -37,6 +37,11 @@ type RollbackOptions struct {
 	Shown string
 }
 
+// AddTo sets the choices that a rollback stores.
+func (o RollbackOptions) AddTo(r *model.Rollback) {
+	r.RunOnce, r.SkipUnreachable, r.NoDrain = o.RunOnce, o.SkipUnreachable, o.NoDrain
+}
+
 // Preview returns the preview of a spec from RollbackSpec.
 func (rb Rollbacks) Preview(ctx context.Context, s model.RunSpec) (*Preview, error) {
 	q, err := rb.Derived().Draft(ctx, s)
@@ -57,9 +62,7 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 		return nil, err
 	}
 	s.Options.Force = o.Force
-	s.Options.Rollback.RunOnce = o.RunOnce
-	s.Options.Rollback.SkipUnreachable = o.SkipUnreachable
-	s.Options.Rollback.NoDrain = o.NoDrain
+	o.AddTo(s.Options.Rollback)
 
 	q, err := rb.NewRequest(s, auth.From(ctx))
 	if err != nil {
