@@ -82,7 +82,7 @@ func TestOnlyACompleteUndoReturnsToTheRunThatARepairRepeats(t *testing.T) {
 				for _, state := range c.undos {
 					run = r.undoes(run, state)
 				}
-				last, err := r.History.LastApplied(t.Context(), "infra/site", "web1", r.history().Hosts["web1"].Run, "")
+				last, err := r.History.JobRuns("infra/site").LastApplied(t.Context(), "web1", r.history().Hosts["web1"].Run, "")
 				must(t, err)
 				if last.Undone == c.repeats || (c.repeats && last.ID != released) {
 					t.Errorf("expected the run %s to be repeatable: %t, got %s, undone: %t", released, c.repeats, last.ID, last.Undone)

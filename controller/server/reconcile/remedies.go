@@ -42,6 +42,7 @@ type hostsOfJob struct {
 	*Service
 	project string
 	job     *jobs.Job
+	repairs *jobRepairs
 
 	history    revision.History
 	holds      map[string]*model.Hold
@@ -58,8 +59,9 @@ type draft struct{ revision, refusal string }
 
 func (rc *Service) hostsOfJob(ctx context.Context, project string, j *jobs.Job) (*hostsOfJob, error) {
 	h := &hostsOfJob{Service: rc, project: project, job: j, values: map[string]model.Options{}, drafts: map[string]draft{}}
+	h.repairs = rc.repairsOf(project, j.Name)
 	var historyErr, unresolvedErr error
-	h.history, historyErr = rc.History.Revisions(ctx, project, j.Name)
+	h.history, historyErr = h.repairs.revisions(ctx)
 	h.unresolved, unresolvedErr = rc.History.Unresolved(ctx, project+"/"+j.Name, rc.Now())
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	restore, restoreErr := rc.restoreOf(ctx, project, j.Name, h.history)
@@ -159,12 +161,11 @@ func (h *hostsOfJob) remedyOf(ctx context.Context, host, run string, values map[
 func (h *hostsOfJob) repairOn(ctx context.Context, host string) (model.RunSpec, error) {
 	d := h.history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Hold: h.holds[host]})
 	if why := cmp.Or(h.noRepair, d.Why); why != "" {
-		advice, err := h.Advise(ctx, h.project+"/"+h.job.Name, why)
-		return model.RunSpec{}, cmp.Or[error](err, model.UserError(advice))
+		return model.RunSpec{}, h.repairs.refusal(ctx, why)
 	}
 	finding := h.unresolved[host]
 	finding.Applied = d.Applied.Run
-	return h.repairOf(ctx, h.project, h.job.Name, host, finding, model.ByUser)
+	return h.repairs.repairOf(ctx, host, finding, model.ByUser)
 }
 
 // presentSpec returns the spec of the present revision with the variables of a run, or with the

@@ -44,13 +44,14 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 		return nil
 	}
 
+	repairs := rc.repairsOf(project, job)
 	for i, host := range d.Due {
 		added := len(spec.Options.Hosts)
 		if added == f.Rules.HostsAtATime || i-added == maxExamined {
 			break
 		}
 
-		s, err := rc.repairOf(ctx, project, job, host, f.Findings[host], model.ByRemediation)
+		s, err := repairs.repairOf(ctx, host, f.Findings[host], model.ByRemediation)
 		switch o := &spec.Options; {
 		case err != nil:
 			if err := block(err, host); err != nil {
@@ -75,30 +76,29 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 
 // repairOf returns the spec that repeats on a drifted host what was last applied there. If that is
 // not possible, the error has a refusal. by is who asks for the repair.
-func (rc *Service) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding, by model.RequesterKind) (s model.RunSpec, _ error) {
-	s = model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByRemediation)}
-	p, j, err := rc.CurrentJob(&model.Request{RunSpec: s})
+func (rc *jobRepairs) repairOf(ctx context.Context, host string, drift remediation.Finding, by model.RequesterKind) (s model.RunSpec, _ error) {
+	s = rc.empty
+	now, err := rc.present()
 	if err != nil {
 		return s, err
 	}
-	last, err := rc.History.LastApplied(ctx, s.FullName(), host, drift.Applied, drift.Run)
+	last, err := rc.runs.LastApplied(ctx, host, drift.Applied, drift.Run)
 	if err != nil {
 		return s, err
 	}
 
 	refuse := func(why string) (model.RunSpec, error) {
-		advice, err := rc.Advise(ctx, project+"/"+job, why+". Run the job on this host to make remediation possible.")
-		return s, cmp.Or[error](err, model.UserError(advice))
+		return s, rc.refusal(ctx, why+". Run the job on this host to make remediation possible.")
 	}
 
 	// A check that found the host in sync can stand in for a run, but not in a job with a rollout,
 	// whose gates have not seen that commit.
 	onlyChecked := last != nil && last.Check && last.ID != drift.Applied
-	if last == nil || (onlyChecked && j.Rollout != nil) {
+	if last == nil || (onlyChecked && now.job.Rollout != nil) {
 		return refuse("No recorded run has applied the job here")
 	}
 
-	was, err := rc.DB.Request(ctx, last.Request)
+	was, err := rc.request(ctx, last.Request)
 	if err != nil {
 		return s, err
 	}
@@ -107,7 +107,7 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	}
 
 	if onlyChecked { // the host has no revision, so it is as if it caught up
-		history, err := rc.History.Revisions(ctx, project, job)
+		history, err := rc.revisions(ctx)
 		if d := history.Decide(revision.Facts{Trigger: revision.CatchUp, Newest: revision.ID(was.RunSpec)}); d.Why != "" || err != nil {
 			return s, cmp.Or[error](err, model.UserError(d.Why))
 		}
@@ -116,12 +116,11 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	if by == model.ByUser { // an acknowledgment only keeps the server from acting by itself
 		last.Claimed = false
 	}
-	content, _, _ := rc.Projects.Content(p) // reproduce reports an error
-	if why := unsafeToRepeat(last, was, drift, content); why != "" {
+	if why := unsafeToRepeat(last, was, drift, now.content); why != "" {
 		return refuse(why)
 	}
 
-	p, why := rc.Requests.Reproduce(ctx, was, p, j, lastRun)
+	p, why := rc.reproduce(ctx, was, now)
 	if why != "" {
 		return refuse(why)
 	}
@@ -240,8 +239,9 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 		return err
 	}
 
+	repairs := rc.repairsOf(q.Project, q.Job)
 	for _, host := range q.Options.Hosts {
-		s, err := rc.repairOf(ctx, q.Project, q.Job, host, f.Findings[host], model.ByRemediation)
+		s, err := repairs.repairOf(ctx, host, f.Findings[host], model.ByRemediation)
 		switch why := cmp.Or(f.Findings[host].Wait, model.Refusal(err)); {
 		case why != "":
 			return model.Errorf("%s: %s", host, why)

@@ -88,20 +88,15 @@ type Applied struct {
 	OtherVariables bool
 }
 
-// LastApplied returns the run that gave a host its revision of PROJECT/JOB, unless a later one may have
+// LastApplied returns the run that gave a host its revision, unless a later one may have
 // changed the host. A run that was undone completely has not. Without either, it returns the last
 // check that found the host in sync, or nil.
 // applied is revision.Applied.Run, and check is the host's latest check.
-func (h *History) LastApplied(ctx context.Context, job, host, applied, check string) (*Applied, error) {
-	id, err := h.db.JobID(ctx, job)
-	if id == 0 {
+func (h *JobRuns) LastApplied(ctx context.Context, host, applied, check string) (_ *Applied, err error) {
+	if err := h.load(ctx); err != nil || h.id == 0 {
 		return nil, err
 	}
-	reversals, err := h.db.ReversalsUntil(ctx, id, "~")
-	if err != nil {
-		return nil, err
-	}
-	reversals = slices.DeleteFunc(reversals, func(v model.Reversal) bool { return !slices.Contains(v.Hosts, host) })
+	id, reversals := h.id, h.reversals[host]
 	void := voidRuns(reversals)
 
 	a := &Applied{}
@@ -145,22 +140,22 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 		returnsToIt := a.ID == applied && void[v.Target] && v.Target > a.ID
 		return v.Run >= a.ID && !returnsToIt
 	})
-	was, err := h.db.Content(ctx, a.Inputs)
+	was, err := h.inputsOn(ctx, a.Inputs, host)
 	if err != nil {
 		return nil, err
 	}
 	if inSync != nil && inSync.ID > a.ID && inSync.Commit != a.Commit {
-		later, err := h.db.Content(ctx, inSync.Inputs)
+		later, err := h.inputsOn(ctx, inSync.Inputs, host)
 		a.Overtaken = hasOtherInput(was, later, host) && hasOtherInput(later, was, host)
 		if err != nil {
 			return nil, err
 		}
 	}
-	now, err := h.db.RunInputs(ctx, check)
+	now, err := h.inputsOfRunOn(ctx, check, host)
 	if err == nil && otherInputs(was, now, host)[digestLength] > 0 {
 		a.Behind = hasOtherInput(was, now, host) && hasOtherInput(now, was, host)
 		a.Ahead = hasOtherInput(was, now, host) && hasOtherInput(h.inputsInSync(ctx, check, now, host), was, host)
-		a.Claimed, err = markedSince(ctx, h.db.Reader, job, host, a.Started)
+		a.Claimed, err = markedSince(ctx, h.db.Reader, h.job, host, a.Started)
 	}
 	_, before, _ := strings.Cut(was[hostPrefix+host], " ")
 	_, after, _ := strings.Cut(now[hostPrefix+host], " ")
