@@ -67,7 +67,7 @@ func TestRemediateDoesNotRepeatAMigration(t *testing.T) {
 	s := newDriftSite(t, `    - {shell: "printf done > {{ out }}/migrated", run_once: true}`)
 	s.run("dir/site", `{"check": true}`)
 	q := s.ended(s.must("ben", "POST /findings/"+s.onlyFinding()+"/remediate", `{"hosts": ["web2"]}`).ID)
-	expectTexts(t, "the output", s.send("ben", "GET /runs/"+q.Run+"/output", "").Body, "A task with run_once")
+	expectTexts(t, "the run", s.send("ben", "GET /runs/"+q.Run, "").Body, "A task with run_once")
 	s.expectFiles("after the repair", map[string]string{"web2": "right"})
 
 	s.run("dir/site", `{"hosts": ["web2"]}`)
