@@ -38,7 +38,10 @@ func (p *runPages) spreadsheet(w http.ResponseWriter, r *http.Request) error {
 	}
 	q.Limit = exportedRows
 
-	header := strings.Fields("run begun seconds state title who machine commit check ok changed failed unreachable error incomplete not_run request reason")
+	header := []string{
+		"run", "begun", "seconds", "state", "title", "who", "machine", "commit", "check", "ok", "changed", "failed", "unreachable",
+		"error", "incomplete", "not_run", "request", "reason",
+	}
 	err := writeCSV(w, "runs.csv", header, func() (rows [][]string, _ error) {
 		keys, err := p.History.Index.WorkKeys(r.Context(), q)
 		if err != nil {
