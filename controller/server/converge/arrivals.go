@@ -129,7 +129,9 @@ func (d *decider) departs(c model.Convergence) bool {
 	}
 
 	// An undo may release an inventory file from before the commit that has added the host.
-	if !c.Enrolled && !announced && d.Listing.Static && d.History.HasNewerInventory(c.Host) {
+	_, hasRevision := d.History.Hosts[c.Host]
+	firstRunUndone := !hasRevision && d.Held[c.Host] != nil
+	if !c.Enrolled && !announced && d.Listing.Static && (firstRunUndone || d.History.HasNewerInventory(c.Host)) {
 		delete(d.State, c.Host)
 		return true
 	}
