@@ -106,8 +106,9 @@ func newAPISite(t *testing.T, changes ...func(*settings.Settings)) *apiSite {
 	address, server := started(t, o)
 	s.address, s.ana = address, apiCaller{s, administrator(t, address, server), ""}
 	s.token = apiCaller{s, http.DefaultClient, s.ana.call(201, "POST /account/tokens", `{"name": "CI", "scope": "admin", "days": 3}`).at("secret")}
+	// The third finding is that the inventory cannot be listed, since the program always fails.
 	testwait.Until(t, "three indexed runs and their findings", func() bool {
-		return s.ana.call(200, "GET /runs", "").all("status") == "failed succeeded changed" && s.ana.call(200, "GET /findings", "").all("status") == "drifted unknown"
+		return s.ana.call(200, "GET /runs", "").all("status") == "failed succeeded changed" && s.ana.call(200, "GET /findings", "").all("status") == "drifted unknown unknown"
 	})
 	return s
 }

@@ -48,7 +48,7 @@ func TestAPIReads(t *testing.T) {
 		{"/jobs?q=SITE.yml", "name", "site"},
 		{"/hosts?status=unknown", "name", "web10"},
 		{"/hosts/web1/packages", "name", "nginx"},
-		{"/findings", "status", "drifted unknown"},
+		{"/findings", "status", "drifted unknown unknown"},
 		{"/findings?host=web2", "hosts", `["web1","web2"]`},
 		{"/groups", "name", "web"},
 		{"/changes", "host_count", "3"},

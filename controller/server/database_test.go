@@ -34,14 +34,14 @@ func TestSQLiteIsNotMigratedUnderAnOlderServer(t *testing.T) {
 	}
 
 	// This takes back the last migration.
-	storetest.Exec(t, db, `DROP TABLE job_resources; CREATE TABLE leftovers (id BIGINT); DROP INDEX host_jobs_silent;
-		CREATE INDEX host_jobs_silent ON host_jobs (host); DELETE FROM goose_db_version WHERE version_id >= 57`)
-	for _, column := range []string{"found", "last", "applied", "events", "reasons", "departed"} {
-		storetest.Exec(t, db, "ALTER TABLE host_jobs DROP COLUMN "+column)
+	for _, index := range []string{"requests_parts", "runs_parts", "requests_work", "runs_work"} {
+		storetest.Exec(t, db, "DROP INDEX "+index)
 	}
-	for _, column := range []string{"cause", "cause_run", "cause_state"} {
-		storetest.Exec(t, db, "ALTER TABLE host_jobs ADD COLUMN "+column+" TEXT")
+	for _, table := range []string{"requests", "runs"} {
+		storetest.Exec(t, db, "DROP INDEX "+table+"_work_checks; DROP INDEX "+table+"_work_without_checks; ALTER TABLE "+table+" DROP COLUMN part_of")
 	}
+	storetest.Exec(t, db, `ALTER TABLE requests DROP COLUMN checked; ALTER TABLE requests DROP COLUMN empty_plan; ALTER TABLE pipelines DROP COLUMN duration;
+		ALTER TABLE schedule_pauses DROP COLUMN schedules; DELETE FROM goose_db_version WHERE version_id >= 60`)
 	check(t, db.Close())
 	_, serveErr := server.Open(t.Context(), o)
 	for name, err := range map[string]error{"serve": serveErr, "a command": command(), "reindex": server.Reindex(t.Context(), o.Dir, nil, nil, nil)} {

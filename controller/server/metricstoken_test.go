@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,9 @@ func (s *routeSite) scrape(token string, want ...string) string {
 	return text
 }
 
+// submissionKey matches the field that is random in each form.
+var submissionKey = regexp.MustCompile(`name="submission" value="\w+"`)
+
 func TestMetricsTokenReadsAllProjectsAndNothingElse(t *testing.T) {
 	s := newTeamSite(t)
 	s.fill()
@@ -43,7 +47,7 @@ func TestMetricsTokenReadsAllProjectsAndNothingElse(t *testing.T) {
 		switch top {
 		case "static", "login", "first", "invite", "oidc", "healthz", "metrics", "hooks":
 			wantStatus, want := s.send(route, "", "Authorization", "Basic cHJveHk=", "Content-Type", formType)
-			if status != wantStatus || text != want {
+			if status != wantStatus || submissionKey.ReplaceAllString(text, "") != submissionKey.ReplaceAllString(want, "") {
 				t.Errorf("%s: expected the anonymous response %d %.300q, got %d %.300q", route, wantStatus, want, status, text)
 			}
 		default:
