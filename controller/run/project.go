@@ -326,11 +326,11 @@ func (p *Project) Limit(subset, pattern string) error {
 	if len(found) > 0 || none || p.HostsComeAndGo() {
 		return nil
 	}
-	message := "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."
+	noTarget := &usererr.Error{Msg: "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."}
 	if s := p.Selection; s.LimitText != "" { // a page shows the error without the warnings before it
-		message = strings.TrimSpace(message + " " + cmp.Or(s.UnmatchedNote(), s.HeldNote()))
+		noTarget.Help = cmp.Or(s.UnmatchedNote(), s.HeldNote())
 	}
-	return &usererr.Error{Msg: message}
+	return noTarget
 }
 
 // rollsBack reports whether the run is a rollback or its plan: see jobenv.RollbackGuard.
