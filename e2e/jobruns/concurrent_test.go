@@ -161,7 +161,7 @@ func TestApproversAreNotified(t *testing.T) {
 	}
 	f.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}, "reason": {"new kernel"}, "prompt.tag": {"a"}, "prompt.pin": {"hunter22"}})
 	expect("approval", "Requested by: ana", "Reason: new kernel", "Hosts: h1, h2\n", "Prompt tag: a", "Expires: ")
-	f.says("/requests/1", "h1, h2<", "The job has no check run.")
+	f.says("/requests/1", "h1, h2<", "No check has previewed this run.")
 	f.post("ben", "/requests/1/reject", url.Values{"reason": {"not today"}})
 	expect("rejected", "Rejected by ben. not today")
 	f.says("/requests/1", "not today")

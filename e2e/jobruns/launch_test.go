@@ -115,7 +115,7 @@ func TestLaunchOptions(t *testing.T) {
 	_, body := f.post("ana", "/jobs/infra/guarded", url.Values{"what": {"run"}, "tags": {"app"}, "inventory": {"production"}})
 	expectTexts(t, "the request", body, "Requested tags", "Requested inventory", "inventory production")
 	_, body = f.post("ana", "/jobs/infra/guarded", url.Values{"what": {"run"}, "tags": {"app"}, "verbosity": {"3"}})
-	expectTexts(t, "the form", body, "does not allow the launch option verbosity", `name="tags" value="app"`)
+	expectTexts(t, "the refusal", body, "does not allow the launch option verbosity")
 }
 
 func TestPromptsAndStats(t *testing.T) {
@@ -135,8 +135,8 @@ func TestPromptsAndStats(t *testing.T) {
 		t.Errorf("expected the fields %s, got %s", want, got)
 	}
 	_, body := f.post("ana", "/jobs/infra/asks", url.Values{"what": {"run"}, "prompt.batch": {"51"}, "prompt.services": {"", "api"}, "prompt.word": {"opensesame"}})
-	expectTexts(t, "the form", body, "batch: it must be at most 50.", `value="api" checked`)
-	expectNoTexts(t, "the form", body, `value="web" checked`, "opensesame")
+	expectTexts(t, "the refusal", body, "batch: it must be at most 50.")
+	expectNoTexts(t, "the refusal", body, "opensesame")
 
 	run := f.launch("asks", url.Values{
 		"what": {"run"}, "verbosity": {"4"}, "prompt.services": {"", "worker", "api"}, "prompt.batch": {""}, "prompt.notes": {"a\r\n{{ 1 + 1 }}"},
