@@ -212,6 +212,23 @@ func TestUserChoosesThePreviewedRevision(t *testing.T) {
 	}
 }
 
+func TestCheckOfANewerCommitDoesNotReplaceTheOneToApply(t *testing.T) {
+	s := newPreviewSite(t)
+	s.state.choices = "production, staging"
+	s.writeProject("git")
+	check, shown := s.run("git/site", checkInStaging), s.state.filesFor(s.state.hosts)
+	previewChanges["the playbook"](s, "git")
+	s.run("git/site", checkInStaging)
+
+	f := s.launchForm("/runs/" + check + "/again/all")
+	expectTexts(t, "the form", f.page, "The project has changed")
+	expectNoTexts(t, "the form", f.page, `value="run"`)
+	s.press(s.formOf(s.press(f, "previewed"), `name="what"`), "run")
+	s.ended(s.lastRequest())
+	s.expectFiles("git/site", shown)
+	expectTexts(t, "the audit log", s.send("ana", "GET /audit-log", "").Body, ": commit ")
+}
+
 // TestPreviewedRunUsesTheDirectoryItself has the tasks that would have another effect in a copy.
 func TestPreviewedRunUsesTheDirectoryItself(t *testing.T) {
 	s := newPreviewSite(t)

@@ -53,12 +53,18 @@ func (p *jobPages) addPreview(ctx context.Context, page *jobPage) error {
 
 	page.Preview.Dropped = dropUnknownAnswers(page)
 	o, previews := page.options(), p.Services.Requests.Previews()
+	o.Binding.Check = page.Preview.Check
 	preview, err := previews.OfOptions(ctx, page.Project, page.Job.Name, o)
-	if err == nil && preview.Prediction == nil && page.Preview.Check != "" { // that check has a better reason
-		o.Binding.Check = page.Preview.Check
-		preview, err = previews.OfOptions(ctx, page.Project, page.Job.Name, o)
-	}
 	page.Preview.Preview = preview
+
+	// Another user's check of a newer commit must not replace the one that the reader has seen.
+	if err != nil || page.Preview.Check == "" || preview.Prediction != nil || page.Preview.Outdated() {
+		return err
+	}
+	other, err := previews.OfOptions(ctx, page.Project, page.Job.Name, page.options())
+	if err == nil && other.Prediction != nil {
+		page.Preview.Preview = other
+	}
 	return err
 }
 
