@@ -108,8 +108,12 @@ type Mark struct {
 
 // Entry returns the audit log's entry for the mark.
 func (m *Mark) Entry() (action, detail string) {
-	if m.Until.IsZero() {
-		return "finding taken", m.Reason
+	detail = "on " + HostList(m.Key.Hosts)
+	if m.Reason != "" {
+		detail += ": " + m.Reason
 	}
-	return "finding silenced", "until " + m.Until.Format("2 January 2006 15:04") + ": " + m.Reason
+	if m.Until.IsZero() {
+		return "finding taken", detail
+	}
+	return "finding silenced", "until " + m.Until.Format("2 January 2006 15:04") + ", " + detail
 }

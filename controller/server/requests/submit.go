@@ -205,6 +205,9 @@ func AuditDetail(q *model.Request) string {
 		parts = append(parts, "on "+q.Options.Where())
 	}
 	parts = append(parts, strings.Join(q.Options.Launch(), ", "))
+	if (q.Options.KeepsPreviewed() || q.Options.Remediation != nil) && q.Content.Commit != "" { // it may not be the newest
+		parts = append(parts, "commit "+model.ShortCommit(q.Content.Commit))
+	}
 	if q.Options.Check {
 		parts = append(parts, "check mode")
 	}
