@@ -47,8 +47,8 @@ type formSite struct {
 	other   *Site // the second tab
 	gateway *gateway
 	repo    *gittest.Remote
-	direct  string // the server's own address
-	file    string // that the playbook writes
+	direct  string      // the server's own address
+	file    string      // that the playbook writes
 	ben     http.Client // has the session of an operator
 }
 
