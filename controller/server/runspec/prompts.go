@@ -115,8 +115,6 @@ func PromptValues(s model.RunSpec) map[string]string {
 		text := string(p.Value)
 		var list []string
 		switch {
-		case p.Secret && p.Value == nil && out[name] == "" && !slices.Contains(s.Options.SecretAnswers, name):
-			text = "" // a mask would suggest that the hosts get a secret
 		case p.Secret:
 			text = record.Hidden
 		case strings.HasPrefix(text, `"`):
