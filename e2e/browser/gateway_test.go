@@ -3,6 +3,7 @@ package browser
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -73,9 +74,7 @@ func (g *gateway) post(proxy http.Handler, w http.ResponseWriter, r *http.Reques
 		w.WriteHeader(statusLost)
 		return
 	}
-	for name, values := range answer.Header() {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), answer.Header())
 	w.WriteHeader(answer.Code)
 	_, _ = w.Write(answer.Body.Bytes()) // the browser has left the page
 }

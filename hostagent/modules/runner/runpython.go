@@ -141,7 +141,7 @@ func interpreter(p *wire.Python, pythonPath string) string {
 func internalArgs(henv *subtask.Env, t *wire.Task, args *value.Dict) *value.Dict {
 	full := args.Clone()
 	if t.Options.Dict != nil {
-		for k, v := range t.Options.Dict.All() {
+		for k, v := range t.Options.All() {
 			name, _ := value.Text(k)
 			if name == "async_dir" { // not a module's business
 				continue
