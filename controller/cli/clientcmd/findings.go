@@ -143,7 +143,8 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 	case "show":
 		return printResult(ctx, r, http.MethodGet, path, nil, r.showFinding)
 	case "remediate":
-		if in.Shown = opt.Shown; opt.Shown != nil && *opt.Shown == "" { // as from an unset variable
+		in.Shown = opt.Shown
+		if opt.Shown != nil && *opt.Shown == "" { // as from an unset variable
 			return cli.UsageError("--shown is empty")
 		}
 		if err := opt.addTo(ctx, r, path, &in); err != nil {

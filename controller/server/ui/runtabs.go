@@ -57,7 +57,7 @@ func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
 		tab.Stopped = report.Interrupted - len(tab.Stopping) - len(tab.Silent)
 		if report.End != nil {
 			tab.Error, tab.Stats = head.Paths.Text(report.Cause()), report.End.Stats
-			if shown := report.End.Shown; shown != nil && report.End.Error == model.NoTargetError {
+			if shown := report.End.Shown; shown != nil && head.State == record.StateNoHosts {
 				tab.Error += "\n" + shown.Help // it names the hosts
 			}
 		}
