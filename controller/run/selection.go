@@ -48,6 +48,10 @@ func (p *Project) explainLimit(limit string) error {
 	if err != nil {
 		return err
 	}
+	if s.Limit == "" && s.Text == "" { // splitting a limit compiles a large regular expression
+		p.Selection = record.Selection{}
+		return nil
+	}
 	inJob, err := p.matcher(s.JobLimit)
 	if err != nil {
 		return err
