@@ -25,8 +25,8 @@ class Project:
     title: str
     repository: str
     commit: str
-    old_commit: str
     variable: str
+    old_commit: str = ''
     collection: str = ''
     collection_directory: str = '.'
     roles: str = ''
@@ -69,14 +69,14 @@ class Project:
 
 
 def load_projects() -> dict[str, Project]:
-    """Returns all projects by name."""
+    """Returns all projects by name, or with CORE those that have an old commit."""
     projects = {}
     for file in sorted(Path(__file__).parent.glob('*/project.toml')):
         try:
             projects[file.parent.name] = Project(name=file.parent.name, **tomllib.loads(file.read_text()))
         except (TypeError, tomllib.TOMLDecodeError) as error:
             raise UsageError(f'{file}: {error}') from error
-    return projects
+    return {name: project for name, project in projects.items() if project.commit}
 
 
 def tasks(node: yaml.Node) -> Iterator[yaml.MappingNode]:

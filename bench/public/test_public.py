@@ -6,7 +6,7 @@ from pathlib import Path
 
 import yaml
 
-from bench.public import compare, plans, table
+from bench.public import compare, modules, plans, table
 from bench.public.project import UsageError, switch_off
 
 OUTPUT = 'TASK [a] ***\nok: [h1] => (item=1)\nskipping: [h1] => (item=2)\n\nPLAY RECAP ***\nh1   : ok=1    changed=0\n'
@@ -56,6 +56,20 @@ class Table(unittest.TestCase):
     def test_mitogen_fails_only_its_cell(self):
         self.assertEqual(row('first', volant=[run(1, 1)], pipelining=[run(9)], mitogen=[run(1, code=2, output='')]),
                          ('| p | first | 1 | 1.00 s | 1.00 s | 9.0 s | 9.0 | failed | - | met: programs +0% | equal |', True))
+
+
+class Modules(unittest.TestCase):
+    def test_medians_of_converged_passes_are_added(self) -> None:
+        profiles = {'a/volant.first': {'ufw': 50}, 'a/volant.second': {'ufw': 9, 'pamd': 2}, 'a/volant.second-2': {'ufw': 1, 'pamd': 2},
+                    'a/volant.second-3': {'ufw': 2, 'pamd': 2}, 'b/volant.second-1': {'ufw': 0.5}}
+        with tempfile.TemporaryDirectory() as out:
+            for stem, times in profiles.items():
+                items = [{'part': part, 'name': name, 'calls': 3, 'seconds': seconds}
+                         for name, seconds in times.items() for part in ('python_modules', 'programs')]
+                file = Path(out, f'{stem}.profile.json')
+                file.parent.mkdir(exist_ok=True)
+                file.write_text(json.dumps({'items': items}))
+            self.assertEqual(modules.table(Path(out))[2:], ['| ufw | 6 | 2.50 s | a, b |', '| pamd | 3 | 2.00 s | a |'])
 
 
 class Plans(unittest.TestCase):
