@@ -80,6 +80,36 @@ func TestOnlyACommitToTheRolledBackChangeCorrectsIt(t *testing.T) {
 	}
 }
 
+func TestOnlyACommitToTheRolledBackLinesCorrectsThem(t *testing.T) {
+	const good = "port: 80\nworkers: 4\n"
+	for name, c := range map[string]struct{ bad, unrelated, correction string }{
+		"changed": {"port: 0\nworkers: 4\n", "# web\nport: 0\nworkers: 8", "port: 81\nworkers: 8\n"},
+		"added":   {good + "tls: old\n", "port: 81\ntls: old\n", "port: 81\n"},
+		"removed": {"workers: 4\n", "workers: 8\n", "port: 80\nworkers: 8\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			storetest.Simulate(t, func(t *testing.T) {
+				r := newReleases(t)
+				r.push("", "play.yml", "- hosts: all", "motd", good, "inventory/hosts", "web1\nweb2\n")
+				r.run()
+				r.push("", "motd", c.bad)
+				r.run()
+				r.rollBack("")
+				r.record(r.running(), bothHosts, nil)
+
+				r.push("", "motd", c.unrelated)
+				if why := r.schedule(); !strings.Contains(why, "rolled it back") {
+					t.Fatalf("after an edit of other lines: expected the schedule to be refused, got %q", why)
+				}
+				r.push("", "motd", c.correction)
+				if why := r.schedule(); why != "" {
+					t.Errorf("expected the schedule to run after the correction, got %q", why)
+				}
+			})
+		})
+	}
+}
+
 func TestFailedRollbackReleasesOnlyForNewHosts(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r := newReleases(t)

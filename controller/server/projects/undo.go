@@ -2,12 +2,7 @@ package projects
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"filippo.io/age"
 
@@ -40,43 +35,4 @@ func (m *Manager) Restore(ctx context.Context, current *Project, commit string) 
 		return model.Errorf("The run's commit %.12s cannot be checked out: %s.", commit, printable(err.Error()))
 	}
 	return nil
-}
-
-// FilesDigest identifies the content of some files and directories of a project, by their names
-// in a run's record. If one belongs to an installed role or collection, the requirements count too.
-// Every server computes the same digest for a commit.
-func (m *Manager) FilesDigest(p *Project, names []string) (string, error) {
-	s, sum := m.state(p.Name), sha256.New()
-	w, installed := &walk{root: p.Path, visited: map[[2]uint64]bool{}}, false
-	versions := m.Branches(p) + m.Lock(p)
-	err := s.user.Do(func() error {
-		visit := func(name string) error {
-			if filepath.IsAbs(name) || !filepath.IsLocal(filepath.Join(p.Directory, name)) {
-				return nil
-			}
-			return w.visit(filepath.Clean(name))
-		}
-		for _, name := range names {
-			before := len(w.entries)
-			if err := visit(name); err != nil {
-				return err
-			}
-			installed = installed || len(w.entries) == before && (strings.HasPrefix(name, "roles/") || strings.HasPrefix(name, "ansible_collections/"))
-		}
-		if installed {
-			sum.Write([]byte(versions))
-			for _, name := range slices.Sorted(slices.Values(p.requirements)) {
-				if err := visit(name); err != nil {
-					return err
-				}
-			}
-		}
-		for _, e := range w.entries {
-			if e.mode.IsRegular() {
-				_, _ = fmt.Fprintf(sum, "%q %x\n", e.path, digestFile(filepath.Join(w.root, e.path), e.size)) // a hash never fails
-			}
-		}
-		return nil
-	})
-	return hex.EncodeToString(sum.Sum(nil)), err
 }

@@ -25,6 +25,8 @@ type jobParts struct {
 	variables bool // with the prompt values
 	selection bool // see selectionOf
 	files     []string
+	// before is the project without the change to the files. It is nil if that is unknown.
+	before *projects.Project
 }
 
 // RefuseReplaced returns a refusal if a spec still has a change that was rolled back. p is the
@@ -88,7 +90,7 @@ func (parts jobParts) describe() string {
 	if len(parts.files) == 0 || len(parts.files) > maxNamed {
 		return ""
 	}
-	return fmt.Sprintf(" (unchanged: %.200q)", parts.files)
+	return fmt.Sprintf(" (its lines are unchanged in %.200q)", parts.files)
 }
 
 // rolledBackParts returns the parts in which a revision that was rolled back differs from the
@@ -114,13 +116,13 @@ func (rb Rollbacks) rolledBackParts(ctx context.Context, s model.RunSpec, r *rev
 		return all, nil
 	}
 
-	change := jobParts{variables: !hasVariablesOf(release.RunSpec, r), selection: selectionOf(good, s.Job) != selectionOf(bad, s.Job)}
+	change := jobParts{before: good, variables: !hasVariablesOf(release.RunSpec, r), selection: selectionOf(good, s.Job) != selectionOf(bad, s.Job)}
 	change.files = slices.DeleteFunc(slices.Clone(files), func(name string) bool { return rb.sameFiles(good, bad, name) })
 	switch {
 	case change.variables || change.selection || len(change.files) > 0:
 		return change, nil
 	case !rb.sameFiles(good, bad, ansibleConfig): // all jobs share it, so it counts only if nothing else differs
-		return jobParts{files: []string{ansibleConfig}}, nil
+		return jobParts{before: good, files: []string{ansibleConfig}}, nil
 	}
 	return all, nil
 }
@@ -177,7 +179,38 @@ func (rb Rollbacks) sharesParts(ctx context.Context, s model.RunSpec, p *project
 	if parts.selection && selectionOf(then, s.Job) != selectionOf(p, s.Job) {
 		return false
 	}
-	return rb.sameFiles(then, p, parts.files...)
+	return rb.keepsEdit(parts.before, then, p, parts.files)
+}
+
+// keepsEdit reports whether a project still has the edit of some files that led from good to bad:
+// it has all lines that were added, and none that were removed. Otherwise a change of another
+// variable in group_vars/all.yml would bring a rejected value back. If the lines do not show the
+// edit, as when good is nil or they have only moved, any change of the files ends it.
+func (rb Rollbacks) keepsEdit(good, bad, p *projects.Project, files []string) bool {
+	if rb.sameFiles(bad, p, files...) {
+		return true
+	}
+	if good == nil {
+		return false
+	}
+
+	before, beforeErr := rb.Projects.FilesLines(good, files)
+	after, afterErr := rb.Projects.FilesLines(bad, files)
+	now, err := rb.Projects.FilesLines(p, files)
+	if errors.Join(beforeErr, afterErr, err) != nil || maps.Equal(before, after) {
+		return false
+	}
+	for line, count := range after {
+		if count > before[line] && now[line] < count {
+			return false
+		}
+	}
+	for line, count := range before {
+		if count > after[line] && now[line] > after[line] {
+			return false
+		}
+	}
+	return true
 }
 
 // projectWith returns the project of a spec with another content, or nil if its commit is gone.

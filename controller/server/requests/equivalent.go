@@ -116,7 +116,7 @@ func (rb Rollbacks) KeepsUndoneChange(ctx context.Context, p *projects.Project, 
 
 	changedFiles := slices.DeleteFunc(slices.Clone(files), func(name string) bool { return rb.sameFiles(good, bad, name) })
 	if definition := definitionOf(bad, s.Job); definition != definitionOf(good, s.Job) {
-		return definition == definitionOf(p, s.Job) && rb.sameFiles(bad, p, changedFiles...), nil
+		return definition == definitionOf(p, s.Job) && rb.keepsEdit(good, bad, p, changedFiles), nil
 	}
-	return len(changedFiles) > 0 && rb.sameFiles(bad, p, changedFiles...), nil
+	return len(changedFiles) > 0 && rb.keepsEdit(good, bad, p, changedFiles), nil
 }
