@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"encoding/binary"
@@ -71,11 +72,11 @@ type mux struct {
 
 	mu       sync.Mutex // guards what follows, and the streams
 	streams  map[uint32]*muxStream
-	pending  []*muxStream // not accepted yet
-	last     uint32       // number of the newest stream
-	received uint64       // frames
-	queue    []byte       // frames to send
-	waiting  []*muxStream // for room in the queue, in turn
+	pending  []*muxStream  // not accepted yet
+	last     uint32        // number of the newest stream
+	received uint64        // frames
+	queue    *bytes.Buffer // frames to send; nil if there are none
+	waiting  []*muxStream  // for room in the queue, in turn
 	flushing bool
 	linger   *time.Timer // closes rw if the last frames do not get out
 }
@@ -166,13 +167,28 @@ func (m *mux) send(kind byte, stream uint32, n int, data []byte) {
 	if m.ctx.Err() != nil {
 		return
 	}
-	if len(m.queue) > muxBacklog {
+	if m.queued() > muxBacklog {
 		m.end(closedHere("the peer is not reading"))
 		return
 	}
-	m.queue = binary.BigEndian.AppendUint32(append(m.queue, kind), stream)
-	m.queue = append(binary.BigEndian.AppendUint32(m.queue, uint32(n)), data...)
+	if m.queue == nil {
+		m.queue = queues.Get().(*bytes.Buffer)
+	}
+	head := binary.BigEndian.AppendUint32(append(m.queue.AvailableBuffer(), kind), stream)
+	m.queue.Write(binary.BigEndian.AppendUint32(head, uint32(n)))
+	m.queue.Write(data)
 	m.startFlush()
+}
+
+// queues holds the buffers of all idle muxes, which would otherwise allocate one for each write.
+var queues = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// queued returns the number of bytes to send. mu is held.
+func (m *mux) queued() int {
+	if m.queue == nil {
+		return 0
+	}
+	return m.queue.Len()
 }
 
 func (m *mux) startFlush() {
@@ -184,18 +200,18 @@ func (m *mux) startFlush() {
 
 // flush writes the queue. Frames that are queued meanwhile go out together.
 func (m *mux) flush() {
-	var spare []byte
 	m.mu.Lock()
-	for len(m.queue) > 0 {
+	for m.queue != nil {
 		frames := m.queue
-		m.queue = spare[:0]
+		m.queue = nil
 		m.wakeWriter()
 		m.mu.Unlock()
-		m.write(frames)
+		m.write(frames.Bytes())
+		frames.Reset()
+		queues.Put(frames)
 		m.mu.Lock()
-		spare = frames
 	}
-	m.flushing, m.queue = false, nil
+	m.flushing = false
 	closing := m.linger != nil && m.linger.Stop()
 	m.mu.Unlock()
 	if closing {
@@ -218,7 +234,7 @@ func (m *mux) write(frames []byte) {
 // wakeWriter lets the next waiting stream write, if there is room. That stream wakes the one
 // after it. mu is held.
 func (m *mux) wakeWriter() {
-	for len(m.waiting) > 0 && len(m.queue) < muxQueue {
+	for len(m.waiting) > 0 && m.queued() < muxQueue {
 		s := m.waiting[0]
 		m.waiting[0], m.waiting = nil, m.waiting[1:]
 		s.inLine = false

@@ -250,15 +250,15 @@ func (x *muxModel) checkBounds() {
 	m := x.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.opt.Accept > 0 && max(len(m.streams), len(m.pending)) > m.opt.Accept || len(m.queue) > muxBacklog+muxHead+muxData {
-		x.t.Errorf("%d streams, %d pending and %d bytes queued, want all within their limits", len(m.streams), len(m.pending), len(m.queue))
+	if (m.opt.Accept > 0 && max(len(m.streams), len(m.pending)) > m.opt.Accept) || m.queued() > muxBacklog+muxHead+muxData {
+		x.t.Errorf("%d streams, %d pending and %d bytes queued, want all within their limits", len(m.streams), len(m.pending), m.queued())
 	}
 	for id, s := range m.streams {
 		if len(s.unread) > s.window || s.window > fuzzWindow {
 			x.t.Errorf("stream %d buffers %d bytes in a window of %d, want at most %d", id, len(s.unread), s.window, fuzzWindow)
 		}
-		if int(id) < len(x.streams) && x.streams[id].writing.Load() && s.credit > 0 && len(m.queue) < muxQueue {
-			x.t.Errorf("stream %d waits with a credit of %d and %d bytes queued, want it to write", id, s.credit, len(m.queue))
+		if int(id) < len(x.streams) && x.streams[id].writing.Load() && s.credit > 0 && m.queued() < muxQueue {
+			x.t.Errorf("stream %d waits with a credit of %d and %d bytes queued, want it to write", id, s.credit, m.queued())
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (s *muxStream) Write(p []byte) (written int, err error) {
 			return written, net.ErrClosed
 		case s.credit == 0, s.inLine:
 			s.changed.Wait()
-		case len(m.queue) >= muxQueue:
+		case m.queued() >= muxQueue:
 			s.inLine, m.waiting = true, append(m.waiting, s)
 		default:
 			n := min(len(p), s.credit, muxData)
