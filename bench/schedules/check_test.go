@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/e2e/harness"
@@ -53,7 +55,7 @@ func TestCheck(t *testing.T) {
 	b.server = harness.StartServer(t, serve)
 	client := harness.ServerLogin(t, &http.Client{Timeout: 5 * time.Minute}, b.server.URL+b.server.FirstLink(), "ana")
 
-	fmt.Println("check      hosts  current s  after the run s  server CPU s  server peak MiB  run CPU s")
+	fmt.Println("check      hosts  current s  after the run s  server CPU s  server peak MiB  run CPU s  pool CPU s")
 	b.measureCheck(client, "first", due, model.HostInSync)
 	b.measureCheck(client, "second", b.schedule(files, checkNotice), model.HostInSync)
 	b.measureCheck(client, "different", b.schedule(t.TempDir(), checkNotice), model.HostPending) // 24 tasks would change every host
@@ -78,6 +80,7 @@ func (b *bench) measureCheck(client *harness.ServerClient, name string, due time
 	proc := fmt.Sprint("/proc/", b.server.Process.Pid)
 	b.put(proc, "clear_refs", "5") // resets the peak memory
 	serverBefore, runsBefore := b.server.CPUTime()
+	poolBefore := b.poolCPUTime()
 
 	var page harness.ServerResponse
 	var shown struct{ Version uint64 }
@@ -113,6 +116,28 @@ func (b *bench) measureCheck(client *harness.ServerClient, name string, due time
 	if _, scanErr := fmt.Sscan(peak, &peakKiB); scanErr != nil {
 		t.Fatal(err, scanErr)
 	}
-	fmt.Printf("%-9s %6d %10.1f %16.1f %13.2f %16d %10.1f\n", name, *fleetOf, took.Seconds(), due.Add(took).Sub(time.UnixMilli(finished)).Seconds(),
-		(server - serverBefore).Seconds(), peakKiB>>10, (runs - runsBefore).Seconds())
+	fmt.Printf("%-9s %6d %10.1f %16.1f %13.2f %16d %10.1f %11.1f\n", name, *fleetOf, took.Seconds(), due.Add(took).Sub(time.UnixMilli(finished)).Seconds(),
+		(server - serverBefore).Seconds(), peakKiB>>10, (runs - runsBefore).Seconds(), (b.poolCPUTime() - poolBefore).Seconds())
+}
+
+// poolCPUTime returns the CPU time of the process that keeps the connections, or 0 if there is none.
+func (b *bench) poolCPUTime() time.Duration {
+	sockets, _ := filepath.Glob(filepath.Join(b.dir, "pool*.sock")) // the pattern is valid
+	if len(sockets) == 0 {
+		return 0
+	}
+	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer unix.Close(fd) //nolint:errcheck // nothing was written
+	if err := unix.Connect(fd, &unix.SockaddrUnix{Name: sockets[0]}); err != nil {
+		b.t.Fatal(err)
+	}
+	peer, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	own, _ := harness.CPUTime(b.t, int(peer.Pid))
+	return own
 }

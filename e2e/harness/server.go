@@ -125,11 +125,21 @@ func (s *Server) Wait() error {
 // CPUTime returns the CPU time of the server, and that of its runs that have ended.
 func (s *Server) CPUTime() (server, runs time.Duration) {
 	s.t.Helper()
-	stat := s.readFile(fmt.Sprintf("/proc/%d/stat", s.Process.Pid))
+	return CPUTime(s.t, s.Process.Pid)
+}
+
+// CPUTime returns the CPU time of a process, and that of its children that have ended.
+func CPUTime(t testing.TB, pid int) (own, children time.Duration) {
+	t.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stat := string(text)
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	var user, system, childUser, childSystem time.Duration
 	if _, err := fmt.Sscan(strings.Join(fields[11:15], " "), &user, &system, &childUser, &childSystem); err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
 	const tick = 10 * time.Millisecond
 	return (user + system) * tick, (childUser + childSystem) * tick
