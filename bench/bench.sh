@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # make bench NAME=name [VARIABLE=value...] runs one benchmark:
 #   runs       whole runs beside ansible-core with pipelining, on two systemd hosts (root; the default)
-#   all        runs, links, language, and the loops and small files of data (root, an hour; BEFORE=path/volant)
+#   survey     every command, API route and page at two sizes, beside ansible-core (root; ONLY=regexp BEFORE=survey.json VOLANT_BIN=dir)
+#   all        runs, links, survey, and the loops and small files of data (root, an hour; BEFORE=path/volant)
 #   readme     rewrites the README's chart and terminal session (root, an idle machine; RUNS=n)
 #   data       large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
 #   public     public projects beside ansible-core with pipelining and Mitogen on systemd hosts (root; CHECKOUTS=dir ONLY=names SIDES=names)
@@ -22,7 +23,6 @@
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
 #   latency    the latency targets of tests, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
-#   language   startup, 10,000 hosts, includes and lookups beside ansible-core (QUICK=1: only Volant in the slow cases)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 reference=$PWD/.cache/reference
@@ -30,7 +30,7 @@ reference=$PWD/.cache/reference
 prepare() { make --no-print-directory "$@"; }
 usage() { sed -n '/^set /q; s/^# //p' bench/bench.sh; }
 
-# shellcheck disable=SC2086 # HOSTS is a list, and QUICK may be empty
+# shellcheck disable=SC2086 # HOSTS is a list
 case ${1:-runs} in
 runs)
   prepare build reference
@@ -38,9 +38,10 @@ runs)
   ;;
 all)
   code=0
-  for name in runs links language data; do
+  for name in runs links data; do
     ONLY='loop|small' bench/bench.sh $name || code=1
   done
+  BEFORE='' bench/bench.sh survey || code=1
   exit $code
   ;;
 readme)
@@ -127,10 +128,10 @@ templates)
   prepare reference
   VOLANT_ANSIBLE_CORE=$reference go test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
   ;;
-language)
-  prepare build reference
-  bin/volant shims .cache/shims >/dev/null
-  VOLANT_ANSIBLE_CORE=$reference python3 bench/language.py .cache/shims "$reference/bin" ${QUICK-}
+survey)
+  [ -n "${VOLANT_BIN-}" ] || prepare native
+  prepare reference
+  bench/survey.sh
   ;;
 list) usage ;;
 *)
