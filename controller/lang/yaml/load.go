@@ -168,34 +168,6 @@ func (o *Options) documents(data []byte, all bool) (out []any, err error) {
 			err = scalarError{fmt.Sprint(r)}
 		}
 	}()
-	nodes := []*yamlv4.Node{composeCommon(string(data))}
-	if nodes[0] == nil {
-		if nodes, err = compose(data, all); err != nil {
-			return nil, err
-		}
-	}
-	for _, n := range nodes {
-		if n.Kind == yamlv4.DocumentNode {
-			if len(n.Content) == 0 {
-				out = append(out, nil)
-				continue
-			}
-			n = n.Content[0]
-		}
-		if err := checkAnchors(n); err != nil {
-			return nil, err
-		}
-		v, err := newConstructor(o).object(n)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, v)
-	}
-	return out, nil
-}
-
-// compose returns the nodes of the documents, as go-yaml reads them.
-func compose(data []byte, all bool) ([]*yamlv4.Node, error) {
 	loader, err := yamlv4.NewLoader(bytes.NewReader(data))
 	if err != nil {
 		return nil, err
@@ -205,7 +177,7 @@ func compose(data []byte, all bool) ([]*yamlv4.Node, error) {
 		n := new(yamlv4.Node)
 		err := loader.Load(n)
 		if errors.Is(err, io.EOF) {
-			return nodes, nil
+			break
 		}
 		if err != nil && !all {
 			var first *yamlv4.Node
@@ -227,6 +199,24 @@ func compose(data []byte, all bool) ([]*yamlv4.Node, error) {
 		}
 		nodes = append(nodes, n)
 	}
+	for _, n := range nodes {
+		if n.Kind == yamlv4.DocumentNode {
+			if len(n.Content) == 0 {
+				out = append(out, nil)
+				continue
+			}
+			n = n.Content[0]
+		}
+		if err := checkAnchors(n); err != nil {
+			return nil, err
+		}
+		v, err := newConstructor(o).object(n)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, v)
+	}
+	return out, nil
 }
 
 // checkAnchors refuses an anchor defined twice, as libyaml's composer does.
