@@ -4,7 +4,7 @@
 set -euo pipefail
 reference=$1 dir=$2 version=${COMMUNITY_VERSION:-12.3.0}
 shift 2
-collections=${*:-ansible/posix ansible/utils community/general containers/podman}
+collections=${*:-ansible/posix ansible/utils community/crypto community/general containers/podman}
 libraries=
 [ $# -gt 0 ] || libraries=" netaddr==1.3.0 jmespath==1.1.0"
 [ "$(cat "$dir/contents" 2>/dev/null)" != "$version $collections$libraries" ] || exit 0

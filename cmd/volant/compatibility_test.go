@@ -13,6 +13,7 @@ import (
 	"volant/controller/lang/template"
 	"volant/controller/run"
 	"volant/hostagent/modules"
+	"volant/hostagent/modules/unchanged"
 )
 
 // compatibilityText is written from the tables that the engine itself uses.
@@ -77,13 +78,14 @@ func nativeTable(w io.Writer) {
 	fmt.Fprint(w, "\n### Native modules\n\n")
 	fmt.Fprintf(w, "%s.\n\n", codes(slices.Sorted(maps.Keys(modules.Table))))
 	fmt.Fprint(w, "For [some arguments and hosts](../develop/native-modules.md), they fall back to Python. `--profile` gives the reason.\n")
+	fmt.Fprintf(w, "\nThese run natively only if there is nothing to change, and need Python 3.9 or newer on the host even then: %s.\n", codes(slices.Sorted(maps.Keys(unchanged.Table()))))
 	fmt.Fprint(w, "\nA native module replaces only the original module. One with the same name in `library/`, a role or another collection always runs in Python.\n"+
 		"The fallback happens before anything is changed, and the task returns the Python module's result.\n")
 }
 
 // coverageText is the generated part of docs/develop/native-modules.md.
 func coverageText(w io.Writer) {
-	for _, name := range slices.Sorted(maps.Keys(modules.Table)) {
+	for _, name := range slices.Sorted(maps.Keys(modules.Coverage)) {
 		c := modules.Coverage[name]
 		fmt.Fprintf(w, "- %s\n    - Native: %s.\n", code(name), c.Native)
 		if c.Back != "" {

@@ -170,7 +170,7 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 	t.Native, t.Python = true, &wire.Python{} // facts tell of Python without an ansible-core, too
 	if mod != nil {
 		t.Module = mod.Name
-		t.Native = mod.Builtin
+		t.Native = mod.Builtin || mod.NativeIfUnchanged
 		if t.Python, err = h.runner.opt.Modules.Python(mod); err != nil {
 			return nil, err
 		}

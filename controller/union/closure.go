@@ -59,7 +59,7 @@ func (u *Union) build(f *found, scope Scope) (*Module, error) {
 		b.once.Do(func() {
 			b.mod.from, made = b, true
 			b.err = u.buildModule(&b.mod, f, k.fqn, utils)
-			b.native = u.nativeMayStandIn(f)
+			b.native = u.nativeFor(f)
 		})
 		return b, made
 	}
@@ -71,7 +71,9 @@ func (u *Union) build(f *found, scope Scope) (*Module, error) {
 		return nil, b.err
 	}
 	m := b.mod
-	m.Builtin = (f.builtin || b.native) && (u.opt.Python == nil || !u.opt.Python(m.Short))
+	if u.opt.Python == nil || !u.opt.Python(m.Short) {
+		m.Builtin, m.NativeIfUnchanged = f.builtin || b.native == withChanges, b.native == whenUnchanged
+	}
 	return &m, nil
 }
 

@@ -5,28 +5,54 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"volant/controller/compat"
 )
 
-// nativeModules are the collections' modules that natives stand in for: from
-// the first version of the collection on and below the second, which are those
-// that are known to do the same.
-var nativeModules = map[string][2]string{
-	"ansible.posix.authorized_key": {"1.6.2", "2.3"},
-	"ansible.posix.mount":          {"1.6.2", "2.2"},
-	"ansible.posix.sysctl":         {"1.6.2", "2.3"},
+// nativeKind is how much of a collection's module a native module does.
+type nativeKind uint8
+
+const (
+	notNative     nativeKind = iota
+	whenUnchanged            // see hostagent/modules/unchanged
+	withChanges
+)
+
+// nativeModule is a collection's module that a native stands in for, from the version first on and below
+// end. Those versions are known to do the same.
+type nativeModule struct {
+	name, first, end string
+	kind             nativeKind
 }
 
-// nativeMayStandIn reports whether a found file is a collection's that
-// has a native, of a version we know.
-func (u *Union) nativeMayStandIn(f *found) bool {
-	known, ok := nativeModules[f.name]
-	if !ok {
-		return false
+var nativeModules = []nativeModule{
+	{"ansible.posix.authorized_key", "1.6.2", "2.3", withChanges},
+	{"ansible.posix.mount", "1.6.2", "2.2", withChanges},
+	{"ansible.posix.sysctl", "1.6.2", "2.3", withChanges},
+	{"community.crypto.openssh_keypair", "3.0", "3.8", whenUnchanged},
+	{"community.general.alternatives", "10.1", "14.2", whenUnchanged},
+	{"community.general.dpkg_divert", "10.0", "14.2", whenUnchanged},
+	{"community.general.ini_file", "10.7", "14.2", whenUnchanged},
+	{"community.general.locale_gen", "10.2", "14.2", whenUnchanged},
+	{"community.general.modprobe", "10.0", "14.2", whenUnchanged},
+	{"community.general.pam_limits", "10.0", "14.2", whenUnchanged},
+	{"community.general.pamd", "10.0", "14.2", whenUnchanged},
+	{"community.general.timezone", "10.0", "14.2", whenUnchanged},
+}
+
+// nativeFor returns notNative unless a found file is a collection's that has a native, of a version we know.
+func (u *Union) nativeFor(f *found) nativeKind {
+	i := slices.IndexFunc(nativeModules, func(m nativeModule) bool { return m.name == f.name })
+	if i < 0 || !u.isKnownVersion(f, nativeModules[i]) {
+		return notNative
 	}
+	return nativeModules[i].kind
+}
+
+func (u *Union) isKnownVersion(f *found, known nativeModule) bool {
 	m := collectionFQN.FindStringSubmatch(filepath.ToSlash(f.path))
 	if m == nil {
 		return false
@@ -35,7 +61,7 @@ func (u *Union) nativeMayStandIn(f *found) bool {
 	if f.name != parts[1]+"."+parts[2]+"."+parts[len(parts)-1] {
 		return false
 	}
-	return versionIn(filepath.Dir(filepath.Dir(filepath.Dir(f.path))), known[0], known[1]) && !u.importsDeprecated(f.path)
+	return versionIn(filepath.Dir(filepath.Dir(filepath.Dir(f.path))), known.first, known.end) && !u.importsDeprecated(f.path)
 }
 
 // importsDeprecated reports whether a module may import something that the installed ansible-core

@@ -3,6 +3,7 @@ package union
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -10,24 +11,32 @@ func TestNativeMayStandIn(t *testing.T) {
 	dir := t.TempDir()
 	root := filepath.Join(dir, "ansible_collections/ansible/posix")
 	path := filepath.Join(root, "plugins/modules/sysctl.py")
+	iniFile := filepath.Join(dir, "ansible_collections/community/general/plugins/modules/ini_file.py")
 	for _, c := range []struct {
 		name, file, version string
-		want                bool
+		want                nativeKind
 	}{
-		{"ansible.posix.sysctl", path, "2.1.0", true},
-		{"ansible.posix.sysctl", path, "1.6.2", true},
-		{"ansible.posix.sysctl", path, "1.5.4", false},
-		{"ansible.posix.sysctl", path, "2.3.0", false},
-		{"ansible.posix.sysctl", path, "3.0.0", false},
-		{"ansible.posix.sysctl", path, "2.x", false},
-		{"ansible.posix.sysctl", path, "", false},
-		{"ansible.posix.mount", filepath.Join(root, "plugins/modules/mount.py"), "2.1.0", true},
-		{"ansible.posix.mount", filepath.Join(root, "plugins/modules/mount.py"), "2.2.0", false},
-		{"ansible.posix.firewalld", filepath.Join(root, "plugins/modules/firewalld.py"), "2.1.0", false},
-		{"sysctl", path, "2.1.0", false},
-		{"ansible.posix.sysctl", filepath.Join(dir, "library/sysctl.py"), "2.1.0", false},
-		{"other.posix.sysctl", filepath.Join(dir, "ansible_collections/other/posix/plugins/modules/sysctl.py"), "2.1.0", false},
+		{"ansible.posix.sysctl", path, "2.1.0", withChanges},
+		{"ansible.posix.sysctl", path, "1.6.2", withChanges},
+		{"ansible.posix.sysctl", path, "1.5.4", notNative},
+		{"ansible.posix.sysctl", path, "2.3.0", notNative},
+		{"ansible.posix.sysctl", path, "3.0.0", notNative},
+		{"ansible.posix.sysctl", path, "2.x", notNative},
+		{"ansible.posix.sysctl", path, "", notNative},
+		{"ansible.posix.mount", filepath.Join(root, "plugins/modules/mount.py"), "2.1.0", withChanges},
+		{"ansible.posix.mount", filepath.Join(root, "plugins/modules/mount.py"), "2.2.0", notNative},
+		{"ansible.posix.firewalld", filepath.Join(root, "plugins/modules/firewalld.py"), "2.1.0", notNative},
+		{"sysctl", path, "2.1.0", notNative},
+		{"ansible.posix.sysctl", filepath.Join(dir, "library/sysctl.py"), "2.1.0", notNative},
+		{"other.posix.sysctl", filepath.Join(dir, "ansible_collections/other/posix/plugins/modules/sysctl.py"), "2.1.0", notNative},
+		{"community.general.ini_file", iniFile, "10.6.0", notNative},
+		{"community.general.ini_file", iniFile, "11.4.2", whenUnchanged},
+		{"community.general.ini_file", iniFile, "14.2.0", notNative},
 	} {
+		root := filepath.Dir(filepath.Dir(filepath.Dir(c.file)))
+		if !strings.Contains(root, "ansible_collections") {
+			root = dir
+		}
 		if err := os.MkdirAll(root, 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +47,7 @@ func TestNativeMayStandIn(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := (&Union{}).nativeMayStandIn(&found{name: c.name, path: c.file}); got != c.want {
+		if got := (&Union{}).nativeFor(&found{name: c.name, path: c.file}); got != c.want {
 			t.Errorf("%s %s at %s: %v", c.name, c.version, c.file, got)
 		}
 	}

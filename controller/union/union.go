@@ -45,7 +45,7 @@ type buildKey struct {
 
 // built is the part of a Module that depends on files only.
 type built struct {
-	native bool // a native may stand in
+	native nativeKind
 	once   sync.Once
 	mod    Module
 	err    error

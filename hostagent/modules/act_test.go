@@ -266,7 +266,7 @@ func readAhead(t *testing.T, env *native.Env, module string, args *value.Dict) (
 	env.ReadOnly = true
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	res, err := Table[module](ctx, env, args.Clone())
+	res, err := Lookup(module)(ctx, env, args.Clone())
 	var h *native.HandBackError
 	if env.Refused || errors.As(err, &h) || errors.Is(err, native.ErrWouldAct) {
 		return nil, true

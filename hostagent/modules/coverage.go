@@ -96,4 +96,46 @@ var Coverage = map[string]struct{ Native, Back string }{
 	},
 	"user":     {"all but the fallback cases", "local; seuser; a key with a passphrase; users that are not in files; BusyBox"},
 	"wait_for": {"a port, a path, or only time", "search_regex; drained"},
+
+	// The modules of package unchanged.
+	"assemble": {
+		"a file that already consists of the fragments on the host, with ansible-core 2.19 or newer",
+		"all changes; attributes; a delimiter with a backslash; names that are not ASCII; unsupported patterns; FIPS mode",
+	},
+	"community.crypto.openssh_keypair": {
+		"an RSA, ECDSA or Ed25519 pair that is as requested, according to ssh-keygen, with community.crypto 3.0 to 3.7",
+		"all changes; absent; passphrase, private_key_format, attributes, the cryptography backend",
+	},
+	"community.general.alternatives": {
+		"a path that is already in the requested state, with community.general 10.1 to 14.1",
+		"all changes; family, subcommands; a group that does not exist; an update-alternatives other than dpkg's",
+	},
+	"community.general.dpkg_divert": {
+		"a diversion that is already present or absent, with community.general 10.0 to 14.1",
+		"all changes; a locale in which dpkg translates its messages; paths that are not ASCII; DPKG_ADMINDIR, DPKG_ROOT",
+	},
+	"community.general.ini_file": {
+		"options that already have their values, and absent options and sections, with community.general 10.7 to 14.1",
+		"all changes; section_has_values, attributes; a value with allow_no_value; present without an option; files that are missing or not plain text",
+	},
+	"community.general.locale_gen": {
+		"locales that are present, with community.general 10.2 to 14.1",
+		"all changes; absent; no /etc/locale.gen; a verbosity of 4 or more",
+	},
+	"community.general.modprobe": {
+		"a module that is already loaded, built in or absent, also with persistent, with community.general 10.0 to 14.1",
+		"all changes; configuration files that are not ASCII",
+	},
+	"community.general.pam_limits": {
+		"a limit that is already set, with community.general 10.0 to 14.1; unlike the Python module, it does not replace the file with a copy, so the modification time stays",
+		"all changes; backup; a file that is a link, is mounted, is not ASCII or has an invalid limit",
+	},
+	"community.general.pamd": {
+		"rules that are already in the requested state, with community.general 10.0 to 14.1",
+		"all changes; arguments in brackets; files that are not ASCII or have unusual lines",
+	},
+	"community.general.timezone": {
+		"a zone and clock that are already set, according to timedatectl, or the zone of a Debian host without it, with community.general 10.0 to 14.1",
+		"all changes; other hosts without systemd; another zone in /etc/timezone",
+	},
 }

@@ -134,7 +134,7 @@ func (d *differ) run(t *testing.T, inGo bool, module string, args *value.Dict, c
 	if inGo {
 		env := d.environment(module, check, tmp)
 		env.Describe = d.describe
-		res, err := Table[module](ctx, env, args)
+		res, err := Lookup(module)(ctx, env, args)
 		if h, ok := errors.AsType[*native.HandBackError](err); ok {
 			replay = h.Replay
 		}
@@ -195,7 +195,7 @@ func (d *differ) environment(module string, check bool, tmp string) *native.Env 
 // module must not have changed anything.
 func (d *differ) ahead(t *testing.T, what, module string, args *value.Dict, check bool, before []string) (compare func(res *value.Dict)) {
 	t.Helper()
-	if !ReadsFirst[module] {
+	if !ReadsAhead(module) {
 		return func(*value.Dict) {}
 	}
 	early, refused := readAhead(t, d.environment(module, check, t.TempDir()), module, args)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestUnknownOptionIsHandedBack(t *testing.T) {
-	for name, module := range Table {
+	for name, module := range allModules() {
 		if name == "raw" { // it is no module and has no options
 			continue
 		}

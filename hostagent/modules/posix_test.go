@@ -2,58 +2,21 @@ package modules
 
 import (
 	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"volant/controller/compat"
-	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
-	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
 	"volant/internal/testkit/testneed"
 )
 
-// posix is a differ for modules of ansible.posix, which is in ansible-core's
-// packages or in the collections path that VOLANT_TEST_COLLECTIONS names.
+// posix is a differ for modules of ansible.posix.
 func posix(t *testing.T, d *differ) *differ {
 	t.Helper()
 	if d.has(compat.LegacyImportsDeprecated) {
 		t.Skip("with this ansible-core, the controller runs these modules in Python")
 	}
-	root := ""
-	for _, dir := range []string{os.Getenv("VOLANT_TEST_COLLECTIONS"), filepath.Dir(d.core.Path)} {
-		if p := filepath.Join(dir, "ansible_collections/ansible/posix/plugins"); dir != "" && native.Exists(p) {
-			root = p
-			break
-		}
-	}
-	if root == "" {
-		t.Skip("no ansible.posix: set VOLANT_TEST_COLLECTIONS to a collections path")
-	}
-	d.source = func(t testing.TB, dir, module string) (string, string) {
-		t.Helper()
-		short := module[strings.LastIndexByte(module, '.')+1:]
-		for _, kind := range []string{"modules", "module_utils"} {
-			files, _ := filepath.Glob(filepath.Join(root, kind, "*.py"))
-			to := filepath.Join(dir, "ansible_collections/ansible/posix/plugins", kind)
-			if err := os.MkdirAll(to, 0o755); err != nil {
-				t.Fatal(err)
-			}
-			for _, f := range files {
-				b, err := os.ReadFile(f)
-				if err == nil {
-					err = os.WriteFile(filepath.Join(to, filepath.Base(f)), b, 0o644)
-				}
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-		_, _ = coretest.Source(t, dir, "none", "") // the package around it
-		return "ansible_collections/ansible/posix/plugins/modules/" + short + ".py", "ansible_collections.ansible.posix.plugins.modules." + short
-	}
-	return d
+	return collection(t, d, "ansible/posix")
 }
 
 func TestPosixSysctlIsThePythonModule(t *testing.T) {

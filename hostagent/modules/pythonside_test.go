@@ -1,11 +1,14 @@
 package modules
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/hostagent/python"
 	"volant/hostagent/python/coretest"
 )
@@ -71,4 +74,35 @@ func (d *differ) layOut(t *testing.T, module string) layout {
 	must(t, python.Join(d.py.base, dir))
 	d.laidOut[module] = l
 	return l
+}
+
+// collection has d run the modules of a collection such as "ansible/posix", which is in ansible-core's
+// packages or in the collections path that VOLANT_TEST_COLLECTIONS names.
+func collection(t *testing.T, d *differ, name string) *differ {
+	t.Helper()
+	plugins, root := "ansible_collections/"+name+"/plugins", ""
+	for _, dir := range []string{os.Getenv("VOLANT_TEST_COLLECTIONS"), filepath.Dir(d.core.Path)} {
+		if p := filepath.Join(dir, plugins); dir != "" && native.Exists(p) {
+			root = p
+			break
+		}
+	}
+	if root == "" {
+		t.Skipf("no collection %s: set VOLANT_TEST_COLLECTIONS to a collections path", name)
+	}
+	d.source = func(t testing.TB, dir, module string) (string, string) {
+		file := "modules/" + module[strings.LastIndexByte(module, '.')+1:]
+		source, err := os.ReadFile(filepath.Join(root, file+".py"))
+		to := filepath.Join(dir, plugins)
+		err = errors.Join(err,
+			os.CopyFS(filepath.Join(to, "module_utils"), os.DirFS(filepath.Join(root, "module_utils"))),
+			os.Mkdir(filepath.Join(to, "modules"), 0o755),
+			os.WriteFile(filepath.Join(to, file+".py"), source, 0o644))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = coretest.Source(t, dir, "none", "") // the package around it
+		return plugins + "/" + file + ".py", strings.ReplaceAll(plugins+"/"+file, "/", ".")
+	}
+	return d
 }

@@ -3,8 +3,8 @@
 // it changes anything. Until then it may hand back a task that it does not support, and the Python module
 // runs instead.
 //
-// Further modules are in the subpackages packages, services and fleetquery. All are written with package
-// native. Package runner runs them, and falls back to Python.
+// Further modules are in the subpackages packages, services, fleetquery and unchanged. All are written with
+// package native. Package runner runs them, and falls back to Python.
 package modules
 
 import (
@@ -13,12 +13,14 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/packages"
 	"volant/hostagent/modules/services"
+	"volant/hostagent/modules/unchanged"
 	"volant/hostagent/modules/versions"
 	"volant/internal/transaction"
 )
 
 // Table is every native module by the name of the module it stands in for: the
-// short one of ansible.builtin's, the full one of a collection's.
+// short one of ansible.builtin's, the full one of a collection's. It omits those of package
+// unchanged, which cannot do a module's work.
 var Table = map[string]native.Module{
 	"ansible.posix.authorized_key": native.Define(posixAuthorizedKey),
 	"ansible.posix.mount":          native.Define(posixMount, mountRules),
@@ -84,3 +86,14 @@ var ReadsFirst = map[string]bool{
 	"service_facts": true, "setup": true, "shell": true, "slurp": true, "stat": true, "systemd": true, "systemd_service": true,
 	"sysvinit": true, "unarchive": true, "user": true,
 }
+
+// Lookup returns the module of that name in Table or in package unchanged, or nil.
+func Lookup(name string) native.Module {
+	if module, ok := Table[name]; ok {
+		return module
+	}
+	return unchanged.Table()[name]
+}
+
+// ReadsAhead reports whether a module of Lookup may run ahead of its turn.
+func ReadsAhead(name string) bool { return ReadsFirst[name] || unchanged.Table()[name] != nil }

@@ -35,7 +35,7 @@ func watchLive(dir string, t *wire.Task) (note, stop func()) {
 		return func() {}, func() {}
 	}
 	mark := func(name string) { _ = os.WriteFile(filepath.Join(dir, name), nil, 0o600) } // fails once disarmed
-	program := !t.Native
+	program := !t.Native || strings.HasPrefix(t.Module, "community.")                    // their natives leave all changes to Python
 	switch t.Module[strings.LastIndexByte(t.Module, '.')+1:] {
 	case "command", "shell", "raw":
 		program = true

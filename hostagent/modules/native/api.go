@@ -95,6 +95,8 @@ type Env struct {
 	Facility string // of the host's log: "LOG_USER" when empty
 	LogInfo  string // what target_log_info puts before each line there
 
+	Verbosity int64 // the number of -v options
+
 	Now func() time.Time // nil: time.Now
 	// Output receives pieces of a command's output (stream 1 or 2) while it
 	// runs, Forked the process group of what was started. Both may be nil.

@@ -12,6 +12,7 @@ import (
 	"volant/controller/compat"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/unchanged"
 	"volant/hostagent/proc"
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
@@ -31,6 +32,11 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 	}()
 	_, inGo := modules.Table[builtin(t.Module)]
 	sent := t.Python != nil && t.Python.File != ""
+	if t.Native && unchanged.Table()[builtin(t.Module)] != nil {
+		if out, err := r.confirmUnchanged(ctx, henv, t, args, environ, found, &run); out != nil || err != nil {
+			return out, err
+		}
+	}
 	if inGo = inGo && t.Native; inGo {
 		start := r.startup(ctx, henv, t, environ, found)
 		usable := found
@@ -69,6 +75,20 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 		}
 	}
 	return out, err
+}
+
+// confirmUnchanged is runNative for a module of package unchanged. That runs only where its Python module
+// could: otherwise a task would succeed until the day on which it has something to change.
+func (r *runner) confirmUnchanged(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, back *pythonRun) (*wire.Outcome, error) {
+	if t.Python != nil && t.Python.File != "" && !found.inactive {
+		if start := r.startup(ctx, henv, t, environ, found); start.Why == "" && !start.Absent {
+			return r.runNative(ctx, henv, t, args, environ, found, start, back)
+		}
+	}
+	if t.Mode != wire.ModeRun {
+		return wouldAct(), nil
+	}
+	return nil, ctx.Err()
 }
 
 // startup tells whether the shell and the interpreter would add anything to the Python module that a
@@ -144,7 +164,7 @@ func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	if start.Why != "" && !start.Absent {
 		env.Warn("The module ran without its interpreter, although %s. ansible-core was not found on the controller; run `volant setup` to install it.", start.Why)
 	}
-	res, err := modules.Table[short](ctx, env, args.Clone())
+	res, err := modules.Lookup(short)(ctx, env, args.Clone())
 	var h *native.HandBackError
 	switch isBack := errors.As(err, &h); {
 	case env.Refused || isBack && env.ReadOnly: // whatever the module made of that
@@ -156,5 +176,5 @@ func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		return nil, err
 	}
 	res.Set("_ansible_parsed", true)
-	return &wire.Outcome{Result: wire.Dict{Dict: res}, Path: "native", ReadOnly: modules.ReadsFirst[short] && !env.Acted}, nil
+	return &wire.Outcome{Result: wire.Dict{Dict: res}, Path: "native", ReadOnly: modules.ReadsAhead(short) && !env.Acted}, nil
 }

@@ -167,7 +167,7 @@ func (r *runner) AllowsNative(ctx context.Context, henv *subtask.Env, t *wire.Ta
 // readsAhead reports whether a sub-task can run in another mode than ModeRun: by a native
 // module that decides by reading.
 func readsAhead(t *wire.Task) bool {
-	return t.Native && t.Async == 0 && modules.ReadsFirst[builtin(t.Module)]
+	return t.Native && t.Async == 0 && modules.ReadsAhead(builtin(t.Module))
 }
 
 func wouldAct() *wire.Outcome { return fault(wire.FaultWouldAct, native.ErrWouldAct.Error()) }
@@ -219,6 +219,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.
 	e.SpecialFS, _ = taskOption(t, "selinux_special_fs").(*value.List)
 	e.Facility, _ = value.Text(taskOption(t, "syslog_facility"))
 	e.LogInfo, _ = value.Text(taskOption(t, "target_log_info"))
+	e.Verbosity, _ = taskOption(t, "verbosity").(int64)
 	e.NoLog, e.Secrets, e.Censor = t.Quiet(), t.Secrets, censors(t)
 	e.OwnSession, e.SharesTerminal = t.Session == wire.SessionOwn, t.Session == wire.SessionShared
 	e.Invocation = taskOption(t, "inject_invocation") == true
