@@ -13,7 +13,6 @@ import (
 
 	"volant/actions"
 	"volant/controller/lang/template"
-	"volant/controller/lang/trust"
 	"volant/internal/fileio"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/shlex"
@@ -173,7 +172,7 @@ func textsOfArgs(r *actions.Run) *ownTexts {
 	for k, v := range r.Args.All() {
 		name, _ := value.Text(k)
 		if r.Marked(name) {
-			own.add(v, trust.Known, 0)
+			own.add(v, false, 0)
 		} else {
 			own.keep(v)
 		}

@@ -41,7 +41,7 @@ class Values:
 
         self.Encrypted, self._tags = EncryptedString, _tags
         sample = _tags.TrustedAsTemplate().tag("x")  # tag() takes several times as long as making its result
-        self._make_text, self._trust = type(sample)._instance_factory, sample._ansible_tags_mapping
+        self._text, self._make_text, self._trust = type(sample), type(sample)._instance_factory, sample._ansible_tags_mapping
 
     def trusted(self, text: str) -> Any:
         """Returns text that ansible-core may render."""
@@ -56,6 +56,10 @@ class Values:
 
     def is_trusted(self, text: str) -> bool:
         return bool(self._tags.TrustedAsTemplate.is_tagged_on(text)) if self.tagged else not isinstance(text, self._unsafe)
+
+    def is_only_trusted(self, v: Any) -> bool:
+        """Reports whether trusted made v, in a core with tags."""
+        return type(v) is self._text and v._ansible_tags_mapping is self._trust
 
     def origin(self, v: object) -> Any:
         """Returns where v was written, or None."""

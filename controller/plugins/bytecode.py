@@ -77,9 +77,13 @@ def imports_done() -> None:
     gc.enable()
 
 
-def boot(directory: str, source: str) -> None:
-    """Runs source, which calls imports_done. directory is that of the cache, in hexadecimal."""
+def use_cache(directory: str) -> None:
+    """Prepares for imports. directory is that of the cache, in hexadecimal."""
     gc.disable()
     cache = globals()["disk_cache"] = DiskCache(bytes.fromhex(directory))
     compile_through(cache)
-    exec(cache.compile(source, "<stdin>"), globals())
+
+
+def boot(source: str) -> None:
+    """Runs source, which calls imports_done."""
+    exec(globals()["disk_cache"].compile(source, "<stdin>"), globals())

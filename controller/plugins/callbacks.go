@@ -180,8 +180,8 @@ func (c *Callbacks) Close(ctx context.Context) {
 			ended = true
 		case <-interrupted:
 			interrupted = nil
-			_ = c.p.cmd.Process.Signal(syscall.SIGTERM) // some note that the run was interrupted
-			kill := time.AfterFunc(closeWithin, func() { _ = c.p.cmd.Process.Kill() })
+			c.p.signal(syscall.SIGTERM) // some note that the run was interrupted
+			kill := time.AfterFunc(closeWithin, func() { c.p.signal(syscall.SIGKILL) })
 			defer kill.Stop()
 		}
 	}

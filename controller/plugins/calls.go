@@ -53,7 +53,7 @@ func (h *Helper) viewOf(c *jinja.Context) (w *view, done func(), err error) {
 		return nil, nil, errors.New("a Python plugin was called outside of a task")
 	}
 	s, done := h.session(c.Ctx())
-	w = &view{s: s, out: out, c: c, sink: template.SinkOf(c.Data())}
+	w = &view{s: s, out: out, c: c, sink: template.SinkOf(c.Data()), keeps: !h.opt.NoFastPaths}
 	w.noteSecrets()
 	return w, done, nil
 }
@@ -81,11 +81,11 @@ func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *v
 	}
 	frame := value.DictOf("op", kind, "name", name, "args", args, "kwargs", kwargs)
 	frame.Update(more)
-	own := textsOf()
+	own := w.textsOf()
 	if untrusted = untrusted || c.Untrusted(); untrusted {
-		own = textsOf(pos...)
+		own = w.textsOf(pos...)
 		for _, v := range named.All() {
-			own.add(v, trust.Known, 0)
+			own.add(v, false, 0)
 		}
 	}
 	v, err := w.call(c.Ctx(), kind+" "+name, frame, own, w.answer)
@@ -99,8 +99,8 @@ func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *v
 	switch {
 	case w.s.tainted: // also by an earlier call, whose text the plugin may have kept
 		w.out.Taint()
-		for text := range w.own {
-			own.own[text] = struct{}{}
+		if w.own != nil {
+			own.further = append(own.further, w.own)
 		}
 		return own.relink(v), nil
 	case untrusted: // another part of the template read a host's

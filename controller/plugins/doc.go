@@ -19,6 +19,9 @@
 // when the host chose a file or command. Values are JSON; what
 // JSON lacks is an object {"~": KIND, "v": VALUE}. Frames are at most 64 MiB.
 //
+// A frame that starts with "#" and an ID of 8 bytes defines a large value, which later frames name
+// with the kind "kept" (kept.go). A fork of a warm process first sends "stand_in" (warm.go).
+//
 // The process of the callbacks is told of events (callbackevents.go) and does not
 // answer them; it says how many it is done with. It answers sync with the variables that
 // callbacks have set.

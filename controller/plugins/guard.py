@@ -117,7 +117,7 @@ class Guard(FileRules, CommandRules):
         with self.lock:
             while self.pending:
                 value, own, variable = self.pending[0]
-                own = set(own)
+                own = {text for item in own for text in (kept[item].parsed()['own'] if isinstance(item, int) else [item])}
                 others = set(strings(value)) - own - {''}
                 if variable is None:
                     self.mine.add(own)
@@ -193,6 +193,8 @@ class Guard(FileRules, CommandRules):
 
 
 def is_text(v):
+    if isinstance(v, dict) and v.get('~') == 'kept':
+        return is_text(kept[v['v']].parsed()['value'])
     return isinstance(v, str) or isinstance(v, dict) and v.get('~') in ('template', 'decrypted')
 
 

@@ -66,6 +66,8 @@ type Options struct {
 	CacheDir string
 	// Packages is the directory of Python's packages. A change there outdates the cache.
 	Packages string
+	// Warm keeps a Python with imported libraries between runs.
+	Warm Warm
 	// NoFastPaths gives every task a new worker, which loads its plugins by itself.
 	NoFastPaths bool
 	// Watch measures what is done without the context of a task; nil without --profile.
@@ -106,6 +108,8 @@ type Helper struct {
 	patience time.Duration
 
 	workers *workers
+	kept    keptList // the latest large values of the run
+	keptIDs atomic.Int64
 
 	nativeFlattened func() bool
 	preloading      atomic.Pointer[preloading] // the latest

@@ -17,6 +17,7 @@ import struct
 import sys
 import threading
 from collections import ChainMap
+from typing import Any
 
 MAX_FRAME = 64 << 20
 MAX_DEPTH = 200
@@ -64,10 +65,19 @@ class Channel:
         return data
 
     def receive(self):
-        (n,) = struct.unpack('>I', self._take(4))
-        if n > MAX_FRAME:
-            raise Gone()
-        return core.take_secrets(json.loads(self._take(n)))
+        while True:
+            (n,) = struct.unpack('>I', self._take(4))
+            if n > MAX_FRAME:
+                raise Gone()
+            data = self._take(n)
+            if not data.startswith(b'#'):
+                break
+            kept[int.from_bytes(data[1:9], 'big')] = Kept(data[9:])
+        frame = json.loads(data)
+        if '~keep_only' in frame:
+            for number in kept.keys() - frame.pop('~keep_only'):
+                del kept[number]
+        return core.take_secrets(frame)
 
     def send(self, frame):
         data = json.dumps(core.give_secrets(frame)).encode('ascii')
@@ -171,7 +181,7 @@ class Channel:
                         continue
                     lock = self.turn().take()
                     try:
-                        data = json.dumps(self.exchange(frame)).encode('ascii')
+                        data = json.dumps(self.exchange(dict(frame, relayed=True))).encode('ascii')
                     finally:
                         lock.release()
                     end.sendall(struct.pack('>I', len(data)) + data)
@@ -270,13 +280,14 @@ class LibraryZone(datetime.tzinfo):
         return self.name
 
 
-def decode(v):
+def decode(v: Any, first_ref: int = 0) -> Any:
+    """The value of JSON. The references in a kept value count from first_ref."""
     if isinstance(v, list):
-        return [decode(i) for i in v]
+        return [decode(i, first_ref) for i in v]
     if not isinstance(v, dict):
         return v if core.tagged or not isinstance(v, str) else core.literal(v)
     if '~' not in v:
-        return {k: decode(i) for k, i in v.items()}
+        return {k: decode(i, first_ref) for k, i in v.items()}
     kind, inner = v['~'], v.get('v')
     if kind == 'template':
         return trusted(inner)
@@ -298,16 +309,20 @@ def decode(v):
     if kind == 'timezone':
         return datetime.timezone(datetime.timedelta(seconds=inner))
     if kind == 'dict':
-        return {decode(k): decode(i) for k, i in inner}
+        return {decode(k, first_ref): decode(i, first_ref) for k, i in inner}
     if kind == 'tuple':
-        return tuple(decode(i) for i in inner)
+        return tuple(decode(i, first_ref) for i in inner)
     if kind == 'set':
         return set(decode(i) for i in inner)
     if kind == 'float':
         return float(inner)
     if kind == 'undefined':
         return core.undefined(inner, v.get('failed'))
-    if kind in ('ref', 'decrypted', 'hostvars', 'omit', 'task'):
+    if kind == 'kept':
+        return kept[inner].copy(v['first_ref'])
+    if kind == 'ref':
+        return of_task(kind, first_ref + inner, v)
+    if kind in ('decrypted', 'hostvars', 'omit', 'task'):
         return of_task(kind, inner, v)
     if kind == 'vault':
         return core.encrypted(inner)
@@ -406,6 +421,8 @@ class Helper:
             if self.action is not None and self.has_forked:  # or the workers of all hosts would each parse it
                 with contextlib.suppress(Exception, SystemExit):  # as above
                     command_options()
+            for value in kept.values():
+                value.prepare()
             self.has_forked = True
             sys.stdout.flush()
             gc.freeze()  # a collection in the worker would copy every page
@@ -805,23 +822,30 @@ def of_task(kind, inner, whole):
 def argument(encoded):
     """An argument of a plugin. A container that holds templates or markers is a lazy one."""
     v = decode(encoded)
-    if core.tagged and (type(v) is Ref or isinstance(v, (dict, list, tuple)) and pending(v)):
+    if core.tagged and isinstance(v, (Ref, dict, list, tuple)) and pending(encoded):
         return core.current_templar().template(v)
     return v
 
 
-def pending(v):
-    for e in v.values() if isinstance(v, dict) else v:
-        if isinstance(e, (Ref, Undefined)) or isinstance(e, (dict, list, tuple)) and pending(e):
-            return True
-    return False
+def pending(encoded):
+    """Whether a value that has been decoded holds references or markers."""
+    if not isinstance(encoded, dict):
+        return isinstance(encoded, list) and any(map(pending, encoded))
+    kind = encoded.get('~')
+    if kind is None:
+        return any(map(pending, encoded.values()))
+    if kind == 'kept':
+        return kept[encoded['v']].lazy
+    return kind in ('ref', 'undefined') or (kind in ('dict', 'tuple') and pending(encoded['v']))
 
 
 def tags(v):
     """Encodes what plain JSON would lose of a plugin's result."""
     kind = type(v)
-    if kind is str or not core.tagged:
+    if kind in (str, int, dict, list) or not core.tagged:
         return None
+    if core.is_only_trusted(v):
+        return tagged('template', str.__str__(v))
     if isinstance(v, str):
         if (ciphertext := core.decrypted_from(v)) is not None:
             return {'~': 'decrypted', 'v': str.__str__(v), 'from': ciphertext}
@@ -844,9 +868,19 @@ def tags(v):
     if isinstance(v, core.Lazy) and not isinstance(v, tuple):  # what the plugin did not read stays unrendered
         raw = core.unrendered(v)
         if isinstance(v, dict):
-            return encode({k: e if type(e) is Ref else v[k] for k, e in raw.items()}, keep=tags)
-        return encode([e if type(e) is Ref else v[i] for i, e in enumerate(raw)], keep=tags)
+            return encode({k: e if needs_no_reading(e) else v[k] for k, e in raw.items()}, keep=tags)
+        return encode([e if needs_no_reading(e) else v[i] for i, e in enumerate(raw)], keep=tags)
     return None
+
+
+def needs_no_reading(item, depth=0):
+    """Whether an item of a lazy container is encoded the same without being read, which would wrap each list and dict in it."""
+    kind = type(item)
+    if kind is dict or kind is list:
+        return depth < MAX_DEPTH and all(needs_no_reading(e, depth + 1) for e in (item.values() if kind is dict else item))
+    if core.is_only_trusted(item):
+        return '{' not in item and item[:1] != '#'  # "#jinja2:" changes the delimiters
+    return item is None or kind in (Ref, str, int, bool, float)
 
 
 def context_of(env, variables):

@@ -68,7 +68,7 @@ func (c *Callbacks) callInFork(ctx context.Context, frame *value.Dict, on serve)
 	if err := c.h.introduce(ctx, helper); err != nil {
 		return nil, err
 	}
-	worker, err := helper.fork(ctx, nil)
+	worker, err := helper.fork(ctx, nil, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -14,9 +14,10 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
-	"volant/controller/union"
 	"volant/internal/capped"
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
@@ -85,10 +86,13 @@ const maxFrame = 64 << 20
 type process struct {
 	cmd     *exec.Cmd // nil for a worker
 	os      *os.Process
+	standIn atomic.Bool // os only stands in for a fork of a warm process
 	parent  *process    // of a worker
 	control *os.File    // carries the sockets of its forks; nil for a worker
 	warmed  int         // how much of workers.warm it has loaded
 	last    *value.Dict // the frame that ended the latest call
+	calls   int         // in progress
+	kept    keptList    // the large values that it has
 
 	mu     sync.Mutex // guards killed
 	killed []any      // IDs of workers that the helper may wait for
@@ -133,7 +137,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		stderr = p.errs
 	}
 	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
-	p.cmd.Stdin = strings.NewReader(fmt.Sprintf("%s\n%s\nboot('%x', %+q)\n", union.WithoutWorkingDirectory, bytecodeSource, h.opt.CacheDir, adapterSource+objectsSource+source))
+	p.cmd.Stdin = strings.NewReader(h.program(adapterSource + objectsSource + source))
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
 	if runtime.GOOS == "darwin" { // or a forked worker aborts when it first uses a system framework, as proxy lookups do
@@ -171,7 +175,7 @@ func (h *Helper) launchForking(source string, stdout, stderr io.Writer) (*proces
 
 // helperProgram returns the source that only helpers run.
 func helperProgram() string {
-	return shortcutsSource + helperSource + inheritanceSource + textsSource + rulesSource + guardSource + inventorySource +
+	return shortcutsSource + keptSource + helperSource + inheritanceSource + textsSource + rulesSource + guardSource + inventorySource +
 		varsSource + cacheSource + becomeSource + elsewhereSource + readOnlySource + actionSource
 }
 
@@ -213,7 +217,7 @@ func (p *process) end() {
 		_ = p.control.Close()
 	}
 	_ = p.to.Close()
-	_ = p.os.Kill()
+	p.signal(syscall.SIGKILL)
 	if p.parent != nil {
 		p.parent.mu.Lock()
 		p.parent.killed = append(p.parent.killed, int64(p.os.Pid))
@@ -251,7 +255,7 @@ func (e *errDied) Error() string { return e.why }
 // fails, the process is of no further use.
 func (p *process) call(ctx context.Context, frame *value.Dict, on serve) (any, error) {
 	stop := context.AfterFunc(ctx, func() {
-		_ = p.os.Kill()
+		p.signal(syscall.SIGKILL)
 		if p.parent != nil {
 			_ = p.raw.Close() // a process that the plugin forked may hold the other end
 		}
@@ -266,6 +270,8 @@ func (p *process) call(ctx context.Context, frame *value.Dict, on serve) (any, e
 
 func (p *process) exchange(frame *value.Dict, on serve) (any, error) {
 	p.last = nil
+	p.calls++
+	defer func() { p.calls-- }()
 	if err := p.send(frame); err != nil {
 		return nil, err
 	}
@@ -305,6 +311,10 @@ func (p *process) reply(frame *value.Dict) error {
 }
 
 func (p *process) send(frame *value.Dict) error {
+	frame, err := p.sendKept(frame)
+	if err != nil {
+		return err
+	}
 	list, sent := p.unsentSecrets()
 	if len(list) > 0 {
 		frame = frame.Clone()
@@ -314,6 +324,15 @@ func (p *process) send(frame *value.Dict) error {
 	if err != nil {
 		return err
 	}
+	if err := p.write(b); err != nil {
+		return err
+	}
+	p.secretsSent = sent
+	return nil
+}
+
+// write sends a frame. It fills in the first 4 bytes, which are for the length.
+func (p *process) write(b []byte) error {
 	if len(b)-4 > p.limit {
 		return errors.New("the input of a Python plugin exceeds 64 MiB")
 	}
@@ -321,7 +340,6 @@ func (p *process) send(frame *value.Dict) error {
 	if _, err := p.to.Write(b); err != nil {
 		return p.died(err)
 	}
-	p.secretsSent = sent
 	return nil
 }
 
@@ -355,13 +373,16 @@ func (p *process) next() (*value.Dict, error) {
 	if !ok {
 		return nil, &errDied{"the Python plugin helper sent a value that is not an object"}
 	}
+	if d.Has("stand_in") && !p.standIn.Swap(true) {
+		return p.next()
+	}
 	p.takeSecrets(d)
 	return d, nil
 }
 
 // died says what is known of a helper that went away.
 func (p *process) died(err error) error {
-	_ = p.os.Kill()
+	p.signal(syscall.SIGKILL)
 	why := "the Python plugin helper exited"
 	if p.parent != nil {
 		return &errDied{fmt.Sprintf("%s: %s", why, err)}

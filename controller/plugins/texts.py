@@ -139,6 +139,8 @@ def strings(v):
         elif isinstance(v, dict):
             if v.get('~') == 'bytes':
                 yield base64.b64decode(v['v']).decode('utf-8', 'surrogateescape')
+            elif v.get('~') == 'kept':
+                todo.append(kept[v['v']].parsed()['value'])
             elif '~' in v:
                 todo.append(v.get('v'))
             else:

@@ -27,8 +27,13 @@ type view struct {
 	untrusted bool                        // an answer held text of a managed host
 	sources   map[string]string           // the trusted texts that were sent
 	secrets   map[string]string           // the decrypted texts that were sent, by ciphertext
-	own       map[string]struct{}         // the operator's texts in arguments that were rendered on demand
+	own       *ownTexts                   // the operator's texts in arguments that were rendered on demand
 	markers   map[string]*value.Undefined // by hint
+
+	keeps    bool               // large values are kept (kept.go)
+	kept     map[any]*keptValue // by identityOf
+	named    []*keptValue       // in the order in which they were encoded
+	attached int                // how many of these belong to earlier frames
 }
 
 // ref is a value that is rendered when the plugin reads it: v, or its item key if v is a mapping.
@@ -52,6 +57,9 @@ func (w *view) source(text string) any {
 
 // special encodes the values that need the view. ok is false for all others.
 func (w *view) special(c codec, v any, depth int) (out any, ok bool, err error) {
+	if out, ok := w.keep(v, c.raw, depth); ok {
+		return out, true, nil
+	}
 	switch v := v.(type) {
 	case string:
 		switch tags := trust.TagsOf(v); {
@@ -85,7 +93,7 @@ func (w *view) special(c codec, v any, depth int) (out any, ok bool, err error) 
 		return tagged("task", value.DictOf("result", w.refer(v, "result"), "loop_result", w.refer(v, "loop_result"),
 			"polymorphic_result", w.refer(v, "polymorphic_result"))), true, nil
 	case *template.Facts: // of a delegate
-		out, err := c.encodeDict(v.Dict, depth)
+		out, err := c.encode(v.Dict, depth)
 		return out, true, err
 	case jinja.Mapping:
 		out, err := w.mapping(c, v, depth)
@@ -110,7 +118,7 @@ func (w *view) context() *jinja.Context { return w.out.Context() }
 // mapping encodes hostvars, the variables of a host, and dicts that are made as they are read.
 func (w *view) mapping(c codec, m jinja.Mapping, depth int) (any, error) {
 	if facts, ok := template.FactsOf(m); ok {
-		return c.encodeDict(facts, depth)
+		return c.encode(facts, depth)
 	}
 	switch value.TypeName(m) {
 	case "HostVars":
@@ -138,7 +146,7 @@ func (w *view) returned(kind string, d *value.Dict) (out any, ok bool, err error
 	text, _ := d.Str("v")
 	switch kind {
 	case "template":
-		sent, known := w.sources[text]
+		sent, known := w.sentText(text)
 		if !known && w.s.tainted {
 			return text, true, nil
 		}
@@ -152,7 +160,7 @@ func (w *view) returned(kind string, d *value.Dict) (out any, ok bool, err error
 		return sent, true, nil
 	case "decrypted":
 		from, _ := d.Str("from")
-		if sent, known := w.secrets[from]; known && sent == text || !w.s.tainted {
+		if sent, known := w.sentSecret(from); (known && sent == text) || !w.s.tainted {
 			return trust.KeepDecrypted(text, from), true, nil
 		}
 		return text, true, nil
@@ -214,6 +222,7 @@ func (w *view) call(ctx context.Context, plugin string, frame *value.Dict, own *
 		own.tell(frame)
 		w.s.tainted = true
 	}
+	w.attachKept(frame)
 	frame.Set("view", true)
 	frame.Set("basedir", w.out.Basedir())
 	v, err := w.s.call(ctx, plugin, frame, on)
@@ -262,21 +271,25 @@ func (w *view) answer(frame *value.Dict) *value.Dict {
 	}
 	var e any
 	if err == nil {
+		if frame.Bool("relayed") { // from a process that the plugin has forked, which gets only the answer
+			w.keeps, w.kept = false, nil
+		}
 		e, err = codec{view: w, raw: frame.Bool("raw")}.encode(v, 0)
 	}
 	if err != nil {
 		return refusal(err.Error())
 	}
 	d := value.DictOf("value", e)
+	w.attachKept(d)
 	if untrusted {
 		w.untrusted, w.s.tainted = true, true
-		textsOf(v).tell(d)
+		w.textsOf(v).tell(d)
 	}
 	if frame.Lookup("ask") == "ref" {
 		if w.own == nil {
-			w.own = map[string]struct{}{}
+			w.own = w.textsOf()
 		}
-		(&ownTexts{own: w.own}).add(v, func(text string) bool { return !untrusted || trust.Known(text) }, 0)
+		w.own.add(v, !untrusted, 0)
 	}
 	return d
 }

@@ -28,6 +28,8 @@ const (
 	workerWait = 5 * time.Millisecond
 	// maxMisses is how many workers in a row a plugin may use up before its calls are no longer watched.
 	maxMisses = 4
+	// maxWatchedCalls is how many calls of a task are watched. After that, a fork costs less.
+	maxWatchedCalls = 32
 )
 
 // workers are the forks of a Helper.
@@ -61,6 +63,8 @@ type session struct {
 	ended   bool
 	tainted bool  // the worker was given text of a managed host
 	refs    []ref // values that the worker may ask for
+	calls   int   // so far
+	large   int   // calls with kept values
 }
 
 type sessionKey struct{}
@@ -89,16 +93,17 @@ func (h *Helper) session(ctx context.Context) (s *session, done func()) {
 	}
 }
 
-// leave ends a call. A worker that keeps nothing of the session is free for others.
+// leave ends a call. A worker that keeps nothing of the session is free for others. A loop with
+// large values stays with its worker, or every worker would be sent those of every host.
 func (s *session) leave() {
 	s.mu.Lock()
 	s.depth--
-	if s.depth == 0 && s.p != nil && s.state == "clean" {
-		s.h.park(s.p)
-		s.p = nil
-	}
-	if s.depth == 0 && s.p == nil {
+	if s.depth == 0 && (s.p == nil || s.state == "clean") {
 		s.refs, s.tainted = nil, false
+		if s.p != nil && s.large < 2 {
+			s.h.park(s.p)
+			s.p = nil
+		}
 	}
 	s.mu.Unlock()
 }
@@ -115,11 +120,14 @@ func (s *session) end(ctx context.Context) {
 	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "workers").End()
 	if s.state == "changed" {
 		if ok, _ := p.call(ctx, op("reset"), nil); ok == true {
-			s.h.park(p)
-			return
+			s.state = "clean"
 		}
 	}
-	s.h.retire(p)
+	if s.state == "clean" && s.depth == 0 {
+		s.h.park(p)
+	} else {
+		s.h.retire(p)
+	}
 }
 
 // call runs a frame in the session's worker. plugin names the plugin if its calls may be watched.
@@ -131,6 +139,10 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := s.h.workers
+	s.calls++
+	if frame.Has(keptKey) {
+		s.large++
+	}
 	if s.p == nil {
 		p, err := s.h.worker(ctx, plugin == "")
 		if err != nil {
@@ -142,7 +154,7 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 		s.state = "unknown" // so that the calls nested in this one are not watched in vain
 	}
 	w.mu.Lock()
-	watch := !s.h.opt.NoFastPaths && s.state != "unknown" && w.misses[plugin] < maxMisses
+	watch := !s.h.opt.NoFastPaths && s.state != "unknown" && s.calls <= maxWatchedCalls && w.misses[plugin] < maxMisses
 	w.mu.Unlock()
 	frame.Set("watch", watch)
 	p := s.p
@@ -262,7 +274,7 @@ func (h *Helper) forkInTurn(ctx context.Context, idle chan *process) (p *process
 				warm = nil
 			}
 			parent.warmed += len(warm)
-			p, err = parent.fork(ctx, warm)
+			p, err = parent.fork(ctx, warm, h.repeatedValues())
 			return err
 		})
 	}
@@ -272,8 +284,8 @@ func (h *Helper) forkInTurn(ctx context.Context, idle chan *process) (p *process
 	return p, err
 }
 
-// fork has a helper load warm and fork.
-func (p *process) fork(ctx context.Context, warm []any) (*process, error) {
+// fork has a helper load warm, decode kept, and fork.
+func (p *process) fork(ctx context.Context, warm []any, kept []*keptValue) (*process, error) {
 	ours, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
@@ -285,7 +297,7 @@ func (p *process) fork(ctx context.Context, warm []any) (*process, error) {
 		return nil, p.died(err)
 	}
 	p.mu.Lock()
-	frame := value.DictOf("op", "fork", "warm", value.ListOf(warm...), "reap", value.ListOf(p.killed...))
+	frame := value.DictOf("op", "fork", "warm", value.ListOf(warm...), "reap", value.ListOf(p.killed...), keptKey, kept)
 	p.killed = nil
 	p.mu.Unlock()
 	v, err := p.call(ctx, frame, nil)
@@ -303,7 +315,7 @@ func (p *process) fork(ctx context.Context, warm []any) (*process, error) {
 	}
 	return &process{
 		parent: p, os: child, to: ours, raw: ours, from: bufio.NewReaderSize(ours, 16<<10), errs: p.errs, dirs: p.dirs, limit: p.limit, vault: p.vault,
-		masker: p.masker, secretsSent: p.secretsSent, aboutRun: p.aboutRun,
+		masker: p.masker, secretsSent: p.secretsSent, aboutRun: p.aboutRun, kept: keptList{list: p.kept.values()},
 	}, nil
 }
 

@@ -74,7 +74,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 		Python: core.Python, Dir: p.Dir, Sink: p.tell(), Routed: names.Routed,
 		Stdout: printed.Stdout(), Stderr: printed.Stderr(), GivenSecret: printed.MarkSecret,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
-		Activated: p.activatedPackages(), Watch: p.Watch, CommandLine: p.CommandLine,
+		Activated: p.activatedPackages(), Watch: p.Watch, CommandLine: p.CommandLine, Warm: p.warmPython(),
 		Configured: map[string][]string{
 			"module":    u.ModulePath(),
 			"filter":    p.Config.Strings("DEFAULT_FILTER_PLUGIN_PATH"),

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
+	"volant/controller/plugins"
 	"volant/controller/pool"
 	"volant/controller/record"
 	"volant/controller/usererr"
@@ -48,6 +50,20 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 		}
 		return autoIdle(ssh, hosts, by == "schedule")
 	}}, nil
+}
+
+// warmPython says how long a Python for plugins stays warm, which keep_connections decides too.
+// A server's jobs share no process that runs their code.
+func (p *Project) warmPython() plugins.Warm {
+	idle := scheduledIdle
+	if text := p.Config.String("VOLANT_KEEP_CONNECTIONS"); text != "auto" {
+		idle, _ = parseIdle(text) // pooling reports the error
+	}
+	_, fromServer := p.Getenv(jobenv.FromServer)
+	if fromServer || p.Program == "" || !filepath.IsAbs(p.StateDir()) {
+		return plugins.Warm{}
+	}
+	return plugins.Warm{StateDir: p.StateDir(), Idle: idle}
 }
 
 // parseKeepBecome reads the setting keep_become.

@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/secrets"
 	"volant/internal/capped"
+	"volant/internal/jobenv"
 )
 
 // passed are the variables of the server's environment that git, pip, ansible-galaxy and runs get.
@@ -38,7 +39,7 @@ const (
 func (m *Manager) Environ(project string) []string { return m.state(project).environ() }
 
 func (w *workspace) environ() []string {
-	out := []string{"VOLANT_STATE_DIR=" + w.stateDir()}
+	out := []string{"VOLANT_STATE_DIR=" + w.stateDir(), jobenv.FromServer + "=true"}
 	for _, kv := range w.secrets.Environ() {
 		if name, _, _ := strings.Cut(kv, "="); slices.Contains(passed, name) {
 			out = append(out, kv)

@@ -5,7 +5,7 @@ def content(path, *more):
 
 class FilterModule:
     def filters(self):
-        return dict(content=content, both=lambda v, *more: [v, *more])
+        return dict(content=content, read_last=lambda items: content(items[-1]), both=lambda v, *more: [v, *more])
 
 
 class TestModule:
