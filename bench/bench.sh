@@ -23,6 +23,7 @@
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
 #   latency    the latency targets of tests, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
+#   plugins    Python's start and plugins with a large argument, beside ansible-core (ONLY=regexp)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 reference=$PWD/.cache/reference
@@ -132,6 +133,11 @@ survey)
   [ -n "${VOLANT_BIN-}" ] || prepare native
   prepare reference
   bench/survey.sh
+  ;;
+plugins)
+  [ -n "${VOLANT_BIN-}" ] || prepare native
+  [ -n "${DEPS-}" ] || bench/public/install.sh "$PWD/.cache/public" >&2
+  python3 bench/plugins.py
   ;;
 list) usage ;;
 *)
