@@ -46,7 +46,7 @@ class Survey:
         self.core = Path(os.environ["VOLANT_ANSIBLE_CORE"]).resolve()
         self.earlier = before["cases"] if before else {}
         self.rows: dict[str, table.Row] = {}
-        self.problems: list[str] = []
+        self.failed = False
         self.openapi = ""
 
     def run_suite(self, suite: Suite) -> None:
@@ -59,6 +59,19 @@ class Survey:
                 started = time.monotonic()
                 self.run_size(suite, size, of_size)
                 print(f"{suite.name}, {size}: {time.monotonic() - started:.0f} s", file=sys.stderr)
+                self.save()
+
+    def save(self) -> dict[str, Any]:
+        version = subprocess.check_output([self.programs / "volant", "version"], text=True).splitlines()[0]
+        results = {"version": version, "sizes": {suite.name: suite.usual for suite in SUITES}, "cases": self.rows, "untimed": features.reasons()}
+        out = Path(os.environ.get("OUT") or "dist/survey.json")
+        out.parent.mkdir(parents=True, exist_ok=True)
+        out.write_text(json.dumps(results, indent=1) + "\n")
+        return results
+
+    def report(self, problem: str) -> None:
+        self.failed = True
+        print(f"survey: {problem}", file=sys.stderr)
 
     def run_size(self, suite: Suite, size: str, selected: list[Case]) -> None:
         w = Workspace(self.work / f"{suite.name}-{size}", self.programs, self.core)
@@ -71,9 +84,9 @@ class Survey:
                 try:
                     self.run_case(w, suite, size, case)
                 except StepError as error:
-                    self.problems.append(f"{suite.name}, {size}: {error}")
+                    self.report(f"{suite.name}, {size}: {error}")
         except StepError as error:
-            self.problems.append(f"preparing {suite.name}, {size}: {error}")
+            self.report(f"preparing {suite.name}, {size}: {error}")
         finally:
             w.close()
             shutil.rmtree(w.top)
@@ -83,7 +96,8 @@ class Survey:
         for step, cost in measure(w, case, False):
             row = self.rows.setdefault(names[step.name], {"allowed": case.allowed, "volant": {}, "core": {}})
             row["volant"][size] = asdict(cost)
-        if size not in suite.core or not all(core_has(step) for step in case.steps if step.timed):
+        comparable = size in suite.core and all(core_has(step) for step in case.steps if step.timed)
+        if not comparable or os.environ.get("CORE") == "0":
             return
 
         stored = {name: self.earlier.get(name, {}).get("core", {}).get(size) for name in names.values()}
@@ -96,7 +110,8 @@ class Survey:
         if self.openapi:  # otherwise ONLY has left out the server
             known = features.commands(self.programs / "volant") | features.operations(self.openapi) | features.pages()
             steps = [step for suite in SUITES for case in cases.read(suite.name) for step in case.steps]
-            self.problems += features.problems(known, steps)
+            for problem in features.problems(known, steps):
+                self.report(problem)
 
 
 def main() -> int:
@@ -107,17 +122,10 @@ def main() -> int:
             survey.run_suite(suite)
         survey.check_features()
 
-    version = subprocess.check_output([survey.programs / "volant", "version"], text=True).splitlines()[0]
-    results = {"version": version, "sizes": {suite.name: suite.usual for suite in SUITES}, "cases": survey.rows, "untimed": features.reasons()}
-    out = Path(os.environ.get("OUT") or "dist/survey.json")
-    out.parent.mkdir(parents=True, exist_ok=True)
-    out.write_text(json.dumps(results, indent=1) + "\n")
-    table.show(results, before)
+    table.show(survey.save(), before)
     if not survey.rows:
-        survey.problems.append("no case was measured")
-    for problem in survey.problems:
-        print(f"survey: {problem}", file=sys.stderr)
-    return 1 if survey.problems else 0
+        survey.report("no case was measured")
+    return 1 if survey.failed else 0
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 """The usual size of each suite, and the project and hosts that it needs at a size."""
 
-import os
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -40,6 +39,11 @@ def play(hosts: str, tasks: list[str], facts: bool = False) -> str:
     return f"- hosts: {hosts}\n  gather_facts: {facts}\n  gather_subset: [min]\n  tasks:\n" + "".join(f"    - {task}\n" for task in tasks)
 
 
+def text_of(length: int) -> str:
+    """Returns lines like those of a configuration file."""
+    return "".join(f"option_{i:07d} = on\n" for i in range(length // 20))
+
+
 def racks(hosts: list[str]) -> str:
     """Returns groups in the INI format that divide the hosts."""
     groups = "".join(f"[rack{r}]\n" + "".join(f"{h}\n" for h in hosts[r::RACKS]) for r in range(RACKS))
@@ -75,7 +79,7 @@ def prepare_project(w: Workspace, size: Size) -> None:
         w.write(f"parts/{i}.yml", "- debug: {msg: one}\n")
     w.write("includes.yml", play("h00000", [f'{{include_tasks: "parts/{{{{ item }}}}.yml", {items}}}']))
     w.write("variables.yml", play("h00000", [f'{{debug: {{msg: "{{{{ weight }}}} {{{{ region }}}}"}}, {items}}}']))
-    w.write("data.txt", os.urandom(size["bytes"] // 2).hex())
+    w.write("data.txt", text_of(size["bytes"]))
     w.write("password", "survey\n")
     w.write("other-password", "another\n")
     w.write("volant.yml", "jobs:\n" + "".join(f"  job{i}: {{playbook: site.yml, limit: rack{i % RACKS}}}\n" for i in range(size["items"])))
@@ -91,7 +95,7 @@ def start_lab(w: Workspace, hosts: int) -> None:
 
 def prepare_lab(w: Workspace, size: Size) -> None:
     start_lab(w, size["hosts"])
-    w.write("data.txt", os.urandom(size["bytes"] // 2).hex())
+    w.write("data.txt", text_of(size["bytes"]))
     w.write("site.yml", play("lab", [
         *(f'copy: {{dest: "{{{{ files }}}}/task{i}", content: "{{{{ inventory_hostname }}}}"}}' for i in range(size["tasks"])),
         f'{{file: {{path: "{{{{ files }}}}/item{{{{ item }}}}", state: directory}}, loop: "{{{{ range({size["items"]}) | list }}}}"}}',
@@ -108,15 +112,17 @@ def simulate(w: Workspace, size: Size) -> None:
     inventory = (w.top / "inventory.ini").read_text().replace("[lab]", "[simulated]")
     w.write("inventory/simulated.ini", inventory + racks(re.findall(r"(?m)^s\d+", inventory)))
     drifts = "changed_when: ansible_check_mode and 'rack0' in group_names"
-    w.write("data.txt", os.urandom(size["bytes"] // 2).hex())
+    w.write("data.txt", text_of(size["bytes"]))
     w.write("site.yml", play("racks", [
         *(f'{{name: Step {i}, ping: {{}}, {drifts if i % 5 == 0 else "changed_when: false"}}}' for i in range(size["tasks"])),
         f'{{name: Items, ping: {{}}, loop: "{{{{ range({size["items"]}) | list }}}}", {drifts}}}',
         """{name: Report, debug: {msg: "{{ inventory_hostname }} {{ lookup('file', 'data.txt') }}"}}""",
     ], facts=True))
-    # The number makes each host's failure a finding of its own.
+    directory = f'file: {{path: "{w.top}/missing/NUMBER", state: directory}}'
+    w.write("change.yml", play("racks", [directory.replace("NUMBER", str(i)) for i in range(size["tasks"])]))
+    # The digest makes each host's failure a finding of its own.
     w.write("broken.yml", play("racks", ['{name: Free space, fail: {msg: "No space left: {{ inventory_hostname | hash }}"}}']))
-    w.write("short.yml", play("rack1", ["ping:"]))
+    w.write("short.yml", play("s00001:s00002", ["ping:"]))
 
 
 def prepare_fleet(w: Workspace, size: Size) -> None:
@@ -132,8 +138,9 @@ jobs:
   broken: {playbook: broken.yml}
   short: {playbook: short.yml}
   guarded: {playbook: site.yml, approve: leads}
-  planned: {playbook: site.yml, approve: leads, plan: true}
-  waves: {playbook: site.yml, rollout: {waves: [canary, {approve: leads}, 100%]}}
+  change: {playbook: change.yml}
+  planned: {playbook: change.yml, approve: leads, plan: true}
+  waves: {playbook: files.yml, vars: {version: 3}, rollout: {waves: [canary, 100%], bake: 1h}}
   files: {playbook: files.yml}
 """
 
@@ -147,7 +154,7 @@ projects: {{shop: {{git: PROJECT, ref: main}}}}
 
 def prepare_server(w: Workspace, size: Size) -> None:
     simulate(w, size)
-    start_lab(w, 1)
+    start_lab(w, 2)
     w.write("files.yml", play("lab", ['copy: {dest: "{{ files }}/version", content: "{{ version }}"}']))
     w.write("volant.yml", JOBS)
     w.write("../password", "three blue kettles\n")

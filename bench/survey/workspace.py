@@ -109,7 +109,7 @@ class Workspace:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGTERM)
         for process in self.started:
-            process.terminate()
+            process.kill()  # 2,000 simulated hosts take long to stop
             process.wait()
         if (self.top / "lab").exists():
             self.shell("volant-lab down --dir {top}/lab")
