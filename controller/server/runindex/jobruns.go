@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"strings"
+	"time"
 
 	"volant/controller/server/model"
 )
@@ -18,11 +19,15 @@ type JobRuns struct {
 	reversals map[string][]model.Reversal // by host; nil until they are read
 	byKey     map[string]sharedInputs
 	byRun     map[string]sharedInputs
+	effects   map[string]*runEffects // by run; nil if its record cannot be read
+	marked    map[string]time.Time   // by host, when its drift was last marked; nil until read
 }
 
 // JobRuns returns the lookup for PROJECT/JOB.
 func (h *History) JobRuns(job string) *JobRuns {
-	return &JobRuns{History: h, job: job, byKey: map[string]sharedInputs{}, byRun: map[string]sharedInputs{}}
+	return &JobRuns{
+		History: h, job: job, byKey: map[string]sharedInputs{}, byRun: map[string]sharedInputs{}, effects: map[string]*runEffects{},
+	}
 }
 
 func (h *JobRuns) load(ctx context.Context) (err error) {
@@ -44,6 +49,61 @@ func (h *JobRuns) load(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// runEffects is what only the record of a run says about its hosts.
+type runEffects struct {
+	endedEarly bool
+	changed    map[string]bool     // the hosts with changes
+	inputs     map[string][]string // by host, the inputs of those changes
+}
+
+// effectsOf returns nil if the record of the run cannot be read.
+func (h *JobRuns) effectsOf(ctx context.Context, run string) *runEffects {
+	if e, isKnown := h.effects[run]; isKnown {
+		return e
+	}
+	r, err := h.Report(ctx, run)
+	if err != nil {
+		h.effects[run] = nil
+		return nil
+	}
+
+	e := &runEffects{endedEarly: endedEarly(r), changed: map[string]bool{}, inputs: map[string][]string{}}
+	for _, recap := range r.Recaps() {
+		if recap.HasChanges() {
+			e.changed[recap.Host] = true
+		}
+	}
+	for _, f := range r.Changed {
+		for host, inputs := range f.Inputs {
+			e.inputs[host] = append(e.inputs[host], inputs...)
+		}
+	}
+	h.effects[run] = e
+	return e
+}
+
+// markedSince reports whether the job's drift on a host was acknowledged or silenced after a time.
+func (h *JobRuns) markedSince(ctx context.Context, host string, since time.Time) (bool, error) {
+	if h.marked == nil {
+		marks, err := h.db.Marks(ctx, time.Now())
+		if err != nil {
+			return false, err
+		}
+		h.marked = map[string]time.Time{}
+		for _, m := range marks {
+			if m.Key.Job != h.job || m.Key.State != model.HostDrifted {
+				continue
+			}
+			for _, name := range m.Key.Hosts {
+				if m.At.After(h.marked[name]) {
+					h.marked[name] = m.At
+				}
+			}
+		}
+	}
+	return h.marked[host].After(since), nil
 }
 
 // sharedInputs are the inputs of a run. tasks lacks the entries of hosts.

@@ -108,14 +108,14 @@ func (h *JobRuns) LastApplied(ctx context.Context, host, applied, check string) 
 		if !a.Incomplete {
 			return true
 		}
-		r, err := h.Report(ctx, run.ID)
-		if err != nil {
+		effects := h.effectsOf(ctx, run.ID)
+		if effects == nil {
 			return true
 		}
 		if run.Outcome == record.Unreachable { // it counts unless it left the host as it was
-			return slices.ContainsFunc(r.Recaps(), func(c *record.HostRecap) bool { return c.Host == host && c.HasChanges() })
+			return effects.changed[host]
 		}
-		a.Incomplete = endedEarly(r) || run.Outcome == record.Failed
+		a.Incomplete = effects.endedEarly || run.Outcome == record.Failed
 		return true
 	})
 	if err == nil && applied != "" && (a.HostRun == nil || a.ID < applied) { // a plan that had no change for the host
@@ -155,7 +155,7 @@ func (h *JobRuns) LastApplied(ctx context.Context, host, applied, check string) 
 	if err == nil && otherInputs(was, now, host)[digestLength] > 0 {
 		a.Behind = hasOtherInput(was, now, host) && hasOtherInput(now, was, host)
 		a.Ahead = hasOtherInput(was, now, host) && hasOtherInput(h.inputsInSync(ctx, check, now, host), was, host)
-		a.Claimed, err = markedSince(ctx, h.db.Reader, h.job, host, a.Started)
+		a.Claimed, err = h.markedSince(ctx, host, a.Started)
 	}
 	_, before, _ := strings.Cut(was[hostPrefix+host], " ")
 	_, after, _ := strings.Cut(now[hostPrefix+host], " ")
@@ -180,28 +180,18 @@ func voidRuns(reversals []model.Reversal) map[string]bool {
 }
 
 // inputsInSync returns the inputs of a check without those that would change a host.
-func (h *History) inputsInSync(ctx context.Context, check string, inputs map[string]string, host string) map[string]string {
-	r, err := h.Report(ctx, check)
-	if err != nil { // any of them may be in sync
+func (h *JobRuns) inputsInSync(ctx context.Context, check string, inputs map[string]string, host string) map[string]string {
+	effects := h.effectsOf(ctx, check)
+	if effects == nil { // any of them may be in sync
 		return inputs
 	}
 	inputs = maps.Clone(inputs)
-	for _, f := range r.Changed {
-		for _, input := range f.Inputs[host] {
-			for part := range strings.SplitSeq(input, "/") {
-				delete(inputs, part)
-			}
+	for _, input := range effects.inputs[host] {
+		for part := range strings.SplitSeq(input, "/") {
+			delete(inputs, part)
 		}
 	}
 	return inputs
-}
-
-// markedSince reports whether drift of a job on a host has been acknowledged or silenced after a time.
-func markedSince(ctx context.Context, db store.Reader, job, host string, since time.Time) (bool, error) {
-	marks, err := db.Marks(ctx, time.Now())
-	return slices.ContainsFunc(marks, func(m model.Mark) bool {
-		return m.Key.Job == job && m.Key.State == model.HostDrifted && m.At.After(since) && slices.Contains(m.Key.Hosts, host)
-	}), err
 }
 
 // The lengths of the parts of an input. A longer digest depends on the checkout.
