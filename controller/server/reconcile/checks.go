@@ -178,7 +178,7 @@ func (rc *Service) newCheck(ctx context.Context, s model.RunSpec, inDoubt bool) 
 func (rc *Service) checkOfRelease(ctx context.Context, s model.RunSpec, inDoubt bool) (*model.Request, error) {
 	j, _ := rc.Projects.Job(s.Project, s.Job) // the check of a missing job is refused
 	history, historyErr := rc.History.Revisions(ctx, s.Project, s.Job)
-	rejectedBy, err := rc.RejectedBy(ctx, s.FullName())
+	rejectedBy, err := rc.rejectedIn(ctx, s.Project, s.Job, history)
 	released := history.Released
 	if err = cmp.Or(err, historyErr); err != nil || j == nil || released == nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/remediation"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/status"
@@ -50,7 +51,8 @@ func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job
 	rows, rowsErr := rc.DB.Convergences(ctx, project, j.Name, host)
 	stops, stopsErr := rc.DB.StoppedConvergences(ctx)
 	repairs, repairsErr := rc.DB.Remediation(ctx, project+"/"+j.Name)
-	rejectedBy, rejectedErr := rc.RejectedBy(ctx, project+"/"+j.Name)
+	history, historyErr := rc.History.Revisions(ctx, project, j.Name)
+	rejectedBy, rejectedErr := rc.rejectedIn(ctx, project, j.Name, history)
 
 	p.rejected = rejectedBy != 0
 	p.stopped = slices.Contains(stops, project+"/"+j.Name)
@@ -64,15 +66,15 @@ func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job
 	}
 	var leftOutErr error
 	if !j.Converge.On {
-		p.leftOut, leftOutErr = rc.awaitedReturns(ctx, project, j.Name)
+		p.leftOut, leftOutErr = rc.awaitedReturns(ctx, project, j.Name, history)
 	}
-	return p, errors.Join(leftOutErr, openErr, enrolledErr, holdsErr, pausesErr, rowsErr, stopsErr, repairsErr, rejectedErr)
+	return p, errors.Join(leftOutErr, openErr, enrolledErr, holdsErr, pausesErr, rowsErr, stopsErr, repairsErr, historyErr, rejectedErr)
 }
 
 // awaitedReturns returns the hosts that a rollback has left out, and for which no request is open
 // or has ended the attempts.
-func (rc *Service) awaitedReturns(ctx context.Context, project, job string) ([]string, error) {
-	release, hosts, err := rc.leftOutHosts(ctx, project, job)
+func (rc *Service) awaitedReturns(ctx context.Context, project, job string, history revision.History) ([]string, error) {
+	release, hosts, err := rc.leftOutIn(ctx, project, job, history)
 	if len(hosts) == 0 || err != nil {
 		return nil, err
 	}

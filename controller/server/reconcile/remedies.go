@@ -203,7 +203,7 @@ func (h *hostsOfJob) draftOf(ctx context.Context, s model.RunSpec) (draft, error
 // whyNotApplied says why the present revision must not be requested from a finding, or returns "".
 func (h *hostsOfJob) whyNotApplied(ctx context.Context) (string, error) {
 	name := h.project + "/" + h.job.Name
-	switch request, err := h.RejectedBy(ctx, name); {
+	switch request, err := h.rejectedIn(ctx, h.project, h.job.Name, h.history); {
 	case err != nil:
 		return "", err
 	case request != 0:

@@ -261,9 +261,17 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
 	project, job, _ := strings.Cut(name, "/")
 	history, err := rc.History.Revisions(ctx, project, job)
+	if err != nil {
+		return 0, err
+	}
+	return rc.rejectedIn(ctx, project, job, history)
+}
+
+// rejectedIn is RejectedBy for a caller that has the job's revisions, which take long to derive.
+func (rc *Service) rejectedIn(ctx context.Context, project, job string, history revision.History) (int64, error) {
 	p := rc.Projects.Get(project)
 	if p == nil || !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
-		return 0, err
+		return 0, nil
 	}
 
 	content, _, _ := rc.Projects.Content(p) // without it, the job cannot run

@@ -82,8 +82,16 @@ func (rc *Service) probeReturns(ctx context.Context) (failures error) {
 // left out and that may get it now. It returns no hosts if the release is no such rollback.
 func (rc *Service) leftOutHosts(ctx context.Context, project, job string) (*model.Request, []string, error) {
 	history, err := rc.History.Revisions(ctx, project, job)
-	if history.Released == nil || history.Released.Status != revision.Released || history.ReleaseUnfinished {
+	if err != nil {
 		return nil, nil, err
+	}
+	return rc.leftOutIn(ctx, project, job, history)
+}
+
+// leftOutIn is leftOutHosts for a caller that has the job's revisions.
+func (rc *Service) leftOutIn(ctx context.Context, project, job string, history revision.History) (*model.Request, []string, error) {
+	if history.Released == nil || history.Released.Status != revision.Released || history.ReleaseUnfinished {
+		return nil, nil, nil
 	}
 	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(history.Hosts)), func(host string) bool { return !history.MissedRelease(host) })
 	if len(hosts) == 0 {
