@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/api"
+	"volant/controller/server/model"
 	"volant/internal/testkit/sample"
 )
 
@@ -89,4 +90,42 @@ func TestFindingOfAGroupStandsForItsHostsInThatGroup(t *testing.T) {
 	exact := "/api/v2/findings/" + all.Items[0].ExactID + "/acknowledge"
 	s.mark(t, http.MethodPost, exact, `{}`, http.StatusConflict)
 	s.mark(t, http.MethodPost, exact, `{"hosts": ["web1"]}`, http.StatusCreated)
+}
+
+// TestPageOfFindingsCostsLittleForTheOthers counts the allocations for one finding of many, all of
+// which one mark covers. A client that reads every page multiplies them by the number of pages.
+func TestPageOfFindingsCostsLittleForTheOthers(t *testing.T) {
+	const hosts = 300
+	s := newService(t)
+	names := sample.Names("web", hosts)
+	id, err := sample.Write(s.records, sample.Run{Begun: time.Now().Add(-time.Minute), Hosts: names, Tasks: []sample.Task{
+		{Name: "Install", On: func(host string) sample.Outcome {
+			return sample.Outcome{Is: record.Failed, Message: fmt.Sprintf("no space: %x", host)}
+		}},
+	}})
+	if err == nil {
+		err = s.history.Add(t.Context(), id)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var page api.Page[api.Finding]
+	s.get("/api/v2/findings?limit=500", http.StatusOK, &page)
+	if len(page.Items) != hosts {
+		t.Fatalf("got %d findings, want %d", len(page.Items), hosts)
+	}
+	perFinding := func() float64 {
+		return testing.AllocsPerRun(3, func() { s.get("/api/v2/findings?limit=1", http.StatusOK, &page) }) / hosts
+	}
+	if got := perFinding(); got > 4 {
+		t.Errorf("got %.1f allocations for each finding, want at most 4", got)
+	}
+
+	key := model.FindingKey{State: model.HostFailed, Job: page.Items[0].Job, Task: "Install", Hosts: names}
+	if err := s.history.Mark(model.Unrestricted(t.Context()), &model.Mark{Key: key}); err != nil {
+		t.Fatal(err)
+	}
+	if got := perFinding(); got > 15 {
+		t.Errorf("with a mark, got %.1f allocations for each finding, want at most 15", got)
+	}
 }

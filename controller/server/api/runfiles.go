@@ -29,7 +29,7 @@ func (v *v2) report(ctx context.Context, id string, view func(*record.Report)) e
 		going.View(func(r *record.Report, _ uint64) { view(r) })
 		return nil
 	}
-	r, err := v.History.Report(ctx, id)
+	r, err := v.History.SharedReport(ctx, id)
 	if err == nil {
 		view(r)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -135,37 +136,44 @@ func plainFinding(f *runindex.Finding) Finding {
 }
 
 // findingKey sorts the most severe findings first. Each silence has its own part of a finding.
-func findingKey(f Finding) string {
-	key := fmt.Sprint(len(model.HostStatuses)-f.Status.stored().Severity(), f.ID)
-	if f.Mark != nil && !f.Mark.ExpiresAt.IsZero() {
+func findingKey(f *runindex.Finding) string {
+	key := strconv.Itoa(len(model.HostStatuses)-f.State.Severity()) + f.ID()
+	if f.Mark != nil && !f.Mark.Until.IsZero() {
 		key += fmt.Sprint("/", f.Mark.ID)
 	}
 	return key
 }
 
+// FindingsQuery is the input of list-findings.
+type FindingsQuery struct {
+	Paging
+	InGroup
+	Status HostStatus `query:"status"`
+	OfJob
+	Host     string `query:"host"`
+	Silenced bool   `query:"silenced" doc:"List the silenced findings instead of the open ones"`
+}
+
+func (v *v2) listFindings(ctx context.Context, in *FindingsQuery) (Page[Finding], error) {
+	fleet, err := v.History.Fleet(ctx, in.Group)
+	if err != nil {
+		return Page[Finding]{}, err
+	}
+	list := fleet.Findings
+	if in.Silenced {
+		list = fleet.Silences()
+	}
+
+	list = slices.DeleteFunc(slices.Clone(list), func(f *runindex.Finding) bool {
+		lacksHost := in.Host != "" && !slices.Contains(f.Hosts, in.Host)
+		return lacksHost || differs(in.Status, hostStatuses[f.State]) || !in.has(f.Job)
+	})
+	page, err := pageByKey(in.Paging, list, findingKey)
+	return convertPage(page, v.findingOf(ctx)), err
+}
+
 func (v *v2) findings() {
-	listByKey(v, op("GET /findings", "list-findings", "List findings, the most severe first"), findingKey,
-		func(ctx context.Context, in *struct {
-			Paging
-			InGroup
-			Status HostStatus `query:"status"`
-			OfJob
-			Host     string `query:"host"`
-			Silenced bool   `query:"silenced" doc:"List the silenced findings instead of the open ones"`
-		},
-		) ([]Finding, error) {
-			fleet, err := v.History.Fleet(ctx, in.Group)
-			if err != nil {
-				return nil, err
-			}
-			list := fleet.Findings
-			if in.Silenced {
-				list = fleet.Silences()
-			}
-			return slices.DeleteFunc(each(list, v.findingOf(ctx)), func(f Finding) bool {
-				return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
-			}), nil
-		})
+	respond(v, op("GET /findings", "list-findings", "List findings, the most severe first"), v.listFindings)
 	respond(v, op("GET /findings/{id}", "get-finding", "Get an open or silenced finding"), func(ctx context.Context, in *ByID[string]) (out Finding, err error) {
 		f, err := v.History.AnyFinding(ctx, in.ID)
 		if err != nil {

@@ -107,10 +107,11 @@ func (v *v2) hosts() {
 		if err != nil {
 			return nil, err
 		}
+		findingOf := v.findingOf(ctx)
 		return &HostDetail{hostOf(&h.HostLine), h.FirstSeen, each(h.Jobs, func(j *runindex.HostJob) HostJob {
 			return HostJob{
 				Job: j.Job, Status: hostStatuses[j.State], Since: j.Since, Run: j.Run, StartedAt: j.At, Removed: j.Removed, JobRemoved: j.JobRemoved,
-				Findings: each(j.Findings, v.findingOf(ctx)), Truncated: len(j.Omitted) > 0,
+				Findings: each(j.Findings, findingOf), Truncated: len(j.Omitted) > 0,
 				Summary: outlooks[j.Job].Sentence, Next: nextStepOf(outlooks[j.Job].Step),
 				Reasons: each(j.Reasons, func(r model.Reason) string { return string(r.Kind) }),
 			}

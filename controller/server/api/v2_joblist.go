@@ -49,7 +49,7 @@ func (v *v2) listJobs(ctx context.Context, in *jobFilter) (Page[Job], error) {
 		}
 	}
 	found, err := pageByKey(in.Paging, list, func(e entry) string { return e.key })
-	page := Page[Job]{each(found.Items, func(e entry) Job { return definitionOf(e.project, e.job) }), found.NextCursor}
+	page := convertPage(found, func(e entry) Job { return definitionOf(e.project, e.job) })
 	return page, cmp.Or(err, v.addJobState(ctx, page.Items))
 }
 

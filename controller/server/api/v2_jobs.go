@@ -143,7 +143,7 @@ func (v *v2) jobs() {
 		list := []Job{definitionOf(in.Project, j)}
 		return &list[0], v.addJobState(ctx, list)
 	})
-	listInOrder(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
+	respond(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
 	respond(v, op("GET /jobs/{project}/{job}/scan", "scan-job", "Find the tasks of a job whose check_mode: false has no effect"), func(ctx context.Context, in *JobInput) (*Scan, error) {
 		j, err := v.job(ctx, *in)
 		if err != nil || len(j.Playbook) == 0 {
@@ -160,12 +160,16 @@ func (v *v2) job(ctx context.Context, in JobInput) (*jobs.Job, error) {
 	return v.Services.Projects.VisibleJob(ctx, in.Project, in.Job)
 }
 
-func (v *v2) jobFindings(ctx context.Context, in *JobPage) ([]Finding, error) {
+func (v *v2) jobFindings(ctx context.Context, in *JobPage) (Page[Finding], error) {
 	if _, err := v.job(ctx, in.JobInput); err != nil {
-		return nil, err
+		return Page[Finding]{}, err
 	}
 	list, _, err := v.History.JobFindings(ctx, in.fullName(), []string{""})
-	return each(list, v.findingOf(ctx)), err
+	if err != nil {
+		return Page[Finding]{}, err
+	}
+	page, err := pageInOrder(in.Paging, list)
+	return convertPage(page, v.findingOf(ctx)), err
 }
 
 // addJobState completes the results of definitionOf.

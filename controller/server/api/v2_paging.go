@@ -73,12 +73,29 @@ func pageFrom[T any, K cmp.Ordered](p Paging, key func(T) K, fetch func(after K,
 	return Page[T]{items[:p.Limit], new(base64.RawURLEncoding.EncodeToString(text))}, err
 }
 
-// pageByKey sorts a list by a unique key and returns a page of it.
+// pageByKey returns a page of a list, in the order of a unique key. It computes each key once.
 func pageByKey[T any, K cmp.Ordered](p Paging, items []T, key func(T) K) (Page[T], error) {
-	slices.SortFunc(items, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
-	return pageFrom(p, key, func(after K, _ int) ([]T, error) {
-		return slices.DeleteFunc(items, func(item T) bool { return p.Cursor != "" && key(item) <= after }), nil
+	type entry struct {
+		key      K
+		position int
+	}
+	page, err := pageFrom(p, func(e entry) K { return e.key }, func(after K, _ int) ([]entry, error) {
+		entries := make([]entry, 0, len(items))
+		for i, item := range items {
+			if k := key(item); p.Cursor == "" || k > after {
+				entries = append(entries, entry{k, i})
+			}
+		}
+		slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
+		return entries, nil
 	})
+	return convertPage(page, func(e entry) T { return items[e.position] }), err
+}
+
+// convertPage converts the items of a page. A client that reads all pages would cause quadratic
+// work if each of its requests converted the whole list.
+func convertPage[T, U any](page Page[T], convert func(T) U) Page[U] {
+	return Page[U]{each(page.Items, convert), page.NextCursor}
 }
 
 // pageInOrder returns a page of a list whose items have no key but their position.
@@ -88,7 +105,7 @@ func pageInOrder[T any](p Paging, items []T) (Page[T], error) {
 		positions[i] = i
 	}
 	page, err := pageByKey(p, positions, func(i int) int { return i })
-	return Page[T]{each(page.Items, func(i int) T { return items[i] }), page.NextCursor}, err
+	return convertPage(page, func(i int) T { return items[i] }), err
 }
 
 func (p Paging) paging() Paging { return p }

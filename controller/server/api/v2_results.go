@@ -190,7 +190,7 @@ func (v *v2) compare(ctx context.Context, in *struct {
 ) (page Page[Difference], err error) {
 	var both [2]*record.Report
 	for i, id := range []string{in.Other, in.Run} {
-		if both[i], err = v.History.Report(ctx, id); err != nil {
+		if both[i], err = v.History.SharedReport(ctx, id); err != nil {
 			return page, err
 		}
 	}

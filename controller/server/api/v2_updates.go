@@ -125,11 +125,11 @@ func (v *v2) packageUpdates() {
 			return Page[UpdateHost]{}, err
 		}
 		page, err := pageByKey(in.Paging, hosts, updateHostKey)
-		return Page[UpdateHost]{each(page.Items, func(h *updates.Host) UpdateHost {
+		return convertPage(page, func(h *updates.Host) UpdateHost {
 			out := updateHostOf(h)
 			out.Pending = each(h.Sorted(), pendingUpdateOf)
 			return out
-		}), page.NextCursor}, err
+		}), err
 	})
 	submit(v, "POST /jobs/{project}/{job}/updates/launch", "launch-update", "Request a run of a job on its hosts that need an update", func(ctx context.Context, in *JobBody[UpdateLaunch]) (*model.Request, error) {
 		if _, err := v.job(ctx, in.JobInput); err != nil {
@@ -182,11 +182,11 @@ func listUpdateHosts(ctx context.Context, service *updates.Service, in *UpdateHo
 	}
 
 	page, err := pageByKey(in.Paging, hosts, updateHostKey)
-	return Page[UpdateHost]{each(page.Items, func(h *updates.Host) UpdateHost {
+	return convertPage(page, func(h *updates.Host) UpdateHost {
 		out := updateHostOf(h)
 		if p := selection.UpdateOf(h); p != nil {
 			out.Pending = []PendingUpdate{pendingUpdateOf(*p)}
 		}
 		return out
-	}), page.NextCursor}, err
+	}), err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"volant/controller/server/model"
 	"volant/controller/server/status"
@@ -107,16 +106,14 @@ func statusWithoutResults(host store.Host) model.HostStatus {
 	return model.HostUnknown
 }
 
-// withUnindexed adds the hosts that no run has had, if their names contain text.
-func (f *Fleet) withUnindexed(hosts []store.Host, text string) []store.Host {
+// withUnindexed adds the hosts that no run has had.
+func (f *Fleet) withUnindexed(hosts []store.Host) []store.Host {
 	rest := maps.Clone(f.members.unindexed)
 	for _, host := range hosts {
 		delete(rest, host.Name)
 	}
 	for name, id := range rest {
-		if strings.Contains(strings.ToLower(name), strings.ToLower(text)) {
-			hosts = append(hosts, store.Host{ID: id, Name: name})
-		}
+		hosts = append(hosts, store.Host{ID: id, Name: name})
 	}
 	return hosts
 }

@@ -35,7 +35,8 @@ type Finding struct {
 	Owner      model.Owner // of Job
 	Dormant    bool        // it only stands for its Mark, as in Fleet.Dormant
 
-	listed bool // it is among the first findings of some host
+	listed  bool   // it is among the first findings of some host
+	content string // contentID, which a cached Fleet computes once
 }
 
 const maxCauses = 3

@@ -33,6 +33,7 @@ type Fleet struct {
 	Jobs    []*JobLine
 
 	hosts     map[int64]string
+	listed    []store.Host // by name, with the hosts that no run has had
 	byHost    map[int64]model.HostStatus
 	cells     map[string][]packedCell // by job
 	outOfSync snapshot
@@ -171,6 +172,7 @@ func staleFor(computation time.Duration) time.Duration {
 type fleetRows struct {
 	snapshot
 	inSync      map[int64][]int64
+	listed      []store.Host
 	hosts       map[int64]string
 	withoutJobs []int64
 	memberships []store.Membership
@@ -188,8 +190,12 @@ func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (er
 	if r.inSync, err = db.HostsInSync(ctx); err != nil {
 		return err
 	}
-	if r.hosts, err = db.HostNames(ctx, group); err != nil {
+	if r.listed, err = db.Hosts(ctx, group); err != nil {
 		return err
+	}
+	r.hosts = make(map[int64]string, len(r.listed))
+	for _, host := range r.listed {
+		r.hosts[host.ID] = host.Name
 	}
 	if r.withoutJobs, err = db.HostsWithoutJobs(ctx); err != nil {
 		return err
@@ -211,8 +217,10 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 		return nil, err
 	}
 	f := summarize(&rows, newMembership(convergences, &rows, group == ""))
+	f.listed = f.withUnindexed(rows.listed)
+	slices.SortFunc(f.listed, func(a, b store.Host) int { return CompareNames(a.Name, b.Name) })
 	for _, finding := range f.Findings {
-		finding.Group = group
+		finding.Group, finding.content = group, finding.contentID()
 	}
 	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
 	f.trends = &trendCache{byPeriod: map[trendKey]*Trend{}}

@@ -37,8 +37,9 @@ type History struct {
 	projects  Projects
 	fleet     fleetCache
 	revisions revisionCache
-	changes   *lru.Cache[string, *RunChanges] // by run
-	plans     *lru.Cache[string, *RunPlan]    // by run
+	changes   *lru.Cache[string, *RunChanges]    // by run
+	plans     *lru.Cache[string, *RunPlan]       // by run
+	reports   *lru.Cache[string, *record.Report] // by run
 }
 
 // Projects is what the index needs from the projects of a server.
@@ -57,8 +58,9 @@ func New(db *store.DB, records record.Dir) *History { return NewWithProjects(db,
 // NewWithProjects returns the index of a directory of records.
 func NewWithProjects(db *store.DB, records record.Dir, projects Projects) *History {
 	h := &History{Index: db.Reader, db: db, records: records, projects: projects}
-	h.changes, _ = lru.New[string, *RunChanges](keptChanges) // the size is positive
-	h.plans, _ = lru.New[string, *RunPlan](keptPlans)        // the size is positive
+	h.changes, _ = lru.New[string, *RunChanges](keptChanges)    // the size is positive
+	h.plans, _ = lru.New[string, *RunPlan](keptPlans)           // the size is positive
+	h.reports, _ = lru.New[string, *record.Report](keptReports) // the size is positive
 	if db.Shared() {
 		h.share()
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -152,15 +153,14 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	if err != nil {
 		return nil, 0, err
 	}
-	hosts, err := h.db.Hosts(ctx, q.Group, q.Text)
-	if err != nil {
-		return nil, 0, err
-	}
 	expired, err := h.db.DepartedHosts(ctx, "")
 	if err != nil {
 		return nil, 0, err
 	}
-	hosts = fleet.withUnindexed(hosts, q.Text)
+	text := strings.ToLower(q.Text)
+	hosts := slices.DeleteFunc(slices.Clone(fleet.listed), func(host store.Host) bool {
+		return text != "" && !strings.Contains(strings.ToLower(host.Name), text)
+	})
 	departed := func(host store.Host) bool {
 		return fleet.byHost[host.ID] == "" && (expired[host.ID] || fleet.members.departedHosts[host.ID])
 	}

@@ -31,6 +31,9 @@ func (f *Finding) ExactID() string {
 }
 
 func (f *Finding) contentID() string {
+	if f.content != "" {
+		return f.content
+	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %q", f.State, f.Job, f.Task, f.Number, f.Message))
 	return hex.EncodeToString(sum[:8])
 }

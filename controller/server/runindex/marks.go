@@ -131,35 +131,46 @@ func applyMarks(marks []model.Mark, findings []*Finding) (open, silenced []*Find
 	if len(marks) == 0 {
 		return findings, nil
 	}
+	byHost := map[string][]int{} // positions in marks
+	for i, m := range marks {
+		for host := range setOf(m.Key.Hosts) {
+			byHost[host] = append(byHost[host], i)
+		}
+	}
+
 	open = []*Finding{}
 	for _, f := range findings {
-		rest := *f
-		for i := range marks {
-			m := marks[i]
-			if !m.Key.Matches(f.State, f.Job, f.Task) || m.Key.Job != "" && m.Key.Job != f.Job {
-				continue
-			}
-			covers := setOf(m.Key.Hosts)
-			var marked, others []string
-			for _, host := range rest.Hosts {
-				if covers[host] {
-					marked = append(marked, host)
-				} else {
-					others = append(others, host)
+		covered := map[int][]string{} // by position in marks
+		for _, host := range f.Hosts {
+			for _, i := range byHost[host] {
+				key := &marks[i].Key
+				if key.Matches(f.State, f.Job, f.Task) && (key.Job == "" || key.Job == f.Job) {
+					covered[i] = append(covered[i], host)
 				}
 			}
-			m.Key.Hosts = marked
+		}
+		if len(covered) == 0 {
+			open = append(open, f)
+			continue
+		}
+
+		rest, hidden := *f, map[string]bool{}
+		isHidden := func(host string) bool { return hidden[host] }
+		for _, i := range slices.Sorted(maps.Keys(covered)) {
+			m := marks[i]
+			m.Key.Hosts = slices.DeleteFunc(covered[i], isHidden)
 			switch {
-			case len(marked) == 0:
+			case len(m.Key.Hosts) == 0:
 			case !m.Until.IsZero():
 				part := *f
-				part.Hosts, part.Mark, rest.Hosts = marked, &m, others
+				part.Hosts, part.Mark = m.Key.Hosts, &m
 				silenced = append(silenced, &part)
+				maps.Copy(hidden, setOf(part.Hosts))
 			case rest.Mark == nil && !f.Since.After(m.At): // otherwise it was resolved and came back
 				rest.Mark = &m
 			}
 		}
-		if len(rest.Hosts) > 0 {
+		if rest.Hosts = slices.DeleteFunc(slices.Clone(f.Hosts), isHidden); len(rest.Hosts) > 0 {
 			open = append(open, &rest)
 		}
 	}

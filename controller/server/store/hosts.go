@@ -30,7 +30,7 @@ func (r Reader) Host(ctx context.Context, name string) (*Host, error) {
 
 // HostNames returns the names of hosts by id. group filters unless empty.
 func (r Reader) HostNames(ctx context.Context, group string) (map[int64]string, error) {
-	f := r.hostFilter(group, "")
+	f := hostFilter(group)
 	return selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
 }
 
@@ -49,18 +49,17 @@ func (r Reader) HostIDs(ctx context.Context, names []string) (map[int64]string, 
 	return byID, nil
 }
 
-// Hosts returns hosts in any order, without FirstSeen and the names of facts. group and a part
-// of the name filter unless empty.
-func (r Reader) Hosts(ctx context.Context, group, text string) ([]Host, error) {
-	f := r.hostFilter(group, text)
+// Hosts returns hosts in any order, without FirstSeen and the names of facts. group filters
+// unless empty.
+func (r Reader) Hosts(ctx context.Context, group string) ([]Host, error) {
+	f := hostFilter(group)
 	return selectAll(ctx, r, func(rows *sql.Rows, h *Host) error {
 		return rows.Scan(&h.ID, &h.Name, unixMillis{&h.LastSeen}, &h.System, &h.Kernel)
 	}, "SELECT id, name, last_seen, system, kernel FROM hosts"+f.where(), f.args...)
 }
 
-func (r Reader) hostFilter(group, text string) (f filter) {
+func hostFilter(group string) (f filter) {
 	f.addIf("id IN (SELECT host FROM host_groups WHERE name = ?)", group)
-	f.addIf(r.matches("name", "?"), containing(text))
 	return f
 }
 

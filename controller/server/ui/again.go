@@ -29,7 +29,7 @@ type markedHost struct {
 
 // again shows which hosts a run can be repeated on.
 func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
-	report, err := p.report(r.Context(), r.PathValue("run"))
+	report, err := p.History.SharedReport(r.Context(), r.PathValue("run"))
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
 
 // marked redirects to the preview of a run on the marked hosts, which its URL encodes.
 func (p *runPages) marked(w http.ResponseWriter, r *http.Request) error {
-	report, err := p.report(r.Context(), r.PathValue("run"))
+	report, err := p.History.SharedReport(r.Context(), r.PathValue("run"))
 	if err != nil {
 		return err
 	}

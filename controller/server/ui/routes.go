@@ -6,7 +6,6 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
@@ -24,10 +23,9 @@ func (p *Pages) Register(root *http.ServeMux) {
 	mux.HandleFunc("GET /static/", p.asset)
 	mux.HandleFunc("GET /results/{result}", p.serve(p.result(mux)))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { p.fail(w, r, errNoPage) })
-	reports, _ := lru.New[string, *record.Report](keptReports)     // the size is positive
 	mains, _ := lru.New[mainSlot, keptMain](keptMains)             // the size is positive
 	diffs, _ := lru.New[runAndHost, map[int]string](keptHostDiffs) // the size is positive
-	v := &views{History: o.History, Services: o.Services, reports: reports, diffs: diffs}
+	v := &views{History: o.History, Services: o.Services, diffs: diffs}
 	(&fleetPages{p.renderer, v, o.Live}).register(mux)
 	(&runPages{renderer: p.renderer, views: v, Live: o.Live, Log: o.Log, mains: mains}).register(mux)
 	(&jobPages{p.renderer, v, o.Scheduler, o.Log}).register(mux)
@@ -43,7 +41,6 @@ func (p *Pages) Register(root *http.ServeMux) {
 type views struct {
 	History  *runindex.History
 	Services *dispatch.Services
-	reports  *lru.Cache[string, *record.Report] // by run
 	diffs    *lru.Cache[runAndHost, map[int]string]
 }
 

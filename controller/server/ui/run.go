@@ -139,7 +139,7 @@ func (p *runPages) finishedReport(r *http.Request, id string, diffs bool) (*reco
 	case log.Damage != nil && diffs:
 		return nil, log.Damage
 	case log.Report == nil || diffs && !log.Large():
-		return p.report(r.Context(), id)
+		return p.History.SharedReport(r.Context(), id)
 	}
 	return log.Report, nil
 }

@@ -113,7 +113,7 @@ func (p *runPages) compare(w http.ResponseWriter, r *http.Request) error {
 	var both [2]*record.Report
 	for i, name := range []string{"other", "run"} {
 		var err error
-		if both[i], err = p.report(r.Context(), r.PathValue(name)); err != nil {
+		if both[i], err = p.History.SharedReport(r.Context(), r.PathValue(name)); err != nil {
 			return err
 		}
 	}
