@@ -7,4 +7,4 @@ cd "$(dirname "$0")/.."
 ip link set lo up
 ulimit -n "$(ulimit -Hn)"
 export VOLANT_BIN=${VOLANT_BIN:-$PWD/bin} VOLANT_ANSIBLE_CORE=${VOLANT_ANSIBLE_CORE:-$PWD/.cache/reference}
-"$VOLANT_ANSIBLE_CORE/bin/python" -B bench/survey/main.py
+"$VOLANT_ANSIBLE_CORE/bin/python" -B -m bench.survey.main

@@ -5,7 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from cases import Step
+from bench.survey.steps import Step
 
 HERE = Path(__file__).resolve().parent
 

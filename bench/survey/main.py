@@ -13,12 +13,10 @@ from pathlib import Path
 from statistics import mean
 from typing import Any
 
-import cases
-import features
-import table
-from cases import Case, Step
-from suites import CONFIG, SUITES, Suite
-from workspace import Cost, StepError, Workspace, core_has
+from bench.survey import features, table
+from bench.survey.steps import Case, Step, read
+from bench.survey.suites import CONFIG, SUITES, Suite
+from bench.survey.workspace import Cost, StepError, Workspace, core_has
 
 REPEATS = 3
 REPEAT_BELOW = 0.05  # seconds of CPU time
@@ -51,7 +49,7 @@ class Survey:
 
     def run_suite(self, suite: Suite) -> None:
         only = re.compile(os.environ.get("ONLY", ""))
-        selected = [c for c in cases.read(suite.name) if any(s.timed and only.search(f"{suite.name}: {s.name}") for s in c.steps)]
+        selected = [c for c in read(suite.name) if any(s.timed and only.search(f"{suite.name}: {s.name}") for s in c.steps)]
         for size in ("usual", *suite.usual):
             wanted = size == "usual" or re.search(os.environ.get("SIZES", ""), size)
             of_size = [c for c in selected if size == "usual" or size in c.allowed]
@@ -63,7 +61,8 @@ class Survey:
 
     def save(self) -> dict[str, Any]:
         version = subprocess.check_output([self.programs / "volant", "version"], text=True).splitlines()[0]
-        results = {"version": version, "sizes": {suite.name: suite.usual for suite in SUITES}, "cases": self.rows, "untimed": features.reasons()}
+        sizes = {suite.name: suite.usual for suite in SUITES}
+        results = {"version": version, "sizes": sizes, "cases": self.rows, "untimed": features.reasons()}
         out = Path(os.environ.get("OUT") or "dist/survey.json")
         out.parent.mkdir(parents=True, exist_ok=True)
         out.write_text(json.dumps(results, indent=1) + "\n")
@@ -109,7 +108,7 @@ class Survey:
     def check_features(self) -> None:
         if self.openapi:  # otherwise ONLY has left out the server
             known = features.commands(self.programs / "volant") | features.operations(self.openapi) | features.pages()
-            steps = [step for suite in SUITES for case in cases.read(suite.name) for step in case.steps]
+            steps = [step for suite in SUITES for case in read(suite.name) for step in case.steps]
             for problem in features.problems(known, steps):
                 self.report(problem)
 

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from cases import read
-from workspace import SERVER, Workspace
+from bench.survey.steps import read
+from bench.survey.workspace import SERVER, Workspace
 
 Size = dict[str, int]
 
@@ -33,6 +33,7 @@ ROLE_TASKS = """\
   when: status.stdout is search('STEP')
 """
 TASKS_OF_ROLE = 30
+TEMPLATE = "{% for k, v in ROLE_v0 | dictsort %}\n{{ k }} = {{ v | to_json }}\n{% endfor %}\n"
 
 
 def play(hosts: str, tasks: list[str], facts: bool = False) -> str:
@@ -57,9 +58,10 @@ def write_roles(w: Workspace, count: int) -> None:
         steps = [ROLE_TASKS.replace("ROLE", name).replace("STEP", str(i)) for i in range(6)]
         w.write(f"roles/{name}/tasks/main.yml", "".join(steps[:3]) + "- import_tasks: more.yml\n")
         w.write(f"roles/{name}/tasks/more.yml", "".join(steps[3:]))
-        w.write(f"roles/{name}/defaults/main.yml", "".join(f'{name}_v{i}: {{path: "/srv/{{{{ region }}}}/{i}", packages: [a, b]}}\n' for i in range(20)))
+        defaults = (f'{name}_v{i}: {{path: "/srv/{{{{ region }}}}/{i}", packages: [a, b]}}\n' for i in range(20))
+        w.write(f"roles/{name}/defaults/main.yml", "".join(defaults))
         w.write(f"roles/{name}/handlers/main.yml", f"- name: Restart {name}\n  service: {{name: {name}, state: restarted}}\n")
-        w.write(f"roles/{name}/templates/conf.j2", f"{{% for k, v in {name}_v0 | dictsort %}}\n{{{{ k }}}} = {{{{ v | to_json }}}}\n{{% endfor %}}\n")
+        w.write(f"roles/{name}/templates/conf.j2", TEMPLATE.replace("ROLE", name))
     w.write("site.yml", "".join(f"- hosts: rack{r}\n  become: true\n  roles: [{', '.join(names[r::RACKS])}]\n" for r in range(RACKS)))
 
 
@@ -176,7 +178,10 @@ class Suite:
 
 
 SUITES = [
-    Suite("project", {"hosts": 500, "tasks": 300, "items": 20, "bytes": 1_000_000}, prepare_project, ("usual", "hosts", "tasks", "items", "bytes")),
+    Suite(
+        "project", {"hosts": 500, "tasks": 300, "items": 20, "bytes": 1_000_000}, prepare_project,
+        ("usual", "hosts", "tasks", "items", "bytes"),
+    ),
     Suite("lab", {"hosts": 2, "tasks": 3, "items": 3, "bytes": 1_000_000}, prepare_lab, ("usual",)),
     Suite("fleet", {"hosts": 200, "tasks": 10, "items": 5, "bytes": 1000, "history": 10}, prepare_fleet),
     Suite("server", {"hosts": 200, "tasks": 10, "items": 5, "bytes": 1000, "history": 20}, prepare_server),

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from http.cookies import SimpleCookie
 from pathlib import Path
 
-from cases import Step
+from bench.survey.steps import Step
 
 TIMEOUT = int(os.environ.get("LIMIT", "120"))  # seconds for a step
 SERVER = "127.0.0.1:8440"  # in the survey's own network namespace
@@ -78,8 +78,9 @@ class Workspace:
     def start(self, command: str, ready: str) -> tuple[int, str]:
         """Starts a program, and returns its process ID and its output once that matches ready."""
         log = self.top / f"{len(self.started)}.log"
+        argv = shlex.split(self.expand(command))
         with log.open("w") as out:
-            process = subprocess.Popen(shlex.split(self.expand(command)), cwd=self.dir, env=self.env, stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+            process = subprocess.Popen(argv, cwd=self.dir, env=self.env, stdin=subprocess.DEVNULL, stdout=out, stderr=out)
         self.started.append(process)
         wait_until(command, lambda: re.search(ready, log.read_text()) or process.poll() is not None)
         if process.poll() is not None:
