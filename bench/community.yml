@@ -1,5 +1,5 @@
-# 50 tasks of modules that stay in Python, from community.general, after 5 native ones that prepare for them: what `make
-# bench` runs for the warm Python path. The first pass converges, the timed ones change nothing.
+# 50 tasks of community.general, after 5 native ones that prepare for them: what `make bench` runs for the warm Python path.
+# The first pass converges, and the timed ones change nothing. In those, the 25 tasks of ini_file, pam_limits and pamd are native.
 - name: Community modules
   hosts: all
   become: true
