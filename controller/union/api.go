@@ -41,8 +41,8 @@ type Module struct {
 	Shebang string     // first line without "#!", empty when there is none
 	Hash    stage.Hash // of the file
 
-	// NativeIfUnchanged says that a native module may answer if there is nothing to change. In all other
-	// respects it is a collection's module like any other.
+	// NativeIfUnchanged says that a native module may answer if there is nothing to change. In all
+	// other respects it is a collection's module like any other.
 	NativeIfUnchanged bool
 	// Extra is what the module needs beyond Base: its own file and module_utils
 	// that are not the core's. Sorted.

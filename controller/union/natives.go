@@ -21,8 +21,8 @@ const (
 	withChanges
 )
 
-// nativeModule is a collection's module that a native stands in for, from the version first on and below
-// end. Those versions are known to do the same.
+// nativeModule is a collection's module that a native stands in for, from the version first on and
+// below end. Those versions are known to do the same.
 type nativeModule struct {
 	name, first, end string
 	kind             nativeKind
@@ -43,7 +43,8 @@ var nativeModules = []nativeModule{
 	{"community.general.timezone", "10.0", "14.2", whenUnchanged},
 }
 
-// nativeFor returns notNative unless a found file is a collection's that has a native, of a version we know.
+// nativeFor returns notNative unless a found file is a collection's that has a native, of a version
+// we know.
 func (u *Union) nativeFor(f *found) nativeKind {
 	i := slices.IndexFunc(nativeModules, func(m nativeModule) bool { return m.name == f.name })
 	if i < 0 || !u.isKnownVersion(f, nativeModules[i]) {

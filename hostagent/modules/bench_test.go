@@ -36,13 +36,21 @@ func BenchmarkNatives(b *testing.B) {
 		{"user", "user", value.DictOf("name", "root")},
 		{"group", "group", value.DictOf("name", "root", "gid", int64(0))},
 		{"apt", "apt", value.DictOf("name", "dpkg")},
+		{"ini_file", "community.general.ini_file", value.DictOf("path", dir+"/dest", "option", "two", "allow_no_value", true)},
+		{"pamd", "community.general.pamd", value.DictOf("name", "su", "type", "auth", "control", "optional", "module_path", "none.so", "state", "absent")},
+		{"dpkg_divert", "community.general.dpkg_divert", value.DictOf("path", dir+"/dest", "state", "absent")},
+		{"locale_gen", "community.general.locale_gen", value.DictOf("name", "C.UTF-8")},
+		{"alternatives", "community.general.alternatives", value.DictOf("name", "awk", "path", dir+"/dest", "state", "absent")},
 		{"setup", "setup", value.DictOf()},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			before := cpuTime()
+			cache, before := "", cpuTime()
+			if c.name == "dpkg_divert" { // it has no cache in memory
+				cache = b.TempDir()
+			}
 			for b.Loop() {
-				env := &native.Env{Name: c.module, Umask: 0o22, Environ: os.Environ(), Cwd: dir, Tmpdir: given(dir), Python: "/usr/bin/python3"}
-				if _, err := Table[c.module](context.Background(), env, c.args.Clone()); err != nil {
+				env := &native.Env{Name: c.module, Umask: 0o22, Environ: os.Environ(), Cwd: dir, Cache: cache, Tmpdir: given(dir), Python: "/usr/bin/python3"}
+				if _, err := Lookup(c.module)(context.Background(), env, c.args.Clone()); err != nil {
 					b.Skipf("the native module does not handle this on this machine: %v", err)
 				}
 			}

@@ -76,8 +76,8 @@ func (d *differ) layOut(t *testing.T, module string) layout {
 	return l
 }
 
-// collection has d run the modules of a collection such as "ansible/posix", which is in ansible-core's
-// packages or in the collections path that VOLANT_TEST_COLLECTIONS names.
+// collection has d run the modules of a collection such as "ansible/posix", which is in
+// ansible-core's packages or in the collections path that VOLANT_TEST_COLLECTIONS names.
 func collection(t *testing.T, d *differ, name string) *differ {
 	t.Helper()
 	plugins, root := "ansible_collections/"+name+"/plugins", ""

@@ -3,8 +3,8 @@
 // it changes anything. Until then it may hand back a task that it does not support, and the Python module
 // runs instead.
 //
-// Further modules are in the subpackages packages, services, fleetquery and unchanged. All are written with
-// package native. Package runner runs them, and falls back to Python.
+// Further modules are in the subpackages packages, services, fleetquery and unchanged. All are
+// written with package native. Package runner runs them, and falls back to Python.
 package modules
 
 import (

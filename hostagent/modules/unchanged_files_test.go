@@ -142,8 +142,8 @@ func TestOpensshKeypairIsThePythonModule(t *testing.T) {
 	})
 }
 
-// TestUnchangedAgreesOnRandomFiles looks for a file that a native module takes for converged although
-// the Python module would change it.
+// TestUnchangedAgreesOnRandomFiles looks for a file that a native module takes for converged
+// although the Python module would change it.
 func TestUnchangedAgreesOnRandomFiles(t *testing.T) {
 	testneed.SystemTier(t)
 	r := rand.New(rand.NewPCG(1, 2))

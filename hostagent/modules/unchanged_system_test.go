@@ -107,7 +107,8 @@ func TestTimezoneIsThePythonModule(t *testing.T) {
 	if d.has(compat.LegacyImportsDeprecated) {
 		t.Skip("with this ansible-core, the controller runs the module of community.general 11 in Python")
 	}
-	// The machine's own timedatectl would ask the machine's own systemd. TestUnchangedModules has a real one.
+	// The machine's own timedatectl would ask the machine's own systemd. TestUnchangedModules has a
+	// real one.
 	d.box.Start(t, `echo Asia/Tokyo >/etc/timezone; ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime
 		rm -f /usr/bin/timedatectl; printf '#!/bin/sh\nexec cat /etc/status\n' >/usr/bin/timedatectl; chmod 755 /usr/bin/timedatectl`)
 	status := func(zone string) func(*testing.T, string) {
@@ -127,8 +128,8 @@ func TestTimezoneIsThePythonModule(t *testing.T) {
 	})
 }
 
-// withKernelModules gives the test's mount namespace a /proc/modules with this content, since a test
-// must not load modules, and some kernels lack the file.
+// withKernelModules gives the test's mount namespace a /proc/modules with this content, since a
+// test must not load modules, and some kernels lack the file.
 func withKernelModules(t *testing.T, content string) {
 	t.Helper()
 	original, view := t.TempDir(), t.TempDir()

@@ -77,8 +77,8 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 	return out, err
 }
 
-// confirmUnchanged is runNative for a module of package unchanged. That runs only where its Python module
-// could: otherwise a task would succeed until the day on which it has something to change.
+// confirmUnchanged is runNative for a module of package unchanged. That runs only where its Python
+// module could: otherwise a task would succeed until the day on which it has something to change.
 func (r *runner) confirmUnchanged(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, back *pythonRun) (*wire.Outcome, error) {
 	if t.Python != nil && t.Python.File != "" && !found.inactive {
 		if start := r.startup(ctx, henv, t, environ, found); start.Why == "" && !start.Absent {

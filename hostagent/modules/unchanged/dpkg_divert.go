@@ -77,7 +77,8 @@ func dpkgDivert(ctx context.Context, c *native.Call, a *divertArgs) (native.Resu
 	return value.DictOf("changed", false, "diversion", shown, "commands", value.Strings(command), "messages", value.Strings(message), "diff", diff), nil
 }
 
-// command returns the options of dpkg-divert for the task, and what it prints if it has nothing to do.
+// command returns the options of dpkg-divert for the task, and what it prints if it has nothing to
+// do.
 func (a *divertArgs) command(d diversion) (options []string, message string) {
 	options = []string{"--no-rename"}
 	if a.Rename {
@@ -117,8 +118,9 @@ func findDiversion(c *native.Call, path string) (diversion, error) {
 	return diversion{}, nil
 }
 
-// confirmDiversion returns nil if dpkg-divert prints message, now or when it last had the same inputs.
-// It runs in the task's locale: only some versions of the Python module would translate the message.
+// confirmDiversion returns nil if dpkg-divert prints message, now or when it last had the same
+// inputs. It runs in the task's locale: only some versions of the Python module would translate the
+// message.
 func confirmDiversion(ctx context.Context, c *native.Call, argv []string, message string) error {
 	if !isASCII(message) {
 		return native.HandBack("a path is not ASCII")

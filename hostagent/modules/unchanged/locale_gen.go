@@ -24,7 +24,8 @@ func localeGen(ctx context.Context, c *native.Call, a *localeArgs) (native.Resul
 	case !native.Exists("/etc/locale.gen"):
 		return nil, native.HandBack("/etc/locale.gen is missing")
 	}
-	// The lists do not matter for a locale that exists, but the Python module fails if it cannot read them.
+	// The lists do not matter for a locale that exists, but the Python module fails if it cannot
+	// read them.
 	lists := []string{"/usr/share/i18n/SUPPORTED"}
 	if local := "/usr/local/share/i18n/SUPPORTED"; native.Exists(local) {
 		lists = append(lists, local)

@@ -25,7 +25,8 @@ type modprobeArgs struct {
 
 var (
 	kernelModuleName = lazyregexp.New(`^[\w-]+$`)
-	// These match a module's name, and the one option that a line may have for the Python module to see it.
+	// These match a module's name, and the one option that a line may have for the Python module to
+	// see it.
 	loadLine   = lazyregexp.New(`^ *([\w-]+)() *(?:[#;].*)?$`)
 	optionLine = lazyregexp.New(`^options ([\w-]+) (\w+=\S+) *(?:[#;].*)?$`)
 )

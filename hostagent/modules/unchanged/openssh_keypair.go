@@ -34,7 +34,8 @@ func (a *keypairArgs) bits() int64 {
 	return 256
 }
 
-// opensshKeypair confirms that a private key has its type and size, and that the public key belongs to it.
+// opensshKeypair confirms that a private key has its type and size, and that the public key belongs
+// to it.
 func opensshKeypair(ctx context.Context, c *native.Call, a *keypairArgs) (native.Result, error) {
 	switch {
 	case a.State == "absent", a.Force, a.Regenerate == "always":

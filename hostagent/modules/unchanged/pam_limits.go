@@ -25,7 +25,8 @@ type limitsArgs struct {
 	Comment string `arg:"comment,default="`
 }
 
-// pamLimits confirms that a file has a limit. The Python module replaces the file with a copy even then.
+// pamLimits confirms that a file has a limit. The Python module replaces the file with a copy even
+// then.
 func pamLimits(_ context.Context, c *native.Call, a *limitsArgs) (native.Result, error) {
 	wanted, valid := parseLimit(a.Item, a.Value)
 	switch {
@@ -67,7 +68,8 @@ func pamLimits(_ context.Context, c *native.Call, a *limitsArgs) (native.Result,
 	return value.DictOf("changed", false, "msg", found, "diff", value.DictOf("before", text, "after", text)), nil
 }
 
-// parseLimit returns a limit as a number that orders it. valid is also false for unusual spellings, such as 007.
+// parseLimit returns a limit as a number that orders it. valid is also false for unusual spellings,
+// such as 007.
 func parseLimit(item, text string) (n int64, valid bool) {
 	const unlimited = 1 << 62
 	isPriority := item == "nice" || item == "priority"

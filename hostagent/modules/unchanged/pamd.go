@@ -89,8 +89,8 @@ func (r pamRule) hasPartsOf(other pamRule) bool {
 	return same(r.kind, other.kind) && same(r.control, other.control) && same(r.module, other.module)
 }
 
-// unambiguous reports whether each name has one value. The Python module fails on a=b=c, and sees only
-// the last of a=1 a=2.
+// unambiguous reports whether each name has one value. The Python module fails on a=b=c, and sees
+// only the last of a=1 a=2.
 func unambiguous(arguments []string) bool {
 	seen := map[string]bool{}
 	for _, arg := range arguments {

@@ -77,7 +77,8 @@ func output(ctx context.Context, c *native.Call, argv []string, vars ...string) 
 	return string(ran.Stdout), nil
 }
 
-// hasAttributes returns nil if a file has the owner, group, mode and label of wanted, which is made of f.
+// hasAttributes returns nil if a file has the owner, group, mode and label of wanted, which is made
+// of f.
 func hasAttributes(ctx context.Context, c *native.Call, f *native.FileCommon, wanted native.Attrs) error {
 	if f.Attributes != nil {
 		return native.HandBack("attributes is set")

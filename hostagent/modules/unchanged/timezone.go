@@ -60,8 +60,8 @@ func timezone(ctx context.Context, c *native.Call, a *timezoneArgs) (native.Resu
 	return value.DictOf("changed", false, "diff", value.DictOf("before", state, "after", state.Clone())), nil
 }
 
-// timeSettings returns the zone and the clock's mode; one that is unknown is empty. The files cannot
-// replace timedatectl: its service keeps the zone that it has read, and may fail to start.
+// timeSettings returns the zone and the clock's mode; one that is unknown is empty. The files
+// cannot replace timedatectl: its service keeps the zone that it has read, and may fail to start.
 func timeSettings(ctx context.Context, c *native.Call) (zone, clock string, err error) {
 	if _, ok := c.BinPath("timedatectl"); !ok {
 		return debianZone(c), "", nil
