@@ -196,9 +196,17 @@ const hexDigits = "0123456789abcdef"
 // quote writes a JSON string that escapes only what must be. What is no UTF-8
 // stays: a display replaces it, and says so.
 func quote(b *strings.Builder, s string) {
+	b.Grow(len(s) + 2) // it doubles, whereas writing would copy a large text many times
 	b.WriteByte('"')
+	from := 0
 	for i := range len(s) {
-		switch c := s[i]; {
+		c := s[i]
+		if c >= 0x20 && c != '"' && c != '\\' {
+			continue
+		}
+		b.WriteString(s[from:i])
+		from = i + 1
+		switch {
 		case c == '"', c == '\\':
 			b.WriteByte('\\')
 			b.WriteByte(c)
@@ -212,13 +220,12 @@ func quote(b *strings.Builder, s string) {
 			b.WriteString(`\b`)
 		case c == '\f':
 			b.WriteString(`\f`)
-		case c < 0x20:
+		default:
 			b.WriteString(`\u00`)
 			b.WriteByte(hexDigits[c>>4])
 			b.WriteByte(hexDigits[c&15])
-		default:
-			b.WriteByte(c)
 		}
 	}
+	b.WriteString(s[from:])
 	b.WriteByte('"')
 }

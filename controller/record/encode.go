@@ -33,12 +33,21 @@ type encoder struct {
 	secrets *Secrets
 	// prints says that the value is the result of a task such as debug, all of which is output.
 	prints bool
+	// shortLines cuts stdout_lines and stderr_lines of the result where their texts are cut.
+	shortLines bool
 }
 
 // body is a value as a record has it.
-func (s *Secrets) body(v any) []byte {
+func (s *Secrets) body(v any) []byte { return s.bodyWith(v, false) }
+
+// bodyWith is body with a choice of encoder.shortLines.
+func (s *Secrets) bodyWith(v any, shortLines bool) []byte {
 	result, _ := v.(*value.Dict)
 	e := encoder{secrets: s, prints: result.Lookup("_ansible_verbose_always") == true}
+	e.shortLines = shortLines && !e.prints
+	if stdout, _ := result.Str("stdout"); len(stdout) > maxText {
+		e.b = make([]byte, 0, 9*maxText/4) // the text and its lines
+	}
 	e.value(v, "", 0)
 	return e.b
 }
@@ -153,14 +162,17 @@ var maskedByModules = map[string]bool{"VALUE_SPECIFIED_IN_NO_LOG_PARAMETER": tru
 func (e *encoder) list(items []any, name string, depth int) {
 	items = e.secrets.HideWrapped(items)
 	e.b = append(e.b, '[')
+	short, size := e.shortLines && depth == 1 && outputs[name], 0
 	for i, v := range items {
 		if i > 0 {
 			e.b = append(e.b, ',')
 		}
-		if e.full(i, briefItems, depth) {
+		if e.full(i, briefItems, depth) || (short && size >= maxText) {
 			e.text(fmt.Sprintf("... (%d items more)", len(items)-i))
 			break
 		}
+		line, _ := v.(string)
+		size += len(line) + 1
 		e.value(v, name, depth+1)
 	}
 	e.b = append(e.b, ']')

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"os"
@@ -153,7 +154,17 @@ func (r *Recorder) Line(l Line) {
 	}
 }
 
+// longResult is the size from which a result is appended to its line as it is. Package json would
+// parse and copy it again, which takes as long as masking it.
+const longResult = 4 << 10
+
 func encoded(l Line) []byte {
+	if r, ok := l.(*Result); ok && len(r.Result) >= longResult {
+		rest := *r
+		rest.Result = nil
+		head := bytes.TrimSuffix(encoded(&rest), []byte("}"))
+		return slices.Concat(head, []byte(`,"result":`), r.Result, []byte("}"))
+	}
 	b, err := json.Marshal(l)
 	if err != nil { // of values that JSON has no form of: there are none
 		return nil

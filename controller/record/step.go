@@ -410,7 +410,8 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 	hideDiff(shown, o)
 	hider.hideReplacedInDiffs(shown)
 	hider.shortenDiffs(shown, t.Action)
-	l.Result = hider.body(shown)
+	// A failure keeps more lines, since its cause is usually among the last.
+	l.Result = hider.bodyWith(shown, o.Status != events.Failed && !r.KeepAll)
 	r.Line(l)
 }
 

@@ -1,7 +1,10 @@
 package redact
 
 import (
+	"slices"
 	"strings"
+	"sync"
+	"unicode/utf8"
 
 	"volant/controller/secrecy"
 	"volant/internal/lazyregexp"
@@ -55,8 +58,41 @@ var (
 	syntaxToken = lazyregexp.New(`^token '(?:[^\w\s']{1,2}|name|in|import|end of (?:print statement|statement block))', got `)
 )
 
-// markPositions marks the values that are secrets because of what stands before them.
-func (x *text) markPositions() {
+// hints has the hints of the rules, and those of markByRules, by their first byte.
+var hints struct {
+	once    sync.Once
+	byFirst [256][]string
+}
+
+// hasHint is a quick test that every text passes in which markByRules finds something. Most lines
+// of a long output do not.
+func hasHint(s string) bool {
+	hints.once.Do(func() {
+		for _, r := range append([]rule{{hint: "private key"}, {hint: "auth"}}, rules...) {
+			for _, first := range []string{r.hint[:1], strings.ToUpper(r.hint[:1])} {
+				if list := &hints.byFirst[first[0]]; !slices.Contains(*list, r.hint) {
+					*list = append(*list, r.hint)
+				}
+			}
+		}
+	})
+	const lowerCase = 0x20
+	for i := range len(s) {
+		if s[i] >= utf8.RuneSelf { // its lower case may be in ASCII
+			return true
+		}
+		for _, hint := range hints.byFirst[s[i]] {
+			last := i + len(hint) - 1
+			if last < len(s) && s[last]|lowerCase == hint[len(hint)-1] && strings.EqualFold(s[i:last+1], hint) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// markByRules marks the secrets in commands, URLs and private keys.
+func (x *text) markByRules() {
 	lower := strings.ToLower(x.s)
 	for _, r := range rules {
 		if !strings.Contains(lower, r.hint) {
@@ -82,6 +118,13 @@ func (x *text) markPositions() {
 				x.mark(at[2], at[3])
 			}
 		}
+	}
+}
+
+// markPositions marks the values that are secrets because of what stands before them.
+func (x *text) markPositions() {
+	if hasHint(x.s) {
+		x.markByRules()
 	}
 	start := 0
 	for line := range strings.Lines(x.s) {
