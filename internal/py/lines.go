@@ -1,6 +1,7 @@
 package py
 
 import (
+	"iter"
 	"strings"
 	"unicode"
 )
@@ -8,6 +9,42 @@ import (
 // SplitLines is str.splitlines; keep leaves the line ends.
 func SplitLines(s string, keep bool) []string {
 	var lines []string
+	splitLines(s, keep, func(line string) bool {
+		lines = append(lines, line)
+		return true
+	})
+	return lines
+}
+
+// Lines yields the lines of str.splitlines.
+func Lines(s string) iter.Seq[string] {
+	return func(yield func(string) bool) { splitLines(s, false, yield) }
+}
+
+// hasOtherBreaks reports whether s may have a line end other than \n. Searching for each is
+// several times faster than examining every byte.
+func hasOtherBreaks(s string) bool {
+	const firstBytes = "\r\v\f\x1c\x1d\x1e\xc2\xe2"
+	for i := range len(firstBytes) {
+		if strings.IndexByte(s, firstBytes[i]) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func splitLines(s string, keep bool, yield func(string) bool) {
+	if !hasOtherBreaks(s) {
+		for line := range strings.Lines(s) {
+			if !keep {
+				line = strings.TrimSuffix(line, "\n")
+			}
+			if !yield(line) {
+				return
+			}
+		}
+		return
+	}
 	start := 0
 	for i := 0; i < len(s); {
 		end := i
@@ -27,13 +64,14 @@ func SplitLines(s string, keep bool) []string {
 		if keep {
 			end = i
 		}
-		lines = append(lines, s[start:end])
+		if !yield(s[start:end]) {
+			return
+		}
 		start = i
 	}
 	if start < len(s) {
-		lines = append(lines, s[start:])
+		yield(s[start:])
 	}
-	return lines
 }
 
 // SplitByteLines is bytes.splitlines, which knows \n, \r and \r\n only.

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"strings"
 	"time"
 
 	"volant/controller/lang/trust"
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -22,7 +24,8 @@ const (
 	markUndefined = int64(6) // name, hint
 	markOmit      = int64(7)
 	markMarkup    = int64(8)
-	markNaive     = int64(9) // a time without a zone
+	markNaive     = int64(9)  // a time without a zone
+	markLines     = int64(10) // the key of a text in the same mapping, whose lines these are
 )
 
 // Pack makes of a value one that can be written and read back as it is, with
@@ -126,7 +129,7 @@ func packDict(d *value.Dict, depth int) (any, error) {
 	var out *value.Dict
 	for i := range d.Len() {
 		k, e := d.At(i)
-		p, err := pack(e, depth+1)
+		p, err := packEntry(d, k, e, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -149,6 +152,35 @@ func packDict(d *value.Dict, depth int) (any, error) {
 		return d, nil
 	}
 	return out, nil
+}
+
+// minSplit is the number of lines from which they are not stored beside their text.
+const minSplit = 32
+
+// packEntry packs the value under a key of d. It leaves out stdout_lines and the like, which would
+// double the size of a large result.
+func packEntry(d *value.Dict, key, v any, depth int) (any, error) {
+	if list, ok := v.(*value.List); ok && list != nil && len(list.Items) >= minSplit {
+		name, _ := key.(string)
+		name, _ = strings.CutSuffix(name, "_lines")
+		if text, ok := d.Lookup(name).(string); ok && areLinesOf(list.Items, text) {
+			return value.Tuple{markLines, name}, nil
+		}
+	}
+	return pack(v, depth)
+}
+
+func areLinesOf(items []any, text string) bool {
+	for line := range py.Lines(text) {
+		if len(items) == 0 {
+			return false
+		}
+		if item, ok := items[0].(string); !ok || item != line {
+			return false
+		}
+		items = items[1:]
+	}
+	return len(items) == 0
 }
 
 // same reports whether packing left v as it was.
@@ -216,7 +248,7 @@ func (u Unpacker) value(v any, depth int) (any, error) {
 		}
 		for i := range v.Len() {
 			_, e := v.At(i)
-			p, err := u.value(e, depth+1)
+			p, err := u.entry(v, e, depth+1)
 			if err != nil {
 				return nil, err
 			}
@@ -224,6 +256,20 @@ func (u Unpacker) value(v any, depth int) (any, error) {
 		}
 	}
 	return v, nil
+}
+
+// entry is the counterpart of packEntry.
+func (u Unpacker) entry(d *value.Dict, v any, depth int) (any, error) {
+	t, _ := v.(value.Tuple)
+	if len(t) != 2 || t[0] != markLines {
+		return u.value(v, depth)
+	}
+	name, _ := t[1].(string)
+	text, ok := d.Lookup(name).(string)
+	if !ok {
+		return nil, errPacked
+	}
+	return value.Strings(py.SplitLines(text, false)...), nil
 }
 
 // rebuilt is a mapping with keys that were packed.
@@ -234,7 +280,7 @@ func (u Unpacker) rebuilt(d *value.Dict, depth int) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		pe, err := u.value(e, depth+1)
+		pe, err := u.entry(d, e, depth+1)
 		if err != nil {
 			return nil, err
 		}

@@ -182,7 +182,8 @@ func (w *Writer) Fail(err error) {
 	w.fail(err)
 }
 
-// Put appends a record, which is written with the next Commit or sync.
+// Put appends a record, which is written with the next Commit or sync. It waits while the buffer
+// is full.
 func (w *Writer) Put(r Record) { w.PutThen(r, nil) }
 
 // PutThen is Put, and calls then once the record is on the disk. If nothing is written
@@ -201,6 +202,9 @@ func (w *Writer) PutThen(r Record, then func()) {
 	defer w.mu.Unlock()
 	if err != nil {
 		w.fail(err)
+	}
+	for w.writing && len(w.buf) > keptBuffer/2 { // or a slow disk would make the buffer grow
+		w.turn.Wait()
 	}
 	if w.err == nil && !w.closed {
 		if len(w.buf) > keptBuffer/16 && cap(w.buf) < keptBuffer/2 {
@@ -254,7 +258,7 @@ func (w *Writer) write() {
 	}
 	w.mu.Lock()
 	w.writing = false
-	if cap(b) <= keptBuffer {
+	if cap(b) <= maxReused {
 		w.spare = b
 	}
 	switch {
@@ -270,8 +274,13 @@ func (w *Writer) write() {
 	w.turn.Broadcast()
 }
 
-// keptBuffer is the largest buffer that is kept for the next frame.
-const keptBuffer = 1 << 20
+const (
+	// keptBuffer is the size that the buffer of many small records stays below.
+	keptBuffer = 1 << 20
+	// maxReused is the largest buffer that is kept for the next frame. It has room for a large
+	// result, too.
+	maxReused = 4 * keptBuffer
+)
 
 // seal encrypts records as a frame. The result is valid until the next call.
 func (w *Writer) seal(records []byte, number uint64) ([]byte, error) {
@@ -287,10 +296,10 @@ func (w *Writer) seal(records []byte, number uint64) ([]byte, error) {
 	out := append(w.sealed[:0], 0, 0, 0, 0)
 	out = w.cipher.Seal(out, plain, binary.BigEndian.AppendUint64(nil, number))
 	w.plain, w.sealed = nil, nil
-	if cap(plain) <= keptBuffer {
+	if cap(plain) <= maxReused {
 		w.plain = plain
 	}
-	if cap(out) <= keptBuffer {
+	if cap(out) <= maxReused {
 		w.sealed = out
 	}
 	if len(out)-4 > maxFrame {
