@@ -48,6 +48,7 @@ func (m *Result) AppendBody(b []byte) ([]byte, error) {
 	f.BytesAlways(1, m.Data)
 	f.Bool(2, m.More)
 	f.Bool(3, m.Compressed)
+	f.Int(4, m.Size)
 	return f.B, nil
 }
 
@@ -61,6 +62,8 @@ func (m *Result) ParseBody(b []byte) error {
 			return p.Bool(&m.More)
 		case 3:
 			return p.Bool(&m.Compressed)
+		case 4:
+			return p.Int64(&m.Size)
 		}
 		return p.Skip()
 	})

@@ -54,6 +54,9 @@ type Welcome struct {
 	Listener bool `cbor:"11,keyasint,omitempty"`
 	// Job is nil unless a server has started the run for a job.
 	Job *JobRun `cbor:"12,keyasint,omitempty"`
+	// Announce asks the agent to announce an outcome that takes more than LargeResult bytes on
+	// the link; see Result.Size.
+	Announce bool `cbor:"13,keyasint,omitempty"`
 
 	// Only runs of servers that share a fleet have these.
 	Fence   *Fence   `cbor:"20,keyasint,omitempty"`

@@ -7,6 +7,7 @@ const (
 	MaxChunk      = 1 << 20  // bytes of one piece of a result, blob or file
 	MaxResult     = 64 << 20 // bytes of one encoded outcome, default of max_result
 	MaxCompressed = 4 << 20  // bytes of an encoded outcome that travels compressed; one is worked on at a time
+	LargeResult   = 32 << 10 // bytes of an outcome above which it waits for room on the controller
 	MaxDepth      = 128      // nesting of a value
 	MaxElements   = 4 << 20  // values in one encoded value, all levels together
 	MaxWant       = 16384    // hashes in one Want

@@ -1,6 +1,7 @@
 package wire
 
-// Pull asks for the next sub-task on this slot.
+// Pull asks for the next sub-task on this slot. From the controller, it asks for an announced
+// outcome.
 type Pull struct{}
 
 // Task is one sub-task: one module run on the host.
@@ -224,6 +225,9 @@ type Result struct {
 	// Compressed is set on the last piece where all pieces together are the Outcome
 	// compressed by package compress. Only a controller whose Welcome allows that gets it.
 	Compressed bool `cbor:"3,keyasint,omitempty"`
+	// Size, in a first piece without data, announces an outcome of that many bytes before
+	// compression. The other pieces follow when the controller has answered with Pull.
+	Size int64 `cbor:"4,keyasint,omitempty"`
 }
 
 // Ahead is the answer to one of Task.Ahead, read before it was asked for.

@@ -29,7 +29,7 @@ const (
 	KindDrain    Kind = 6  // either, control stream
 	KindGoodbye  Kind = 7  // controller, control stream
 	KindRefused  Kind = 8  // either, control stream
-	KindPull     Kind = 16 // agent, slot
+	KindPull     Kind = 16 // either, slot
 	KindTask     Kind = 17 // controller, slot
 	KindCollect  Kind = 18 // controller, slot
 	KindState    Kind = 19 // agent, slot

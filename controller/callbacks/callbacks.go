@@ -77,7 +77,9 @@ func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *P
 		}
 		bus.Add(c)
 	}
-	if python.Stdout != "" || len(python.Enabled) > 0 || python.Others {
+	inPython := python.Stdout != "" || len(python.Enabled) > 0 || python.Others
+	bus.ItemsShownOnce = !inPython && !showsItemsAgain(name) && !slices.ContainsFunc(others, showsItemsAgain)
+	if inPython {
 		c, err := helper.start(ctx, p, python)
 		if err != nil {
 			return err
@@ -95,6 +97,12 @@ func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *P
 		bus.Add(c)
 	}
 	return nil
+}
+
+// showsItemsAgain reports whether a built-in callback may show the output of items with the
+// result of their loop.
+func showsItemsAgain(name string) bool {
+	return !slices.Contains([]string{"default", "yaml", "debug", grouped.Name, "timer", "profile_tasks", "profile_roles"}, name)
 }
 
 // Screen makes the callback for standard output.

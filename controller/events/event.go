@@ -40,6 +40,9 @@ type Bus struct {
 	book  *PlaybookStart
 	play  *PlayStart
 
+	// ItemsShownOnce says that the callbacks take the output of a loop from its Item events, and
+	// not again from its Result. It is set before the first event.
+	ItemsShownOnce bool
 	// Watch measures the callbacks; nil without --profile. It is set before the first event.
 	Watch *stopwatch.Watch
 }

@@ -17,6 +17,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
+	"volant/controller/inflight"
 	"volant/stage"
 	"volant/wire"
 )
@@ -76,6 +77,8 @@ type Request struct {
 	Finishing func()
 	// Ahead, when set, has the agent read ahead after the sub-task.
 	Ahead *Reading
+	// Room, when set, is where a large result waits until the controller has memory for it.
+	Room *inflight.Share
 	// Output, when set, receives output of the module while it runs: stream 1
 	// is stdout, 2 stderr. It must not block. Pieces are left out where the link is
 	// slower than the module; the result has all.

@@ -14,7 +14,7 @@ const (
 	stalledAfter = 100 * time.Millisecond
 )
 
-// backlog counts the tasks that wait for their turn to connect or send. Each of them holds
+// backlog counts the tasks that wait for their turn to connect, send or receive. Each holds
 // some 40 KB of stacks, so a run begins no further ones while enough wait.
 type backlog struct {
 	waiting atomic.Int32
@@ -24,17 +24,21 @@ type backlog struct {
 
 // acquire takes a token, and counts as waiting meanwhile.
 func (b *backlog) acquire(ctx context.Context, tokens chan struct{}) (release func(), err error) {
-	b.waiting.Add(1)
-	defer func() {
-		if b.waiting.Add(-1) < fullBacklog {
-			b.stalled.Store(false)
-		}
-		select {
-		case b.moved <- struct{}{}:
-		default:
-		}
-	}()
+	b.enter()
+	defer b.leave()
 	return acquire(ctx, tokens)
+}
+
+func (b *backlog) enter() { b.waiting.Add(1) }
+
+func (b *backlog) leave() {
+	if b.waiting.Add(-1) < fullBacklog {
+		b.stalled.Store(false)
+	}
+	select {
+	case b.moved <- struct{}{}:
+	default:
+	}
 }
 
 // wait returns when the backlog has room or is stalled.
@@ -48,6 +52,6 @@ func (b *backlog) wait() {
 	}
 }
 
-// WaitForRoom returns when one more task would not just wait in line for its turn to connect
-// or send. One goroutine calls it at a time.
+// WaitForRoom returns when one more task would not just wait in line for its turn to connect,
+// send or receive. One goroutine calls it at a time.
 func (f *Fleet) WaitForRoom() { f.backlog.wait() }

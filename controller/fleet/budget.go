@@ -18,6 +18,7 @@ const (
 // budget is what an agent said so far on one slot.
 type budget struct {
 	started, output, refused int
+	answering                bool // the result has begun
 	wanted                   map[wire.Hash]int
 }
 
@@ -26,7 +27,7 @@ func violation(format string, args ...any) error {
 	return &lostSlot{fmt.Errorf("the agent "+format, args...)}
 }
 
-// countUnasked counts a message that is no part of the result and asks for nothing.
+// countUnasked counts a message that asks for no file, and refuses one that is out of place.
 func (x *exchange) countUnasked(b *budget, m wire.Message) error {
 	switch m := m.(type) {
 	case *wire.Started:
@@ -37,6 +38,11 @@ func (x *exchange) countUnasked(b *budget, m wire.Message) error {
 		if b.output += max(len(m.Data), outputCost); b.output > maxOutput {
 			return violation("sent too much output")
 		}
+	case *wire.Result:
+		if m.Size > 0 && (b.answering || !m.More) {
+			return violation("announced a result out of turn")
+		}
+		b.answering = true
 	case *wire.Data:
 		if x.r.Sink == nil || x.got.done != nil || len(m.Data) == 0 {
 			return violation("sent data of a file that was not requested")

@@ -118,6 +118,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection 
 		Clock: time.Now().UnixNano(), MaxResult: f.cfg.MaxResult, MaxFile: f.cfg.MaxFile,
 		KeepBecome: uint32(f.cfg.KeepBecome / time.Second),
 		Compressed: quic.Peer() != nil, // not within this process
+		Announce:   true,
 		Connection: sshConnection, Listener: f.cfg.Listener, Job: f.cfg.Job,
 	}
 	w.Fence, w.Revoked = f.cfg.Lease.Fence(), f.revoked

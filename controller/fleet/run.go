@@ -238,6 +238,7 @@ func (x *exchange) tryConn(ctx context.Context, c *conn) (*wire.Outcome, error) 
 			continue // the agent does not know the sub-task: send it
 		}
 		s.s.Reset()
+		x.r.Room.Drop()
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
@@ -416,7 +417,7 @@ func (x *exchange) listen(ctx context.Context, c *conn, s *slot) ([]byte, error)
 		case *wire.FileDone:
 			x.got.done = m
 		case *wire.Result:
-			if body, err = x.l.f.join(body, m); err != nil || !m.More {
+			if body, err = x.join(ctx, s, body, m); err != nil || !m.More {
 				return body, err
 			}
 		default:

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"volant/controller/events"
+	"volant/controller/inflight"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
@@ -53,6 +54,7 @@ type batch struct {
 
 	msgs    chan message
 	drivers drivers
+	results inflight.Budget
 	reading sync.WaitGroup // tasks that were started and have yet to read their variables
 }
 
@@ -74,6 +76,9 @@ type host struct {
 	silent  bool           // it did not say that it stopped; belongs to its driver
 	late    *task.Outcome  // of a task that finished after an interrupt; belongs to its driver
 
+	room     inflight.Share
+	heldRoom int // what its results that are held back take of that
+
 	postponement postponement
 }
 
@@ -86,6 +91,7 @@ type message struct {
 	ev    events.Event
 	done  *task.Outcome
 	job   *running
+	room  int // what the result in it takes of host.room
 }
 
 // running is a task on a host in progress.
@@ -343,6 +349,12 @@ func (b *batch) newExec(s *compile.Step, h *host, shown *events.Task, emit func(
 // rescuable is task.HostTask.Rescuable.
 func (b *batch) rescuable(h *host) bool {
 	return b.runner.opt.Compare != nil && h.cursor != nil && h.cursor.Rescuing()
+}
+
+// itemsUnread is task.HostTask.ItemsUnread.
+func (b *batch) itemsUnread(j *running) bool {
+	mayDebug := j.step.Keywords.Text(playbook.Debugger) != "" || b.debugsFailures()
+	return b.runner.opt.Bus.ItemsShownOnce && !mayDebug && !j.h.cursor.Rescuing()
 }
 
 // exploring reports whether the host is in a rescue section that only a plan enters.

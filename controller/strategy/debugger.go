@@ -40,8 +40,13 @@ func (b *batch) wantsDebugger(j *running, o *task.Outcome) bool {
 			return true
 		}
 	}
+	return b.debugsFailures() && (failed || o.Status == events.Unreachable)
+}
+
+// debugsFailures reports whether the debugger is on for tasks without the keyword.
+func (b *batch) debugsFailures() bool {
 	strategy := strings.TrimPrefix(strings.TrimPrefix(b.strategy, "ansible.builtin."), "ansible.legacy.")
-	return (strategy == "debug" || cfg.Bool("ENABLE_TASK_DEBUGGER")) && (failed || o.Status == events.Unreachable)
+	return strategy == "debug" || b.runner.opt.Config.Bool("ENABLE_TASK_DEBUGGER")
 }
 
 // completeWithDebugger is apply with the operator asked what to do; redo says that

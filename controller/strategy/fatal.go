@@ -50,7 +50,7 @@ func (b *batch) anyErrorsFatal(ctx context.Context, first *task.HostTask, group 
 // errorsIgnored reports whether ignore_errors keeps a failure from stopping the other hosts.
 func (b *batch) errorsIgnored(step *compile.Step, done []finished) bool {
 	stops := func(f finished) bool {
-		return f.o.Status == events.Unreachable || (f.o.Status == events.Failed && !f.o.IgnoreErrors)
+		return f.unreachable || (f.failed && !f.ignoreErrors)
 	}
 	if b.runner.opt.Compare != nil && !slices.ContainsFunc(done, stops) { // it ignores what no block rescues
 		return true
@@ -59,5 +59,5 @@ func (b *batch) errorsIgnored(step *compile.Step, done []finished) bool {
 	if _, literal := raw.(bool); literal || !b.runner.opt.Behavior.Has(compat.AnyErrorsFatalRendered) {
 		return value.Truth(raw)
 	}
-	return !slices.ContainsFunc(done, func(f finished) bool { return !f.o.IgnoreErrors })
+	return !slices.ContainsFunc(done, func(f finished) bool { return !f.ignoreErrors })
 }

@@ -23,6 +23,7 @@ type freeRun struct {
 	working   int
 	throttled map[*compile.Step]int // hosts at work on a step
 	ended     []message             // results that take effect after the round
+	endedRoom int                   // what they take of batch.results
 	since     time.Time             // when the first of them came
 
 	left  []*host // who takes part in the round
@@ -150,6 +151,7 @@ func (f *freeRun) take(m message) {
 		close(m.turn)
 	case m.done == nil:
 		f.b.runner.opt.Bus.Event(m.ev)
+		m.h.room.Release(m.room)
 	default:
 		f.working--
 		f.throttled[m.job.step]--
@@ -157,6 +159,7 @@ func (f *freeRun) take(m message) {
 			f.since = time.Now()
 		}
 		f.ended = append(f.ended, m)
+		f.endedRoom += m.room
 	}
 }
 
@@ -192,7 +195,7 @@ func (f *freeRun) gather(ctx context.Context) {
 	deadline := f.since.Add(time.Duration(len(f.left)) * gatherPerHost)
 	late := time.NewTimer(time.Until(deadline))
 	defer late.Stop()
-	for f.working > len(f.ended) { // at least half of the hosts keep working
+	for f.working > len(f.ended) && f.endedRoom < crowded { // at least half of the hosts keep working
 		select {
 		case m := <-f.b.msgs:
 			f.take(m)
@@ -226,7 +229,7 @@ func (f *freeRun) fork(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if len(f.ended) > 0 && time.Since(f.since) >= holdBack {
+		if f.endedRoom >= crowded || (len(f.ended) > 0 && time.Since(f.since) >= holdBack) {
 			f.giveSteps()
 			if err := f.finish(ctx); err != nil {
 				return err
@@ -253,7 +256,7 @@ func (f *freeRun) giveSteps() {
 // that include the same.
 func (f *freeRun) finish(ctx context.Context) error {
 	ended := f.ended
-	f.ended = nil
+	f.ended, f.endedRoom = nil, 0
 	if len(f.left) >= roundsFrom {
 		sortByStepAndHost(ended)
 	}
@@ -263,10 +266,11 @@ func (f *freeRun) finish(ctx context.Context) error {
 		if err := f.b.apply(m.job, m.done); err != nil {
 			return err
 		}
+		m.h.room.Release(m.room)
 		if done[m.job.step] == nil {
 			steps = append(steps, m.job.step)
 		}
-		done[m.job.step] = append(done[m.job.step], finished{m.h, m.done})
+		done[m.job.step] = append(done[m.job.step], finishedWith(m.h, m.done))
 	}
 	f.b.runner.opt.Ledger.Flush()
 	for _, s := range steps {
@@ -355,7 +359,7 @@ func (f *freeRun) task(ctx context.Context, x *task.HostTask, ev *events.Task) (
 		if err := b.apply(j, o); err != nil {
 			return false, err
 		}
-		return false, b.includes(ctx, s, []finished{{h, o}})
+		return false, b.includes(ctx, s, []finished{finishedWith(h, o)})
 	}
 	h.busy = true
 	if err := f.fork(ctx); err != nil {

@@ -34,6 +34,11 @@ func (b *batch) includes(ctx context.Context, step *compile.Step, done []finishe
 	if err != nil {
 		return err
 	}
+	defer func() {
+		for i, f := range done {
+			done[i] = finishedWith(f.h, f.o) // it fails if its file cannot be loaded
+		}
+	}()
 	failed := map[*host]bool{}
 	for _, inc := range list {
 		_, err := b.plan.Include(inc.Inclusion)

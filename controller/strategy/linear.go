@@ -9,6 +9,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
+	"volant/controller/inflight"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/task"
@@ -24,6 +25,9 @@ const holdBack = time.Second
 // roundsFrom is the number of hosts from which late results are shown in rounds, each in the order
 // of the hosts. A record needs a line with all hosts each time that the order is broken.
 const roundsFrom = 100
+
+// crowded is the room of held results from which they keep other hosts from sending theirs.
+const crowded = inflight.Limit / 2
 
 // linear runs the play task by task: no host begins a task before all have finished the
 // one before.
@@ -66,7 +70,18 @@ func (b *batch) linear(ctx context.Context) (int, error) {
 // finished is the outcome of a task on a host.
 type finished struct {
 	h *host
-	o *task.Outcome
+	o *task.Outcome // may be nil, unless the task includes something or runs once
+
+	failed, unreachable bool
+	ignoreErrors        bool
+	excused             bool // the host is offline, and no other host depends on its result
+}
+
+func finishedWith(h *host, o *task.Outcome) finished {
+	return finished{
+		h: h, o: o, failed: o.Status == events.Failed, unreachable: o.Status == events.Unreachable,
+		ignoreErrors: o.IgnoreErrors, excused: o.Offline && !o.RunOnce,
+	}
 }
 
 // failRemaining fails all other hosts if an error counts for all, as with
@@ -78,11 +93,11 @@ func (b *batch) failRemaining(left []*host, done []finished, fatal bool) {
 	failed := map[*host]bool{}
 	bad := false
 	for _, d := range done {
-		switch d.o.Status {
-		case events.Failed:
+		switch {
+		case d.failed:
 			failed[d.h], bad = true, true
-		case events.Unreachable:
-			bad = bad || !d.o.Offline || d.o.RunOnce
+		case d.unreachable:
+			bad = bad || !d.excused
 		}
 	}
 	if !bad {
@@ -111,7 +126,7 @@ func (b *batch) exceedsMaxFail(left []*host, done []finished) bool {
 	}
 	failed := map[*host]bool{}
 	for _, d := range done {
-		if d.o.Status == events.Failed {
+		if d.failed {
 			failed[d.h] = true
 		}
 	}
@@ -282,9 +297,13 @@ type lockstep struct {
 	unordered bool      // the turn no longer counts
 	inRounds  bool      // when unordered, events are still held back until the next round
 	oldest    time.Time // when the oldest event that is held back came
-	done      []finished
-	finished  int
-	working   int // hosts at work
+	// heldRoom is what the results that are held back take of batch.results. crowdedFor is how
+	// long the coordinator has been idle while that was too much.
+	heldRoom   int
+	crowdedFor time.Duration
+	done       []finished
+	finished   int
+	working    int // hosts at work
 }
 
 // run starts the task on each host of the group, on as many at once as limit allows, and
@@ -295,6 +314,7 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 	next := 0
 	tick := time.NewTimer(holdBack)
 	defer tick.Stop()
+	defer l.b.results.Favor(nil)
 	for l.finished < len(group) {
 		for next < len(group) && (l.limit == 0 || l.working < l.limit) {
 			j := &running{h: group[next], step: l.step, task: l.ev, place: next}
@@ -316,7 +336,7 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 				return l.done, err
 			}
 		}
-		if l.unordered && l.inRounds && l.working == 0 { // the last round
+		if l.unordered && l.inRounds && (l.working == 0 || l.heldRoom >= crowded) { // a round ends early
 			if err := l.showHeld(ctx); err != nil {
 				return l.done, err
 			}
@@ -324,10 +344,11 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 		if l.finished == len(group) {
 			break
 		}
-		waiting := l.wait(ctx, next < len(group))
+		waiting, idleSince := l.wait(ctx, next < len(group)), l.favorTurn()
 		select {
 		case m := <-l.b.msgs:
 			waiting.End()
+			l.countCrowded(idleSince)
 			if m.done != nil {
 				l.working--
 			}
@@ -336,6 +357,7 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 			}
 		case <-tick.C:
 			waiting.End()
+			l.countCrowded(idleSince)
 			if err := l.showLate(ctx); err != nil {
 				return l.done, err
 			}
@@ -357,6 +379,26 @@ func (l *lockstep) wait(ctx context.Context, queued bool) stopwatch.Span {
 		return stopwatch.Begin(ctx, stopwatch.Forks, "forks")
 	}
 	return stopwatch.Begin(ctx, stopwatch.Forks, "throttle")
+}
+
+// favorTurn lets the host whose turn it is send its result, which those that are held back wait
+// for. It returns the time if they are crowded.
+func (l *lockstep) favorTurn() (now time.Time) {
+	if l.heldRoom == 0 || l.unordered {
+		return now
+	}
+	l.b.results.Favor(&l.all[l.turn].h.room)
+	if l.heldRoom >= crowded {
+		now = time.Now()
+	}
+	return now
+}
+
+// countCrowded counts a wait that began at a result of favorTurn.
+func (l *lockstep) countCrowded(since time.Time) {
+	if !since.IsZero() {
+		l.crowdedFor += time.Since(since)
+	}
 }
 
 // takeOver handles the outcome that a host's task had before the run was interrupted.
@@ -384,18 +426,22 @@ func (l *lockstep) take(ctx context.Context, m message) error {
 		}
 		if m.done == nil {
 			l.b.runner.opt.Bus.Event(m.ev)
+			j.h.room.Release(m.room)
 			return nil
 		}
 		j.done = m.done
 		if err := l.end(ctx, j); err != nil {
 			return err
 		}
-		if l.unordered || j.done == nil { // it may run again
+		j.h.room.Release(m.room)
+		if l.unordered || !j.ended { // it may run again
 			return nil
 		}
 		l.turn++
 		return l.catchUp(ctx)
 	}
+	l.heldRoom += m.room
+	j.h.heldRoom += m.room
 	l.lastHeld = max(l.lastHeld, j.place)
 	if l.oldest.IsZero() {
 		l.oldest = time.Now()
@@ -418,7 +464,7 @@ func (l *lockstep) catchUp(ctx context.Context) error {
 		if err := l.show(ctx, j); err != nil {
 			return err
 		}
-		if j.done == nil {
+		if !j.ended {
 			break
 		}
 		l.turn++
@@ -436,19 +482,24 @@ func (l *lockstep) show(ctx context.Context, j *running) error {
 		l.b.runner.opt.Bus.Event(e)
 	}
 	j.held = nil
+	defer j.h.room.Release(j.h.heldRoom)
+	l.heldRoom -= j.h.heldRoom
+	j.h.heldRoom = 0
 	if j.turn != nil {
 		close(j.turn)
 		j.turn = nil
 	}
-	if j.done == nil || j.ended {
+	if j.done == nil {
 		return nil
 	}
 	return l.end(ctx, j)
 }
 
-// showLate stops keeping the order of the hosts if an event was held back for too long.
+// showLate stops keeping the order of the hosts if an event was held back for too long, or if the
+// order has made hosts send their results one by one for that long.
 func (l *lockstep) showLate(ctx context.Context) error {
-	if !l.unordered && (l.limit == 1 || l.oldest.IsZero() || time.Since(l.oldest) < holdBack) {
+	late := !l.oldest.IsZero() && time.Since(l.oldest) >= holdBack
+	if !l.unordered && (l.limit == 1 || (!late && l.crowdedFor < holdBack)) {
 		return nil
 	}
 	l.unordered = true
@@ -473,25 +524,39 @@ func (l *lockstep) end(ctx context.Context, j *running) error {
 	if err != nil {
 		return err
 	}
+	j.done = nil
 	if redo {
 		l.b.runner.resume.KeepRedo(j.h.name, j.seq)
-		j.done = nil
 		l.working++
 		l.b.start(ctx, j, time.Now())
 		return nil
 	}
 	l.finished++
 	j.ended = true
+	f := finishedWith(j.h, o)
+	if l.step.Task.Include == playbook.NotInclude && !l.once {
+		f.o = nil // or the results of all hosts would stay in memory until the step ends
+	}
 	if j.standbyFor == "" { // an unreachable standby fails no other host
-		l.done = append(l.done, finished{j.h, o})
+		l.done = append(l.done, f)
 	}
 	return nil
+}
+
+// hasResult reports whether an event shows the result of a sub-task while its task goes on.
+func hasResult(e events.Event) bool {
+	switch e.(type) {
+	case events.Item, events.Retry:
+		return true
+	}
+	return false
 }
 
 // start passes the task to a driver, which runs it on the host.
 func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	h := j.h
 	exploring, rescuable := h.exploring(), b.rescuable(h) // the driver must not read the cursor
+	itemsUnread := j.task.Loop && b.itemsUnread(j)
 	if j.step.Splice != nil && j.step.Splice.Flush {
 		b.takeNotification(h, j.step)
 	}
@@ -500,10 +565,14 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		ledger.Host(h.name).Start(b.ledgerStep(j.step).Task)
 	}
 	h.busy = true
+	b.results.Begin(&h.room)
 	j.seq = b.runner.resume.NextSeq(h.name)
 	b.runner.opt.Bus.Event(events.HostStart{Host: h.name, Task: j.task})
 	say := func(m message) {
 		m.h, m.job = h, j
+		if m.done != nil || hasResult(m.ev) {
+			m.room = h.room.Pass()
+		}
 		select { // without the lock of ctx, which all hosts share
 		case b.msgs <- m:
 			return
@@ -523,7 +592,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
 		x.Rescue, x.Rescuable, x.Reading = exploring, rescuable, &b.reading
 		x.StandbyFor, x.Postponed, x.SpansRuns = j.standbyFor, postponed, spansRuns
-		x.Unwritable = b.runner.opt.Unwritable
+		x.Unwritable, x.Room, x.ItemsUnread = b.runner.opt.Unwritable, &h.room, itemsUnread
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
 			say(message{taken: taken})

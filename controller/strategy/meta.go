@@ -39,7 +39,7 @@ func (b *batch) metaStep(ctx context.Context, step *compile.Step, group []*host)
 		if flushes {
 			flush = append(flush, h.name)
 		}
-		done = append(done, finished{h, o})
+		done = append(done, finishedWith(h, o))
 		if once {
 			if len(step.Keywords.Conditions()) > 0 {
 				b.shareReads(h)

@@ -10,6 +10,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/lang/template"
 	"volant/controller/usererr"
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -129,22 +130,11 @@ func summary(v any, depth int) error {
 // lines splits as Python's splitlines.
 func lines(s string) *value.List {
 	l := &value.List{Items: []any{}}
-	for len(s) > 0 {
-		i := strings.IndexAny(s, "\n\r\v\f\x1c\x1d\x1e\u0085\u2028\u2029")
-		if i < 0 {
-			l.Items = append(l.Items, s)
-			break
-		}
-		l.Items = append(l.Items, s[:i])
-		switch {
-		case strings.HasPrefix(s[i:], "\r\n"), strings.HasPrefix(s[i:], "\u0085"):
-			i += 2
-		case strings.HasPrefix(s[i:], "\u2028"), strings.HasPrefix(s[i:], "\u2029"):
-			i += 3
-		default:
-			i++
-		}
-		s = s[i:]
+	if s != "" {
+		l.Items = make([]any, 0, strings.Count(s, "\n")+1)
+	}
+	for line := range py.Lines(s) {
+		l.Items = append(l.Items, line)
 	}
 	return l
 }

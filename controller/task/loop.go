@@ -170,6 +170,7 @@ func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 		for _, ev := range ItemEvents(x.Host, io) {
 			x.emit(ev)
 		}
+		io = x.keptItem(io)
 		list.Items = append(list.Items, io.Value)
 		o.Items = append(o.Items, io)
 		stop := len(lv.breakWhen) > 0 && value.Truth(io.Value.Lookup("break_when_result"))
@@ -186,6 +187,32 @@ func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 	o.Value = value.DictOf("results", list)
 	o.JoinItems(x.Shown, x.runner.opt.Behavior)
 	return o
+}
+
+// minDropped is the size of an item's output from which keptItem drops it.
+const minDropped = 1 << 10
+
+// keptItem returns what the loop keeps of an item that was shown. That lacks output which nothing
+// can read any more, or the output of all items on all hosts would be in memory at once.
+func (x *HostTask) keptItem(io *Outcome) *Outcome {
+	size := 0
+	for _, key := range [...]string{"stdout", "stderr", "content"} {
+		text, _ := io.Value.Str(key)
+		size += len(text)
+	}
+	if size < minDropped || !x.ItemsUnread || x.runner.noFastPaths {
+		return io
+	}
+	registers := x.Task.Keywords.Value(playbook.Register) != nil
+	if registers || x.TaskVariable(false) != nil || x.runner.opt.Compare != nil || x.runner.Collector() != nil {
+		return io
+	}
+	kept := *io // the callbacks may still be reading io
+	kept.Value = io.Value.Clone()
+	for _, key := range [...]string{"stdout", "stdout_lines", "stderr", "stderr_lines", "content"} {
+		kept.Value.Delete(key)
+	}
+	return &kept
 }
 
 // itemVars returns the variables of the task, with those of an item on top.
@@ -215,6 +242,7 @@ func (x *HostTask) runLoopItem(ctx context.Context, v *vars.Context, at *loopIte
 	}
 	io.Status, io.Fatal = x.statusOf(io.Value), ctx.Err()
 	x.markLabel(io)
+	x.Room.Pin()
 	if x.Journal != nil {
 		x.Journal.Keep(io, at.index+1)
 	}

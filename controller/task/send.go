@@ -23,6 +23,8 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	if err := h.inputs.Missing(); err != nil { // the action has rendered a file
 		return nil, err
 	}
+	h.Room.Drop() // this sub-task may take long
+	req.Room = h.Room
 	h.sent++
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
 	req.Task.NoFastPaths = h.runner.noFastPaths

@@ -35,6 +35,7 @@ import (
 	"volant/controller/compare/evidence"
 	"volant/controller/compat"
 	"volant/controller/events"
+	"volant/controller/inflight"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
@@ -56,9 +57,10 @@ type HostTask struct {
 	Shown *events.Task // what callbacks know of the task
 	Seq   uint32       // counts the tasks of the run on the host
 
-	Vars    *vars.Context // of the host, with those of the task
-	Edits   *Edits        // what the operator changed in the debugger; nil: nothing
-	Journal Journal       // nil: nothing is kept
+	Vars    *vars.Context   // of the host, with those of the task
+	Edits   *Edits          // what the operator changed in the debugger; nil: nothing
+	Journal Journal         // nil: nothing is kept
+	Room    *inflight.Share // of large results; nil: they never wait
 	emit    func(events.Event)
 	// CaughtUp waits until the task's messages so far have been passed to the display. It may be nil.
 	CaughtUp func()
@@ -84,6 +86,9 @@ type HostTask struct {
 	SpansRuns bool
 	// Rescuable says that a block would rescue a failure. Only volant compare needs it.
 	Rescuable bool
+	// ItemsUnread says that no callback, debugger or rescue section reads the output of items in
+	// the result of their loop.
+	ItemsUnread bool
 	// Reading, unless nil, is told Done once the task has read the host's variables.
 	Reading *sync.WaitGroup
 
@@ -128,6 +133,7 @@ func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
 	if x.runner.opt.Compare != nil {
 		x.reportToCompare(o)
 	}
+	x.Room.Pin()
 	if x.Journal != nil {
 		x.Journal.Keep(o, 0)
 	}

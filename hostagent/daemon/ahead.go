@@ -22,6 +22,9 @@ const (
 	// answers are then compressed together.
 	batchDelay = 100 * time.Millisecond
 	batchSize  = 8 << 10
+	// maxTogether bounds one answer to a controller with many hosts. A larger one is left to a
+	// normal request, which waits until the controller has room for it.
+	maxTogether = 128 << 10
 	// stopWithin is how long a sub-task waits for reading ahead to stop, since that may hold the worker that
 	// it needs.
 	stopWithin = 50 * time.Millisecond
@@ -93,7 +96,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 		if size += len(body); ctx.Err() != nil || size > wire.MaxAheadBytes {
 			break
 		}
-		if body == nil {
+		if body == nil || (guesses.Together && len(body) > maxTogether) {
 			return errors.Join(out.put(), t.Put(&wire.Ahead{N: uint32(i)}))
 		}
 		l.ahead.remember(list, task)

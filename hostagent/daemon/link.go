@@ -33,6 +33,7 @@ type link struct {
 	// compress says that the controller reads compressed results. It is set before welcomed
 	// is closed.
 	compress bool
+	announce bool // see wire.Welcome.Announce; it is set with compress
 	// sshConnection is wire.Welcome.Connection. It is set before welcomed is closed.
 	sshConnection string
 
@@ -87,7 +88,8 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 		_ = conn.Close(session.CodeRefused, err.Error())
 		return err
 	}
-	l.sess, l.compress, l.sshConnection = sess, w.Compressed, w.Connection
+	l.sess, l.sshConnection = sess, w.Connection
+	l.compress, l.announce = w.Compressed, w.Announce
 	close(l.welcomed)
 	stop := context.AfterFunc(ctx, func() {
 		l.send(&wire.Drain{Reason: "the agent is stopping"})

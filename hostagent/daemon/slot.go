@@ -168,12 +168,18 @@ const compressFrom = 1100
 // putResult sends an encoded outcome, compressed where that makes it smaller and the
 // controller can read it.
 func (l *link) putResult(t *subtask.Conversation, body []byte) error {
-	if l.compress && len(body) >= compressFrom && len(body) <= wire.MaxCompressed {
-		if z := compress.Encode(body); len(z) < len(body) {
-			return t.PutResult(z, true)
+	size := len(body)
+	if l.compress && size >= compressFrom && size <= wire.MaxCompressed {
+		if z := compress.Encode(body); len(z) < size {
+			body = z
 		}
 	}
-	return t.PutResult(body, false)
+	if l.announce && len(body) > wire.LargeResult {
+		if err := t.Announce(size); err != nil {
+			return err
+		}
+	}
+	return t.PutResult(body, len(body) < size)
 }
 
 // outcome waits for the encoded outcome of a sub-task that was received earlier. A lost sub-task also has an

@@ -118,6 +118,24 @@ func (t *Conversation) Flush() error {
 	return t.err
 }
 
+// Announce tells the controller the size of the outcome, and waits until it has room for it.
+func (t *Conversation) Announce(size int) error {
+	if t.output != nil {
+		<-t.output.sent
+	}
+	if err := t.Send(&wire.Result{More: true, Size: int64(size)}); err != nil {
+		return err
+	}
+	m, err := t.Next()
+	if err != nil {
+		return fmt.Errorf("waiting to send a result: %w", err)
+	}
+	if m.Kind() != wire.KindPull {
+		return fmt.Errorf("got %s, expected Pull", m.Kind())
+	}
+	return nil
+}
+
 // PutResult sends the encoded outcome in pieces. The last piece is buffered, and says whether
 // the outcome is compressed.
 func (t *Conversation) PutResult(body []byte, compressed bool) error {

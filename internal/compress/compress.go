@@ -3,6 +3,7 @@ package compress
 
 import (
 	"errors"
+	"math"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -69,4 +70,13 @@ func Decode(b []byte, limit int) ([]byte, error) {
 		return out, nil
 	}
 	return nil, errMalformed
+}
+
+// DecodedSize returns the size of what Decode makes of b, unless b is malformed.
+func DecodedSize(b []byte) int {
+	var h zstd.Header
+	if len(b) > 0 && b[0] == zstd1 && h.Decode(b[1:]) == nil {
+		return int(min(h.FrameContentSize, math.MaxInt32))
+	}
+	return len(b)
 }
