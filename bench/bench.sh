@@ -5,6 +5,8 @@
 #   all        runs, links, survey, and the loops and small files of data (root, an hour; BEFORE=path/volant)
 #   readme     rewrites the README's chart and terminal session (root, an idle machine; RUNS=n)
 #   data       large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
+#   results    the controller's CPU time and memory for large results of simulated hosts (root; HOSTS="300 3000" FORMS=names)
+#   vault      time and memory of the vault command beside ansible-vault (MB=n SIDES=names)
 #   public     public projects beside ansible-core with pipelining and Mitogen on systemd hosts (root; CHECKOUTS=dir ONLY=names SIDES=names)
 #   selinux    the four public roles on two virtual machines, with and without SELinux (root; RUNS=n)
 #   profiles   converged runs on the lab profiles beside ansible-core (root; RUNS=n ONLY=names)
@@ -82,11 +84,11 @@ fleet)
   prepare native reference
   bench/fleet.sh ${HOSTS-}
   ;;
-growth | changes)
+growth | changes | results)
   prepare native reference
   VOLANT_ANSIBLE_CORE=$reference "bench/$1.sh" ${HOSTS-}
   ;;
-undo | plan)
+undo | plan | vault)
   prepare build reference
   VOLANT_ANSIBLE_CORE=$reference "bench/$1.sh"
   ;;

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # data.sh: a directory of 2,000 files (100 MB), a file of 2 GB, fetch of 1 GB and slurp, with volant and
-# with ansible-core (pipelining) on the same systemd host (root), one after the other: time, and the memory of
-# the largest process at either end. Also as JSON in dist/bench-data.json.
+# with ansible-core (pipelining) on the same systemd host (root), one after the other: time, the CPU time of the whole
+# machine, and the memory of the largest process at either end. Also as JSON in dist/bench-data.json.
+# The programs are those in VOLANT_BIN. ONLY='500 MB' copies one file with become.
 # ONLY=loop is a loop of the file module. ONLY=small is a directory of small files, beside rsync over SSH: ansible-core
 # would take hours for it.
 #
@@ -13,7 +14,7 @@
 #   SMALL=10000         number of small files
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export PATH=$PWD/bin:$PATH ANSIBLE_NOCOLOR=1
+export PATH=${VOLANT_BIN:-$PWD/bin}:$PATH ANSIBLE_NOCOLOR=1
 reference=${VOLANT_ANSIBLE_CORE:-$PWD/.cache/reference}
 export VOLANT_ANSIBLE_CORE=$reference
 mkdir -p dist
@@ -80,6 +81,13 @@ def peak(pid):
         return 0
 
 
+def busy_seconds() -> float:
+    """Returns the CPU time of the machine, which includes both ends and processes that have ended."""
+    with open("/proc/stat") as f:
+        user, nice, system, _, _, irq, softirq = map(int, f.readline().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
 def run(command):
     for pid in processes(False):  # their peaks begin anew
         try:
@@ -88,7 +96,7 @@ def run(command):
         except OSError:
             pass
     before = {pid: peak(pid) for pid in processes(False)}
-    begin = time.monotonic()
+    begin, busy = time.monotonic(), busy_seconds()
     with open(work + "/out", "w") as out:
         p = subprocess.Popen(command, stdout=out, stderr=subprocess.STDOUT, cwd=work,
                              env=dict(os.environ, ANSIBLE_PIPELINING="1", ANSIBLE_CONFIG=work + "/ansible.cfg"))
@@ -105,12 +113,12 @@ def run(command):
     t = threading.Thread(target=sample)
     t.start()
     code = p.wait()
-    seconds = time.monotonic() - begin
+    seconds, cpu = time.monotonic() - begin, busy_seconds() - busy
     t.join()
     text = open(work + "/out").read()
     if code:
         return {"failed": text[-600:]}
-    return {"seconds": round(seconds, 2), "controller_mb": top["controller"] // 1024, "host_mb": top["host"] // 1024}
+    return {"seconds": round(seconds, 2), "cpu_seconds": round(cpu, 2), "controller_mb": top["controller"] // 1024, "host_mb": top["host"] // 1024}
 
 
 def wanted(*names: str) -> bool:
@@ -144,6 +152,7 @@ cases = {
     "loop, unchanged": None,
     "2 GB, first": "copy: {src: %s/big, dest: /var/tmp/bench-big}" % work,
     "2 GB, unchanged": None,
+    "500 MB, become": "copy: {src: %s/medium, dest: /var/tmp/bench-medium}" % work,
     "fetch 1 GB, first": "fetch: {src: /var/tmp/bench-fetch, dest: %s/fetched/}" % work,
     "fetch 1 GB, unchanged": None,
     "fetch 1 GB, become": "fetch: {src: /var/tmp/bench-secret, dest: %s/fetched/}" % work,
@@ -151,6 +160,8 @@ cases = {
 }
 if any(only.search(c) for c in cases if c.startswith("2 GB")):
     fill(work + "/big", int(2048 * MB * scale))
+if wanted("500 MB, become"):
+    fill(work + "/medium", int(500 * MB * scale))
 if wanted(*(c for c in cases if c.startswith("fetch"))):
     host("head -c %d /dev/urandom > /var/tmp/bench-fetch; cp /var/tmp/bench-fetch /var/tmp/bench-secret; chmod 600 /var/tmp/bench-secret" % (1024 * MB * scale))
 host("head -c %d /dev/urandom > /var/tmp/bench-slurp" % (20 * MB * scale))
@@ -176,18 +187,22 @@ for case, task in cases.items():
             continue
         if "first" in case or "become" in case:
             host("rm -rf /var/tmp/bench-tree /var/tmp/bench-big /var/tmp/bench-small /var/tmp/bench-loop")
+            host("sudo rm -f /var/tmp/bench-medium")
             subprocess.run(["rm", "-rf", work + "/fetched"], check=True)
         row[side] = run(words if side == "rsync" else [*words, "-i", inventory, work + "/case.yml"])
     table.append(row)
     print(json.dumps(row), flush=True)
 json.dump(table, open("dist/bench-data.json", "w"), indent=1)
-print("\n| |" + "".join(" %s | controller | host |" % side for side in sides) + " times |")
-print("| ---" * (3 * len(sides) + 2) + " |")
+print("\n| |" + "".join(" %s | CPU | controller | host |" % side for side in sides) + " times |")
+print("| ---" * (4 * len(sides) + 2) + " |")
 for row in table:
     cells, took = [row["case"]], [row[side].get("seconds") for side in sides if row[side]]
     for side in sides:
         r = row[side]
-        cells += ["%.2f s" % r["seconds"], "%d MB" % r["controller_mb"], "%d MB" % r["host_mb"]] if "seconds" in r else ["failed" if r else "", "", ""]
+        if "seconds" in r:
+            cells += ["%.2f s" % r["seconds"], "%.2f s" % r["cpu_seconds"], "%d MB" % r["controller_mb"], "%d MB" % r["host_mb"]]
+        else:
+            cells += ["failed" if r else "", "", "", ""]
     cells.append("%.1f" % (took[1] / took[0]) if len(took) == 2 and all(took) else "")
     print("| " + " | ".join(cells) + " |")
 for row in table:
