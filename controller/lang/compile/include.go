@@ -2,8 +2,21 @@ package compile
 
 import (
 	"volant/controller/lang/playbook"
+	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
+
+// maxIncludeDepth bounds include_tasks and include_role inside each other. ansible-core gets less
+// far: it needs two of Python's 1,000 frames for each level.
+const maxIncludeDepth = 500
+
+// depth counts s and the splices around it. s may be nil.
+func (s *Splice) depth() (n int) {
+	for ; s != nil; s = s.Parent {
+		n++
+	}
+	return n
+}
 
 // Include loads what inc names and splices its steps in behind inc.At, after
 // those that other inclusions at the same step brought in. Tasks that the tags
@@ -14,6 +27,12 @@ import (
 // Options of inc are rendered but not converted. An error of kind fault.Parser
 // ends the run; any other fails the hosts of the inclusion and is displayed.
 func (p *Plan) Include(inc Inclusion) (*Splice, error) {
+	if inc.At.Splice.depth() >= maxIncludeDepth {
+		// It ends the run: a rescue section that includes the file again would double the work at
+		// each level.
+		return nil, usererr.New(usererr.Parser, inc.At.Task.Pos, "Includes are nested deeper than the limit of %d.", maxIncludeDepth).
+			WithHelp("A file or role that includes itself needs a condition that ends the recursion.")
+	}
 	t := withApplyVars(inc.At.Task, inc.ApplyVars)
 	var loaded *playbook.Included
 	var err error

@@ -275,7 +275,7 @@ func (l *Loader) importTasks(t *Task, d *value.Dict, w where) ([]Node, error) {
 	}
 	l.verbose(2, "statically imported: %s", path)
 	if l.depth++; l.depth > maxDepth {
-		return nil, usererr.New(usererr.Generic, t.Pos, "A recursion loop was detected: %s imports itself.", path)
+		return nil, importsItself(t.Pos, path)
 	}
 	defer func() { l.depth-- }()
 	inner := w
@@ -296,6 +296,10 @@ func (l *Loader) importTasks(t *Task, d *value.Dict, w where) ([]Node, error) {
 
 // maxDepth bounds static imports and role dependencies inside each other.
 const maxDepth = 150
+
+func importsItself(pos value.Pos, path string) error {
+	return usererr.New(usererr.Generic, pos, "A recursion loop was detected: %s imports itself (limit of %d nested imports).", path, maxDepth)
+}
 
 // locateImport finds the file of an import_tasks: relative to the files that
 // import the file it stands in, upwards, then to the role or playbook.

@@ -148,7 +148,7 @@ func (l *Loader) importPlaybook(d *value.Dict) ([]*Play, error) {
 		l.defaultCollection = collection // for the plays that follow, too: projects rely on it
 	}
 	if l.depth++; l.depth > maxDepth {
-		return nil, usererr.New(usererr.Generic, d.Pos(), "A recursion loop was detected: %s imports itself.", file)
+		return nil, importsItself(d.Pos(), file)
 	}
 	defer func() { l.depth-- }()
 	plays, err := l.plays(file, vars)

@@ -1,6 +1,7 @@
 package playbook
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -176,7 +177,7 @@ func (l *Loader) loadRole(u *roleUse, p *Play, opt roleOptions) (*Role, error) {
 		}
 		return nil, usererr.New(usererr.Generic, u.pos, "A recursion loop was detected with the roles specified. "+
 			"Make sure child roles do not have dependencies on parent roles").Because(
-			&usererr.Error{Msg: "maximum recursion depth exceeded while calling a Python object"})
+			&usererr.Error{Msg: fmt.Sprintf("maximum recursion depth exceeded (limit of %d nested roles)", maxDepth)})
 	}
 	defer func() { l.depth-- }()
 	r := &Role{

@@ -267,6 +267,8 @@ type scopeState struct {
 	selectsGroup bool
 	// ofNoTask says that ScopeOptions.Secrets is the scope's own.
 	ofNoTask bool
+	// tooDeep counts up to maxTooDeep.
+	tooDeep uint8
 	// recorder is not nil in a scope that evaluates a part for several hosts.
 	recorder *recorder
 	// peers is the table that the scope used last, or nil.

@@ -111,6 +111,22 @@ func recursionError(t *value.Template) error {
 	return newFault(usererr.Template, classTemplate, "Recursive loop detected in template.", t, errRecursion)
 }
 
+// maxTooDeep is how often a scope may reach maxNesting before that cannot be ignored any more. A
+// template that looks itself up twice with errors='ignore' would reach it 2^100 times.
+const maxTooDeep = 100
+
+// nestingError counts and returns the error of a template that is nested deeper than maxNesting.
+func (s *Scope) nestingError(t *value.Template) error {
+	s.state.tooDeep = min(s.state.tooDeep+1, maxTooDeep)
+	cause := fmt.Errorf("%w (limit of %d nested variables and lookups)", errRecursion, maxNesting)
+	return newFault(usererr.Template, classTemplate, "Recursive loop detected in template.", t, cause)
+}
+
+// endless reports whether an error must end the outermost template; see maxTooDeep.
+func (s *Scope) endless(err error) bool {
+	return s.state.tooDeep == maxTooDeep && errors.Is(err, errRecursion)
+}
+
 func vaultError(v *value.Vault, cause error) error {
 	return newFault(usererr.Template, "", "Attempt to use undecryptable variable.", v.Pos, cause)
 }

@@ -140,7 +140,7 @@ func (s *Scope) templateLookup(path, src string, opt FileOptions, extra *value.D
 	paths := lookupIncludePath(s, path)
 	if s.depth++; s.depth > maxNesting {
 		s.depth--
-		return nil, recursionError(value.NewTemplate(data, value.Pos{File: path}))
+		return nil, s.nestingError(value.NewTemplate(data, value.Pos{File: path}))
 	}
 	defer func() { s.depth-- }()
 	sub.depth = s.depth

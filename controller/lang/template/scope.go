@@ -150,7 +150,11 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	}
 	if s.depth >= maxNesting {
 		s.state.recorder.abandon()
-		return errorMarker(recursionError(t)), nil
+		err := s.nestingError(t)
+		if s.endless(err) {
+			return nil, err
+		}
+		return errorMarker(err), nil
 	}
 	watchText(s, t.Text)
 	r := &rendered{busy: true}
