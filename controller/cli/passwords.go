@@ -21,6 +21,7 @@ import (
 	"volant/controller/lang/vault"
 	"volant/controller/reach"
 	"volant/controller/usererr"
+	"volant/internal/capped"
 	"volant/internal/platform"
 	"volant/internal/py/value"
 	"volant/internal/source"
@@ -237,22 +238,29 @@ func (p *Session) passwordFile(ctx context.Context, path string) (string, error)
 	return string(secret), nil
 }
 
+// maxScriptOutput bounds each stream of a password script.
+const maxScriptOutput = 1 << 20
+
 func (p *Session) passwordScript(ctx context.Context, path string) ([]byte, error) {
 	p.Display.Verbose(4, "The password file "+path+" is a script.")
-	var out, errs bytes.Buffer
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	out, errs := capped.Head{Max: maxScriptOutput, Full: stop}, capped.Head{Max: maxScriptOutput, Full: stop}
 	cmd := exec.CommandContext(ctx, path)
 	cmd.WaitDelay = time.Second // for what the program started
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Dir = p.Stdin, &out, &errs, p.Dir
 	err := cmd.Run()
 	var failed *exec.ExitError
 	switch {
+	case out.Over || errs.Over:
+		return nil, PlainError("The output of the password script %s is larger than the limit of %d bytes.", path, maxScriptOutput)
 	case errors.As(err, &failed):
-		return nil, PlainError("The password script %s returned an error (rc=%d): %s", path, failed.ExitCode(), errs.String())
+		return nil, PlainError("The password script %s returned an error (rc=%d): %s", path, failed.ExitCode(), errs.Buf.String())
 	case err != nil:
 		return nil, PlainError("Problem occurred when trying to run the password script %s (%s). If this is not a script, remove the executable bit from the file.",
 			path, strings.Replace(value.OSError(err, path), ": '", ": b'", 1))
 	}
-	return out.Bytes(), nil
+	return out.Buf.Bytes(), nil
 }
 
 // VaultWanted returns the sources of a command's vault secrets.

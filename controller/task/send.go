@@ -185,7 +185,11 @@ func (h *managedHost) sendError(ctx context.Context, err error) error {
 				limit = min(limit, c.Int("VOLANT_MAX_RESULT"))
 			}
 			told := *f
-			told.Text += fmt.Sprintf(" The limit is %d bytes; set VOLANT_MAX_RESULT to raise it.", limit)
+			told.Text += fmt.Sprintf(" The limit is %d bytes", limit)
+			if limit < wire.MaxResult {
+				told.Text += "; set VOLANT_MAX_RESULT to raise it"
+			}
+			told.Text += "."
 			return &told
 		}
 		return f

@@ -53,9 +53,6 @@ func RunRaw(ctx context.Context, env *native.Env, args *value.Dict, launch proc.
 	if err != nil {
 		return nil, err
 	}
-	if env.Truncated {
-		return nil, native.ErrTooLarge
-	}
 	if r.RC < 0 {
 		r.RC = 128 - r.RC // as the shell between would say
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -19,8 +20,7 @@ const KillGrace = 3 * time.Second
 // DefaultMaxOutput bounds each of the streams of a process.
 const DefaultMaxOutput = 64 << 20
 
-// Capture reads one stream of a process into memory, up to a limit; the rest
-// is read and dropped so that the process can go on.
+// Capture reads one stream of a process into memory, up to a limit.
 type Capture struct {
 	r         *os.File
 	buf       []byte
@@ -54,17 +54,25 @@ func (c *Capture) keep(p []byte) {
 		p = p[:room]
 		c.truncated = true
 	}
+	if len(c.buf)+len(p) > cap(c.buf) && len(c.buf) >= doubleFrom {
+		c.buf = slices.Grow(c.buf, min(len(c.buf), int(c.max)-len(c.buf)))
+	}
 	c.buf = append(c.buf, p...)
 	if c.piece != nil && len(p) > 0 {
 		c.piece(p)
 	}
 }
 
+// doubleFrom is the size from which a buffer doubles. With append alone, it would be copied five
+// times over.
+const doubleFrom = 256 << 10
+
 var readBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
 // Read copies until the end of the stream, or until Finish gives up waiting;
-// it is run in a goroutine of its own.
-func (c *Capture) Read() {
+// it is run in a goroutine of its own. If the stream exceeds the limit, Read calls stop, which ends
+// the process, and closes the stream. If stop is nil, the excess is dropped and the process goes on.
+func (c *Capture) Read(stop func()) {
 	defer close(c.done)
 	buffer := readBuffers.Get().(*[32 << 10]byte)
 	defer readBuffers.Put(buffer)
@@ -74,6 +82,11 @@ func (c *Capture) Read() {
 		c.keep(b[:n])
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			c.drain(b)
+		}
+		if c.truncated && stop != nil {
+			c.buf = nil
+			stop()
+			c.Close() // a writer that has left the process group gets SIGPIPE
 			return
 		}
 		if err != nil {
@@ -95,7 +108,7 @@ func (c *Capture) drain(b []byte) {
 			if err == syscall.EINTR {
 				continue
 			}
-			if n <= 0 || err != nil {
+			if n <= 0 || err != nil || c.truncated {
 				return true // empty, or the end
 			}
 			c.keep(b[:n])

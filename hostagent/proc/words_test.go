@@ -42,7 +42,7 @@ func TestCaptureLetsDaemonsGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Close()
-	go c.Read()
+	go c.Read(nil)
 	_ = cmd.Wait()
 	sleeper, err := strconv.Atoi(strings.TrimSpace(pid.String()))
 	if err != nil {

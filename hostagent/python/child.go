@@ -108,7 +108,6 @@ func (s *server) run(ctx context.Context, r *Request, forked func(int), output f
 	}
 	defer s.release()
 	defer forget()
-	outs.start()
 	return s.wait(ctx, events, outs, forked)
 }
 
@@ -148,6 +147,7 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 				return out, nil
 			case e.PID > 0:
 				pid = e.PID
+				outs.start(func() { proc.KillGroup(e.PID, gone) })
 				running = stopwatch.Begin(ctx, stopwatch.PythonModule, "")
 				stopSampling = proc.Sample(stopwatch.From(ctx), pid, false)
 				if forked != nil {
@@ -164,6 +164,7 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 						return Output{}, ctx.Err()
 					}
 					pid = e.PID
+					outs.start(nil)
 				case <-time.After(proc.KillGrace):
 					return Output{}, ctx.Err()
 				}
@@ -182,6 +183,8 @@ const lingering = 200 * time.Millisecond
 type streams struct {
 	c [2]*proc.Capture
 	w [2]*os.File
+
+	started bool
 }
 
 func newStreams(max int64, output func(int, []byte)) (*streams, func(), error) {
@@ -203,13 +206,19 @@ func newStreams(max int64, output func(int, []byte)) (*streams, func(), error) {
 	}, nil
 }
 
-func (s *streams) start() {
+// start reads the streams. kill is called if one exceeds its limit. Only the first call counts.
+func (s *streams) start(kill func()) {
+	if s.started {
+		return
+	}
+	s.started = true
 	for _, c := range s.c {
-		go c.Read() // ends with the stream, or when Finish gives up waiting
+		go c.Read(kill) // ends with the stream, or when Finish gives up waiting
 	}
 }
 
 func (s *streams) finish() Output {
+	s.start(nil) // if the process was never named
 	var out Output
 	var cut [2]bool
 	out.Stdout, cut[0] = s.c[0].Finish(lingering)

@@ -148,13 +148,14 @@ func runCommand(ctx context.Context, r *Request, c *command, forked func(int), o
 	} else if err != nil {
 		return Output{}, 0, fmt.Errorf("starting the module: %w", err)
 	}
-	outs.start()
 	defer proc.Sample(watch, cmd.Process.Pid, r.Style == StylePython)()
 	if forked != nil {
 		forked(cmd.Process.Pid)
 	}
 	gone := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() { proc.KillGroup(cmd.Process.Pid, gone) })
+	kill := func() { proc.KillGroup(cmd.Process.Pid, gone) }
+	outs.start(kill)
+	stop := context.AfterFunc(ctx, kill)
 	_ = cmd.Wait() // the process state has the result
 	close(gone)
 	stop()

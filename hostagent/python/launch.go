@@ -19,6 +19,8 @@ var (
 	launchSource string
 	//go:embed release.py
 	releaseSource string
+	//go:embed bound.py
+	boundSource string
 	//go:embed hide.py
 	hideSource string
 )
@@ -52,6 +54,7 @@ type launchRequest struct {
 	Logged  bool         `json:"logged"`
 	Hide    *hideRequest `json:"hide"`
 	Release string       `json:"release"`
+	Bound   string       `json:"bound"`
 	Agent   int          `json:"agent"`
 
 	Profile    string         `json:"profile"`
@@ -84,7 +87,7 @@ func launchProgram(r *Request) ([]byte, error) {
 	req, err := json.Marshal(launchRequest{
 		Path: rawStr(filepath.Join(r.ExtraDir, r.File)), FQN: r.FQN, Base: rawStr(r.BaseDir), Extra: rawStr(r.ExtraDir), Tmpdir: rawStr(r.TempDir),
 		Args: string(args), Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0), Logged: r.Logged, Hide: hideOf(r), Release: releaseSource, Agent: os.Getpid(),
-		Profile: r.profile(), Extensions: cmp.Or(r.Extensions, "{}"), Replay: r.replay,
+		Profile: r.profile(), Extensions: cmp.Or(r.Extensions, "{}"), Replay: r.replay, Bound: boundSource,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("encoding module arguments: %w", err)

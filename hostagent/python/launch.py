@@ -77,6 +77,9 @@ def run(req: 'dict[str, Any]', library: str) -> None:
         exec(req['release'], release)
         release['make_way'](req['agent'])
     from ansible.module_utils import basic
+    bound: dict[str, Any] = {}
+    exec(req['bound'], bound)
+    bound['bound'](basic.AnsibleModule)
     if req.get('hide'):
         hide: dict[str, Any] = {}
         exec(req['hide']['source'], hide)

@@ -112,7 +112,8 @@ func (p *Pool) writeScript() (string, error) {
 	}
 	script := filepath.Join(p.opt.Dir, "server.py")
 	release := atomicfile.Replace(filepath.Join(p.opt.Dir, "release.py"), []byte(releaseSource), 0o600)
-	if err := errors.Join(release, atomicfile.Replace(script, serverSource, 0o600)); err != nil {
+	bound := atomicfile.Replace(filepath.Join(p.opt.Dir, "bound.py"), []byte(boundSource), 0o600)
+	if err := errors.Join(release, bound, atomicfile.Replace(script, serverSource, 0o600)); err != nil {
 		return "", fmt.Errorf("writing the Python server: %w", err)
 	}
 	p.script = script

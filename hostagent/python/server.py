@@ -822,6 +822,10 @@ def start():
     imported = Imports(base)
     files = imported.load(PRELOAD)
     __import__(PRELOAD[0])  # if it failed: the reason, on stderr
+    bound = {}
+    with open(os.path.join(here, 'bound.py')) as source:
+        exec(source.read(), bound)
+    bound['bound'](sys.modules[PRELOAD[0]].AnsibleModule)
     rehearse()
     if os.geteuid() == 0:
         release = {}

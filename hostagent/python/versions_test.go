@@ -14,6 +14,7 @@ import (
 func TestSourcesHaveNoPostponedAnnotations(t *testing.T) {
 	for name, source := range map[string]string{
 		"hide.py": hideSource, "launch.py": launchSource, "release.py": releaseSource, "server.py": string(serverSource), "startup.py": string(startupSource),
+		"bound.py": boundSource,
 	} {
 		if strings.Contains(source, "from __future__") {
 			t.Errorf("%s imports from __future__, want it to run on Python 3.6", name)

@@ -43,11 +43,14 @@ func (s *Scope) shell(ctx context.Context, command string) (out []byte, rc int, 
 	if s.e.opt.Environ != nil {
 		cmd.Env = s.e.opt.Environ
 	}
-	w := &capped.Head{Max: maxCommandOutput, Err: errCommandOutput}
+	kill := func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	w := &capped.Head{Max: maxCommandOutput, Err: errCommandOutput, Full: kill}
 	cmd.Stdout = w
 	err = cmd.Run()
 	if ctx.Err() != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // whatever ignored TERM
+		if cmd.Process != nil {
+			kill() // whatever ignored TERM
+		}
 		return nil, 0, ctx.Err()
 	}
 	if w.Over {

@@ -61,7 +61,7 @@ func (e *Env) EffectiveUmask() uint32 {
 }
 
 // Run starts a command and waits for it. An error is the *osError of starting
-// it, or ctx's.
+// it, ErrTooLarge, or ctx's.
 func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -187,16 +187,17 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 			_ = in.Close()
 		}()
 	}
-	go caps[0].Read() // both end with their stream or with Finish
-	go caps[1].Read()
 	gone := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
+	kill := func() {
 		if shared { // it has no group of its own
 			_ = cmd.Process.Kill()
 			return
 		}
 		proc.KillGroup(cmd.Process.Pid, gone)
-	})
+	}
+	go caps[0].Read(kill) // both end with their stream or with Finish
+	go caps[1].Read(kill)
+	stop := context.AfterFunc(ctx, kill)
 	_ = cmd.Wait() // the process state has the result
 	close(gone)
 	stop()
@@ -211,7 +212,10 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 	var cut [2]bool
 	r.Stdout, cut[0] = caps[0].Finish(linger)
 	r.Stderr, cut[1] = caps[1].Finish(linger)
-	e.Truncated = e.Truncated || cut[0] || cut[1]
+	if cut[0] || cut[1] {
+		e.Truncated = true
+		return r, ErrTooLarge
+	}
 	return r, ctx.Err()
 }
 

@@ -159,8 +159,8 @@ func runPrepared(ctx context.Context, prepare func(*exec.Cmd), stdin []byte, arg
 			return "", fmt.Errorf("running %s: %w", argv[0], err)
 		}
 		defer streams[i].Close()
-		defer ends[i].Close() //nolint:errcheck // this process does not write to it
-		go streams[i].Read()  // ends with its stream or with Finish
+		defer ends[i].Close()   //nolint:errcheck // this process does not write to it
+		go streams[i].Read(nil) // ends with its stream or with Finish
 	}
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = "/", bytes.NewReader(stdin), ends[0], ends[1]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
