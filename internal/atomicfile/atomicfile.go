@@ -37,10 +37,33 @@ type Options struct {
 
 // Write puts data into the file that path names.
 func Write(path string, data []byte, opt Options) error {
+	return WriteContent(path, Bytes(data), opt)
+}
+
+// Content is what a file is to have. WriteTo may be called several times, and writes Size bytes.
+type Content interface {
+	io.WriterTo
+	Size() int64
+}
+
+// Bytes is Content in memory.
+type Bytes []byte
+
+// Size implements Content.
+func (b Bytes) Size() int64 { return int64(len(b)) }
+
+// WriteTo implements Content.
+func (b Bytes) WriteTo(w io.Writer) (int64, error) {
+	n, err := w.Write(b)
+	return int64(n), err
+}
+
+// WriteContent is Write for content that is made while it is written.
+func WriteContent(path string, data Content, opt Options) error {
 	return named(path, write(path, data, opt))
 }
 
-func write(path string, data []byte, opt Options) error {
+func write(path string, data Content, opt Options) error {
 	t, err := find(path)
 	switch {
 	case err != nil:
@@ -50,7 +73,7 @@ func write(path string, data []byte, opt Options) error {
 		if err != nil {
 			return err
 		}
-		_, err = f.Write(data)
+		_, err = data.WriteTo(f)
 		return errors.Join(err, f.Close())
 	}
 	if t.info != nil && !opt.Anew {
@@ -62,7 +85,7 @@ func write(path string, data []byte, opt Options) error {
 		}
 	}
 	err = t.replace(opt, func(w io.Writer) error {
-		_, err := w.Write(data)
+		_, err := data.WriteTo(w)
 		return err
 	})
 	if t.info != nil && errors.As(err, new(*cannotReplace)) {
@@ -258,7 +281,7 @@ func (t *target) inherit(f *os.File) error {
 }
 
 // overwrite writes data into the existing file.
-func (t *target) overwrite(data []byte, opt Options) error {
+func (t *target) overwrite(data Content, opt Options) error {
 	f, err := os.OpenFile(t.path, os.O_WRONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -270,21 +293,35 @@ func (t *target) overwrite(data []byte, opt Options) error {
 		}
 	}
 	// Space is reserved first, so that a full disk leaves the old content.
-	if err := platform.Allocate(f, 0, max(1, int64(len(data)))); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if err := platform.Allocate(f, 0, max(1, data.Size())); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return err
-	} else if size := t.info.Size(); err != nil && size < int64(len(data)) { // without reservations, the file grows first
-		if _, err := f.WriteAt(data[size:], size); err != nil {
+	} else if size := t.info.Size(); err != nil && size < data.Size() { // without reservations, the file grows first
+		if _, err := data.WriteTo(&tailWriter{f: f, from: size}); err != nil {
 			return errors.Join(err, f.Truncate(size))
 		}
 	}
-	if _, err := f.Write(data); err != nil {
+	if _, err := data.WriteTo(f); err != nil {
 		return errors.Join(err, f.Truncate(0)) // a part would mislead
 	}
-	if err := f.Truncate(int64(len(data))); err != nil {
+	if err := f.Truncate(data.Size()); err != nil {
 		return err
 	}
 	if opt.Sync {
 		return f.Sync()
 	}
 	return nil
+}
+
+// tailWriter writes only the part of a file from an offset on.
+type tailWriter struct {
+	f        *os.File
+	from, at int64
+}
+
+// Write implements io.Writer.
+func (w *tailWriter) Write(p []byte) (int, error) {
+	skip := min(max(w.from-w.at, 0), int64(len(p)))
+	n, err := w.f.WriteAt(p[skip:], w.at+skip)
+	w.at += int64(len(p))
+	return int(skip) + n, err
 }

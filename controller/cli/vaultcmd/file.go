@@ -1,6 +1,7 @@
 package vaultcmd
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -18,6 +19,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/compat"
+	"volant/controller/lang/vault"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
@@ -40,30 +42,70 @@ func (r *vaultRun) path(name string) string {
 // maxVaultFile bounds what is read whole into memory.
 const maxVaultFile = 1 << 30
 
+// readWith passes a file and its expected size to use; shown is its name in messages.
+func (r *vaultRun) readWith(name, shown string, use func(from io.Reader, size int64) error) error {
+	tooLarge := cli.PlainError("Unable to read source file (%s): it is larger than %d bytes", shown, maxVaultFile)
+	path, size := r.path(name), int64(0)
+	from := &io.LimitedReader{R: r.p.Passwords().Lines, N: maxVaultFile + 1}
+	if name != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return cli.PlainError("Unable to read source file (%s): %s", shown, value.OSError(err, path))
+		}
+		defer f.Close() //nolint:errcheck // only read
+		if st, err := f.Stat(); err == nil {
+			size = st.Size()
+		}
+		from.R = f
+	}
+	if size > maxVaultFile {
+		return tooLarge
+	}
+	if err := use(from, size); err != nil {
+		return cli.PlainError("Unable to read source file (%s): %s", shown, value.OSError(err, path))
+	}
+	if from.N == 0 {
+		return tooLarge
+	}
+	return nil
+}
+
 // read returns a file's bytes; shown is its name in messages.
-func (r *vaultRun) read(name, shown string) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(io.LimitReader(r.p.Passwords().Lines, maxVaultFile))
-	}
-	path := r.path(name)
-	if st, err := os.Stat(path); err == nil && st.Size() > maxVaultFile {
-		return nil, cli.PlainError("Unable to read source file (%s): it is larger than %d bytes", shown, maxVaultFile)
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, cli.PlainError("Unable to read source file (%s): %s", shown, value.OSError(err, path))
-	}
-	return data, nil
+func (r *vaultRun) read(name, shown string) (data []byte, err error) {
+	err = r.readWith(name, shown, func(from io.Reader, size int64) (err error) {
+		if size == 0 { // such as a pipe
+			data, err = io.ReadAll(from)
+			return err
+		}
+		b := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+		_, err = b.ReadFrom(from)
+		data = b.Bytes()
+		return err
+	})
+	return data, err
+}
+
+// readEnvelope is read for an encrypted file.
+func (r *vaultRun) readEnvelope(name, shown string) (env *vault.Envelope, err error) {
+	err = r.readWith(name, shown, func(from io.Reader, size int64) (err error) {
+		env, err = vault.ReadEnvelope(from, size)
+		return err
+	})
+	return env, err
 }
 
 // write writes data to a file that only its owner may read. shred destroys the previous content.
-func (r *vaultRun) write(data []byte, path string, shred bool) error {
+func (r *vaultRun) write(data atomicfile.Content, path string, shred bool) error {
 	return r.put(data, path, atomicfile.Options{Mode: 0o600, Anew: true, Shred: shred, Sync: true})
 }
 
-func (r *vaultRun) put(data []byte, path string, opt atomicfile.Options) error {
-	if path == "-" {
-		_, err := r.p.Stdout.Write(data)
+func (r *vaultRun) put(data atomicfile.Content, path string, opt atomicfile.Options) error {
+	standard := r.p.Stdout
+	if path != "-" {
+		standard = r.p.Standard(path)
+	}
+	if standard != nil {
+		_, err := data.WriteTo(standard)
 		return err
 	}
 	if !atomicfile.Special(path) {
@@ -71,7 +113,7 @@ func (r *vaultRun) put(data []byte, path string, opt atomicfile.Options) error {
 			return cli.PlainError("Destination '%s' not writable", dir)
 		}
 	}
-	err := r.p.WriteFile(path, data, opt)
+	err := atomicfile.WriteContent(path, data, opt)
 	var failed *fs.PathError
 	switch {
 	case err == nil:
@@ -126,7 +168,7 @@ func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (ed
 }
 
 // replace puts data into a file that keeps its mode and owner.
-func (r *vaultRun) replace(data []byte, path string) error {
+func (r *vaultRun) replace(data atomicfile.Content, path string) error {
 	st, err := os.Stat(path)
 	if err != nil || !st.Mode().IsRegular() {
 		return r.write(data, path, false)

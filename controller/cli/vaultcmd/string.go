@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"volant/controller/cli"
+	"volant/internal/atomicfile"
 )
 
 // plaintext is a string to encrypt, where it came from and its variable.
@@ -99,7 +100,7 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 	if output == "" {
 		output = "-"
 	}
-	if err := r.write([]byte(out.String()), output, true); err != nil {
+	if err := r.write(atomicfile.Bytes(out.String()), output, true); err != nil {
 		return err
 	}
 	if r.p.Color {

@@ -14,6 +14,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
+	"volant/internal/atomicfile"
 	"volant/internal/py/value"
 )
 
@@ -176,8 +177,8 @@ func (r *vaultRun) each(names []string, done string, do func(name string) error)
 }
 
 // opened decrypts data for an action; shown is the name in messages.
-func (r *vaultRun) opened(action string, data []byte, shown string) ([]byte, vault.Secret, error) {
-	plain, secret, err := r.v.Open(data, value.Pos{})
+func (r *vaultRun) opened(action string, env *vault.Envelope, shown string) ([]byte, vault.Secret, error) {
+	plain, secret, err := r.v.OpenEnvelope(env, value.Pos{})
 	if err != nil && r.c.Behavior.Has(compat.VaultErrorsNameAction) {
 		return nil, secret, usererr.New(usererr.Generic, value.Pos{}, "Failed to %s %s.", action, value.Repr(shown)).Because(err)
 	}
@@ -189,18 +190,18 @@ func (r *vaultRun) opened(action string, data []byte, shown string) ([]byte, vau
 
 func (r *vaultRun) decrypt(name, output string) error {
 	path := r.path(name)
-	data, err := r.read(path, path)
+	env, err := r.readEnvelope(path, path)
 	if err != nil {
 		return err
 	}
-	plain, _, err := r.opened("decrypt", data, path)
+	plain, _, err := r.opened("decrypt", env, path)
 	if err != nil {
 		return err
 	}
 	if output == "" {
 		output = path
 	}
-	return r.write(plain, output, false)
+	return r.write(atomicfile.Bytes(plain), output, false)
 }
 
 func (r *vaultRun) encrypt(name, output string) error {
@@ -209,7 +210,7 @@ func (r *vaultRun) encrypt(name, output string) error {
 	if err != nil {
 		return err
 	}
-	data, err := r.v.Encrypt(plain, r.secret, r.secret.ID, r.salt())
+	data, err := r.v.Seal(plain, r.secret, r.secret.ID, r.salt())
 	if err != nil {
 		return err
 	}
@@ -228,11 +229,11 @@ func (r *vaultRun) salt() []byte {
 }
 
 func (r *vaultRun) view(ctx context.Context, name string) error {
-	data, err := r.read(name, r.path(name))
+	env, err := r.readEnvelope(name, r.path(name))
 	if err != nil {
 		return err
 	}
-	plain, _, err := r.opened("view", data, name)
+	plain, _, err := r.opened("view", env, name)
 	if err != nil {
 		return err
 	}
@@ -265,7 +266,7 @@ func (r *vaultRun) create(ctx context.Context, names []string, anyway bool) erro
 	if err != nil || len(text) == 0 { // nothing was written: nothing is made
 		return err
 	}
-	data, err := r.v.Encrypt(text, r.secret, r.secret.ID, r.salt())
+	data, err := r.v.Seal(text, r.secret, r.secret.ID, r.salt())
 	if err != nil {
 		return err
 	}
@@ -274,15 +275,11 @@ func (r *vaultRun) create(ctx context.Context, names []string, anyway bool) erro
 
 func (r *vaultRun) edit(ctx context.Context, name string) error {
 	path := r.path(name)
-	data, err := r.read(path, path)
+	env, err := r.readEnvelope(path, path)
 	if err != nil {
 		return err
 	}
-	plain, secret, err := r.opened("edit", data, path)
-	if err != nil {
-		return err
-	}
-	env, err := vault.ParseEnvelope(data)
+	plain, secret, err := r.opened("edit", env, path)
 	if err != nil {
 		return err
 	}
@@ -290,7 +287,8 @@ func (r *vaultRun) edit(ctx context.Context, name string) error {
 	if err != nil || bytes.Equal(text, plain) {
 		return err
 	}
-	if data, err = r.v.Encrypt(text, secret, env.ID, r.salt()); err != nil {
+	data, err := r.v.Seal(text, secret, env.ID(), r.salt())
+	if err != nil {
 		return err
 	}
 	return r.replace(data, path)
@@ -326,15 +324,16 @@ func (r *vaultRun) rekey(ctx context.Context, names []string, id, newID, newFile
 	}
 	for _, name := range names {
 		path := r.path(name)
-		data, err := r.read(path, path)
+		env, err := r.readEnvelope(path, path)
 		if err != nil {
 			return err
 		}
-		plain, _, err := r.opened("rekey", data, path)
+		plain, _, err := r.opened("rekey", env, path)
 		if err != nil {
 			return err
 		}
-		if data, err = r.v.Encrypt(plain, secret, secret.ID, r.salt()); err != nil {
+		data, err := r.v.Seal(plain, secret, secret.ID, r.salt())
+		if err != nil {
 			return err
 		}
 		if err := r.replace(data, path); err != nil {

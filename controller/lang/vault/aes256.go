@@ -8,9 +8,10 @@ import (
 	"crypto/pbkdf2"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 
 	"volant/controller/usererr"
 )
@@ -25,7 +26,10 @@ const (
 var errWrongKey = errors.New("HMAC verification failed: Signature did not match digest.") //nolint:staticcheck // ansible-core's text
 
 // keys are what is derived from a password and a salt.
-type keys struct{ cipher, hmac, iv []byte }
+type keys struct {
+	block    cipher.Block
+	hmac, iv []byte
+}
 
 func (v *Vault) derive(password, salt []byte) (*keys, error) {
 	id := string(password) + "\x00" + string(salt)
@@ -39,7 +43,11 @@ func (v *Vault) derive(password, salt []byte) (*keys, error) {
 	if err != nil {
 		return nil, fmt.Errorf("deriving the vault key: %w", err)
 	}
-	k = &keys{raw[:keyLength], raw[keyLength : 2*keyLength], raw[2*keyLength:]}
+	block, err := aes.NewCipher(raw[:keyLength])
+	if err != nil {
+		return nil, fmt.Errorf("creating the vault cipher: %w", err)
+	}
+	k = &keys{block, raw[keyLength : 2*keyLength], raw[2*keyLength:]}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.keys == nil {
@@ -49,80 +57,49 @@ func (v *Vault) derive(password, salt []byte) (*keys, error) {
 	return k, nil
 }
 
-func unhex(b []byte) ([]byte, error) {
-	out := make([]byte, hex.DecodedLen(len(b)))
-	if _, err := hex.Decode(out, b); err != nil {
-		cause := errors.New("Non-hexadecimal digit found") //nolint:staticcheck // Python's text
-		if errors.Is(err, hex.ErrLength) {
-			cause = errors.New("Odd-length string") //nolint:staticcheck // Python's text
-		}
-		return nil, &usererr.Error{Msg: "Vault format unhexlify error.", Cause: cause}
-	}
-	return out, nil
-}
-
-// decryptBody opens the body of an envelope: hex of three hex lines, salt,
-// HMAC and ciphertext.
-func (v *Vault) decryptBody(body []byte, secret Secret) ([]byte, error) {
-	raw, err := unhex(body)
-	if err != nil {
-		return nil, err
-	}
-	parts := bytes.SplitN(raw, []byte("\n"), 3)
-	if len(parts) != 3 {
-		return nil, &usererr.Error{
-			Msg:   "Vault vaulttext format error.",
-			Cause: fmt.Errorf("not enough values to unpack (expected 3, got %d)", len(parts)),
-		}
-	}
-	salt, err := unhex(parts[0])
-	if err != nil {
-		return nil, err
-	}
-	text, err := unhex(parts[2])
-	if err != nil {
-		return nil, err
-	}
-	k, err := v.derive(secret.Key, salt)
-	if err != nil {
-		return nil, err
-	}
-	sum, err := unhex(parts[1])
-	if err != nil {
-		return nil, err
-	}
+// decrypt checks a ciphertext and turns it into its text, in place.
+func (k *keys) decrypt(text, sum []byte) ([]byte, error) {
 	mac := hmac.New(sha256.New, k.hmac)
 	mac.Write(text)
 	if !hmac.Equal(mac.Sum(nil), sum) {
 		return nil, errWrongKey
 	}
-	plain, err := stream(k, text)
-	if err != nil {
-		return nil, err
-	}
-	n := len(plain)
+	cipher.NewCTR(k.block, k.iv).XORKeyStream(text, text)
+	n := len(text)
 	if n == 0 || n%aes.BlockSize != 0 {
 		return nil, errors.New("Invalid padding bytes.") //nolint:staticcheck // ansible-core's text
 	}
-	pad := int(plain[n-1])
-	if pad == 0 || pad > aes.BlockSize || !bytes.Equal(plain[n-pad:], bytes.Repeat([]byte{byte(pad)}, pad)) {
+	pad := int(text[n-1])
+	if pad == 0 || pad > aes.BlockSize || !bytes.Equal(text[n-pad:], bytes.Repeat([]byte{byte(pad)}, pad)) {
 		return nil, errors.New("Invalid padding bytes.") //nolint:staticcheck // ansible-core's text
 	}
-	return plain[:n-pad], nil
+	return text[:n-pad], nil
 }
 
-// stream is AES-256 in counter mode, which is its own inverse.
-func stream(k *keys, in []byte) ([]byte, error) {
-	block, err := aes.NewCipher(k.cipher)
-	if err != nil {
-		return nil, fmt.Errorf("creating the vault cipher: %w", err)
+// padding is the number of bytes that complete the last block of a text.
+func padding(plain []byte) int { return aes.BlockSize - len(plain)%aes.BlockSize }
+
+// encrypt yields the ciphertext of a text in pieces, each valid until the next.
+func (k *keys) encrypt(plain []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		stream, pad := cipher.NewCTR(k.block, k.iv), padding(plain)
+		out := make([]byte, min(len(plain)+pad, pieceSize))
+		for _, part := range [][]byte{plain, bytes.Repeat([]byte{byte(pad)}, pad)} {
+			for piece := range slices.Chunk(part, pieceSize) {
+				stream.XORKeyStream(out, piece)
+				if !yield(out[:len(piece)]) {
+					return
+				}
+			}
+		}
 	}
-	out := make([]byte, len(in))
-	cipher.NewCTR(block, k.iv).XORKeyStream(out, in)
-	return out, nil
 }
 
-func (v *Vault) encryptBody(plain []byte, secret Secret, salt []byte) ([]byte, error) {
+// Seal is Encrypt for a text that may be large.
+func (v *Vault) Seal(plain []byte, secret Secret, id string, salt []byte) (*Sealed, error) {
+	if IsEncrypted(plain) {
+		return nil, &usererr.Error{Msg: "input is already encrypted"}
+	}
 	if salt == nil {
 		salt = make([]byte, saltLength)
 		if _, err := rand.Read(salt); err != nil {
@@ -135,20 +112,13 @@ func (v *Vault) encryptBody(plain []byte, secret Secret, salt []byte) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	pad := aes.BlockSize - len(plain)%aes.BlockSize
-	padded := append(append([]byte(nil), plain...), bytes.Repeat([]byte{byte(pad)}, pad)...)
-	text, err := stream(k, padded)
-	if err != nil {
-		return nil, err
-	}
 	mac := hmac.New(sha256.New, k.hmac)
-	mac.Write(text)
-	inner := bytes.Join([][]byte{hexed(salt), hexed(mac.Sum(nil)), hexed(text)}, []byte("\n"))
-	return hexed(inner), nil
-}
-
-func hexed(b []byte) []byte {
-	out := make([]byte, hex.EncodedLen(len(b)))
-	hex.Encode(out, b)
-	return out
+	for piece := range k.encrypt(plain) {
+		mac.Write(piece)
+	}
+	s := &Sealed{header: header + ";1.1;AES256\n", fields: fmt.Appendf(nil, "%x\n%x\n", salt, mac.Sum(nil)), plain: plain, keys: k}
+	if id != "" && id != DefaultID {
+		s.header = header + ";1.2;AES256;" + id + "\n"
+	}
+	return s, nil
 }

@@ -70,9 +70,10 @@ func (v *Vault) Add(secrets ...Secret) {
 
 // IsEncrypted reports whether data is ASCII that begins with a vault header.
 func IsEncrypted(data []byte) bool {
-	if !bytes.HasPrefix(data, []byte(header)) {
-		return false
-	}
+	return bytes.HasPrefix(data, []byte(header)) && isASCII(data)
+}
+
+func isASCII(data []byte) bool {
 	for _, c := range data {
 		if c >= 0x80 {
 			return false
@@ -96,58 +97,22 @@ func (v *Vault) DecryptString(ciphertext string, pos value.Pos) (string, error) 
 	return string(plain), err
 }
 
-// Envelope is the outside of encrypted data.
-type Envelope struct {
-	Cipher string
-	ID     string // "" when it names none
-	body   []byte
-}
-
-// ParseEnvelope reads the header of encrypted data.
-func ParseEnvelope(data []byte) (Envelope, error) {
-	lines := splitLines(data)
-	if len(lines) == 0 {
-		return Envelope{}, &usererr.Error{Msg: "Vault envelope format error.", Cause: errors.New("list index out of range")}
-	}
-	parts := bytes.Split(bytes.TrimSpace(lines[0]), []byte(";"))
-	if len(parts) < 3 {
-		return Envelope{}, &usererr.Error{Msg: "Vault envelope format error.", Cause: errors.New("list index out of range")}
-	}
-	e := Envelope{Cipher: string(bytes.TrimSpace(parts[2])), body: bytes.Join(lines[1:], nil)}
-	if len(parts) >= 4 {
-		e.ID = string(bytes.TrimSpace(parts[3]))
-	}
-	return e, nil
-}
-
-// splitLines is Python's bytes.splitlines.
-func splitLines(data []byte) [][]byte {
-	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
-	data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
-	lines := bytes.Split(data, []byte("\n"))
-	if n := len(lines); len(lines[n-1]) == 0 {
-		lines = lines[:n-1]
-	}
-	return lines
-}
-
 // Open decrypts data and returns the secret that opened it.
 func (v *Vault) Open(data []byte, pos value.Pos) ([]byte, Secret, error) {
-	if !IsEncrypted(data) {
-		return nil, Secret{}, &usererr.Error{Msg: "Input is not vault encrypted data.", Pos: pos}
-	}
-	env, err := ParseEnvelope(data)
-	if err != nil {
-		return nil, Secret{}, placed(err, pos)
-	}
-	if env.Cipher != "AES256" {
-		return nil, Secret{}, &usererr.Error{Msg: fmt.Sprintf("Cipher '%s' could not be found.", env.Cipher), Pos: pos}
+	env, _ := ReadEnvelope(bytes.NewReader(data), int64(len(data))) // reading memory cannot fail
+	return v.OpenEnvelope(env, pos)
+}
+
+// OpenEnvelope is Open for data that was read. It decrypts in place, so env can be opened once.
+func (v *Vault) OpenEnvelope(env *Envelope, pos value.Pos) ([]byte, Secret, error) {
+	if err := env.checkHeader(pos); err != nil {
+		return nil, Secret{}, err
 	}
 	secrets := v.Secrets()
 	if len(secrets) == 0 {
 		return nil, Secret{}, &usererr.Error{Msg: NoSecrets, Pos: pos}
 	}
-	id := env.ID
+	id := env.ID()
 	if id == "" {
 		if id = v.DefaultID; id == "" {
 			id = DefaultID
@@ -158,7 +123,7 @@ func (v *Vault) Open(data []byte, pos value.Pos) ([]byte, Secret, error) {
 		if v.MatchID && s.ID != id {
 			continue
 		}
-		plain, err := v.decryptBody(env.body, s)
+		plain, err := v.decrypt(env, s)
 		if err == nil {
 			if v.Opened != nil {
 				v.Opened(plain)
@@ -170,6 +135,18 @@ func (v *Vault) Open(data []byte, pos value.Pos) ([]byte, Secret, error) {
 		}
 	}
 	return nil, Secret{}, &usererr.Error{Msg: "Decryption failed (no vault secrets were found that could decrypt).", Pos: pos}
+}
+
+func (v *Vault) decrypt(env *Envelope, secret Secret) ([]byte, error) {
+	salt, sum, text, err := env.body()
+	if err != nil {
+		return nil, err
+	}
+	k, err := v.derive(secret.Key, salt)
+	if err != nil {
+		return nil, err
+	}
+	return k.decrypt(text, sum)
 }
 
 // placed gives an error its place.
@@ -184,26 +161,13 @@ func placed(err error, pos value.Pos) error {
 // Encrypt writes plain under secret with the vault id ("" or DefaultID leaves
 // it out: format 1.1); salt nil draws one.
 func (v *Vault) Encrypt(plain []byte, secret Secret, id string, salt []byte) ([]byte, error) {
-	if IsEncrypted(plain) {
-		return nil, &usererr.Error{Msg: "input is already encrypted"}
-	}
-	body, err := v.encryptBody(plain, secret, salt)
+	sealed, err := v.Seal(plain, secret, id, salt)
 	if err != nil {
 		return nil, err
 	}
-	var b bytes.Buffer
-	if id != "" && id != DefaultID {
-		fmt.Fprintf(&b, "%s;1.2;AES256;%s\n", header, id)
-	} else {
-		fmt.Fprintf(&b, "%s;1.1;AES256\n", header)
-	}
-	for len(body) > 0 {
-		n := min(80, len(body))
-		b.Write(body[:n])
-		b.WriteByte('\n')
-		body = body[n:]
-	}
-	return b.Bytes(), nil
+	b := bytes.NewBuffer(make([]byte, 0, sealed.Size()))
+	_, err = sealed.WriteTo(b)
+	return b.Bytes(), err
 }
 
 // EncryptionSecret picks the secret to encrypt with: the first of the id asked
