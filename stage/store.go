@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -24,6 +25,10 @@ var ErrHash = errors.New("content does not match its hash")
 // per blob, with a reader of its content that need not be read to its end.
 type Fetch func(ctx context.Context, want []Hash, each func(i int, r io.Reader) error) error
 
+// largeBlock is how much of a large file is hashed and written at once. BLAKE3 is fast only for
+// long pieces that start at a multiple of their length.
+const largeBlock = 512 << 10
+
 // Receive copies one blob from r to w in constant memory. It is refused when it
 // is longer than limit (negative: no limit) or does not match h.
 func Receive(w io.Writer, r io.Reader, h Hash, limit int64) (int64, error) {
@@ -31,7 +36,16 @@ func Receive(w io.Writer, r io.Reader, h Hash, limit int64) (int64, error) {
 	if limit >= 0 {
 		r = io.LimitReader(r, limit+1)
 	}
-	n, err := fileio.Copy(io.MultiWriter(w, sum), r)
+	to := io.MultiWriter(w, sum)
+	var large *bufio.Writer
+	if limit > largeBlock {
+		large = bufio.NewWriterSize(to, largeBlock)
+		to = large
+	}
+	n, err := fileio.Copy(to, r)
+	if large != nil && err == nil {
+		err = large.Flush()
+	}
 	switch {
 	case err != nil:
 		return n, err

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	pieceSize     = 128 << 10 // bytes of one Data
-	sampleSize    = 64 << 10  // of a blob, to see whether compressing pays
-	worthwhile    = 512       // blobs smaller than this travel as they are
-	cacheBytes    = 64 << 20  // encoded union blobs kept for the next hosts
+	pieceSize     = 60 << 10 // bytes of one Data; package frame reuses its buffers for that size
+	sampleSize    = 64 << 10 // of a blob, to see whether compressing pays
+	worthwhile    = 512      // blobs smaller than this travel as they are
+	cacheBytes    = 64 << 20 // encoded union blobs kept for the next hosts
 	maxCachedBlob = 4 << 20
 )
 
@@ -154,7 +154,8 @@ func sendBlob(s *slot, h wire.Hash, size int64, open func() (io.ReadCloser, erro
 		}
 		w = z
 	}
-	sent, err := io.Copy(w, io.MultiReader(bytes.NewReader(sample), src))
+	content := struct{ io.Reader }{io.MultiReader(bytes.NewReader(sample), src)} // its WriteTo has a smaller buffer
+	sent, err := io.CopyBuffer(w, content, make([]byte, pieceSize))
 	if z != nil && err == nil {
 		err = z.Close()
 	}

@@ -45,6 +45,7 @@ func (l *link) slot(s session.Stream) {
 	defer func() { l.slotClosed(waiting) }()
 	r := frame.NewReader(s)
 	t := subtask.NewConversation(r.Read, frame.NewWriter(s))
+	t.Frames = r
 	for {
 		m, err := r.Read()
 		if !l.awaitWelcome() {

@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/sha1"
@@ -8,12 +9,14 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"syscall"
 
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/undo/resource"
 	"volant/internal/fileio"
+	"volant/internal/procs"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -168,8 +171,21 @@ func (r *copyRun) lookAtSource(ctx context.Context) error {
 	return nil
 }
 
-// digests are the SHA-1 and MD5 of a file, read once.
+// hashApartFrom is the size of a file from which each of its digests is worth a processor.
+const hashApartFrom = 8 << 20
+
+// digests are the SHA-1 and MD5 of a file.
 func digests(ctx context.Context, path string) (sha, md string, err error) {
+	var st syscall.Stat_t
+	if syscall.Stat(path, &st) == nil && st.Size >= hashApartFrom {
+		defer procs.All()()
+		var other sync.WaitGroup
+		var mdErr error
+		other.Go(func() { md, mdErr = native.Digest(ctx, path, "md5") }) // ends before this returns
+		sha, err = native.Digest(ctx, path, "sha1")
+		other.Wait()
+		return sha, md, cmp.Or(err, mdErr)
+	}
 	f, err := fileio.Open(path)
 	if err != nil {
 		return "", "", err

@@ -28,6 +28,8 @@ const startedDelay = 20 * time.Millisecond
 // the pipe of a worker. The methods that write may be called concurrently.
 type Conversation struct {
 	Next func() (wire.Message, error) // reads the next message of the other side; one caller at a time
+	// Frames, unless nil, is what Next reads from.
+	Frames *frame.Reader
 	// Task is the sub-task as it was received. It is valid until Next is called.
 	Task []byte
 

@@ -77,6 +77,16 @@ func (w *worker) send(ms ...wire.Message) error {
 	return w.w.Send(ms...)
 }
 
+// sendRaw is send for a message that is encoded already.
+func (w *worker) sendRaw(kind wire.Kind, body []byte) error {
+	w.wmu.Lock()
+	defer w.wmu.Unlock()
+	if err := w.w.PutRaw(kind, body); err != nil {
+		return err
+	}
+	return w.w.Flush()
+}
+
 // Config is what NewPool needs.
 type Config struct {
 	Runner subtask.Runner    // runs modules as the agent's user

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"volant/hostagent/subtask"
 	"volant/wire"
+	"volant/wire/frame"
 )
 
 // relay passes the messages about one sub-task between the controller and a worker.
@@ -144,28 +146,49 @@ func (r *relay) relayBlobs(want *wire.Want) error {
 	err := r.t.Send(want)
 	for _, h := range want.Hashes {
 		for last := false; !last; {
-			var m wire.Message
+			var kind wire.Kind
+			var body []byte
 			if err == nil {
-				m, err = r.t.Next()
+				kind, body, last, err = r.nextOfBlob()
 			}
 			if err != nil {
-				m, r.linkLost = &wire.NoBlob{Hash: h, Lost: true}, true
+				r.linkLost = true
+				if err := r.w.send(&wire.NoBlob{Hash: h, Lost: true}); err != nil {
+					return err
+				}
+				break
 			}
-			switch m := m.(type) {
-			case *wire.Blob:
-			case *wire.Data:
-				last = m.Last
-				r.t.CountContent(len(m.Data))
-			case *wire.NoBlob:
-				last = true
-			default:
-				err = fmt.Errorf("got %s, expected a blob", m.Kind())
-				continue
-			}
-			if werr := r.w.send(m); werr != nil {
-				return werr
+			if err := r.w.sendRaw(kind, body); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+// nextOfBlob reads the controller's next frame of a blob, and tells whether it is the last. The
+// content is left to the worker: decoding it here would copy each byte of a file twice more.
+func (r *relay) nextOfBlob() (kind wire.Kind, body []byte, last bool, err error) {
+	if r.t.Frames == nil {
+		return 0, nil, false, io.EOF
+	}
+	if kind, body, err = r.t.Frames.ReadRaw(); err != nil {
+		return 0, nil, false, err
+	}
+	if kind != wire.KindData {
+		if kind != wire.KindBlob && kind != wire.KindNoBlob {
+			return 0, nil, false, fmt.Errorf("got %s, expected a blob", kind)
+		}
+		_, err = frame.Decode(kind, body)
+		return kind, body, kind == wire.KindNoBlob, err
+	}
+	r.t.CountContent(len(body))
+	const lastKey = 2 // of wire.Data
+	err = wire.Parse(body, func(p *wire.Parser, key uint64) error {
+		if key == lastKey {
+			return p.Bool(&last)
+		}
+		return p.Skip()
+	})
+	return kind, body, last, err
 }

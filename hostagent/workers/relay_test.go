@@ -99,7 +99,7 @@ func TestDeafWorker(t *testing.T) {
 			h := newHostile()
 			go hears(frame.NewReader(h.hears), frame.NewWriter(h.says)) // ends with Close at the latest
 			r := h.relay(nil)
-			r.t = subtask.NewConversation(func() (wire.Message, error) { return &wire.NoBlob{}, nil }, frame.NewWriter(io.Discard))
+			r.t = withoutBlobs(frame.NewWriter(io.Discard))
 			ctx, cancel := context.WithCancel(context.Background())
 			time.AfterFunc(20*time.Millisecond, cancel)
 			over := make(chan bool)
@@ -198,7 +198,7 @@ func TestWorkerSaysUnasked(t *testing.T) {
 			h := newHostile()
 			r := h.relay(nil)
 			var passed counter
-			r.t = subtask.NewConversation(func() (wire.Message, error) { return &wire.NoBlob{}, nil }, frame.NewWriter(&passed))
+			r.t = withoutBlobs(frame.NewWriter(&passed))
 			go func() { // ends with Close
 				in, out := frame.NewReader(h.hears), frame.NewWriter(h.says)
 				_, _ = in.Read()
@@ -352,4 +352,24 @@ func TestWorkersOfOthers(t *testing.T) {
 			t.Errorf("%s: %v", name, test.a == test.b)
 		}
 	}
+}
+
+// withoutBlobs returns a conversation with a controller that has no blob.
+func withoutBlobs(w *frame.Writer) *subtask.Conversation {
+	r := frame.NewReader(&repeating{text: []byte{0, 0, 0, 2, byte(wire.KindNoBlob), 0xa0}})
+	t := subtask.NewConversation(r.Read, w)
+	t.Frames = r
+	return t
+}
+
+// repeating is an endless repetition of a text.
+type repeating struct {
+	text []byte
+	at   int
+}
+
+func (r *repeating) Read(p []byte) (int, error) {
+	n := copy(p, r.text[r.at:])
+	r.at = (r.at + n) % len(r.text)
+	return n, nil
 }

@@ -11,6 +11,9 @@ import (
 	"os/signal"
 	"os/user"
 	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/home"
 	"volant/hostagent/idle"
@@ -52,6 +55,7 @@ func Run(ctx context.Context, agent home.Home, agentUID string, runner subtask.R
 	}
 	defer x.Close() //nolint:errcheck // what is left is removed by the next worker
 	in := &workerInput{r: frame.NewReader(bufio.NewReaderSize(r, 64<<10)), ch: make(chan wire.Message), release: x.ReleaseUndo}
+	in.pipe, _ = r.(syscall.Conn)
 	t := subtask.NewConversation(in.next, frame.NewWriter(w))
 	hello := &wire.Worker{Version: wire.Version, UID: int64(uint32(os.Getuid())), PID: int64(os.Getpid()), Session: sessionDigest(login)}
 	if u, err := user.Current(); err == nil {
@@ -124,7 +128,8 @@ func runTask(ctx context.Context, x *subtask.Executor, in *workerInput, t *subta
 type workerInput struct {
 	r       *frame.Reader
 	ch      chan wire.Message
-	release func() // acts on Goodbye
+	release func()       // acts on Goodbye
+	pipe    syscall.Conn // what r reads; nil if that is no file
 
 	mu     sync.Mutex // guards what follows
 	id     wire.TaskID
@@ -164,7 +169,24 @@ func (in *workerInput) read() {
 			in.mu.Unlock()
 			continue
 		}
+		if blob, ok := m.(*wire.Blob); ok && blob.Size > widePipe {
+			in.widen()
+		}
 		in.ch <- m
+	}
+}
+
+// widePipe is the capacity of the worker's input for large files. With the usual 64 KiB, the agent
+// and the worker would wait for each other at every piece.
+const widePipe = 1 << 20
+
+// widen enlarges the pipe. If the system refuses, files take longer.
+func (in *workerInput) widen() {
+	if in.pipe == nil {
+		return
+	}
+	if raw, err := in.pipe.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, widePipe) })
 	}
 }
 
