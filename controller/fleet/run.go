@@ -12,6 +12,7 @@ import (
 	"lukechampine.com/blake3"
 
 	"volant/internal/procs"
+	"volant/internal/throttle"
 	"volant/stage"
 	"volant/wire"
 )
@@ -19,7 +20,7 @@ import (
 // endedTimeout bounds the wait for the end of a cancelled sub-task.
 const endedTimeout = 15 * time.Second
 
-// settleTimeout bounds the wait for the outcome of a cancelled sub-task.
+// settleTimeout bounds the wait for the outcome of a cancelled sub-task, apart from that for room.
 const settleTimeout = 5 * time.Second
 
 // exchange is one sub-task between sending it and its result. It may take several
@@ -489,7 +490,7 @@ func (x *exchange) settle(ctx context.Context, c *conn) {
 	if !x.r.Hold && x.r.Task.Undo == nil || x.r.Sink != nil || !c.alive() {
 		return
 	}
-	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
+	ctx, stop := throttle.WithTimeout(context.WithoutCancel(ctx), settleTimeout, context.DeadlineExceeded)
 	defer stop()
 	s, err := c.take(ctx)
 	if err != nil {

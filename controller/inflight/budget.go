@@ -28,6 +28,8 @@ const (
 type Budget struct {
 	mu       sync.Mutex // guards what follows, and the fields of each Share
 	used     int
+	passed   int                 // of that, the sum of Share.passed
+	discards bool                // see Discard
 	tasks    int                 // that have begun
 	waiting  []*waiter           // by rank
 	unpinned map[*Share]struct{} // those with a latest result that is not pinned
@@ -65,6 +67,16 @@ func (b *Budget) Favor(s *Share) {
 	defer b.mu.Unlock()
 	b.favored = s
 	b.admit()
+}
+
+// Discard says that no more results are shown. Their room is then free once they are passed, so
+// that an interrupted run still gets the results that its journal and undo need.
+func (b *Budget) Discard() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used -= b.passed
+	b.passed, b.discards = 0, true
+	b.freed()
 }
 
 // Hold sets the size of the task's latest result. It waits for room unless that result has some.
@@ -123,10 +135,17 @@ func (s *Share) Pin() {
 // Pass says that the latest result is on its way to the callbacks. It returns the argument for
 // Release.
 func (s *Share) Pass() (bytes int) {
-	s.budget.mu.Lock()
-	defer s.budget.mu.Unlock()
-	bytes = s.budget.takeLatest(s)
+	b := s.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	bytes = b.takeLatest(s)
+	if b.discards {
+		b.used -= bytes
+		b.freed()
+		return 0
+	}
 	s.passed += bytes
+	b.passed += bytes
 	return bytes
 }
 
@@ -138,9 +157,12 @@ func (s *Share) Release(bytes int) {
 	b := s.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s.passed -= bytes
-	b.used -= bytes
-	b.freed()
+	if !b.discards {
+		s.passed -= bytes
+		b.passed -= bytes
+		b.used -= bytes
+		b.freed()
+	}
 }
 
 // The remaining methods are called with mu held, except for checkStall.

@@ -77,3 +77,23 @@ func TestFavoredShareHasRoomForOneResult(t *testing.T) {
 		}
 	})
 }
+
+func TestDiscardedResultsFreeTheirRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := new(Budget)
+		s := shares(b, 3)
+		hold(t.Context(), &s[0], Limit)
+		bytes := s[0].Pass()
+		second, third := hold(t.Context(), &s[1], Limit), hold(t.Context(), &s[2], Limit)
+		b.Discard()
+		s[0].Release(bytes)
+		synctest.Wait()
+		if len(second) != 1 || len(third) != 0 {
+			t.Fatalf("want room for the second result only, got %d and %d", len(second), len(third))
+		}
+		s[1].Pass()
+		if synctest.Wait(); len(third) != 1 {
+			t.Error("a result that is not shown keeps its room")
+		}
+	})
+}

@@ -126,6 +126,7 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 	b.drivers.room = b.runner.opt.WaitForRoom
 	outer := ctx
 	ctx, cancel := context.WithCancel(ctx)
+	context.AfterFunc(ctx, b.results.Discard) // the coordinator may be waiting for the terminal
 	b.publishPlayHosts()
 	b.joinReads()
 	defer b.joinReads() // the names of handlers are rendered later
