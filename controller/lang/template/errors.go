@@ -122,10 +122,9 @@ func (s *Scope) nestingError(t *value.Template) error {
 	return newFault(usererr.Template, classTemplate, "Recursive loop detected in template.", t, cause)
 }
 
-// endless reports whether an error must end the outermost template; see maxTooDeep.
-func (s *Scope) endless(err error) bool {
-	return s.state.tooDeep == maxTooDeep && errors.Is(err, errRecursion)
-}
+// endless reports whether the scope has reached maxTooDeep. Nothing more is nested then, and no
+// error of a lookup is ignored.
+func (s *Scope) endless() bool { return s.state.tooDeep == maxTooDeep }
 
 func vaultError(v *value.Vault, cause error) error {
 	return newFault(usererr.Template, "", "Attempt to use undecryptable variable.", v.Pos, cause)

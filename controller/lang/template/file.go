@@ -138,7 +138,7 @@ func (s *Scope) templateLookup(path, src string, opt FileOptions, extra *value.D
 		return nil, err
 	}
 	paths := lookupIncludePath(s, path)
-	if s.depth++; s.depth > maxNesting {
+	if s.depth++; s.depth > maxNesting || s.endless() {
 		s.depth--
 		return nil, s.nestingError(value.NewTemplate(data, value.Pos{File: path}))
 	}

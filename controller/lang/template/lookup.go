@@ -247,7 +247,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 			return nil, s.ctx.Err()
 		case usererr.Is(err, usererr.Exited): // The option errors applies only to exceptions.
 			return nil, err
-		case s.endless(err):
+		case s.endless():
 			return nil, err
 		case onError == "warn":
 			s.warnOf("An error occurred while running the lookup plugin '"+l.Name+"'.", err)

@@ -148,13 +148,9 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	if s.done == nil {
 		s.done = map[templateKey]*rendered{}
 	}
-	if s.depth >= maxNesting {
+	if s.depth >= maxNesting || s.endless() {
 		s.state.recorder.abandon()
-		err := s.nestingError(t)
-		if s.endless(err) {
-			return nil, err
-		}
-		return errorMarker(err), nil
+		return errorMarker(s.nestingError(t)), nil
 	}
 	watchText(s, t.Text)
 	r := &rendered{busy: true}
