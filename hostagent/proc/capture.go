@@ -71,7 +71,7 @@ var readBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
 // Read copies until the end of the stream, or until Finish gives up waiting;
 // it is run in a goroutine of its own. If the stream exceeds the limit, Read calls stop, which ends
-// the process, and closes the stream. If stop is nil, the excess is dropped and the process goes on.
+// the process, and closes the stream. If stop is nil, the excess is dropped.
 func (c *Capture) Read(stop func()) {
 	defer close(c.done)
 	buffer := readBuffers.Get().(*[32 << 10]byte)

@@ -38,7 +38,7 @@ class BoundedReader:
         if self.size > LIMIT:
             self.process.kill()
             self.process.wait()
-            self.module.fail_json(msg='The output is larger than max_result allows. The limit is %d bytes.' % LIMIT)
+            self.module.fail_json(msg=f'The output is larger than max_result allows. The limit is {LIMIT} bytes.')
         return piece
 
 

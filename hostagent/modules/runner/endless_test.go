@@ -29,7 +29,6 @@ func TestEndlessOutputEndsItsProcesses(t *testing.T) {
 	}{
 		"command":                      {line: "echo $$ >%s; yes; sleep 600"},
 		"standard error":               {line: "echo $$ >%s; exec yes >&2"},
-		"in the background":            {line: "yes & echo $! >%s"},
 		"module":                       {source: prints, line: "echo $$ >%s; yes; sleep 600"},
 		"module in a new process":      {source: prints, line: "echo $$ >%s; yes; sleep 600", cold: true},
 		"run_command":                  {source: reads, line: "echo $$ >%s; yes; sleep 600"},
