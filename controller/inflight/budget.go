@@ -17,7 +17,7 @@ import (
 
 const (
 	// Limit is the number of bytes from which further results wait.
-	Limit = 32 << 20
+	Limit = 16 << 20
 	// stalledAfter is how long results wait while no room becomes free. Then the room of results
 	// that are not pinned is taken back: their hosts may have gone silent, or their actions may
 	// be waiting for the very hosts that have no room.
