@@ -2,7 +2,7 @@
 """plugins.py: Python plugins on the controller, Volant beside ansible-core. It prints a Markdown table of wall times.
 
 VOLANT_BIN is the directory of the programs. DEPS has ansible-core, jmespath, netaddr and the collections (bench/public/install.sh).
-ONLY is a regular expression for the rows. The command fails if the two print different results.
+ONLY is a regular expression for the rows, and ITEMS the length of the shorter loops. The command fails if the two print different results.
 """
 
 import json
@@ -19,7 +19,8 @@ ROOT = Path(__file__).resolve().parent.parent
 VOLANT = [os.path.abspath(os.environ.get("VOLANT_BIN", ROOT / "bin")) + "/volant", "playbook"]
 DEPS = Path(os.environ.get("DEPS", ROOT / ".cache/public")).resolve()
 CORE = [f"{DEPS}/venv/bin/ansible-playbook"]
-ITEMS, HOSTS = int(os.environ.get("ITEMS", 750)), 100
+HOSTS = 100
+SHORT_LOOP = int(os.environ.get("ITEMS", 150))  # with 750, ansible-core needs several minutes
 
 PLUGINS = """
 from ansible.plugins.callback import CallbackBase
@@ -76,9 +77,10 @@ def cases() -> list[tuple[str, list[object], dict[str, str]]]:
     ]
     read = {"command": "cat data.json", "register": "file"}, {"set_fact": {"read": {"json": "{{ (file.stdout | from_json).users }}"}}}
     for title, expression in LOOPS.items():
-        task: dict[str, object] = {"debug": {"msg": "{{ " + expression + " }}"}, "loop": f"{{{{ range({ITEMS}) | list }}}}"}
+        items = 750 if title.startswith("a filter") else SHORT_LOOP
+        task: dict[str, object] = {"debug": {"msg": "{{ " + expression + " }}"}, "loop": f"{{{{ range({items}) | list }}}}"}
         task["vars"] = {"name": "user{{ item }}"}
-        rows.append((f"{ITEMS} items: {title}", play(task, before=read if "read." in expression else ()), {}))
+        rows.append((f"{items} items: {title}", play(task, before=read if "read." in expression else ()), {}))
     for title, expression in ("a filter", "home_of(inventory_hostname)"), ("json_query", "community.general.json_query('[?uid==`1000`]')"):
         rows.append((f"{HOSTS} hosts: {title}", play({"debug": {"msg": "{{ users | " + expression + " }}"}}, "all"), {}))
     return [row for row in rows if re.search(os.environ.get("ONLY", ""), row[0])]
