@@ -758,7 +758,6 @@ def main():
     adapt(channel)
     guard.watch_forks()
     channel.share()
-    names.pop('__file__', None)  # multiprocessing would have a spawned process run the file <stdin>
     helper = Helper(channel)
     channel.nested = helper.answer_nested
     defer_command_line(channel.ask, helper.parsing)

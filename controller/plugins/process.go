@@ -79,6 +79,9 @@ var callbackWorldSource string
 //go:embed callbacks.py
 var callbacksSource string
 
+// runInput runs standard input. "python -" would read it byte by byte under PYTHONUNBUFFERED.
+const runInput = "import sys; exec(compile(sys.stdin.buffer.read(), '<stdin>', 'exec'))"
+
 // maxFrame bounds a frame either way.
 const maxFrame = 64 << 20
 
@@ -136,7 +139,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 	if stderr == nil {
 		stderr = p.errs
 	}
-	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
+	p.cmd = exec.Command(h.opt.Python, "-c", runInput) //nolint:noctx // it outlives the call that starts it; its owner ends it
 	p.cmd.Stdin = strings.NewReader(h.program(adapterSource + objectsSource + source))
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
