@@ -125,13 +125,13 @@ func confirmDiversion(ctx context.Context, c *native.Call, argv []string, messag
 	if !isASCII(message) {
 		return native.HandBack("a path is not ASCII")
 	}
-	inputs := native.Identities([]string{
+	inputs := []string{native.Identities([]string{
 		argv[0], diversionsFile, "/var/lib/dpkg/status", "/var/lib/dpkg/updates", "/usr/lib/locale", "/usr/lib/locale/locale-archive",
-	})
+	})}
 	for _, name := range []string{"LANG", "LANGUAGE", "LC_ALL", "LC_MESSAGES", "DPKG_NLS"} {
-		inputs += c.Getenv(name) + "\x00"
+		inputs = append(inputs, c.Getenv(name))
 	}
-	answer := native.NewUnitAnswer(c.Answers(), strings.Join(argv, "\x00"), inputs)
+	answer := native.NewUnitAnswer(c.Answers(), strings.Join(argv, "\x00"), strings.Join(inputs, "\x00"))
 	if known, _ := answer.Load(); known == message {
 		return nil
 	}

@@ -73,10 +73,10 @@ func pamLimits(_ context.Context, c *native.Call, a *limitsArgs) (native.Result,
 func parseLimit(item, text string) (n int64, valid bool) {
 	const unlimited = 1 << 62
 	isPriority := item == "nice" || item == "priority"
-	switch {
-	case text == "-1": // use_max and use_min take it for no limit, even in a priority
+	switch text {
+	case "-1": // use_max and use_min take it for no limit, even in a priority
 		return unlimited, true
-	case text == "unlimited" || text == "infinity":
+	case "unlimited", "infinity":
 		return unlimited, !isPriority
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
