@@ -167,6 +167,7 @@ def prepare_server(w: Workspace, size: Size) -> None:
     start, run, results = read("server-setup")
     for step in start.steps + run.steps * size["history"] + results.steps:
         w.run(step)
+    w.settle()
 
 
 @dataclass

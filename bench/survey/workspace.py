@@ -105,6 +105,15 @@ class Workspace:
                 times[pid] = cpu_time(pid)
         return times
 
+    def settle(self) -> None:
+        """Waits until the server has done the work that follows a run, which is no case's cost."""
+        def is_idle() -> bool:
+            before = sum(self.resident_cpu().values())
+            time.sleep(0.5)
+            return sum(self.resident_cpu().values()) - before < 0.02
+
+        wait_until("an idle server", is_idle)
+
     def close(self) -> None:
         for pid in self.processes():
             with suppress(ProcessLookupError):
