@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # make bench NAME=name [VARIABLE=value...] runs one benchmark:
 #   runs       whole runs beside ansible-core with pipelining, on two systemd hosts (root; the default)
-#   survey     every command, API route and page at two sizes, beside ansible-core (root; ONLY=regexp BEFORE=survey.json VOLANT_BIN=dir)
-#   all        runs, links, survey, and the loops and small files of data (root, an hour; BEFORE=path/volant)
+#   survey     every command, API route and page at two sizes (root; ONLY=regexp BEFORE=file.json)
+#   all        runs, links, survey, and parts of data (root, an hour; BEFORE=path/volant)
 #   readme     rewrites the README's chart and terminal session (root, an idle machine; RUNS=n)
 #   data       large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
 #   results    the controller's CPU time and memory for large results of simulated hosts (root; HOSTS="300 3000" FORMS=names)
