@@ -120,7 +120,7 @@ func (b *bench) measureCheck(client *harness.ServerClient, name string, due time
 		(server - serverBefore).Seconds(), peakKiB>>10, (runs - runsBefore).Seconds(), (b.poolCPUTime() - poolBefore).Seconds())
 }
 
-// poolCPUTime returns the CPU time of the process that keeps the connections, or 0 if there is none.
+// poolCPUTime returns the CPU time of the connection pool, or 0 if none is running.
 func (b *bench) poolCPUTime() time.Duration {
 	sockets, _ := filepath.Glob(filepath.Join(b.dir, "pool*.sock")) // the pattern is valid
 	if len(sockets) == 0 {
