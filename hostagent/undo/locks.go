@@ -58,6 +58,7 @@ func (u *undoer) lockAccounts(ctx context.Context, p *plan, entries []*entry) {
 
 		var err error
 		if !u.opt.Check {
+			u.syncDirectory()
 			u.recorded(ctx, u.private(e), func() {
 				u.describe(ctx, resource.Named(wire.ChangePassword, e.Name))
 				u.describe(ctx, resource.Named(wire.ChangeUser, e.Name))

@@ -74,12 +74,11 @@ func anyWritesTo(processes []usage.Process, root string, isDataDir bool) bool {
 
 // addStorageOption finds a file in which the run changed how a service stores its data, if that
 // service has been running with the change.
-func (p dataSurvey) addStorageOption(it *decide.Item, chain []*entry) {
+func (p dataSurvey) addStorageOption(it *decide.Item, old, now []byte) {
 	if !decide.IsConfig(it.Name) {
 		return
 	}
-	old, _ := p.oldContent(chain)
-	option := decide.ChangedStorageOption(old, readStart(it.Name))
+	option := decide.ChangedStorageOption(old, now)
 	if option == "" {
 		return
 	}

@@ -87,6 +87,7 @@ func (u *undoer) replaceRewritten(ctx context.Context, e *entry) {
 	e.After = now
 	u.puttingBack = false
 	u.restoreEntries(ctx, []*entry{e})
+	u.syncDirectory()
 	u.puttingBack = true
 }
 

@@ -41,8 +41,10 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 			p.addLinkedData(ctx, it, chain[0])
 		case it.New && p.isBackup(chain):
 		case rewrites(chain) && (!it.New || decide.IsConfig(it.Name)):
-			p.addConfiguredData(ctx, it, chain)
-			p.addStorageOption(it, chain)
+			old, _ := p.oldContent(chain)
+			now := readStart(it.Name)
+			p.addConfiguredData(ctx, it, chain, old, now)
+			p.addStorageOption(it, old, now)
 		}
 	}
 }
@@ -173,10 +175,12 @@ func (p dataSurvey) expectedByOldService(path string) bool {
 	})
 }
 
-func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chain []*entry) {
-	old, _ := p.oldContent(chain)
-	now := readStart(it.Name)
-	if len(p.namedPaths(it.Name, decide.LinesOnlyIn(now, old))) == 0 {
+func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chain []*entry, old, now []byte) {
+	// The name of a database has an extension, and a zero byte shows that the file is binary.
+	mayMatter := func(line string) bool {
+		return strings.Contains(line, "/") || strings.Contains(line, ".") || strings.Contains(line, "\x00")
+	}
+	if len(p.namedPaths(it.Name, decide.LinesOnlyIn(now, old, mayMatter))) == 0 {
 		return
 	}
 	before, after := p.namedPaths(it.Name, old), p.namedPaths(it.Name, now)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"iter"
 	"math"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -39,6 +40,10 @@ type undoer struct {
 	// runtimeRules are journal.RuntimeRules.
 	runtimeRules []system.FirewalldRule
 
+	// unsynced is the directory of the latest restored files. It is synced before another kind of
+	// resource or another directory changes, so that a crash cannot keep that change and lose these.
+	unsynced string
+
 	recorder      *Recorder // of the step that is being undone
 	diffBytes     int
 	restoredFiles int
@@ -58,11 +63,20 @@ func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer
 
 // restore goes through the plan's actions for the selected steps, the latest first. It carries them out unless it is a preview.
 func (u *undoer) restore(ctx context.Context, p *plan, wanted func(*entry) bool) {
+	defer u.syncDirectory()
 	for _, s := range slices.Backward(u.h.steps) {
 		onlyTimes := len(s.entries) == 0 && s.times != nil && wanted(s.times)
 		if u.selected(s) && (onlyTimes || slices.ContainsFunc(s.entries, wanted)) && ctx.Err() == nil && u.halted == nil {
 			u.restoreStep(ctx, p, s, wanted)
 		}
+	}
+}
+
+// syncDirectory waits until the restored files have their names on disk.
+func (u *undoer) syncDirectory() {
+	if u.unsynced != "" {
+		files.SyncDirectory(u.unsynced)
+		u.unsynced = ""
 	}
 }
 
@@ -258,6 +272,8 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		}
 		if u.opt.Check {
 			r.Gone = u.preview.isGone
+		} else if e.Kind == wire.ChangeFile && !u.puttingBack && isRegular(now) {
+			r.SyncLater = func(dir string) { u.unsynced = dir }
 		}
 		due, todo = append(due, e), append(todo, r)
 	}
@@ -265,6 +281,9 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		return results
 	}
 	first := due[0]
+	if todo[0].SyncLater == nil || filepath.Dir(first.Name) != u.unsynced {
+		u.syncDirectory()
+	}
 	shown := outcome{size: savedBytes(first, todo[0].From)}
 	if u.opt.Check {
 		shown.diff, shown.mode = u.diff(ctx, first, todo[0].From)

@@ -31,11 +31,11 @@ var (
 // ReplacesPassword reports whether another password has taken the place of one in a file.
 func ReplacesPassword(file string, old, now []byte) bool {
 	// Matching takes far longer than comparing, and most lines of a file stay.
-	lost := passwords(LinesOnlyIn(old, now))
+	lost := passwords(LinesOnlyIn(old, now, hintsAtPassword))
 	if len(lost) == 0 {
 		return false
 	}
-	gained := passwords(LinesOnlyIn(now, old))
+	gained := passwords(LinesOnlyIn(now, old, hintsAtPassword))
 	if len(gained) == 0 {
 		return false
 	}
@@ -46,18 +46,34 @@ func ReplacesPassword(file string, old, now []byte) bool {
 	return slices.ContainsFunc(gained, isNew) && slices.ContainsFunc(lost, isRevoked)
 }
 
-// LinesOnlyIn returns the lines of content that other lacks.
-func LinesOnlyIn(content, other []byte) (only []byte) {
-	known := map[string]bool{}
-	for line := range strings.Lines(string(other)) {
-		known[line] = true
+// LinesOnlyIn returns the wanted lines of content that other lacks.
+func LinesOnlyIn(content, other []byte, wanted func(line string) bool) (only []byte) {
+	var lines []string
+	lacks := map[string]bool{}
+	for line := range strings.Lines(string(content)) {
+		if wanted(line) {
+			lines, lacks[line] = append(lines, line), true
+		}
 	}
-	for line := range bytes.Lines(content) {
-		if !known[string(line)] {
+	if len(lines) == 0 {
+		return nil
+	}
+
+	for line := range strings.Lines(string(other)) {
+		delete(lacks, line)
+	}
+	for _, line := range lines {
+		if lacks[line] {
 			only = append(only, line...)
 		}
 	}
 	return only
+}
+
+// hintsAtPassword is a quick test that every line with a password passes.
+func hintsAtPassword(line string) bool {
+	lower := strings.ToLower(line)
+	return slices.ContainsFunc(passwordHints, func(hint string) bool { return strings.Contains(lower, hint) })
 }
 
 // isLiteral reports whether a value is neither a reference, code nor prose.
@@ -70,9 +86,7 @@ func isLiteral(file string, content []byte, value string) bool {
 func passwords(content []byte) (values []string) {
 	const limit = 1000
 	for line := range strings.Lines(string(content)) {
-		lower := strings.ToLower(line)
-		hinted := slices.ContainsFunc(passwordHints, func(hint string) bool { return strings.Contains(lower, hint) })
-		if !hinted || isComment(strings.TrimSpace(line)) || len(values) >= limit {
+		if !hintsAtPassword(line) || isComment(strings.TrimSpace(line)) || len(values) >= limit {
 			continue
 		}
 		values = append(values, aclPasswords(line)...)

@@ -38,7 +38,10 @@ func storageSettings(content []byte) map[string]string {
 	settings := map[string]string{}
 	for line := range strings.Lines(string(content)) {
 		line = strings.TrimSpace(line)
-		end := strings.IndexAny(line+" ", " \t=:")
+		end := 0
+		for end < len(line) && line[end] != ' ' && line[end] != '\t' && line[end] != '=' && line[end] != ':' {
+			end++
+		}
 		option := strings.ReplaceAll(strings.ToLower(line[:end]), "-", "_")
 		if !slices.Contains(placeOptions, option) && !slices.Contains(storageOptions, option) {
 			continue

@@ -22,6 +22,7 @@ var errChanged = fmt.Errorf("%w: it changed during the undo", resource.ErrConfli
 // restorer puts one file into a state.
 type restorer struct {
 	name, base string
+	dirName    string // without links
 	dir        *handle
 	held       *handle // the present file; nil if there is none
 	from, to   *file
@@ -58,11 +59,20 @@ func (Kind) Restore(ctx context.Context, r resource.Restoration) error {
 	if err := x.restore(ctx); err != nil {
 		return err
 	}
-	if d, err := x.dir.open(unix.O_RDONLY); err == nil {
-		_ = d.Sync() // not every file system can
-		_ = d.Close()
+	if r.SyncLater != nil {
+		r.SyncLater(x.dirName)
+	} else {
+		SyncDirectory(x.dir.path())
 	}
 	return nil
+}
+
+// SyncDirectory waits until the entries of a directory are on disk, as far as that is possible.
+func SyncDirectory(dir string) {
+	if fd, err := unix.Open(dir, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err == nil {
+		_ = unix.Fsync(fd) // not every file system can
+		_ = unix.Close(fd)
+	}
 }
 
 func (x *restorer) close() {
@@ -92,6 +102,7 @@ func (x *restorer) open(ctx context.Context, r resource.Restoration) (err error)
 	if now != dir && (!r.Check || !anyGone(r.Gone, dir)) {
 		return fmt.Errorf("%w: a link leads to %s instead of %s", resource.ErrConflict, now, dir)
 	}
+	x.dirName = dir
 	x.dir, err = holdDir(dir)
 	switch {
 	case absent(err) && r.Check && (r.Gone == nil || x.from.exists() || anyGone(r.Gone, dir)):

@@ -118,23 +118,20 @@ func decode(s resource.State) (*file, error) {
 	return f, nil
 }
 
-// Mode returns the st_mode of a state, or 0 if the file is absent.
-func Mode(s resource.State) uint32 {
-	f, _ := decode(s)
-	return f.Mode
+// decodeNode is decode for the callers that need nothing of resource.State.Extra.
+func decodeNode(s resource.State) *file {
+	f, _ := decode(resource.State{Data: s.Data})
+	return f
 }
+
+// Mode returns the st_mode of a state, or 0 if the file is absent.
+func Mode(s resource.State) uint32 { return decodeNode(s).Mode }
 
 // Size returns the length of the content of a state.
-func Size(s resource.State) int64 {
-	f, _ := decode(s)
-	return f.Size
-}
+func Size(s resource.State) int64 { return decodeNode(s).Size }
 
 // Owner returns the user ID of a state.
-func Owner(s resource.State) uint32 {
-	f, _ := decode(s)
-	return f.UID
-}
+func Owner(s resource.State) uint32 { return decodeNode(s).UID }
 
 // Times returns when the content and the status of a state last changed.
 func Times(s resource.State) (modified, changed time.Time) {

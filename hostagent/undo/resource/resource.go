@@ -111,6 +111,8 @@ type Restoration struct {
 	// Gone reports, with Check, whether the preview has already removed or replaced the file at
 	// a path. Without it, the conflicts of directories are not foreseen.
 	Gone func(path string) bool
+	// SyncLater, unless nil, takes over the duty to sync the directory of a file that has changed.
+	SyncLater func(dir string)
 }
 
 // Errors of Kind.Restore, wrapped with the reason. Any other error is a failure.

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"io/fs"
@@ -125,7 +126,8 @@ func IsDir(path string) bool {
 
 // Head returns up to limit bytes of a regular local file, or none.
 func Head(path string, limit int64) []byte {
-	if st := Stat(path); st == nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
+	st := Stat(path)
+	if st == nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
 		return nil
 	}
 	f, err := open(path, unix.O_NOFOLLOW|unix.O_NONBLOCK)
@@ -134,8 +136,9 @@ func Head(path string, limit int64) []byte {
 	}
 	defer f.Close() //nolint:errcheck // only read
 
-	content, _ := io.ReadAll(io.LimitReader(f, limit)) // a part is better than nothing
-	return content
+	content := bytes.NewBuffer(make([]byte, 0, min(st.Size, limit)+bytes.MinRead))
+	_, _ = content.ReadFrom(io.LimitReader(f, limit)) // a part is better than nothing
+	return content.Bytes()
 }
 
 // MountSources returns the files and directories that are mounted elsewhere, by mount point: the
