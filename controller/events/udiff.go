@@ -75,7 +75,7 @@ func opcodes(a, b []string) []opcode {
 const popularFrom = 200
 
 func matches(a, b []string) []match {
-	at := map[string][]int{}
+	at := make(map[string][]int, len(b))
 	for j, s := range b {
 		at[s] = append(at[s], j)
 	}
@@ -86,13 +86,17 @@ func matches(a, b []string) []match {
 			}
 		}
 	}
+	places := make([][]int, len(a))
+	for i, s := range a {
+		places[i] = at[s]
+	}
 	type span struct{ alo, ahi, blo, bhi int }
 	queue := []span{{0, len(a), 0, len(b)}}
 	var found []match
 	for len(queue) > 0 {
 		q := queue[len(queue)-1]
 		queue = queue[:len(queue)-1]
-		m := longest(a, b, at, q.alo, q.ahi, q.blo, q.bhi)
+		m := longest(a, b, places, q.alo, q.ahi, q.blo, q.bhi)
 		if m.size == 0 {
 			continue
 		}
@@ -128,25 +132,34 @@ func matches(a, b []string) []match {
 	return append(out, match{len(a), len(b), 0})
 }
 
-func longest(a, b []string, at map[string][]int, alo, ahi, blo, bhi int) match {
+// longest returns the first of the longest matches within the ranges. places has, for each line of a,
+// the ascending places of that line in b.
+func longest(a, b []string, places [][]int, alo, ahi, blo, bhi int) match {
+	type run struct{ end, size int } // of equal lines, up to a place in b
 	best := match{alo, blo, 0}
-	lens := map[int]int{}
+	var previous, current []run // those that end with a line of a, in ascending order
 	for i := alo; i < ahi; i++ {
-		next := map[int]int{}
-		for _, j := range at[a[i]] {
+		before := previous
+		for _, j := range places[i] {
 			if j < blo {
 				continue
 			}
 			if j >= bhi {
 				break
 			}
-			k := lens[j-1] + 1
-			next[j] = k
+			for len(before) > 0 && before[0].end < j-1 {
+				before = before[1:]
+			}
+			k := 1
+			if len(before) > 0 && before[0].end == j-1 {
+				k += before[0].size
+			}
+			current = append(current, run{j, k})
 			if k > best.size {
 				best = match{i - k + 1, j - k + 1, k}
 			}
 		}
-		lens = next
+		previous, current = current, previous[:0]
 	}
 	for best.a > alo && best.b > blo && a[best.a-1] == b[best.b-1] {
 		best = match{best.a - 1, best.b - 1, best.size + 1}

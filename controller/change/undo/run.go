@@ -390,14 +390,28 @@ func failure(r events.Result) string {
 	return r.Err.Error()
 }
 
+// maxRecordedDiffs bounds the text of the diffs in the result of one host. A record keeps about as
+// much of a result, so masking further ones would be wasted.
+const maxRecordedDiffs = 1 << 20
+
 // taskResult is a host's result as that of a task.
 func (u *undoing) taskResult(done *record.Undone) actions.Result {
 	changed, diffs := false, value.ListOf()
+	size, omitted := 0, 0
 	for _, it := range done.Items {
 		changed = changed || (it.Status == wire.UndoRestored && !done.Refused())
-		if it.Diff.Dict != nil && u.opt.RecordDiffs && it.Mode&syscall.S_IROTH != 0 {
-			diffs.Items = append(diffs.Items, u.hidden(it.Diff.Dict))
+		switch {
+		case it.Diff.Dict == nil || !u.opt.RecordDiffs || it.Mode&syscall.S_IROTH == 0:
+		case size > maxRecordedDiffs:
+			omitted++
+		default:
+			text := u.hidden(it.Diff.Dict)
+			size += len(text)
+			diffs.Items = append(diffs.Items, value.DictOf("prepared", text))
 		}
+	}
+	if omitted > 0 {
+		diffs.Items = append(diffs.Items, value.DictOf("prepared", fmt.Sprintf("... (%d diffs more)\n", omitted)))
 	}
 	msg := summary.State(done, u.opt.Request.Check)
 	if done.Reason != "" {
@@ -419,7 +433,7 @@ func (u *undoing) taskResult(done *record.Undone) actions.Result {
 }
 
 // hidden is the text of a diff without known secrets, which would not be recognized between its markers.
-func (u *undoing) hidden(diff *value.Dict) *value.Dict {
+func (u *undoing) hidden(diff *value.Dict) string {
 	diff = diff.Clone()
 	present, hasPresent := diff.Str("before")
 	restored, hasRestored := diff.Str("after")
@@ -435,5 +449,5 @@ func (u *undoing) hidden(diff *value.Dict) *value.Dict {
 			diff.Set(side, u.project.Masker.Hide(text))
 		}
 	}
-	return value.DictOf("prepared", record.MaskDiff(redact.Unplanned(nil), events.DiffText(diff), diff))
+	return record.MaskDiff(redact.Unplanned(nil), events.DiffText(diff), diff)
 }

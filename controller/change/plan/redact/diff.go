@@ -32,6 +32,9 @@ func (t *Task) blockLines(text string, secret map[string]bool) {
 	if unwrapped != text {
 		kept = setOf(unwrapped)
 	}
+	if kept == nil && !strings.Contains(text, "-----") && !mayOpenBlock(text) {
+		return
+	}
 	for line := range strings.Lines(text) {
 		word, depth := strings.TrimSpace(line), len(line)-len(strings.TrimLeft(line, " "))
 		if word == "" {
@@ -46,13 +49,18 @@ func (t *Task) blockLines(text string, secret map[string]bool) {
 			inKey = strings.Contains(word, "PRIVATE KEY") && !strings.Contains(word, "-----END")
 		case inKey || indent >= 0 || wrapped:
 			secret[word] = !strings.ContainsAny(word, " \t;|&`") && (base64Line.MatchString(word) || !secrecy.IsPublic(word))
-		case strings.ContainsAny(word, "|>"):
+		case mayOpenBlock(word):
 			key := blockScalar.FindStringSubmatch(line)
 			if key != nil && secrecy.SecretName(key[1]) {
 				indent = depth
 			}
 		}
 	}
+}
+
+// mayOpenBlock is a quick test that each text with a match of blockScalar passes.
+func mayOpenBlock(text string) bool {
+	return strings.Contains(text, " |") || strings.Contains(text, " >")
 }
 
 var base64Line = lazyregexp.New(`^[A-Za-z\d+/]{8,}=*$`)
@@ -85,7 +93,8 @@ type diffLine struct {
 	raw, shown string // without the sign
 }
 
-func splitDiff(diff string) (lines []diffLine) {
+func splitDiff(diff string) []diffLine {
+	lines := make([]diffLine, 0, strings.Count(diff, "\n")+1)
 	for line := range strings.Lines(diff) {
 		header := strings.HasPrefix(line, "--- before") || strings.HasPrefix(line, "+++ after")
 		if header || !strings.Contains(" -+", line[:1]) {
@@ -110,6 +119,7 @@ func (t *Task) PrivateDiff(diff string, sides ...string) string { return t.diff(
 func (t *Task) diff(diff string, sides []string, private bool) string {
 	lines, secret, k := splitDiff(diff), map[string]bool{}, content
 	var unsigned strings.Builder
+	unsigned.Grow(len(diff))
 	for _, l := range lines {
 		unsigned.WriteString(l.raw)
 	}
@@ -135,6 +145,7 @@ func (t *Task) diff(diff string, sides []string, private bool) string {
 		}
 	}
 	var out strings.Builder
+	out.Grow(len(diff))
 	hasOldContent := len(sides) > 0 && sides[0] != ""
 	old := map[string]bool{} // the secrets of the removed lines of this hunk
 	for _, l := range lines {
@@ -151,7 +162,8 @@ func (t *Task) diff(diff string, sides []string, private bool) string {
 		case l.sign == "+" && len(old) > 0:
 			l.shown = markChanged(l, old)
 		}
-		out.WriteString(l.sign + l.shown)
+		out.WriteString(l.sign)
+		out.WriteString(l.shown)
 	}
 	return out.String()
 }

@@ -40,7 +40,8 @@ func (t *Task) mask(s string, k kind, positions bool) string {
 	if positions {
 		x.markPositions()
 	}
-	for _, secret := range t.named.In(x.s) {
+	var searched any = x.s // one conversion, since each allocates
+	for _, secret := range t.named.In(searched) {
 		weak := has(&t.weak, strings.ToLower(secret))
 		if weak && (!t.read[strings.ToLower(secret)] && k != message || t.written(secret)) {
 			continue
@@ -52,8 +53,8 @@ func (t *Task) mask(s string, k kind, positions bool) string {
 		})
 	}
 	run := t.run.For(t.host)
-	registered := run.RegisteredIn(x.s)
-	for _, secret := range run.Declared(x.s) {
+	registered := run.RegisteredIn(searched)
+	for _, secret := range run.Declared(searched) {
 		x.each(secret, func(start, end int) {
 			switch {
 			case slices.Contains(registered, secret):
@@ -85,6 +86,9 @@ func (x *text) hide(start, end int) { x.spans = append(x.spans, [2]int{start, en
 
 // String returns the text with Hidden for each run of marked bytes.
 func (x *text) String() string {
+	if len(x.spans) == 0 {
+		return x.s
+	}
 	slices.SortFunc(x.spans, func(a, b [2]int) int { return a[0] - b[0] })
 	var out strings.Builder
 	done := 0
