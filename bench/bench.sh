@@ -16,6 +16,7 @@
 #   growth     the cost per host of everyday patterns (root; HOSTS="400 4000" FORMS=names)
 #   changes    the cost per host of plans, diffs and undo previews (root; HOSTS="20 200")
 #   undo       a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
+#   history    commands that search 3,070 records, the record of one host of 20,000, and the undo of many files (root; ONLY=parts VOLANT_BIN=dir)
 #   plan       a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
 #   pages      pages of the server with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
 #   serve      2,000 scheduled runs an hour on 500 simulated hosts for T (5m), with the server killed every minute (SEED=n; SERVERS=n on PostgreSQL)
@@ -33,7 +34,7 @@ reference=$PWD/.cache/reference
 prepare() { make --no-print-directory "$@"; }
 usage() { sed -n '/^set /q; s/^# //p' bench/bench.sh; }
 
-# shellcheck disable=SC2086 # HOSTS is a list
+# shellcheck disable=SC2086 # HOSTS and ONLY are lists
 case ${1:-runs} in
 runs)
   prepare build reference
@@ -91,6 +92,10 @@ growth | changes | results)
 undo | plan | vault)
   prepare build reference
   VOLANT_ANSIBLE_CORE=$reference "bench/$1.sh"
+  ;;
+history)
+  [ -n "${VOLANT_BIN-}" ] || prepare native
+  bench/history.sh ${ONLY-}
   ;;
 pages)
   prepare build
