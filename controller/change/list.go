@@ -26,11 +26,6 @@ type Listing struct {
 	Killed bool
 	// Hosts are those with Steps or Logins, sorted by name.
 	Hosts []*Host
-	// Reversed has the hosts on which a run, by its ID, was reverted after a lockout, or undone so
-	// that no known change remains.
-	Reversed map[string][]string
-	// Remaining has the runs and hosts on which a revert has restored only access.
-	Remaining [][2]string
 	// Batches has the hosts of each batch of each play, in order.
 	Batches [][]string
 
@@ -205,19 +200,6 @@ func (l *lister) add(line record.Line) {
 		}
 	case *record.Task:
 		l.task(line)
-	case *record.Undone:
-		line.Classify()
-		mayBeReversed := line.State == record.HostPartlyUndone || line.Unhealthy
-		if line.State == record.HostUndone || (mayBeReversed && !line.ChangesRemain) {
-			l.reversed(line.Run, line.Host)
-		}
-	case *record.Lockout:
-		switch line.State {
-		case record.LockoutUnconfirmed, record.LockoutReverted:
-			l.reversed(line.Run, line.Host)
-		case record.LockoutAccessRestored:
-			l.Remaining, l.weight = append(l.Remaining, [2]string{line.Run, line.Host}), l.weight+len(line.Run)+len(line.Host)
-		}
 	case *record.Logins:
 		l.Tracked = true
 		l.weight += len(line.Connection + line.User + line.KeyFile + line.BecomeMethod + line.BecomeUser + line.BecomeExe + line.BecomeFlags + line.NotUndoable)
@@ -311,12 +293,4 @@ func (l *lister) finish(running bool) *Listing {
 		})
 	}
 	return &l.Listing
-}
-
-func (l *lister) reversed(run, host string) {
-	if l.Reversed == nil {
-		l.Reversed = map[string][]string{}
-	}
-	l.Reversed[run] = append(l.Reversed[run], host)
-	l.weight += len(run) + len(host)
 }

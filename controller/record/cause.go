@@ -72,7 +72,7 @@ func (r *Report) CauseKind() CauseKind {
 func (r *Report) lacksInventory() bool { return r.Hosts != nil && len(r.UnreadInventory) > 0 }
 
 func (r *Report) hasEmptyInventory() bool {
-	return r.Hosts != nil && len(r.Hosts.Hosts) == 0 && !r.InventoryOmitted
+	return r.Hosts != nil && len(r.Hosts.Hosts) == 0 && !r.IsPartial() && !r.InventoryOmitted
 }
 
 // Cause explains why a run ended with an error, had no hosts, or lacked a part of its

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -179,26 +178,7 @@ func (r *Recorder) Changes(l *Changes, owner string) {
 	r.Line(&line)
 }
 
-// NextChange is Next for readers of changes: it skips the other lines without parsing them, and
-// validates and bounds those of type Changes.
+// NextChange is Next for readers of changes and their reversal. It skips the other lines without parsing them.
 func (r *Reader) NextChange() (Line, error) {
-	wanted := []string{typeRun, typeHosts, typePlay, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd}
-	for {
-		raw, err := r.Raw()
-		if raw == nil || err != nil {
-			return nil, err
-		}
-		if rest, ok := bytes.CutPrefix(raw, []byte(`{"type":"`)); ok {
-			if kind, _, _ := strings.Cut(string(rest[:min(len(rest), 16)]), `"`); !slices.Contains(wanted, kind) {
-				continue
-			}
-		}
-		line, err := r.ParseAt(r.start, raw)
-		if l, ok := line.(*Changes); ok {
-			l.clip()
-		}
-		if line != nil || err != nil {
-			return line, err
-		}
-	}
+	return r.nextOf(typeRun, typeHosts, typePlay, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd)
 }

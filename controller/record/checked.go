@@ -139,6 +139,10 @@ func plausible(l Line) error {
 				}
 			}
 		}
+	case *Inventory:
+		if hosts = l.Hosts; l.size() > maxMembers {
+			return refuse("groups with more than %d hosts", maxMembers)
+		}
 	case *Reads:
 		return l.check()
 	case *Play:

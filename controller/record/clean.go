@@ -38,6 +38,12 @@ func (d Dir) KeepAtLeast(keep Keep) error {
 	return nil
 }
 
+// HasServer reports whether a server uses the directory, or has used it.
+func (d Dir) HasServer() bool {
+	_, err := os.Stat(filepath.Join(string(d), retentionName))
+	return err == nil
+}
+
 // extend raises the limits of keep to those of KeepAtLeast.
 func (d Dir) extend(keep Keep) (Keep, error) {
 	data, err := os.ReadFile(filepath.Join(string(d), retentionName))
@@ -54,6 +60,10 @@ func (d Dir) extend(keep Keep) (Keep, error) {
 	return keep, err
 }
 
+// cleanBudget bounds the bytes of lines that the end of one run rewrites. After a limit was lowered,
+// thousands of records may be due.
+const cleanBudget = 16 << 20
+
 // CleanDaily cleans unless that was done within a day.
 func (d Dir) CleanDaily(keep Keep, now time.Time) {
 	if st, err := os.Stat(filepath.Join(string(d), cleanedName)); err == nil { // a mark of the future is of a clock that was wrong
@@ -62,7 +72,10 @@ func (d Dir) CleanDaily(keep Keep, now time.Time) {
 		}
 	}
 	if keep, err := d.extend(keep); err == nil && d.Tended(now) == nil {
-		_ = d.Clean(keep, now) // what cannot be removed now is tried tomorrow
+		// What cannot be removed now is tried tomorrow, and what is left for lack of time by the next run.
+		if unfinished, _ := d.clean(keep, now, cleanBudget); unfinished {
+			_ = os.Remove(filepath.Join(string(d), cleanedName))
+		}
 	}
 }
 

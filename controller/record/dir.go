@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,7 +89,7 @@ const maxHead = 1000
 // maxColumns bounds the width at which a run is shown again, since a record may come from elsewhere.
 const maxColumns = 2000
 
-// Summarize reads the beginning and the end of a file.
+// Summarize reads the beginning and the end of a file, and the Inventory lines that name further hosts.
 func Summarize(path string) (*Summary, error) {
 	r, err := Open(path)
 	if err != nil {
@@ -124,6 +125,7 @@ func Summarize(path string) (*Summary, error) {
 	}
 	if s.Hosts != nil {
 		s.Shown.Columns = min(s.Shown.Columns, maxColumns)
+		s.Hosts = r.completeHosts(s.Hosts)
 	}
 	if s.Run == nil && s.Size > 0 && s.State != StateRunning {
 		return s, r.damaged(0, errNoBeginning)
@@ -148,10 +150,18 @@ type Keep struct {
 // Clean removes the records that are older than keep.Runs, and only the results of those beyond keep.Results
 // or keep.Size. It skips runs in progress and those in keep.Needed.
 func (d Dir) Clean(keep Keep, now time.Time) error {
+	_, err := d.clean(keep, now, math.MaxInt64)
+	return err
+}
+
+// clean is Clean, but starts no further record once it has read budget bytes of lines. unfinished
+// says that results are left for that reason.
+func (d Dir) clean(keep Keep, now time.Time, budget int64) (unfinished bool, _ error) {
 	ids, err := d.IDs()
 	if err != nil {
-		return err
+		return false, err
 	}
+	d.cleanIndex(ids)
 	var sum int64
 	var errs []error
 	for _, id := range ids { // the latest first
@@ -165,8 +175,11 @@ func (d Dir) Clean(keep Keep, now time.Time) error {
 		case slices.Contains(keep.Needed, id):
 		case age > keep.Runs:
 			err = d.Remove(id)
-		case (age > keep.Results || sum > keep.Size) && st.Mode().Perm() != stripped:
-			err = d.strip(id, st)
+		case (age <= keep.Results && sum <= keep.Size) || st.Mode().Perm() == stripped:
+		case budget <= 0:
+			unfinished = true
+		default:
+			err = d.strip(id, st, &budget)
 		}
 		if err != nil && !errors.Is(err, ErrRunning) && !IsDamaged(err) { // a damaged record stays until keep.Runs
 			errs = append(errs, err)
@@ -178,7 +191,7 @@ func (d Dir) Clean(keep Keep, now time.Time) error {
 			errs = append(errs, os.Remove(path))
 		}
 	}
-	return errors.Join(errs...)
+	return unfinished, errors.Join(errs...)
 }
 
 // ErrRunning says that a run still writes its record.
@@ -198,6 +211,7 @@ func (d Dir) Remove(id string) error {
 	_ = os.Remove(d.Path(id) + fromAfter)
 	_ = os.Remove(d.Path(id) + startedAfter)
 	_ = os.Remove(d.Path(id) + disarmedAfter)
+	_ = os.Remove(d.entryPath(id))
 	if err := os.Remove(d.Path(id)); err != nil {
 		return fmt.Errorf("removing the record: %w", err)
 	}
@@ -208,8 +222,9 @@ func (d Dir) Remove(id string) error {
 // every day.
 const stripped = 0o400
 
-// strip writes a record again without results. It keeps its time: that of the run.
-func (d Dir) strip(id string, st fs.FileInfo) error {
+// strip writes a record again without results. It keeps its time: that of the run. It subtracts the
+// bytes of the lines from budget.
+func (d Dir) strip(id string, st fs.FileInfo, budget *int64) error {
 	r, err := Open(d.Path(id))
 	if err != nil {
 		return err
@@ -232,12 +247,11 @@ func (d Dir) strip(id string, st fs.FileInfo) error {
 			err = rerr
 			break
 		}
-		if line, _ := Parse(raw); line != nil {
-			switch line.(type) {
-			case *Result, *Message, *Files, *Reads:
-				had = true
-				continue
-			}
+		*budget -= int64(len(raw))
+		switch kind, _ := typeOf(raw); string(kind) { // a line that is not valid stays
+		case typeResult, typeMessage, typeFiles, typeReads:
+			had = true
+			continue
 		}
 		if last != nil {
 			w.put(last)
@@ -248,6 +262,9 @@ func (d Dir) strip(id string, st fs.FileInfo) error {
 		err = errors.Join(os.Chtimes(temporary, st.ModTime(), st.ModTime()), os.Chmod(temporary, stripped))
 		if err == nil {
 			err = os.Rename(temporary, d.Path(id))
+		}
+		if err == nil {
+			d.renewEntry(id, st)
 		}
 	}
 	if err != nil || !had {

@@ -8,6 +8,7 @@
 //	Reader     gives the lines of a record, also of one that still grows
 //	Replay     makes events of the lines again, for the callbacks that there are
 //	Secrets    takes passwords and the like out of whatever is written
+//	Entry      what searches of the history need of a record, from an index
 //	Dir        the records of a state directory: finding, listing, cleaning up
 //
 // Most tasks of most runs find nothing to do. Such a result is one character of an

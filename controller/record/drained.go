@@ -10,13 +10,13 @@ import (
 const maxDrainingRuns = 100
 
 // LeftDrained returns the sorted hosts that the recent runs for which counts is true have left
-// drained. If before is the ID of a run in d, only older runs count.
+// drained. counts gets an Outline. If before is the ID of a run in d, only older runs count.
 func (d Dir) LeftDrained(before string, counts func(*Summary) bool) []string {
 	ids, _ := d.IDs() // without records, no host is known to be drained
 	ids = ids[slices.Index(ids, before)+1:]
 	drained, read := map[string]bool{}, 0
 	for _, id := range ids {
-		s, err := d.Summary(id)
+		s, err := d.Outline(id)
 		if err != nil || s.Hosts == nil || !IsID(id) {
 			continue
 		}

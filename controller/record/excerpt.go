@@ -54,11 +54,11 @@ func (e *Excerpt) add(raw []byte) error {
 	}
 
 	switch l := line.(type) {
-	case nil, *Reads, *Files: // they describe the inventory, and a line of an unknown type may
+	case nil, *Inventory, *Reads, *Files: // they describe the inventory, and a line of an unknown type may
 		return nil
 	case *Hosts:
 		l.Hosts, l.Groups, l.HostVariables, l.PortableVariables = []string{}, nil, nil, nil
-		l.InventoryOmitted = true
+		l.InventorySize, l.InventoryOmitted = 0, true
 		raw = encoded(l)
 	case *End:
 		return e.end(raw)

@@ -99,7 +99,8 @@ type (
 		// Variables is a digest of those given by -e, made with a key of this controller.
 		Variables string `json:"variables,omitempty"`
 		// HostVariables are digests of what the inventory says of hosts, each with the
-		// hosts that have it, as Ranges of Hosts. They are made with the same key.
+		// hosts that have it, as Ranges of Hosts. They are made with the same key. A Report
+		// takes them from the Inventory lines; records up to 0.5.0 have them here.
 		HostVariables map[string]string `json:"host_variables,omitempty"`
 		// PortableVariables is HostVariables without the project's directory in any value.
 		// Only runs with Files.Inputs have it.
@@ -107,6 +108,9 @@ type (
 		// Groups are the hosts of each group of the inventory, as Ranges of Hosts.
 		Groups map[string]string `json:"groups,omitempty"`
 		Hosts  []string          `json:"hosts"`
+		// InventorySize is the number of hosts of an inventory that the line does not list. A
+		// Summary and a Report then take Hosts and Groups from the Inventory lines.
+		InventorySize int `json:"inventory_size,omitempty"`
 		// InventoryOmitted is set in an Excerpt, which has no Hosts, Groups or digests of them.
 		InventoryOmitted bool `json:"inventory_omitted,omitempty"`
 	}
@@ -425,6 +429,8 @@ func newLine(kind string) Line {
 		return new(Run)
 	case typeHosts:
 		return new(Hosts)
+	case typeInventory:
+		return new(Inventory)
 	case typeSource:
 		return new(Source)
 	case typeFiles:

@@ -51,6 +51,29 @@ type Logins struct {
 
 func (*Logins) kind() string { return typeLogins }
 
+// ReadLogins returns the logins of the record to one host, in order.
+func (s *Summary) ReadLogins(host string) (logins []LoginKey, _ error) {
+	r, err := Open(s.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	for {
+		line, err := r.nextOf(typeLogins)
+		l, ok := line.(*Logins)
+		if !ok || err != nil {
+			return logins, err
+		}
+		if i := slices.Index(l.Hosts, host); i >= 0 {
+			login := LoginKey{Host: host, Login: l.Login}
+			if i < len(l.Addresses) {
+				login.Address = l.Addresses[i]
+			}
+			logins = append(logins, login)
+		}
+	}
+}
+
 // LoginKey identifies a login to one host.
 type LoginKey struct {
 	Host, Address string

@@ -21,13 +21,13 @@ type Query struct {
 }
 
 // List returns the matching runs, the latest first. A record that cannot be read is passed to bad and
-// omitted.
-func (d Dir) List(q Query, bad func(id string, err error)) ([]*Summary, error) {
+// omitted. The parts of the entries may have only what a Summary says.
+func (d Dir) List(q Query, bad func(id string, err error)) ([]*Entry, error) {
 	ids, err := d.IDs()
 	if err != nil {
 		return nil, err
 	}
-	var out []*Summary
+	var out []*Entry
 	for _, id := range ids {
 		if q.Most > 0 && len(out) == q.Most {
 			break
@@ -41,13 +41,13 @@ func (d Dir) List(q Query, bad func(id string, err error)) ([]*Summary, error) {
 				break
 			}
 		}
-		s, err := d.Summary(id)
+		e, err := d.entry(id, false)
 		if err != nil {
 			bad(id, err)
 			continue
 		}
-		if s.Fits(&q) {
-			out = append(out, s)
+		if e.fits(&q) {
+			out = append(out, e)
 		}
 	}
 	return out, nil
@@ -67,14 +67,14 @@ func (s *Summary) Recap(host string) *HostRecap {
 }
 
 // Fits reports whether a run matches the query.
-func (s *Summary) Fits(q *Query) bool {
-	took := func(host string) bool {
-		return s.Recap(host) != nil || s.End == nil && s.Hosts != nil && slices.Contains(s.Hosts.Hosts, host)
-	}
+func (s *Summary) Fits(q *Query) bool { return new(entryBuilder).entry(s).fits(q) }
+
+func (e *Entry) fits(q *Query) bool {
+	s := e.Outline
 	switch {
-	case q.Host != "" && !took(q.Host):
+	case q.Host != "" && !e.tookPart(e.Host(q.Host)):
 		return false
-	case q.Group != "" && (s.Hosts == nil || !slices.ContainsFunc(s.Members(q.Group), took)):
+	case q.Group != "" && !e.groups.has(q.Group):
 		return false
 	case q.Who != "" && s.User != q.Who:
 		return false
@@ -82,7 +82,7 @@ func (s *Summary) Fits(q *Query) bool {
 		return false
 	case q.Failed && !s.State.Bad():
 		return false
-	case q.Changed && (s.End == nil || !slices.ContainsFunc(s.End.Hosts, (*HostRecap).HasChanges)):
+	case q.Changed && !slices.ContainsFunc(e.parts, func(p Part) bool { return p.HasChanges }):
 		return false
 	}
 	return true

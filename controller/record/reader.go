@@ -111,20 +111,27 @@ func (r *Reader) Next() (Line, error) {
 
 var errLaterRelease = errors.New("this record was written by a newer release")
 
+// typeOf returns the type of a line.
+func typeOf(raw []byte) ([]byte, error) {
+	if rest, ok := bytes.CutPrefix(raw, []byte(`{"type":"`)); ok {
+		if kind, _, ok := bytes.Cut(rest, []byte(`"`)); ok {
+			return kind, nil
+		}
+	}
+	var head struct { // another program wrote the line
+		Type string `json:"type"`
+	}
+	if err := json.Unmarshal(raw, &head); err != nil {
+		return nil, fmt.Errorf("a line of the record is not valid JSON: %w", err)
+	}
+	return []byte(head.Type), nil
+}
+
 // Parse reads one line; nil for one of a type that is not known.
 func Parse(raw []byte) (Line, error) {
-	kind, ok := bytes.CutPrefix(raw, []byte(`{"type":"`))
-	if ok {
-		kind, _, ok = bytes.Cut(kind, []byte(`"`))
-	}
-	if !ok { // written by another program
-		var head struct {
-			Type string `json:"type"`
-		}
-		if err := json.Unmarshal(raw, &head); err != nil {
-			return nil, fmt.Errorf("a line of the record is not valid JSON: %w", err)
-		}
-		kind = []byte(head.Type)
+	kind, err := typeOf(raw)
+	if err != nil {
+		return nil, err
 	}
 	line := newLine(string(kind))
 	if line == nil {

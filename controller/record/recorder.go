@@ -50,11 +50,16 @@ type Recorder struct {
 	source  *Source
 	early   [][]byte
 	changed bool // there is a Changes line after the last Task line
-	failed  error
+	// hosts, described and entry have what the lines so far contribute to the Entry of the run.
+	hosts     *Hosts
+	described []*Inventory
+	entry     entryBuilder
+	failed    error
 
-	sets     changeSets
-	logins   logins
-	progress progressTracker
+	describer describer
+	sets      changeSets
+	logins    logins
+	progress  progressTracker
 
 	// What follows belongs to the goroutine of the events.
 	step    *step
@@ -123,9 +128,17 @@ func (r *Recorder) Line(l Line) {
 	if line == nil {
 		return
 	}
+	r.introduce(l)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.entry.add(l)
 	switch l := l.(type) {
+	case *Hosts:
+		r.hosts = cmp.Or(r.hosts, l)
+	case *Inventory:
+		if r.hosts != nil && r.hosts.IsPartial() {
+			r.described = append(r.described, l.listing())
+		}
 	case *Source:
 		r.source = l
 	case *Changes:
@@ -165,14 +178,18 @@ func encoded(l Line) []byte {
 		head := bytes.TrimSuffix(encoded(&rest), []byte("}"))
 		return slices.Concat(head, []byte(`,"result":`), r.Result, []byte("}"))
 	}
-	b, err := json.Marshal(l)
-	if err != nil { // of values that JSON has no form of: there are none
+	var b bytes.Buffer
+	b.WriteString(`{"type":"` + l.kind() + `"`)
+	start := b.Len()
+	if err := json.NewEncoder(&b).Encode(l); err != nil { // of values that JSON has no form of: there are none
 		return nil
 	}
-	if b[1] == '}' {
-		return append([]byte(`{"type":"`+l.kind()+`"`), '}')
+	line := bytes.TrimSuffix(b.Bytes(), []byte("\n"))
+	if line[start+1] == '}' {
+		return append(line[:start], '}')
 	}
-	return append([]byte(`{"type":"`+l.kind()+`",`), b[1:]...)
+	line[start] = ','
+	return line
 }
 
 func (r *Recorder) elapsed() time.Duration {
@@ -300,7 +317,23 @@ func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) 
 	if err != nil && r.run.Request == 0 { // a server finds the process of a request by this file
 		removeEmpty(w.f.Name())
 	}
+	if err == nil && !w.continues {
+		r.storeEntry(w.f.Name(), end)
+	}
 	return err
+}
+
+// storeEntry spares the first search of the history from reading the record at path.
+func (r *Recorder) storeEntry(path string, end *End) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	dir := Dir(r.dir)
+	version, err := os.Stat(path)
+	if err != nil || path != dir.Path(r.id) || !dir.isOwn() { // a server may have the file, see Begin
+		return
+	}
+	s := &Summary{Run: &r.run, Hosts: r.hosts.with(r.described), End: end, State: end.State}
+	dir.storeEntry(r.id, version, r.entry.entry(s))
 }
 
 // removeEmpty removes a record of which nothing could be written. Its run has changed nothing, but

@@ -182,6 +182,10 @@ type Builder struct {
 	names       map[string]string    // of hosts: each is kept once
 
 	inventory inventoryAttempts
+	hosts     *Hosts       // the last line
+	described []*Inventory // also those before a resume, which does not repeat finished plays
+	isMerged  bool         // out.Hosts has all of described
+	members   int          // the sum of their sizes
 }
 
 // Bounds of a report: a record may come from elsewhere.
@@ -207,6 +211,9 @@ func NewBuilder(s *Summary) *Builder {
 
 // Report is what the lines so far say. Later lines change it.
 func (b *Builder) Report() *Report {
+	if b.hosts != nil && !b.isMerged {
+		b.out.Hosts, b.isMerged = b.hosts.with(b.described), true
+	}
 	for _, list := range [][]*Finding{b.out.Wrong, b.out.Changed} {
 		slices.SortStableFunc(list, func(a, b *Finding) int { return cmp.Compare(len(b.Hosts), len(a.Hosts)) })
 	}
@@ -217,14 +224,16 @@ func (b *Builder) Report() *Report {
 func (b *Builder) Line(l Line) {
 	if b.out.Cut {
 		switch l.(type) {
-		case *Run, *End:
+		case *Run, *Inventory, *End:
 		default:
 			return
 		}
 	}
 	switch l := l.(type) {
 	case *Hosts:
-		b.out.Hosts = l
+		b.out.Hosts, b.hosts, b.isMerged = l, l, false
+	case *Inventory:
+		b.describe(l)
 	case *Source:
 		b.out.Source = l
 	case *Progress:

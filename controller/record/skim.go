@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // This file is for readers that cannot afford to parse every line of a large record.
@@ -50,6 +51,26 @@ func (r *Reader) ParseAt(offset int64, raw []byte) (line Line, err error) {
 	}
 	withoutSource(line)
 	return line, r.damaged(offset, err)
+}
+
+// nextOf is Next for the lines of some types. It validates and bounds those of type Changes.
+func (r *Reader) nextOf(types ...string) (Line, error) {
+	for {
+		raw, err := r.Raw()
+		if raw == nil || err != nil {
+			return nil, err
+		}
+		if kind, err := typeOf(raw); err == nil && !slices.Contains(types, string(kind)) {
+			continue
+		}
+		line, err := r.ParseAt(r.start, raw)
+		if l, ok := line.(*Changes); ok {
+			l.clip()
+		}
+		if line != nil || err != nil {
+			return line, err
+		}
+	}
 }
 
 // Head has the first fields of a Result line. Its slices point into the line.

@@ -46,7 +46,7 @@ func (d Dir) Strip(id string) error {
 	if err != nil {
 		return err
 	}
-	return d.strip(id, st)
+	return d.strip(id, st, new(int64))
 }
 
 // StrippedMode is the file mode of a record without results.

@@ -38,6 +38,8 @@ type loss struct {
 type writer struct {
 	output // belongs to the goroutine
 
+	continues bool // the file had content
+
 	mu      sync.Mutex // guards what follows
 	buf     []byte
 	lost    loss
@@ -86,6 +88,7 @@ func (w *writer) continueAt() error {
 	if err != nil || st.Size() == 0 {
 		return err
 	}
+	w.continues = true
 	if w.offset, err = wholeUpTo(w.f, st.Size()); err != nil {
 		return err
 	}

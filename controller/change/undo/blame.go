@@ -18,13 +18,14 @@ import (
 	"volant/wire"
 )
 
-// maxHistory is how many of the latest records are searched for a host.
+// maxHistory is how many of the latest records that name a host are searched for its logins.
 const maxHistory = 500
 
 // History is what the records say about reaching a host.
 type History struct {
 	Host   string
-	Last   *Plan // the latest run with the host; nil if there is none
+	Last   *Plan // the outline of the latest run with the host; nil if there is none
+	listed bool  // the inventory of that run had the host
 	logins []change.Login
 }
 
@@ -35,33 +36,43 @@ func HistoryOf(dir record.Dir, host string) (*History, error) {
 		return nil, err
 	}
 	h := &History{Host: host}
-	for _, id := range ids[:min(len(ids), maxHistory)] {
-		s, err := dir.Summary(id)
-		if err != nil || s.Hosts == nil {
+	found := 0
+	for _, id := range ids {
+		e, err := dir.Entry(id)
+		if err != nil || e.Outline.Hosts == nil {
 			continue
 		}
-		list, err := change.List(s.Path)
-		if err != nil {
+		part := e.Host(host)
+		if !part.Listed && !part.Reached {
 			continue
 		}
-		i := slices.IndexFunc(list.Hosts, func(l *change.Host) bool { return l.Name == host })
-		if h.Last == nil && (i >= 0 || slices.Contains(s.Hosts.Hosts, host)) {
-			h.Last = &Plan{Summary: s, dir: s.Dir}
+		if h.Last == nil {
+			h.Last, h.listed = &Plan{Summary: e.Outline, dir: e.Outline.Dir}, part.Listed
 		}
-		if i >= 0 {
-			h.add(list.Hosts[i].Logins)
+		if slices.ContainsFunc(part.Accounts, h.lacks) {
+			logins, _ := e.Outline.ReadLogins(host) // the record may have been removed meanwhile
+			for _, l := range logins {
+				h.add(change.Login{Login: l.Login, Address: l.Address})
+			}
+		}
+		if found++; found == maxHistory {
+			break
 		}
 	}
 	return h, nil
 }
 
+// lacks reports whether no known login leads to the store of an account.
+func (h *History) lacks(a record.Account) bool {
+	return !slices.ContainsFunc(h.logins, func(l change.Login) bool {
+		return l.BecomeUser == a.BecomeUser && (a.Becomes || l.User == a.User)
+	})
+}
+
 // add keeps the first login of each user.
-func (h *History) add(logins []change.Login) {
+func (h *History) add(logins ...change.Login) {
 	for _, l := range logins {
-		same := func(k change.Login) bool {
-			return k.BecomeUser == l.BecomeUser && (l.BecomeMethod != "" || k.User == l.User)
-		}
-		if l.NotUndoable == "" && !slices.ContainsFunc(h.logins, same) {
+		if l.NotUndoable == "" && h.lacks(l.Account()) {
 			h.logins = append(h.logins, l)
 		}
 	}
@@ -81,7 +92,7 @@ func Blame(ctx context.Context, p *run.Project, r run.Request, given reach.Login
 	via := route{given: given, locate: p.Absolute}
 	via.added = !slices.ContainsFunc(p.Inventory.Hosts(), func(known *inventory.Host) bool { return known.Name == h.Host })
 	if via.added {
-		if len(h.logins) == 0 || slices.Contains(h.Last.Hosts.Hosts, h.Host) {
+		if len(h.logins) == 0 || h.listed {
 			return nil, fmt.Errorf("the host %q is not in the inventory; specify one with -i", h.Host)
 		}
 		if _, err := p.Inventory.AddHost(h.Host, nil, value.NewDict(0)); err != nil {
@@ -115,11 +126,11 @@ func (h *History) candidates(via route, r *actions.Run) (out []*login) {
 		plain.BecomeMethod, plain.BecomeUser, plain.BecomeExe, plain.BecomeFlags = "", "", "", ""
 	}
 	all := &History{logins: []change.Login{plain}}
-	all.add(h.logins)
+	all.add(h.logins...)
 	if r.Become {
 		for _, user := range []string{"root", cmp.Or(r.BecomeUser, "root")} {
 			plain.BecomeMethod, plain.BecomeUser = r.BecomeMethod, user
-			all.add([]change.Login{plain})
+			all.add(plain)
 		}
 	}
 	for _, l := range all.logins {

@@ -37,7 +37,7 @@ func (p *Plan) LeftDrained(dir record.Dir) ([]string, error) {
 	run := strings.TrimSuffix(p.ID, wire.RevertSuffix)
 	ids = slices.DeleteFunc(ids, func(id string) bool { return id <= run || !record.IsID(id) })
 	for _, id := range slices.Backward(ids[:min(len(ids), maxOthers)]) {
-		s, err := dir.Summary(id)
+		s, err := dir.Outline(id)
 		if err != nil || s.Hosts == nil || s.Drain == "" {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"volant/controller/change"
 	"volant/controller/record"
 )
 
@@ -13,67 +12,79 @@ const maxOthers = 1000
 
 // Other is a recorded run that has changed hosts, and that no later run has undone.
 type Other struct {
-	*record.Summary
-	Changed []string // sorted
+	*record.Summary          // only its outline
+	Changed         []string // sorted
 	// OnlyRestarted says that it did no more on those hosts than restart and reload services.
 	OnlyRestarted bool
 }
 
-// InEffect returns such runs with an ID above after, the latest first. It skips records that cannot be read.
-func InEffect(dir record.Dir, after string) iter.Seq[Other] {
+// InEffect returns such runs with an ID above after, the latest first. wanted selects them by their
+// outline, and hosts are the sorted ones that count, or nil for all. It skips records that cannot be read.
+func InEffect(dir record.Dir, after string, wanted func(*record.Summary) bool, hosts []string) iter.Seq[Other] {
 	return func(yield func(Other) bool) {
 		ids, _ := dir.IDs()
 		ids = slices.DeleteFunc(ids, func(id string) bool { return id <= after || !record.IsID(id) })
-		type runOnHost struct{ run, host string }
-		undone := map[runOnHost]bool{}
-		remains := map[runOnHost]bool{} // although the run's own record expects a revert
+		later := reversals{undone: hostsByRun{}, remains: hostsByRun{}}
 		for _, id := range ids[:min(len(ids), maxOthers)] {
-			s, err := dir.Summary(id)
-			if err != nil || s.Hosts == nil || s.Check {
+			e, err := dir.Entry(id)
+			if err != nil || e.Outline.Hosts == nil || e.Outline.Check {
 				continue
 			}
-			list, err := change.List(s.Path)
-			if err != nil {
+			later.add(e, hosts)
+			if !wanted(e.Outline) {
 				continue
 			}
-			for run, hosts := range list.Reversed {
-				for _, host := range hosts {
-					counts := !undone[runOnHost{id, host}] && !remains[runOnHost{run, host}]
-					undone[runOnHost{run, host}] = undone[runOnHost{run, host}] || counts
+
+			run := Other{Summary: e.Outline, OnlyRestarted: true}
+			for host, part := range e.Hosts(hosts, func(p record.Part) bool { return p.Extent > record.ExtentNone }) {
+				if !later.undone[id][host] {
+					run.Changed = append(run.Changed, host)
+					run.OnlyRestarted = run.OnlyRestarted && part.Extent == record.ExtentRestarts
 				}
 			}
-			for _, r := range list.Remaining {
-				remains[runOnHost{r[0], r[1]}] = true
-			}
-			run := Other{Summary: s, OnlyRestarted: true}
-			for _, h := range list.Hosts {
-				if hasChanges(h.Steps) && !undone[runOnHost{id, h.Name}] {
-					run.Changed = append(run.Changed, h.Name)
-					run.OnlyRestarted = run.OnlyRestarted && onlyRestarts(h.Steps)
-				}
-			}
-			if len(run.Changed) == 0 {
-				continue
-			}
-			if !yield(run) {
+			if len(run.Changed) > 0 && !yield(run) {
 				return
 			}
 		}
 	}
 }
 
-// Later returns the runs that have changed some of hosts since the run id, with only those hosts, the
-// latest first. Undos of that run and of later ones do not count.
-func Later(dir record.Dir, id string, hosts []string) (runs []Other) {
-	hosts = slices.Sorted(slices.Values(hosts))
-	for run := range InEffect(dir, id) {
-		run.Changed = slices.DeleteFunc(run.Changed, func(name string) bool {
-			_, found := slices.BinarySearch(hosts, name)
-			return !found
-		})
-		if len(run.Changed) > 0 && (run.Command != Command || run.Pattern < id) {
-			runs = append(runs, run)
+type hostsByRun map[string]map[string]bool
+
+func (m hostsByRun) add(run, host string) {
+	if m[run] == nil {
+		m[run] = map[string]bool{}
+	}
+	m[run][host] = true
+}
+
+// reversals has the hosts on which runs were reversed.
+type reversals struct {
+	undone  hostsByRun
+	remains hostsByRun // although the run's own record expects a revert
+}
+
+// add adds what a run has reversed on hosts. Later runs come first, since they may have reversed it.
+func (r reversals) add(e *record.Entry, hosts []string) {
+	for host, part := range e.Hosts(hosts, func(p record.Part) bool { return len(p.Reversed)+len(p.Remaining) > 0 }) {
+		stands := !r.undone[e.Outline.ID][host]
+		for _, run := range part.Reversed {
+			if stands && !r.remains[run][host] {
+				r.undone.add(run, host)
+			}
+		}
+		for _, run := range part.Remaining {
+			r.remains.add(run, host)
 		}
 	}
-	return runs
+}
+
+// Later returns the runs that have changed some of hosts since the run id, with only those hosts, the
+// latest first. Undos of that run and of later ones do not count.
+func Later(dir record.Dir, id string, hosts []string) []Other {
+	if len(hosts) == 0 {
+		return nil
+	}
+	wanted := func(s *record.Summary) bool { return s.Command != Command || s.Pattern < id }
+	return slices.Collect(InEffect(dir, id, wanted, slices.Sorted(slices.Values(hosts))))
 }

@@ -49,24 +49,19 @@ type hostPlan struct {
 	reverted *hostPlan
 }
 
-func (h *hostPlan) changed() bool { return hasChanges(h.steps) || h.unsure && len(h.logins) > 0 }
-
-// hasChanges reports whether steps did more than reload systemd's units, which converged runs do too.
-func hasChanges(steps []change.Step) bool {
-	other := func(c wire.Change) bool {
-		return c.Kind != wire.ChangeReload || strings.TrimPrefix(c.Name, "user/") != "systemd"
-	}
-	return slices.ContainsFunc(steps, func(s change.Step) bool {
-		return len(s.Changes) == 0 || s.Omitted > 0 || s.NotUndoable != "" || slices.ContainsFunc(s.Changes, other)
-	})
+func (h *hostPlan) changed() bool {
+	return extentOf(h.steps) > record.ExtentNone || (h.unsure && len(h.logins) > 0)
 }
 
-// onlyRestarts reports whether steps did nothing but restart and reload services.
-func onlyRestarts(steps []change.Step) bool {
-	other := func(c wire.Change) bool { return c.Kind != wire.ChangeReload && c.Kind != wire.ChangeRestart }
-	return !slices.ContainsFunc(steps, func(s change.Step) bool {
-		return len(s.Changes) == 0 || s.Omitted > 0 || s.NotUndoable != "" || slices.ContainsFunc(s.Changes, other)
-	})
+// extentOf grades what steps have changed.
+func extentOf(steps []change.Step) (extent record.Extent) {
+	for _, s := range steps {
+		extent = max(extent, record.ExtentOf(s.Changes))
+		if extent == record.ExtentMore || s.Omitted > 0 || s.NotUndoable != "" {
+			return record.ExtentMore
+		}
+	}
+	return extent
 }
 
 // Find loads the run with an ID, a unique prefix or the path of a record. "last" is the latest
@@ -96,6 +91,10 @@ func Find(dir record.Dir, name string) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	return loadRun(dir, id)
+}
+
+func loadRun(dir record.Dir, id string) (*Plan, error) {
 	s, err := dir.Summary(id)
 	if err != nil {
 		return nil, fmt.Errorf("run %s: %w", id, err)
@@ -110,7 +109,7 @@ func last(dir record.Dir) (*Plan, error) {
 	}
 	var refused *record.Summary // the latest apply that was stale
 	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return !record.IsID(id) }) {
-		s, err := dir.Summary(id)
+		s, err := dir.Outline(id)
 		if err != nil {
 			return nil, fmt.Errorf("run %s: %w", id, err)
 		}
@@ -123,9 +122,9 @@ func last(dir record.Dir) (*Plan, error) {
 		}
 		// Otherwise `volant apply || volant undo last` would undo an unrelated run.
 		if refused != nil && !applySamePlan(refused, s) {
-			return load(refused)
+			return loadRun(dir, refused.ID)
 		}
-		if p, err := load(s); err != nil || s.Command != Command || p.Changed() {
+		if p, err := loadRun(dir, id); err != nil || s.Command != Command || p.Changed() {
 			return p, err
 		}
 	}
@@ -143,11 +142,11 @@ func applySamePlan(a, b *record.Summary) bool {
 func ReversedBy(dir record.Dir, run string) string {
 	ids, _ := dir.IDs()
 	for _, id := range ids {
-		s, err := dir.Summary(id)
+		s, err := dir.Outline(id)
 		if err != nil || s.Command != Command || s.Hosts == nil || s.Check || s.Pattern != run {
 			continue
 		}
-		if p, err := load(s); err != nil || p.Changed() {
+		if p, err := loadRun(dir, id); err != nil || p.Changed() {
 			return id
 		}
 	}
@@ -204,7 +203,7 @@ func (p *Plan) Changed() bool {
 // OnlyRestarted reports whether the run did no more than restart and reload services.
 func (p *Plan) OnlyRestarted() bool {
 	for _, h := range p.hosts {
-		if h.changed() && (h.unsure || !onlyRestarts(h.steps)) {
+		if h.changed() && (h.unsure || extentOf(h.steps) > record.ExtentRestarts) {
 			return false
 		}
 	}

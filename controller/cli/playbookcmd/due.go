@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/controller/change/plan"
+	"volant/controller/change/undo"
 	"volant/controller/record"
 	"volant/controller/run"
 )
@@ -51,7 +52,7 @@ func (p *runner) earlierApplies(r *run.Request, digest string) (map[string]*reco
 	ids, _ := dir.IDs() // without records, the plan says what may be due
 	return record.LatestDue(func(yield func(*record.Summary) bool) {
 		for _, id := range ids {
-			s, err := dir.Summary(id)
+			s, err := dir.Outline(id)
 			if err != nil || s.Hosts == nil || !record.IsID(id) {
 				continue
 			}
@@ -59,6 +60,11 @@ func (p *runner) earlierApplies(r *run.Request, digest string) (map[string]*reco
 				return
 			}
 			related := digest != "" || s.PlanDigest == "" || (p.sameInventory(s, r) && p.samePaths(s.Playbooks, r.Playbooks))
+			if related && s.Command == undo.Command && !s.Check { // LatestDue needs its hosts
+				if s, err = dir.Summary(id); err != nil {
+					continue
+				}
+			}
 			if related && !yield(s) {
 				return
 			}

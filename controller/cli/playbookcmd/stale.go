@@ -176,17 +176,21 @@ func (p *runner) alreadyApplied(hold *plan.Hold) (differences []string) {
 	dir, digest := record.Dir(filepath.Join(p.StateDir(), "records")), hold.Plan.Digest()
 	ids, _ := dir.IDs() // the check of the hosts does not depend on records
 	for _, id := range ids {
-		s, err := dir.Summary(id)
-		if err == nil && record.IsID(id) && s.Begun.Before(hold.Plan.Report.Created.Add(-clockSkew)) {
+		e, err := dir.Entry(id)
+		if err != nil {
+			continue
+		}
+		s := e.Outline
+		if record.IsID(id) && s.Begun.Before(hold.Plan.Report.Created.Add(-clockSkew)) {
 			break
 		}
-		if err != nil || s.Hosts == nil || s.PlanDigest != digest || s.End == nil {
+		if s.Hosts == nil || s.PlanDigest != digest {
 			continue
 		}
 		var hosts []string
-		for _, h := range s.End.Hosts {
-			if h.HasChanges() && hold.Covers(h.Host) {
-				hosts = append(hosts, h.Host)
+		for host := range e.Hosts(nil, func(p record.Part) bool { return p.HasChanges }) {
+			if hold.Covers(host) {
+				hosts = append(hosts, host)
 			}
 		}
 		if len(hosts) > 0 && undo.ReversedBy(dir, id) == "" {

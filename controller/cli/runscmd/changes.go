@@ -73,6 +73,9 @@ func selectHosts(list *change.Listing, s *record.Summary, opt *runsOptions) erro
 			members[name] = true
 		}
 	}
+	if len(members) == 0 && s.Hosts != nil && s.IsPartial() {
+		return &usererr.Error{Msg: fmt.Sprintf("Run %s did not include a host of the group %q.", s.ID, opt.Group)}
+	}
 	if len(members) == 0 {
 		return &usererr.Error{Msg: fmt.Sprintf("The inventory of run %s had no hosts in the group %q.", s.ID, opt.Group)}
 	}

@@ -68,11 +68,22 @@ func listRecorded(_ context.Context, p *cli.Session, opt *runsOptions) error {
 	if table && q.Most == 0 {
 		q.Most = shownRuns + 1
 	}
-	list, err := records(p).List(q, func(id string, err error) {
+	unreadable := func(id string, err error) {
 		p.Display.Note("Cannot read the record of run %s: %s", record.Cell(id), err)
-	})
+	}
+	entries, err := records(p).List(q, unreadable)
 	if err != nil {
 		return err
+	}
+	var list []*record.Summary
+	for _, e := range entries {
+		if table { // it shows no hosts
+			list = append(list, e.Outline)
+		} else if s, err := records(p).Summary(e.Outline.ID); err != nil {
+			unreadable(e.Outline.ID, err)
+		} else {
+			list = append(list, s)
+		}
 	}
 	reports, err := withJournals(p, list, q)
 	if err != nil {
@@ -131,10 +142,11 @@ func withJournals(p *cli.Session, list []*record.Summary, q record.Query) ([]*ru
 		delete(byName, s.ID)
 	}
 	for _, r := range kept {
-		if byName[r.Run] != nil && r.fits(&q) {
-			if _, err := records(p).Summary(r.Run); err != nil { // else its record was not asked for
-				reports = append(reports, r)
-			}
+		if byName[r.Run] == nil {
+			continue
+		}
+		if _, err := records(p).Outline(r.Run); err != nil && r.fits(&q) { // else its record was not asked for
+			reports = append(reports, r)
 		}
 	}
 	slices.SortStableFunc(reports, func(a, b *runReport) int { return strings.Compare(b.Run, a.Run) })
@@ -166,8 +178,8 @@ func recapOfJournal(h *journal.HostEnd) *record.HostRecap {
 	}
 }
 
-// recorded combines the record of a run with its journal, if it has one.
-func recorded(s *record.Summary, kept *runReport) *runReport {
+// reportOfSummary returns what a summary alone says about a run.
+func reportOfSummary(s *record.Summary) *runReport {
 	r := &runReport{
 		Run: s.ID, Outcome: s.State, State: string(s.State), Begun: &s.Begun, Directory: s.Dir, Who: s.User, Machine: s.Machine,
 	}
@@ -176,7 +188,6 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 		r.Plan = h.Plan
 		if s.Command == undoCommand {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
-			r.UndoResult, r.reversedNothing = undoResult(s)
 		}
 		r.Lock = h.Lock
 		if h.Core != "" {
@@ -202,6 +213,15 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 				Name: h.Host, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
 			})
 		}
+	}
+	return r
+}
+
+// recorded combines the record of a run with its journal, if it has one.
+func recorded(s *record.Summary, kept *runReport) *runReport {
+	r := reportOfSummary(s)
+	if s.Hosts != nil && s.Command == undoCommand {
+		r.UndoResult, r.reversedNothing = undoResult(s)
 	}
 	if kept != nil {
 		r.Resumable, r.Tasks, r.Failures = kept.Resumable, kept.Tasks, kept.Failures

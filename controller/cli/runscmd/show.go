@@ -306,19 +306,19 @@ func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	}
 	known := map[string]*last{}
 	out := []*last{}
-	for _, s := range list { // the latest first
-		recap := s.Recap(q.Host)
-		if recap == nil {
+	for _, e := range list { // the latest first
+		s, state := e.Outline, e.Host(q.Host).State
+		if state == "" {
 			continue
 		}
-		what := recorded(s, nil).what()
+		what := reportOfSummary(s).what()
 		l := known[what]
 		switch {
 		case l == nil:
-			l = &last{What: what, State: recap.State(), Since: s.Begun, Run: s.ID, Begun: s.Begun}
+			l = &last{What: what, State: state, Since: s.Begun, Run: s.ID, Begun: s.Begun}
 			known[what] = l
 			out = append(out, l)
-		case !l.over && l.State == recap.State():
+		case !l.over && l.State == state:
 			l.Since = s.Begun
 		default:
 			l.over = true

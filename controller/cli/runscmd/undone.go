@@ -63,6 +63,9 @@ func undosOf(dir record.Dir, id string) (undos []laterUndo) {
 	ids = slices.DeleteFunc(ids, func(other string) bool { return other <= id })
 	slices.Reverse(ids)
 	for _, other := range ids[:min(len(ids), maxLaterRuns)] {
+		if s, err := dir.Outline(other); err == nil && !mayUndo(s, id) {
+			continue
+		}
 		if hosts, untouched := undoneHosts(dir.Path(other), id, false); len(hosts) > 0 {
 			u := laterUndo{Run: other, Hosts: hosts, untouched: untouched}
 			for _, again := range undosOf(dir, other) { // it ends, since these are later still
@@ -74,6 +77,11 @@ func undosOf(dir record.Dir, id string) (undos []laterUndo) {
 		}
 	}
 	return undos
+}
+
+// mayUndo reports whether the outline of a run allows that it is an undo of the run id.
+func mayUndo(s *record.Summary, id string) bool {
+	return s.Command == undoCommand && (s.Hosts == nil || (!s.Check && s.Pattern == id))
 }
 
 // undoResult returns the record.UndoResult of an undo or its preview.

@@ -78,9 +78,12 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *undo.Plan) (notes []str
 
 // meantRun returns the latest run besides id that has changes and is not an undo, or nil. It prefers those of the directory here.
 func meantRun(dir record.Dir, id, here string) (meant *record.Summary) {
-	for run := range undo.InEffect(dir, "") {
+	wanted := func(s *record.Summary) bool {
+		return s.Command != undo.Command && s.ID != id && (meant == nil || sameDirectory(s.Dir, here))
+	}
+	for run := range undo.InEffect(dir, "", wanted, nil) {
 		switch {
-		case run.Command == undo.Command || run.ID == id || run.OnlyRestarted:
+		case run.OnlyRestarted:
 		case sameDirectory(run.Dir, here):
 			return run.Summary
 		case meant == nil:

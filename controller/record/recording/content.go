@@ -10,10 +10,8 @@ import (
 	"sync"
 
 	"volant/controller/events"
-	"volant/controller/inventory"
 	"volant/controller/record"
 	"volant/controller/run"
-	"volant/internal/py/value"
 	"volant/wire"
 )
 
@@ -168,51 +166,4 @@ func keyed(key, text []byte) string {
 	mac := hmac.New(sha256.New, key)
 	mac.Write(text)
 	return hex.EncodeToString(mac.Sum(nil)[:8])
-}
-
-// hostVariables digests the inventory's data about its hosts: hosts with the same groups and variables
-// have the same digest. Connection variables do not count, nor do those of an enrolled host that
-// change by themselves, nor does dir in values such as inventory_file.
-func hostVariables(key []byte, inv *inventory.Inventory, dir string) map[string]string {
-	if key == nil {
-		return nil
-	}
-	groups := map[*inventory.Group]string{}
-	for _, g := range inv.Groups() {
-		groups[g] = keyed(key, []byte(g.Name+"="+variablesText(g.Vars, dir)))
-	}
-	members := map[string][]int{}
-	for i, h := range inv.Hosts() {
-		texts := []string{variablesText(h.Vars, dir)}
-		for _, g := range h.SortedGroups() {
-			texts = append(texts, groups[g])
-		}
-		d := keyed(key, []byte(strings.Join(texts, "\x00")))
-		members[d] = append(members[d], i)
-	}
-	out := map[string]string{}
-	for d, list := range members {
-		out[d] = record.Ranges(list)
-	}
-	return out
-}
-
-func variablesText(vars *value.Dict, dir string) string {
-	// Other hosts keep the digests of earlier releases, with which their baselines were recorded.
-	enrolled := vars.Has("volant_relay")
-	kept := value.NewDict(0)
-	for k, v := range vars.All() {
-		name, _ := value.Text(k)
-		changesByItself := inventory.IsEnrollmentVariable(name) || name == "inventory_dir" || name == "inventory_file"
-		if !strings.HasPrefix(name, "ansible_") && (!enrolled || !changesByItself) {
-			kept.Set(k, v)
-		}
-	}
-	if kept.Len() == 0 {
-		return ""
-	}
-	if dir == "" {
-		return events.Dump(kept, -1, true)
-	}
-	return strings.ReplaceAll(events.Dump(kept, -1, true), dir, "")
 }

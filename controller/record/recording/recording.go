@@ -268,16 +268,27 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	c.r.Verbosity, c.r.Debugging = j.Display.Verbosity, j.Display.Debugging
 	c.key, c.sources = digestKey(j), j.Inventory.Sources
 	l.Variables = Variables(j)
-	l.HostVariables = hostVariables(c.key, j.Inventory, "")
-	index := map[string]int{}
-	for i, h := range j.Inventory.Hosts() {
-		l.Hosts = append(l.Hosts, h.Name)
-		index[h.Name] = i
-	}
+
+	hosts, portableDir := j.Inventory.Hosts(), ""
 	if r.Inputs != nil {
-		l.PortableVariables, c.content.hosts = hostVariables(c.key, j.Inventory, j.Dir), index
+		portableDir = j.Dir
 	}
-	l.Groups = groupRanges(j.Inventory, index)
+	isListed := r.Inputs != nil || c.listsInventory(j, len(hosts))
+	start := newSnapshot(j.Inventory, c.key, portableDir, isListed)
+	c.r.Describe(start.describe)
+	if r.Inputs != nil {
+		c.content.hosts = start.places
+	}
+
+	if isListed {
+		l.Hosts = make([]string, len(hosts))
+		for i, h := range hosts {
+			l.Hosts[i] = h.Name
+		}
+		l.Groups = groupRanges(j.Inventory, start.places)
+	} else {
+		l.Hosts, l.InventorySize = []string{}, len(hosts)
+	}
 	c.r.Line(l)
 }
 

@@ -111,7 +111,7 @@ func Own(dir, path string) error {
 
 // scratch is the prefix of temporary files: unfinished ones, and those that can be recreated. The directory
 // may be the home of the server's user, so other hidden names, such as .ssh, count as data.
-var scratch = []string{workPrefix, Restoring, DamagedDatabase, ".volant-", ".import-", ".cache"}
+var scratch = []string{workPrefix, Restoring, DamagedDatabase, ".volant-", ".import-", ".index", ".cache"}
 
 // Scratch reports whether a name in the directory is not part of the server's data, or belongs to one process.
 func Scratch(name string) bool {

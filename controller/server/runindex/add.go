@@ -231,6 +231,9 @@ func (x *indexer) saveInventory(ctx context.Context) error {
 	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 || x.report.Variant.Ref != "" || x.run.Command == undoCommand {
 		return nil
 	}
+	if inventory.IsPartial() { // the hosts that it leaves out would lose their groups
+		return nil
+	}
 	project := x.report.Dir
 	if x.report.Job != "" { // the server has each commit in another directory
 		project, _, _ = strings.Cut(x.report.Job, "/")
