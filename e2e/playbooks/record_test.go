@@ -175,7 +175,7 @@ func TestRecordHasNoSecrets(t *testing.T) {
 			t.Errorf("%s has the mode %v", path, info.Mode())
 		}
 		b, err := os.ReadFile(path)
-		if err == nil && len(b) > 0 {
+		if err == nil && len(b) > 0 && !strings.Contains(path, "/.index/") { // its files are not compressed
 			found++
 			b, err = dec.DecodeAll(b, b)
 		}

@@ -416,7 +416,7 @@ func TestDigestsIgnoreWhatChangesByItself(t *testing.T) {
 	files := func(seen, port string) map[string]string {
 		return map[string]string{
 			"hosts":    fmt.Sprintf("a ansible_connection=local volant_relay=/run/%s volant_seen=%s port=%s\nb\n", seen, seen, port),
-			"site.yml": "[{hosts: 'a:&nothing'}]",
+			"site.yml": "[{hosts: a, gather_facts: false}]",
 		}
 	}
 	p := newServerProject(t, nil)
