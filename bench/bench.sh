@@ -16,7 +16,7 @@
 #   growth     the cost per host of everyday patterns (root; HOSTS="400 4000" FORMS=names)
 #   changes    the cost per host of plans, diffs and undo previews (root; HOSTS="20 200")
 #   undo       a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
-#   history    commands that search 3,070 records, the record of one host of 20,000, and the undo of many files (root; ONLY=parts VOLANT_BIN=dir)
+#   history    searches of records, their size, and large undos (root; ONLY=parts VOLANT_BIN=dir)
 #   plan       a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
 #   pages      pages of the server with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
 #   serve      2,000 scheduled runs an hour on 500 simulated hosts for T (5m), with the server killed every minute (SEED=n; SERVERS=n on PostgreSQL)

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# history.sh [PART...] measures the commands that read or write the history, with the programs in VOLANT_BIN.
-#   records    commands that search RECORDS (3070) records of HOSTS (2000) hosts; the target is 0.2 s
-#   inventory  one task on one host of INVENTORY (20000); the targets are 10 KB and the time of listing that host
-#   undo       the undo and the preview of changed text files; the target is twice the time of the run
+# history.sh [PART...] measures the commands around the history, with the programs in VOLANT_BIN.
+#   records    searches of RECORDS (3070) records of HOSTS (2000) hosts; the target is 0.2 s
+#   inventory  one task on one host of INVENTORY (20000); the target is a record of 10 KB
+#   undo       the undo and the preview of changed text files; the target is twice the run
 # Each figure is the best of RUNS (3), but a command that takes more than 2 s is not repeated.
-# FILES="500x200" chooses the files and their lines. PROFILE=DIR, an absolute path, gets Go profiles.
+# FILES="500x200" chooses the files and their lines. PROFILE, an absolute path, gets Go profiles.
 set -euo pipefail
 [ -n "${ISOLATED-}" ] || ISOLATED=1 exec unshare --net "$0" "$@"
 ip link set lo up
@@ -44,7 +44,8 @@ timed() {
 }
 row() { printf '%-58s %8s %8s  %s\n' "$@"; }
 
-# measure LABEL ARGUMENT... prints the best time of a command. PREPARE is a function to call before each run.
+# measure LABEL ARGUMENT... prints the best time of a command. PREPARE is a function to call before
+# each run.
 measure() {
   local best=
   for _ in $(seq "${RUNS:-3}"); do
@@ -76,8 +77,9 @@ records() {
   timed playbook fleet.yml
   mapfile -t copies < <(find "$dir" -name '*.jsonl.zst' | sort)
 
-  # The history has copies of the converged run, and of the changing one as its oldest ten percent. Like the
-  # records that runs write, they come with their entries of the index, apart from the latest hundred.
+  # The history has copies of the converged run, and of the changing one as its oldest ten percent.
+  # Like the records that runs write, they come with their entries of the index, apart from the
+  # latest hundred.
   python3 - "$dir" "$count" "${copies[@]}" <<'PYTHON'
 import os, shutil, sys, time
 directory, count, changing, converged = sys.argv[1], int(sys.argv[2]), sys.argv[3], sys.argv[4]

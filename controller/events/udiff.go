@@ -132,8 +132,8 @@ func matches(a, b []string) []match {
 	return append(out, match{len(a), len(b), 0})
 }
 
-// longest returns the first of the longest matches within the ranges. places has, for each line of a,
-// the ascending places of that line in b.
+// longest returns the first of the longest matches within the ranges. places has, for each line of
+// a, the ascending places of that line in b.
 func longest(a, b []string, places [][]int, alo, ahi, blo, bhi int) match {
 	type run struct{ end, size int } // of equal lines, up to a place in b
 	best := match{alo, blo, 0}

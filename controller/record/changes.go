@@ -178,7 +178,8 @@ func (r *Recorder) Changes(l *Changes, owner string) {
 	r.Line(&line)
 }
 
-// NextChange is Next for readers of changes and their reversal. It skips the other lines without parsing them.
+// NextChange is Next for readers of changes and their reversal. It skips the other lines without
+// parsing them.
 func (r *Reader) NextChange() (Line, error) {
 	return r.nextOf(typeRun, typeHosts, typePlay, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd)
 }

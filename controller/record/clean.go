@@ -60,8 +60,8 @@ func (d Dir) extend(keep Keep) (Keep, error) {
 	return keep, err
 }
 
-// cleanBudget bounds the bytes of lines that the end of one run rewrites. After a limit was lowered,
-// thousands of records may be due.
+// cleanBudget bounds the bytes of lines that the end of one run rewrites. After a limit was
+// lowered, thousands of records may be due.
 const cleanBudget = 16 << 20
 
 // CleanDaily cleans unless that was done within a day.
@@ -72,7 +72,8 @@ func (d Dir) CleanDaily(keep Keep, now time.Time) {
 		}
 	}
 	if keep, err := d.extend(keep); err == nil && d.Tended(now) == nil {
-		// What cannot be removed now is tried tomorrow, and what is left for lack of time by the next run.
+		// What cannot be removed now is tried tomorrow, and what is left for lack of time by the
+		// next run.
 		if unfinished, _ := d.clean(keep, now, cleanBudget); unfinished {
 			_ = os.Remove(filepath.Join(string(d), cleanedName))
 		}

@@ -89,7 +89,8 @@ const maxHead = 1000
 // maxColumns bounds the width at which a run is shown again, since a record may come from elsewhere.
 const maxColumns = 2000
 
-// Summarize reads the beginning and the end of a file, and the Inventory lines that name further hosts.
+// Summarize reads the beginning and the end of a file, and the Inventory lines that name further
+// hosts.
 func Summarize(path string) (*Summary, error) {
 	r, err := Open(path)
 	if err != nil {

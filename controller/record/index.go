@@ -4,22 +4,23 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"hash/adler32"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 
-	"volant/internal/atomicfile"
 	"volant/internal/fileio"
 )
 
 // The index is a directory with one file for the Entry of each record. It is only a cache: a file
-// counts while its record has the size and time that it names, and any of them may be missing. A run
-// writes its own at its end, and readers write the others.
+// counts while its record has the size and time that it names, and any of them may be missing. A
+// run writes its own at its end, and readers write the others.
 const (
 	indexName = ".index"
-	// indexMagic starts each file. Raise its number when an Entry gains a field or changes its meaning.
+	// indexMagic starts each file. Raise its number when an Entry gains a field or changes its
+	// meaning.
 	indexMagic   = "volant index 1\n"
 	maxEntrySize = 64 << 20
 	checksumLen  = 4
@@ -76,7 +77,8 @@ func (d Dir) entry(id string, needsChanges bool) (*Entry, error) {
 	return e, nil
 }
 
-// isOwn reports whether this user owns the directory. Root must not leave files in that of a server.
+// isOwn reports whether this user owns the directory. Root must not leave files in that of a
+// server.
 func (d Dir) isOwn() bool {
 	var st syscall.Stat_t
 	return syscall.Stat(string(d), &st) == nil && int(st.Uid) == os.Geteuid()
@@ -96,7 +98,7 @@ func (d Dir) loadEntry(id string, version fs.FileInfo) *Entry {
 	}
 	content := file.Next(file.Len() - checksumLen)
 	rest, current := bytes.CutPrefix(content, appendHeader(nil, version))
-	// The file is not synced, so a crash can damage it.
+	// Another process may be writing the file, or a crash may have damaged it.
 	if !current || adler32.Checksum(content) != binary.BigEndian.Uint32(file.Bytes()) {
 		return nil
 	}
@@ -122,11 +124,15 @@ func (d Dir) storeEntry(id string, version fs.FileInfo, e *Entry) {
 	b := make([]byte, 0, 64+len(text)+len(e.groups)+len(e.hosts))
 	b = append(appendText(appendText(appendHeader(b, version), text), e.groups), e.hosts...)
 	b = binary.BigEndian.AppendUint32(b, adler32.Checksum(b))
-	_ = os.Mkdir(filepath.Join(string(d), indexName), 0o700) // it usually exists
-	_ = atomicfile.Replace(d.entryPath(id), b, 0o600)
+	err = os.WriteFile(d.entryPath(id), b, 0o600)
+	if errors.Is(err, fs.ErrNotExist) && d.isOwn() {
+		_ = os.Mkdir(filepath.Join(string(d), indexName), 0o700) // another process may be first
+		_ = os.WriteFile(d.entryPath(id), b, 0o600)
+	}
 }
 
-// renewEntry carries the entry of a version of a record over to the present one, which lacks only results.
+// renewEntry carries the entry of a version of a record over to the present one, which lacks only
+// results.
 func (d Dir) renewEntry(id string, earlier fs.FileInfo) {
 	version, err := os.Stat(d.Path(id))
 	if e := d.loadEntry(id, earlier); e != nil && err == nil && d.isOwn() {

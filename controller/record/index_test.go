@@ -14,8 +14,8 @@ import (
 	"volant/wire"
 )
 
-// beginIndexedRun starts a run on some hosts, of which the first has a change, the second a restart,
-// and the third an undo.
+// beginIndexedRun starts a run on some hosts, of which the first has a change, the second a
+// restart, and the third an undo.
 func beginIndexedRun(t *testing.T, dir Dir, id string, hosts ...string) (r *Recorder, end func()) {
 	t.Helper()
 	r = New(Run{ID: id, Begun: time.Now().UTC().Round(0), Command: "playbook", Args: []string{}, User: "ana"}, nil)

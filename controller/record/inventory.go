@@ -8,11 +8,12 @@ import (
 
 const typeInventory = "inventory"
 
-// Inventory describes hosts of the inventory, as it was at the start of the run, before the first line
-// in which they take part. A record therefore grows with its run, and not with the inventory.
+// Inventory describes hosts of the inventory, as it was at the start of the run, before the first
+// line in which they take part. A record therefore grows with its run, and not with the inventory.
 type Inventory struct {
 	Hosts []string `json:"hosts"`
-	// These are as in Hosts, with Ranges of this line's hosts. Groups is absent if the Hosts line has all.
+	// These are as in Hosts, with Ranges of this line's hosts. Groups is absent if the Hosts line
+	// has all.
 	Groups            map[string]string `json:"groups,omitempty"`
 	HostVariables     map[string]string `json:"host_variables,omitempty"`
 	PortableVariables map[string]string `json:"portable_variables,omitempty"`
@@ -63,7 +64,8 @@ func (h *Hosts) with(lines []*Inventory) *Hosts {
 // members has the places of the hosts of each group or digest.
 type members map[string][]int
 
-// add adds sets of the hosts of a line. places has the place of each of those, or -1 to leave it out.
+// add adds sets of the hosts of a line. places has the place of each of those, or -1 to leave it
+// out.
 func (m members) add(sets map[string]string, places []int) {
 	for name, text := range sets {
 		for _, i := range Numbers(text, len(places)) {
@@ -103,7 +105,8 @@ func (l *Inventory) size() int {
 // listing returns the line with only what a Summary takes from it.
 func (l *Inventory) listing() *Inventory { return &Inventory{Hosts: l.Hosts, Groups: l.Groups} }
 
-// completeHosts returns a Hosts line, which r has just read, with the hosts and groups that follow it.
+// completeHosts returns a Hosts line, which r has just read, with the hosts and groups that follow
+// it.
 func (r *Reader) completeHosts(h *Hosts) *Hosts {
 	var lines []*Inventory
 	listed, size := map[string]bool{}, 0

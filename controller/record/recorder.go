@@ -329,7 +329,7 @@ func (r *Recorder) storeEntry(path string, end *End) {
 	defer r.mu.Unlock()
 	dir := Dir(r.dir)
 	version, err := os.Stat(path)
-	if err != nil || path != dir.Path(r.id) || !dir.isOwn() { // a server may have the file, see Begin
+	if err != nil || path != dir.Path(r.id) { // a server may have the file, see Begin
 		return
 	}
 	s := &Summary{Run: &r.run, Hosts: r.hosts.with(r.described), End: end, State: end.State}

@@ -41,7 +41,8 @@ type undoer struct {
 	runtimeRules []system.FirewalldRule
 
 	// unsynced is the directory of the latest restored files. It is synced before another kind of
-	// resource or another directory changes, so that a crash cannot keep that change and lose these.
+	// resource or another directory changes, so that a crash cannot keep that change and lose
+	// these.
 	unsynced string
 
 	recorder      *Recorder // of the step that is being undone

@@ -19,7 +19,8 @@ type Other struct {
 }
 
 // InEffect returns such runs with an ID above after, the latest first. wanted selects them by their
-// outline, and hosts are the sorted ones that count, or nil for all. It skips records that cannot be read.
+// outline, and hosts are the sorted ones that count, or nil for all. It skips records that cannot
+// be read.
 func InEffect(dir record.Dir, after string, wanted func(*record.Summary) bool, hosts []string) iter.Seq[Other] {
 	return func(yield func(Other) bool) {
 		ids, _ := dir.IDs()
@@ -64,7 +65,8 @@ type reversals struct {
 	remains hostsByRun // although the run's own record expects a revert
 }
 
-// add adds what a run has reversed on hosts. Later runs come first, since they may have reversed it.
+// add adds what a run has reversed on hosts. Later runs come first, since they may have reversed
+// it.
 func (r reversals) add(e *record.Entry, hosts []string) {
 	for host, part := range e.Hosts(hosts, func(p record.Part) bool { return len(p.Reversed)+len(p.Remaining) > 0 }) {
 		stands := !r.undone[e.Outline.ID][host]

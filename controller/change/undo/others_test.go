@@ -9,7 +9,8 @@ import (
 	"volant/wire"
 )
 
-// writeRun writes the record of the nth run, and returns its ID. With undoes, it is an undo of that run.
+// writeRun writes the record of the nth run, and returns its ID. With undoes, it is an undo of that
+// run.
 func writeRun(t *testing.T, dir record.Dir, n int, undoes string, lines ...record.Line) string {
 	t.Helper()
 	run := record.Run{ID: fmt.Sprintf("20260102-030405-%04d", n), Begun: time.Now(), Command: "playbook"}

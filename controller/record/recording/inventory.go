@@ -22,8 +22,8 @@ func (c *Recording) listsInventory(j *run.Project, hosts int) bool {
 	return hosts <= maxListed || ofServer || c.sending != nil || c.dir.HasServer()
 }
 
-// snapshot is the inventory as it was before add_host, group_by or a refresh has changed it. It makes
-// the lines record.Inventory.
+// snapshot is the inventory as it was before add_host, group_by or a refresh has changed it. It
+// makes the lines record.Inventory.
 type snapshot struct {
 	key      []byte // of digests; nil for none
 	dir      string // the project's directory; "" without portable digests

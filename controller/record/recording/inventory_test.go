@@ -12,7 +12,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// The digests must stay those of earlier releases, with which servers have recorded their baselines.
+// The digests must stay those of earlier releases, with which servers have recorded their
+// baselines.
 func TestHostIsDescribedOnceAsItWasAtTheStart(t *testing.T) {
 	dir, key := t.TempDir(), []byte("key")
 	if err := os.WriteFile(filepath.Join(dir, "hosts"), []byte("[web]\nweb1 port=80\nweb2\n[prod:children]\nweb\n[prod:vars]\ntier=first\n"), 0o600); err != nil {
