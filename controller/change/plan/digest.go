@@ -67,7 +67,7 @@ func (d digester) digest(text, source []byte, field func(*Binding) string, publi
 	if public == nil || len(text) == 0 {
 		digest = d.key.Digest(text, false)
 	} else {
-		digest = d.key.digestWords(text, source, secretWords(source, *public))
+		digest = d.key.digestWords(d.it.Host, text, source, secretWords(source, *public))
 	}
 	planned := d.key.planned[d.it.Host][d.it.ID]
 	if slices.ContainsFunc(planned, func(b *Binding) bool { return field(b) == digest }) {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
@@ -30,8 +31,10 @@ type Key struct {
 	slow map[string]string
 }
 
-// slowMark begins a digest that went through Argon2id.
-const slowMark = "$"
+const (
+	slowMark = "$" // begins a digest that went through Argon2id
+	nameMark = "@" // see digestWords
+)
 
 // NewKey returns the key of a new plan.
 func NewKey(vaultPasswords [][]byte) *Key {
@@ -81,10 +84,12 @@ func (k *Key) Digest(text []byte, sensitive bool) string {
 	return digest
 }
 
-// digestWords is Digest for a text whose secrets are the words of source at some places. Only those
-// go through Argon2id, so texts that differ in other words, as those of many hosts do, share its cost.
-// The digest begins with the places. Without any, the whole text counts as a secret.
-func (k *Key) digestWords(text, source []byte, places []int) string {
+// digestWords is Digest for a host's text whose secrets are the words of source at some places.
+// Only those go through Argon2id, and without the host's name, so that many hosts share its cost
+// even if each has a word such as /etc/ssl/web1.key. Without places, the whole text is a secret.
+//
+// The digest begins with the places, and with the name in hexadecimal if those words have it.
+func (k *Key) digestWords(host string, text, source []byte, places []int) string {
 	if len(places) == 0 {
 		return k.Digest(text, true)
 	}
@@ -93,9 +98,14 @@ func (k *Key) digestWords(text, source []byte, places []int) string {
 	for _, i := range places {
 		secrets = append(append(secrets, all[i]...), 0)
 	}
+	form := record.Ranges(places)
+	if host != "" && bytes.Contains(secrets, []byte(host)) {
+		form += nameMark + hex.EncodeToString([]byte(host))
+		secrets = bytes.ReplaceAll(secrets, []byte(host), []byte{1}) // no word has this byte
+	}
 	// The prefix keeps this value, which must not be stored, apart from the digests that are.
 	stretched := k.Digest(append([]byte("\x00words\x00"), secrets...), true)
-	return slowMark + record.Ranges(places) + slowMark + k.Digest(append([]byte(stretched), text...), false)
+	return slowMark + form + slowMark + k.Digest(append([]byte(stretched), text...), false)
 }
 
 // shuffle sorts names by their digests.
@@ -121,9 +131,11 @@ func digestForm(digest string) string { return digest[:strings.LastIndex(digest,
 // digestLike returns the digest of text that has the form of another digest.
 func (k *Key) digestLike(other string, text, source []byte) string {
 	rest, slow := strings.CutPrefix(other, slowMark)
-	places, _, ofWords := strings.Cut(rest, slowMark)
+	form, _, ofWords := strings.Cut(rest, slowMark)
 	if !ofWords {
 		return k.Digest(text, slow)
 	}
-	return k.digestWords(text, source, record.Numbers(places, len(words(source))))
+	places, name, _ := strings.Cut(form, nameMark)
+	host, _ := hex.DecodeString(name) // a malformed name gives another digest
+	return k.digestWords(string(host), text, source, record.Numbers(places, len(words(source))))
 }

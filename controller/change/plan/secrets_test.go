@@ -46,7 +46,7 @@ func TestHostsWithOneSecretShareTheCostOfArgon2(t *testing.T) {
 		c := collectorWith(NewKey(nil))
 		for i := range 50 {
 			host := fmt.Sprint("web", i)
-			it := copyOf(c, host, "", "name = "+host+" k=s3cr3t-value\n", mode)
+			it := copyOf(c, host, "", "name = "+host+" file = /etc/ssl/"+host+".pem k=s3cr3t-value\n", mode)
 			b, h := bindingOf(c, it), &Hold{key: c.key}
 			for _, digest := range []string{b.Args, b.Content, b.Effect} {
 				if !strings.HasPrefix(digest, slowMark) {
