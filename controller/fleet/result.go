@@ -45,6 +45,9 @@ func (x *exchange) join(ctx context.Context, s *slot, body []byte, m *wire.Resul
 	if m.More {
 		return body, nil
 	}
+	if size > wire.LargeResult {
+		s.r = frame.NewReader(s.s) // or the idle slot of each host would keep a large buffer
+	}
 	if m.Compressed {
 		limit = min(limit, wire.MaxCompressed)
 		err := x.makeRoom(ctx, min(compress.DecodedSize(body), limit), 0)
