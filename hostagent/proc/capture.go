@@ -84,7 +84,6 @@ func (c *Capture) Read(stop func()) {
 			c.drain(b)
 		}
 		if c.truncated && stop != nil {
-			c.buf = nil
 			stop()
 			c.Close() // a writer that has left the process group gets SIGPIPE
 			return
