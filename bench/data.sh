@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # data.sh: a directory of 2,000 files (100 MB), a file of 2 GB, fetch of 1 GB and slurp, with volant and
-# with ansible-core (pipelining) on the same systemd host (root), one after the other: time, the CPU time of the whole
-# machine, and the memory of the largest process at either end. Also as JSON in dist/bench-data.json.
+# with ansible-core (pipelining) on the same systemd host (root), one after the other:
+# time, the CPU time of the whole machine, and the memory of the largest process at either end.
+# Also as JSON in dist/bench-data.json.
 # The programs are those in VOLANT_BIN. ONLY='500 MB' copies one file with become.
 # ONLY=loop is a loop of the file module. ONLY=small is a directory of small files, beside rsync over SSH: ansible-core
 # would take hours for it.

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# results.sh [HOSTS...]: the controller's cost of 610 KB of output from each simulated host (root; default 300 and 3000
-# hosts). The programs are those in VOLANT_BIN. Each row is one run; ms/MB is CPU time for each MB of output, less that
-# of a ping.
+# results.sh [HOSTS...]: the controller's cost of 610 KB of output from each simulated host
+# (root; default 300 and 3000 hosts). The programs are those in VOLANT_BIN. Each row is one run;
+# ms/MB is CPU time for each MB of output, less that of a ping.
 #
-#   FORMS='command short'  the cases; by default all for the first number of hosts, and command for the others:
+#   FORMS='command short'  by default all for the first number of hosts, then only command:
 #     command    lines of 61 bytes, not registered
 #     short      lines of 6 bytes
 #     busy       command, on one processor that a busy loop shares

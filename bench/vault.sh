@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# vault.sh: time and peak memory of each action of the vault command on a large text, beside ansible-vault.
+# vault.sh: time and peak memory of the vault command on a large text, beside ansible-vault.
 # The program is the one in VOLANT_BIN.
 #
 #   MB=50           size of the text; the encrypted file is four times as large
