@@ -346,10 +346,15 @@ func (u *Union) inDir(dir, name string) string {
 		names = listModules(dir, u.opt.IgnoredExts)
 		u.dirs[dir] = names
 	}
-	return names[name]
+	file := names[name]
+	if file == "" {
+		return ""
+	}
+	return filepath.Join(dir, file)
 }
 
-// listModules returns the files of a directory by module name. ignored is Options.IgnoredExts.
+// listModules returns the names of a directory's files by module name. ignored is
+// Options.IgnoredExts.
 func listModules(dir string, ignored []string) map[string]string {
 	if ignored == nil {
 		ignored = ignoredExts
@@ -365,18 +370,17 @@ func listModules(dir string, ignored []string) map[string]string {
 		if file == "__init__.py" || slices.ContainsFunc(ignored, func(x string) bool { return strings.HasSuffix(file, x) }) {
 			continue
 		}
-		path := filepath.Join(dir, file)
 		if !e.Type().IsRegular() { // it may be a link to a file
-			if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
+			if st, err := os.Stat(filepath.Join(dir, file)); err != nil || !st.Mode().IsRegular() {
 				continue
 			}
 		}
 		base := strings.TrimSuffix(file, filepath.Ext(file))
 		if _, taken := names[base]; !taken {
-			names[base] = path
+			names[base] = file
 		}
 		if _, taken := names[file]; !taken {
-			names[file] = path
+			names[file] = file
 		}
 	}
 	return names
