@@ -147,6 +147,21 @@ func TestIndexFollowsTheRecords(t *testing.T) {
 	}
 }
 
+func TestCheckRunHasMadeNoChanges(t *testing.T) {
+	dir := Dir(t.TempDir())
+	for id, check := range map[string]bool{"check": true, "run": false} {
+		r := New(Run{ID: id, Command: "playbook"}, nil)
+		noError(t, r.Open(string(dir)))
+		r.Line(&Hosts{Hosts: []string{"web1"}, Check: check})
+		stats := events.NewStats()
+		stats.Host("web1").Changed++
+		noError(t, r.Close(0, stats, nil, ""))
+	}
+	if got := listed(t, dir, Query{Changed: true}); got != "run:changed" {
+		t.Errorf("got %q, want only the run that was no check", got)
+	}
+}
+
 func TestSearchCostsTheSameForAnyNumberOfHosts(t *testing.T) {
 	allocations := func(count int) float64 {
 		dir, hosts := Dir(t.TempDir()), make([]string, count)

@@ -14,7 +14,7 @@ type Query struct {
 	Who      string // started it
 	Playbook string // its path, or the end of it
 	Failed   bool   // something failed or was unreachable, or the run did not come to its end
-	Changed  bool   // something changed
+	Changed  bool   // something changed, and not only in check mode
 	Since    time.Time
 	Until    time.Time
 	Most     int // runs; 0 for all
@@ -81,6 +81,8 @@ func (e *Entry) fits(q *Query) bool {
 	case q.Playbook != "" && !s.plays(q.Playbook):
 		return false
 	case q.Failed && !s.State.Bad():
+		return false
+	case q.Changed && s.Hosts != nil && s.Hosts.Check:
 		return false
 	case q.Changed && !slices.ContainsFunc(e.parts, func(p Part) bool { return p.HasChanges }):
 		return false
