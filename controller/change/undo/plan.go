@@ -219,7 +219,7 @@ func (p *Plan) Keys(project *run.Project) (*change.Keys, error) {
 	}
 	for _, h := range p.hosts {
 		if n := (&change.Host{Steps: h.steps}).Count(); n.Exact+n.Counter+n.Omitted > 0 || h.unsure && p.Hosts != nil && p.Undo == "on" {
-			return nil, usererr.New(usererr.Options, value.Pos{}, "Run %s cannot be undone without its undo identity: %s", p.ID, err).
+			return nil, usererr.New(usererr.Options, value.Pos{}, "Run %s cannot be undone without its undo identity: %s.", p.ID, err).
 				WithHelp("Restore that file, or set undo_identity to the identity that the run used.")
 		}
 	}
