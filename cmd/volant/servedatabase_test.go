@@ -64,6 +64,9 @@ func (d *dataDirs) usePostgres(dir string) {
 func (d *dataDirs) content(dir string) map[string]any {
 	records, ctx, out := filepath.Join(d.home, dir, "records"), d.t.Context(), map[string]any{}
 	d.check(filepath.WalkDir(records, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.Name() == ".index" { // a cache, which readers fill again
+			return fs.SkipDir
+		}
 		if err == nil && !e.IsDir() {
 			out[e.Name()], err = os.ReadFile(path)
 		}
