@@ -151,6 +151,7 @@ nav:
           - develop/test-coverage.md
           - develop/conformance.md
           - develop/benchmarks.md
+          - project/bench/survey/README.md
           - project/bench/public/README.md
       - Checklists:
           - develop/new-module.md
