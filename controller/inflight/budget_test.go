@@ -92,7 +92,8 @@ func TestDiscardedResultsFreeTheirRoom(t *testing.T) {
 			t.Fatalf("want room for the second result only, got %d and %d", len(second), len(third))
 		}
 		s[1].Pass()
-		if synctest.Wait(); len(third) != 1 {
+		synctest.Wait()
+		if len(third) != 1 {
 			t.Error("a result that is not shown keeps its room")
 		}
 	})

@@ -140,7 +140,8 @@ func plausible(l Line) error {
 			}
 		}
 	case *Inventory:
-		if hosts = l.Hosts; l.size() > maxMembers {
+		hosts = l.Hosts
+		if l.size() > maxMembers {
 			return refuse("groups with more than %d hosts", maxMembers)
 		}
 	case *Reads:

@@ -50,7 +50,7 @@ func (h *largeHosts) Event(e events.Event) {
 	default:
 		return
 	}
-	time.Sleep(h.show)
+	time.Sleep(h.show) // fake time of a slow terminal
 	h.peak = max(h.peak, h.unshown.Add(-1)+1)
 }
 
@@ -60,12 +60,12 @@ type largeLink struct {
 }
 
 func (l largeLink) Run(ctx context.Context, r *fleet.Request) (*fleet.Answer, error) {
-	time.Sleep(l.hosts.work(l.n))
+	time.Sleep(l.hosts.work(l.n)) // fake time of the module
 	if err := r.Room.Hold(ctx, l.hosts.size); err != nil {
 		return nil, err
 	}
 	l.hosts.unshown.Add(1)
-	time.Sleep(l.hosts.transfer)
+	time.Sleep(l.hosts.transfer) // fake time of the network
 	return &fleet.Answer{Outcome: &wire.Outcome{Result: wire.Dict{Dict: value.DictOf("changed", false)}, Path: "native"}}, nil
 }
 

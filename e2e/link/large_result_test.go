@@ -41,7 +41,7 @@ func TestLargeResultStaysOnItsHostUntilThereIsRoom(t *testing.T) {
 	var released atomic.Bool
 	go func() { // ends soon after the module has run
 		<-runner.ran
-		time.Sleep(200 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond) // a result that did not wait would arrive meanwhile
 		released.Store(true)
 		other.Release(taken)
 	}()

@@ -112,7 +112,8 @@ func (e envelopeWriter) Write(p []byte) (int, error) {
 func (e *Envelope) addToFields(digits []byte) {
 	for e.field < 2 {
 		line, rest, ends := bytes.Cut(digits, []byte("\n"))
-		if e.fields[e.field].add(line); !ends {
+		e.fields[e.field].add(line)
+		if !ends {
 			return
 		}
 		e.field, digits = e.field+1, rest

@@ -57,7 +57,8 @@ func newSnapshot(inv *inventory.Inventory, key []byte, dir string, isListed bool
 	}
 	for rank, g := range inventory.SortGroups(inv.Groups()) {
 		group := &snapshotGroup{rank: rank}
-		if s.groups[g] = group; key == nil {
+		s.groups[g] = group
+		if key == nil {
 			continue
 		}
 		text := variablesText(g.Vars)
