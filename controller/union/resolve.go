@@ -291,9 +291,16 @@ func (u *Union) CollectionDir(name string) string {
 	if name == InternalCollection {
 		return filepath.Join(u.opt.Core.Path, "_internal", "ansible_collections", "ansible", "_protomatter")
 	}
+	dir, _ := u.collections.get(name, Scope{}, u.findCollection) // "" after an error
+	return dir
+}
+
+// findCollection searches for the directory of a collection. A missing one is an error, so that it
+// is not remembered: a task may be about to install it.
+func (u *Union) findCollection(name string, _ Scope) (string, error) {
 	ns, coll, ok := strings.Cut(name, ".")
 	if !ok {
-		return ""
+		return "", os.ErrNotExist
 	}
 	for _, p := range u.CollectionPlaces() {
 		if filepath.Base(p) != "ansible_collections" {
@@ -301,10 +308,10 @@ func (u *Union) CollectionDir(name string) string {
 		}
 		dir := filepath.Join(p, ns, coll)
 		if st, err := os.Stat(dir); err == nil && st.IsDir() {
-			return dir
+			return dir, nil
 		}
 	}
-	return ""
+	return "", os.ErrNotExist
 }
 
 // inLibrary looks in a library directory and two levels below it.

@@ -22,8 +22,9 @@ type Union struct {
 	opt   Options
 	cache *cache
 
-	modules  recent[*Module]
-	handlers recent[string]
+	modules     recent[*Module]
+	handlers    recent[string]
+	collections recent[string]
 
 	baseOnce sync.Once
 	base     *stage.Manifest
