@@ -38,7 +38,11 @@ func (m *Manifest) Sort() {
 // file a varint length and the path, the 32 bytes of the hash, a varint size.
 // The files must be sorted.
 func (m *Manifest) Encode() []byte {
-	var b []byte
+	size := 0
+	for _, f := range m.Files {
+		size += len(f.Path) + len(f.Hash) + 2*binary.MaxVarintLen32
+	}
+	b := make([]byte, 0, size)
 	for _, f := range m.Files {
 		b = binary.AppendUvarint(b, uint64(len(f.Path)))
 		b = append(b, f.Path...)
