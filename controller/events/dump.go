@@ -206,19 +206,19 @@ func quote(b *strings.Builder, s string) {
 		}
 		b.WriteString(s[from:i])
 		from = i + 1
-		switch {
-		case c == '"', c == '\\':
+		switch c {
+		case '"', '\\':
 			b.WriteByte('\\')
 			b.WriteByte(c)
-		case c == '\n':
+		case '\n':
 			b.WriteString(`\n`)
-		case c == '\r':
+		case '\r':
 			b.WriteString(`\r`)
-		case c == '\t':
+		case '\t':
 			b.WriteString(`\t`)
-		case c == '\b':
+		case '\b':
 			b.WriteString(`\b`)
-		case c == '\f':
+		case '\f':
 			b.WriteString(`\f`)
 		default:
 			b.WriteString(`\u00`)

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"encoding/hex"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestLinesAreNotStoredBesideTheirText(t *testing.T) {
 	}{
 		"of the text": {lines, true},
 		"fewer":       {lines[:len(lines)-1], false},
-		"more":        {append(lines[:len(lines):len(lines)], ""), false},
+		"more":        {append(slices.Clip(lines), ""), false},
 		"others":      {append([]string{"other"}, lines[1:]...), false},
 	} {
 		result := value.DictOf("stdout_lines", value.Strings(c.lines...), "stdout", text)
