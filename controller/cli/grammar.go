@@ -55,7 +55,13 @@ var (
 
 // JoinOptions concatenates options and groups of options.
 func JoinOptions(parts ...any) []argparse.Option {
-	var out []argparse.Option
+	count := 0
+	for _, p := range parts {
+		group, _ := p.([]argparse.Option)
+		count += max(len(group), 1)
+	}
+
+	out := make([]argparse.Option, 0, count)
 	for _, p := range parts {
 		switch p := p.(type) {
 		case argparse.Option:
