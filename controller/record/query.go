@@ -82,7 +82,7 @@ func (e *Entry) fits(q *Query) bool {
 		return false
 	case q.Failed && !s.State.Bad():
 		return false
-	case q.Changed && s.Hosts != nil && s.Hosts.Check:
+	case q.Changed && s.Hosts != nil && s.Check:
 		return false
 	case q.Changed && !slices.ContainsFunc(e.parts, func(p Part) bool { return p.HasChanges }):
 		return false
