@@ -8,6 +8,8 @@
 #   RUNS=2                             timed runs after the first, which has no read-ahead
 #   PROFILE=DIR                        write Go profiles of this build's last run to DIR/FORM
 set -euo pipefail
+# shellcheck source=bench/simulator.sh
+source "$(dirname "$0")/simulator.sh"
 cd "$(dirname "$0")/.."
 root=$PWD bin=${VOLANT_BIN:-$PWD/bin} forms=${FORMS:-ping same different roles}
 export VOLANT_ANSIBLE_CORE=${VOLANT_ANSIBLE_CORE:-$root/.cache/reference} ANSIBLE_ROLES_PATH=${ANSIBLE_ROLES_PATH:-$root/.cache/roles}
@@ -57,10 +59,7 @@ simulate() {
     "$bin/volant-lab" simulate --agents "$2" --recorded --memory --dir "$lab" >"$work/simulator" 2>&1 &
   fi
   simulator=$!
-  until grep -q simulated "$work/simulator"; do
-    kill -0 "$simulator" || { cat "$work/simulator"; exit 1; }
-    sleep 0.2
-  done
+  wait_for_simulator "$simulator" "$work/simulator"
 }
 
 # measure NAME PROGRAM FORM HOSTS prints a row for each run.

@@ -9,6 +9,8 @@
 #   LIMIT       the seconds after which a run is ended (60)
 #   PROFILE     a directory for the CPU and heap profile of each run
 set -euo pipefail
+# shellcheck source=bench/simulator.sh
+source "$(dirname "$0")/simulator.sh"
 [ -n "${ISOLATED-}" ] || ISOLATED=1 exec unshare --net "$0" "$@"
 ip link set lo up
 bench=$(dirname "$(realpath "$0")")
@@ -77,10 +79,7 @@ for hosts; do
   cd "$work/$hosts"
   "$bin/volant-lab" simulate --agents "$hosts" --memory --dir "$PWD" >simulator.txt 2>&1 &
   simulator=$!
-  until grep -qs simulated simulator.txt; do
-    kill -0 "$simulator" || { cat simulator.txt >&2 && exit 1; }
-    sleep 0.2
-  done
+  wait_for_simulator "$simulator" simulator.txt
   connect volant "$bin/volant"
   [ -z "$before" ] || connect before "$before"
   for form in $forms; do

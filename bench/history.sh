@@ -6,6 +6,8 @@
 # Each figure is the best of RUNS (3), but a command that takes more than 2 s is not repeated.
 # FILES="500x200" chooses the files and their lines. PROFILE, an absolute path, gets Go profiles.
 set -euo pipefail
+# shellcheck source=bench/simulator.sh
+source "$(dirname "$0")/simulator.sh"
 [ -n "${ISOLATED-}" ] || ISOLATED=1 exec unshare --net "$0" "$@"
 ip link set lo up
 ulimit -n "$(ulimit -Hn)"
@@ -67,10 +69,7 @@ records() {
   local dir=$VOLANT_STATE_DIR/records count=${RECORDS:-3070} copies
   "$bin/volant-lab" simulate --agents "${HOSTS:-2000}" --memory --modules --dir simulated >simulator.log 2>&1 &
   simulator=$!
-  until grep -qs simulated simulator.log; do
-    kill -0 "$simulator" || { cat simulator.log >&2 && exit 1; }
-    sleep 0.1
-  done
+  wait_for_simulator "$simulator" simulator.log
   mkdir -p fleet
   playbook all 'copy: {dest: "{{ playbook_dir }}/fleet/{{ inventory_hostname }}", content: text}' >fleet.yml
   timed playbook fleet.yml

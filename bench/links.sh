@@ -14,6 +14,8 @@
 # SIZES="1000 10000" COLD=100 THROUGH_SSH=100 choose how much; BRIEF=1 leaves out the QUIC floor, the storm and few descriptors.
 # More than 25,000 agents need more ports than Linux offers by default: see sizing.sh. The last line says "bench-links: ok" or what fell short.
 set -euo pipefail
+# shellcheck source=bench/simulator.sh
+source "$(dirname "$0")/simulator.sh"
 bin=${VOLANT_BIN:-$PWD/bin}
 sizes=${SIZES-1000 10000}
 cold=${COLD:-100}
@@ -110,10 +112,7 @@ for n in $sizes; do
   fi
   "$bin/volant-lab" simulate --agents "$n" --memory --dir "$work/sim$n" > "$work/sim.log" 2>&1 &
   sim=$!
-  until grep -q simulated "$work/sim.log"; do
-    kill -0 "$sim" 2>/dev/null || { cat "$work/sim.log"; echo "bench-links: $n agents cannot be simulated"; exit 1; }
-    sleep 0.2
-  done
+  wait_for_simulator "$sim" "$work/sim.log"
   export VOLANT_STATE_DIR="$work/sim$n/state"
   timed "warm connect of $n agents and a ping each" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "connect $n"
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n answered"

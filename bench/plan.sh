@@ -2,6 +2,8 @@
 # plan.sh: a plan beside a check run with diffs, on simulated agents. The target is at most 1.2 times.
 # HOSTS (1000) and RUNS (5) choose how much. The runs alternate, and the medians are compared.
 set -euo pipefail
+# shellcheck source=bench/simulator.sh
+source "$(dirname "$0")/simulator.sh"
 bin=${VOLANT_BIN:-$PWD/bin}
 work=$(mktemp -d /tmp/volant-bench-plan-XXXX)
 sim=
@@ -28,10 +30,7 @@ YAML
 
 "$bin/volant-lab" simulate --agents "${HOSTS:-1000}" --memory --modules --dir sim > sim.log 2>&1 &
 sim=$!
-until grep -q simulated sim.log; do
-  kill -0 "$sim" 2>/dev/null || { cat sim.log; exit 1; }
-  sleep 0.2
-done
+wait_for_simulator "$sim" sim.log
 
 # timed NAME ARGUMENT...: runs volant and appends its milliseconds to NAME.ms.
 timed() {

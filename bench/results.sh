@@ -16,6 +16,8 @@
 #     register   command, registered; this memory is needed
 #   PROFILE=DIR            write Go profiles to DIR/FORM
 set -euo pipefail
+# shellcheck source=bench/simulator.sh
+source "$(dirname "$0")/simulator.sh"
 cd "$(dirname "$0")/.."
 bin=${VOLANT_BIN:-$PWD/bin}
 export VOLANT_ANSIBLE_CORE=${VOLANT_ANSIBLE_CORE:-$PWD/.cache/reference} ANSIBLE_NOCOLOR=1 ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3
@@ -87,10 +89,7 @@ for hosts; do
   : >"$work/simulator"
   "$bin/volant-lab" simulate --agents "$hosts" --recorded --memory --dir "$lab" >"$work/simulator" 2>&1 &
   simulator=$!
-  until grep -q simulated "$work/simulator"; do
-    kill -0 "$simulator" || { cat "$work/simulator"; exit 1; }
-    sleep 0.2
-  done
+  wait_for_simulator "$simulator" "$work/simulator"
   for form in ping $forms; do measure "$form" "$hosts"; done
   stop "$simulator"
   simulator='' forms=${FORMS:-command}
