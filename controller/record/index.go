@@ -38,11 +38,14 @@ type storedEntry struct {
 func (d Dir) entryPath(id string) string { return filepath.Join(string(d), indexName, id) }
 
 // Entry returns the entry of a run that IDs has listed. It fails if Summary does.
-func (d Dir) Entry(id string) (*Entry, error) { return d.entry(id, true) }
+func (d Dir) Entry(id string) (*Entry, error) { return d.entry(id, true, "") }
+
+// EntryWith is Entry for a search for one host. It returns nil if the record does not name it.
+func (d Dir) EntryWith(id, host string) (*Entry, error) { return d.entry(id, true, host) }
 
 // Outline returns the Entry.Outline of a run that IDs has listed.
 func (d Dir) Outline(id string) (*Summary, error) {
-	e, err := d.entry(id, false)
+	e, err := d.entry(id, false, "")
 	if err != nil {
 		return nil, err
 	}
@@ -50,12 +53,17 @@ func (d Dir) Outline(id string) (*Summary, error) {
 }
 
 // entry is Entry. Without needsChanges, it reads the whole record only if it can store the result.
-func (d Dir) entry(id string, needsChanges bool) (*Entry, error) {
+// Unless host is "", it returns nil for a record that does not name that host.
+func (d Dir) entry(id string, needsChanges bool, host string) (*Entry, error) {
 	version, err := os.Stat(d.Path(id)) // first, so that a later write makes the stored entry invalid
 	if err != nil {
 		return nil, err
 	}
-	if e := d.loadEntry(id, version); e != nil {
+	file := d.readEntryFile(id, version)
+	if file != nil && host != "" && !file.hosts.has(host) { // decoding costs more than all the rest
+		return nil, nil
+	}
+	if e := d.decodeEntry(id, version, file); e != nil {
 		return e, nil
 	}
 
@@ -73,6 +81,9 @@ func (d Dir) entry(id string, needsChanges bool) (*Entry, error) {
 	e := b.entry(s)
 	if store {
 		d.storeEntry(id, version, e)
+	}
+	if host != "" && !e.hosts.has(host) {
+		return nil, nil
 	}
 	return e, nil
 }
@@ -92,6 +103,17 @@ func appendHeader(b []byte, version fs.FileInfo) []byte {
 
 // loadEntry returns the stored entry of one version of a record, or nil.
 func (d Dir) loadEntry(id string, version fs.FileInfo) *Entry {
+	return d.decodeEntry(id, version, d.readEntryFile(id, version))
+}
+
+// entryFile has the sections of a file of the index.
+type entryFile struct {
+	text          []byte // of a storedEntry
+	groups, hosts nameTable
+}
+
+// readEntryFile returns the file for one version of a record, or nil.
+func (d Dir) readEntryFile(id string, version fs.FileInfo) *entryFile {
 	var file bytes.Buffer
 	if fileio.CopyFile(&file, d.entryPath(id), maxEntrySize) != nil || file.Len() < checksumLen {
 		return nil
@@ -103,15 +125,20 @@ func (d Dir) loadEntry(id string, version fs.FileInfo) *Entry {
 		return nil
 	}
 
-	var stored storedEntry
 	text, rest := cutText(rest)
-	if json.Unmarshal(text, &stored) != nil || stored.Run == nil {
+	groups, hosts := cutText(rest)
+	return &entryFile{text: text, groups: groups, hosts: hosts}
+}
+
+// decodeEntry returns the entry in a file, or nil if that is nil or invalid.
+func (d Dir) decodeEntry(id string, version fs.FileInfo, file *entryFile) *Entry {
+	var stored storedEntry
+	if file == nil || json.Unmarshal(file.text, &stored) != nil || stored.Run == nil {
 		return nil
 	}
-	groups, hosts := cutText(rest)
 	outline := &Summary{Run: stored.Run, Hosts: stored.Hosts, End: stored.End, State: stored.State, Path: d.Path(id), Size: version.Size()}
 	outline.ID = id
-	return &Entry{Outline: outline, parts: stored.Parts, groups: groups, hosts: hosts}
+	return &Entry{Outline: outline, parts: stored.Parts, groups: file.groups, hosts: file.hosts}
 }
 
 // storeEntry stores the entry of one version of a record. After a failure, readers use the record.

@@ -77,6 +77,15 @@ func TestRunAndReaderMakeTheSameEntry(t *testing.T) {
 		}
 	}
 
+	for host, named := range map[string]bool{"web2": true, "idle": true, "web": false} {
+		noError(t, os.Remove(dir.entryPath("run")))
+		for range 2 { // the first search stores the entry
+			if e, err := dir.EntryWith("run", host); err != nil || (e != nil) != named {
+				t.Errorf("a search for %s finds %v, %v", host, e, err)
+			}
+		}
+	}
+
 	file, err := os.ReadFile(dir.entryPath("run"))
 	noError(t, err)
 	// A crash can leave any part of the file, or zeros in it.

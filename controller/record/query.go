@@ -41,12 +41,12 @@ func (d Dir) List(q Query, bad func(id string, err error)) ([]*Entry, error) {
 				break
 			}
 		}
-		e, err := d.entry(id, false)
+		e, err := d.entry(id, false, q.Host)
 		if err != nil {
 			bad(id, err)
 			continue
 		}
-		if e.fits(&q) {
+		if e != nil && e.fits(&q) {
 			out = append(out, e)
 		}
 	}

@@ -38,8 +38,8 @@ func HistoryOf(dir record.Dir, host string) (*History, error) {
 	h := &History{Host: host}
 	found := 0
 	for _, id := range ids {
-		e, err := dir.Entry(id)
-		if err != nil || e.Outline.Hosts == nil {
+		e, err := dir.EntryWith(id, host)
+		if err != nil || e == nil || e.Outline.Hosts == nil {
 			continue
 		}
 		part := e.Host(host)
