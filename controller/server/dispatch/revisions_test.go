@@ -27,6 +27,38 @@ func (r *rig) expectRevisions(when, want string) {
 	if text := strings.Join(got, ", "); text != want {
 		r.t.Errorf("%s: expected the revisions %q, got %q", when, want, text)
 	}
+	r.expectSameRevisionsByHost(when, history)
+}
+
+// expectSameRevisionsByHost compares the revisions of all hosts with those that are derived for one
+// host, and for none.
+func (r *rig) expectSameRevisionsByHost(when string, all revision.History) {
+	r.t.Helper()
+	verdicts, err := r.History.RevisionVerdicts(r.t.Context(), "infra", "site")
+	must(r.t, err)
+	if got, want := verdictsOf(verdicts), verdictsOf(all); got != want || len(verdicts.Hosts) > 0 {
+		r.t.Errorf("%s: expected the verdicts %q on no host, got %q on %v", when, want, got, verdicts.Hosts)
+	}
+
+	for _, host := range []string{"web1", "web2", "web3", "web4", "departed"} {
+		describe := func(h revision.History) string {
+			return fmt.Sprint(verdictsOf(h), h.Hosts[host], h.Earlier[host], h.Former[host], h.MissedRelease(host))
+		}
+		one, err := r.History.RevisionsOn(r.t.Context(), "infra", "site", host)
+		must(r.t, err)
+		if got, want := describe(one), describe(all); got != want || len(one.Hosts) > 1 {
+			r.t.Errorf("%s: expected %q for only %s, got %q for %d hosts", when, want, host, got, len(one.Hosts))
+		}
+	}
+}
+
+func verdictsOf(h revision.History) (text string) {
+	for _, v := range h.Revisions {
+		if v.Status == revision.Released || v.Status == revision.Rejected {
+			text += fmt.Sprintln(v.ID, v.Status, v.Request, v.Gate, v.RolledBack, v == h.Released)
+		}
+	}
+	return text
 }
 
 // failedGate returns a rollout whose gate has failed after its second wave.

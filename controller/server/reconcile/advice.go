@@ -62,7 +62,9 @@ func presentRejection(ctx context.Context, rc *Service, project, job string, his
 
 	basis := fmt.Append(nil, content)
 	for _, r := range history.Revisions {
-		basis = fmt.Append(basis, r.ID, r.Status, r.Request)
+		if r.Status == revision.Released || r.Status == revision.Rejected { // the others vary with the hosts of history
+			basis = fmt.Append(basis, r.ID, r.Status, r.Request)
+		}
 	}
 	cached, _ := rc.rejections.Load(project + "/" + job)
 	if known, ok := cached.(knownRejection); ok && known.basis == string(basis) && rc.Now().Sub(known.at).Abs() < rejectionAge {

@@ -51,7 +51,7 @@ func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job
 	rows, rowsErr := rc.DB.Convergences(ctx, project, j.Name, host)
 	stops, stopsErr := rc.DB.StoppedConvergences(ctx)
 	repairs, repairsErr := rc.DB.Remediation(ctx, project+"/"+j.Name)
-	history, historyErr := rc.History.Revisions(ctx, project, j.Name)
+	history, historyErr := rc.revisionsOn(ctx, project, j.Name, host)
 	rejectedBy, rejectedErr := rc.rejectedIn(ctx, project, j.Name, history)
 
 	p.rejected = rejectedBy != 0
@@ -69,6 +69,14 @@ func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job
 		p.leftOut, leftOutErr = rc.awaitedReturns(ctx, project, j.Name, history)
 	}
 	return p, errors.Join(leftOutErr, openErr, enrolledErr, holdsErr, pausesErr, rowsErr, stopsErr, repairsErr, historyErr, rejectedErr)
+}
+
+// revisionsOn returns the revisions of a job with one host or, if host is "", with all.
+func (rc *Service) revisionsOn(ctx context.Context, project, job, host string) (revision.History, error) {
+	if host == "" {
+		return rc.History.Revisions(ctx, project, job)
+	}
+	return rc.History.RevisionsOn(ctx, project, job, host)
 }
 
 // awaitedReturns returns the hosts that a rollback has left out, and for which no request is open

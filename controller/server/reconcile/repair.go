@@ -260,14 +260,14 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 // RejectedBy returns the request that has rejected the present revision of PROJECT/JOB, or 0.
 func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
 	project, job, _ := strings.Cut(name, "/")
-	history, err := rc.History.Revisions(ctx, project, job)
+	history, err := rc.History.RevisionVerdicts(ctx, project, job)
 	if err != nil {
 		return 0, err
 	}
 	return rc.rejectedIn(ctx, project, job, history)
 }
 
-// rejectedIn is RejectedBy for a caller that has the job's revisions, which take long to derive.
+// rejectedIn is RejectedBy for a caller that has the job's revisions, with any of its hosts.
 func (rc *Service) rejectedIn(ctx context.Context, project, job string, history revision.History) (int64, error) {
 	p := rc.Projects.Get(project)
 	if p == nil || !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {

@@ -150,7 +150,7 @@ func (rb Rollbacks) jobsOnReplacedCommits(ctx context.Context, s model.RunSpec) 
 		if j.Name == s.Job {
 			continue
 		}
-		history, err := rb.History.Revisions(ctx, s.Project, j.Name)
+		history, err := rb.History.RevisionVerdicts(ctx, s.Project, j.Name)
 		if err != nil {
 			return nil, err
 		}

@@ -66,7 +66,7 @@ func (x *indexer) revisionsAfterRun(ctx context.Context) (revision.History, erro
 func (x *indexer) history(ctx context.Context) (revision.History, error) {
 	if x.revisionHistory == nil {
 		project, job := x.serverJob()
-		history, _, err := x.revisions.read(ctx, x.tx.Reader, project, job)
+		history, _, err := x.revisions.read(ctx, x.tx.Reader, project, job, revisionScope{})
 		if err != nil {
 			return history, err
 		}
@@ -127,7 +127,7 @@ func MarkRejected(ctx context.Context, tx *store.Tx, project, job string, now ti
 	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
 	id, idErr := tx.JobID(ctx, project+"/"+job)
 	results, resultsErr := tx.HostResults(ctx, id)
-	history, _, err := new(revisionCache).read(ctx, tx.Reader, project, job)
+	history, _, err := new(revisionCache).read(ctx, tx.Reader, project, job, revisionScope{})
 	if err := errors.Join(idErr, resultsErr, err); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 // revisionReader turns the requests of a job into events, the latest first.
 type revisionReader struct {
 	db       store.Reader
+	scope    revisionScope
 	sets     map[int64]map[int]string     // names of hosts, by set and place
 	reversed map[string]map[string]string // results of undos, by run and host
 	undos    map[string][]string          // the runs of those undos, by the run that they reverse
@@ -469,7 +470,7 @@ func (r *revisionReader) notReversed(ctx context.Context, run *store.IndexedRun)
 // addHosts adds the hosts on which no later run has fully replaced a run. A plan counts for those
 // that need no change.
 func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *store.IndexedRun, isPlan bool) error {
-	if r.settledSets[run.HostSet] {
+	if r.settledSets[run.HostSet] || r.scope.isEmpty() {
 		return nil
 	}
 	stopped := stoppedPlaces(run)
@@ -481,7 +482,7 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 		}
 	}
 
-	names, err := r.namesOf(ctx, run)
+	names, err := r.namesInScope(ctx, run)
 	interrupted := !ranToItsEnd(run) && !isPlan
 	r.settledSets[run.HostSet] = true
 	for place, outcome := range run.Outcomes.All {
@@ -489,7 +490,7 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 		missed := outcome == record.Unreachable && !lost[place]
 		endedEarly := outcome == record.Failed || interrupted || stopped[place] || lost[place]
 		switch {
-		case r.settled[host]:
+		case !r.scope.has(host), r.settled[host]:
 			continue
 		case r.undone(run.ID, host) || missed || (isPlan && outcome != record.OK):
 		case endedEarly || r.hasReversal(run.ID, host):

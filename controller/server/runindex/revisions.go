@@ -23,11 +23,7 @@ const (
 
 // Revisions returns the revisions of a job that the caller may view.
 func (h *History) Revisions(ctx context.Context, project, job string) (revision.History, error) {
-	if !model.PermissionsFrom(ctx).May(model.RightView, project, job) {
-		return revision.History{}, nil
-	}
-	history, _, err := h.revisions.read(model.Unrestricted(ctx), h.db.Reader, project, job) // all that is read belongs to the job
-	return history, err
+	return h.revisionsOf(ctx, project, job, revisionScope{})
 }
 
 // StoreRevisions stores the revisions of all jobs, so that they outlast the requests and the runs.
@@ -42,7 +38,7 @@ func (h *History) StoreRevisions(ctx context.Context, _ time.Time) error {
 
 // StoreJobRevisions is StoreRevisions for one job.
 func (h *History) StoreJobRevisions(ctx context.Context, project, job string) error {
-	_, changed, err := h.revisions.read(ctx, h.db.Reader, project, job)
+	_, changed, err := h.revisions.read(ctx, h.db.Reader, project, job, revisionScope{})
 	if changed == nil || err != nil {
 		return err
 	}
@@ -50,8 +46,10 @@ func (h *History) StoreJobRevisions(ctx context.Context, project, job string) er
 }
 
 // readWithout continues the stored journal of a job with its recent requests, and leaves out its
-// former hosts. changed is nil if there is nothing new to store.
-func (c *revisionCache) readWithout(ctx context.Context, db store.Reader, project, job string, former map[string]bool) (_ revision.History, changed *revision.Journal, _ error) {
+// former hosts. changed is nil if there is nothing new to store, or if the scope is limited.
+func (c *revisionCache) readWithout(
+	ctx context.Context, db store.Reader, project, job string, s revisionScope, former map[string]bool,
+) (_ revision.History, changed *revision.Journal, _ error) {
 	name := project + "/" + job
 	stored, storedErr := db.RevisionJournal(ctx, project, job)
 	open, openErr := db.OpenRequestsOfJob(ctx, project, job) // first, because they may start meanwhile
@@ -59,6 +57,7 @@ func (c *revisionCache) readWithout(ctx context.Context, db store.Reader, projec
 	reversals, reversalsErr := db.JobReversals(ctx, name)
 	rebuilt, rebuiltErr := db.RebuiltHosts(ctx, name)
 	r := newRevisionReader(db, requests, stored.Events, reversals)
+	r.scope = s
 	events, err := r.events(ctx, requests, stored.Events)
 	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, rebuiltErr, err); err != nil {
 		return revision.History{}, nil, err
@@ -74,11 +73,14 @@ func (c *revisionCache) readWithout(ctx context.Context, db store.Reader, projec
 	}
 	for i, e := range events {
 		events[i].Remove(func(host string) bool {
-			return former[host] || e.Started.Before(rebuilt[host]) || r.undone(e.Run, host)
+			return !s.has(host) || former[host] || e.Started.Before(rebuilt[host]) || r.undone(e.Run, host)
 		})
 	}
 	history := revision.Derive(events)
 	history.Former = former
+	if s.limited { // storing it would lose the other hosts
+		return history, nil, nil
+	}
 	if final != stored.Final || !slices.EqualFunc(history.Events, stored.Events, sameEvent) {
 		changed = &revision.Journal{Final: final, Events: history.Events}
 	}

@@ -21,13 +21,13 @@ func (h *History) RevisionsWithFormerHosts(ctx context.Context, project, job str
 	if !model.PermissionsFrom(ctx).May(model.RightView, project, job) {
 		return revision.History{}, nil
 	}
-	history, _, err := h.revisions.readWithout(model.Unrestricted(ctx), h.db.Reader, project, job, nil)
+	history, _, err := h.revisions.readWithout(model.Unrestricted(ctx), h.db.Reader, project, job, revisionScope{}, nil)
 	return history, err
 }
 
 // read is readWithout for the hosts that have left the job.
-func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job string) (_ revision.History, changed *revision.Journal, _ error) {
-	former, formerErr := db.FormerHosts(ctx, project+"/"+job)
+func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job string, s revisionScope) (_ revision.History, changed *revision.Journal, _ error) {
+	former, formerErr := s.formerHosts(ctx, db, project+"/"+job)
 	left, err := db.UnselectedHosts(ctx, project, job)
 	if err := cmp.Or(formerErr, err); err != nil {
 		return revision.History{}, nil, err
@@ -36,7 +36,7 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 	for _, l := range left {
 		delete(former, l.Host)
 	}
-	return c.readWithout(ctx, db, project, job, former)
+	return c.readWithout(ctx, db, project, job, s, former)
 }
 
 // showDeparted gives the state departed to the hosts that a job has configured and no longer

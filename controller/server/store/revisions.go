@@ -115,9 +115,16 @@ func (r Reader) HostsDepartedBetween(ctx context.Context, from, to time.Time) (m
 
 // FormerHosts returns the hosts that have left PROJECT/JOB.
 func (r Reader) FormerHosts(ctx context.Context, job string) (map[string]bool, error) {
-	return selectMap[string, bool](ctx, r, "SELECT o.name, TRUE"+hostJobsWithInventories+` JOIN hosts o ON o.id = h.host
-		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND NOT `+currentResult, job)
+	return selectMap[string, bool](ctx, r, formerHosts, job)
 }
+
+// FormerHost is FormerHosts for only one host.
+func (r Reader) FormerHost(ctx context.Context, job, host string) (map[string]bool, error) {
+	return selectMap[string, bool](ctx, r, formerHosts+" AND o.name = $2", job, host)
+}
+
+const formerHosts = "SELECT o.name, TRUE" + hostJobsWithInventories + ` JOIN hosts o ON o.id = h.host
+	WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND NOT ` + currentResult
 
 // DifferingChecks returns the requests of the checks that are the last run of a job on a host, and would change it.
 func (r Reader) DifferingChecks(ctx context.Context) ([]int64, error) {
@@ -139,9 +146,16 @@ func (r Reader) RunOutcomes(ctx context.Context, id string) (*IndexedRun, error)
 
 // HostSetNames returns the names of the hosts of a set, by their places.
 func (r Reader) HostSetNames(ctx context.Context, set int64) (map[int]string, error) {
-	// Without the cast, SQLite prepares the query again at each call.
-	return selectMap[int, string](ctx, r, "SELECT s.place, h.name FROM set_hosts s JOIN hosts h ON h.id = s.host WHERE s.host_set = CAST($1 AS BIGINT)", set)
+	return selectMap[int, string](ctx, r, hostSetNames, set)
 }
+
+// HostSetName is HostSetNames for only one host.
+func (r Reader) HostSetName(ctx context.Context, set int64, host string) (map[int]string, error) {
+	return selectMap[int, string](ctx, r, hostSetNames+" AND h.name = $2", set, host)
+}
+
+// Without the cast, SQLite prepares the query again at each call.
+const hostSetNames = "SELECT s.place, h.name FROM set_hosts s JOIN hosts h ON h.id = s.host WHERE s.host_set = CAST($1 AS BIGINT)"
 
 // JobReversals returns the undos and lockout reverts of a job's runs that have changed hosts.
 func (r Reader) JobReversals(ctx context.Context, job string) ([]model.Reversal, error) {

@@ -109,7 +109,7 @@ func (p *runPages) pendingInPlan(ctx context.Context, q *model.Request) []string
 func (p *fleetPages) hostRevisions(ctx context.Context, h *runindex.Host) (views []revisionView, _ error) {
 	for _, j := range h.Jobs {
 		project, job, _ := strings.Cut(j.Job, "/")
-		history, err := p.History.Revisions(ctx, project, job)
+		history, err := p.History.RevisionsOn(ctx, project, job, h.Name)
 		if err != nil {
 			return nil, err
 		}
