@@ -59,6 +59,9 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 	if o.Refused() {
 		b.abort(j, o)
 		n.Failed++
+		if task.IsChanged(o.Value) {
+			n.Changed++
+		}
 		show()
 		b.track(j, o)
 		b.register(j, o)

@@ -33,9 +33,13 @@ func (o *Outcome) Refused() bool {
 }
 
 // refuse fails the item for good, whatever its action makes of the error.
-func (it *item) refuse(text string) error {
+func (it *item) refuse(text string) error { return it.refuseWith(nil, text) }
+
+// refuseWith is refuse for an item that has already run. It keeps the result, so that the recap
+// and the record do not hide a change.
+func (it *item) refuseWith(res actions.Result, text string) error {
 	if it.held.refusal == nil {
-		it.held.refusal = actions.Fail("Refused by the plan: %s.", text)
+		it.held.refusal = &actions.Failure{Msg: "Refused by the plan: " + text + ".", Result: res}
 		it.out.refused, it.out.IgnoreErrors = true, false
 	}
 	return it.held.refusal
@@ -142,7 +146,7 @@ func (it *item) startPlanned(ctx context.Context, run *actions.Run) (res actions
 	}
 	res, onAgent, err = it.start(ctx, run)
 	if barred && err == nil && IsChanged(res) {
-		err = it.refuse("the task made a change that check mode did not predict, and " + h.why)
+		err = it.refuseWith(res, "the task made a change that check mode did not predict, and "+h.why)
 	}
 	return res, onAgent, cmp.Or(h.refusal, err)
 }

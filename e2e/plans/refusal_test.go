@@ -161,10 +161,10 @@ func TestUnpredictedChangeEndsTheHost(t *testing.T) {
 	s.File("library/wrong.py", `#!/usr/bin/python
 from ansible.module_utils.basic import AnsibleModule
 module = AnsibleModule({}, supports_check_mode=True)
-module.exit_json(changed=not module.check_mode)
+module.exit_json(changed=not module.check_mode, msg="the module's own message")
 `)
 	s.plan(`[{hosts: all, tasks: [{wrong: {}, run_once: true, ignore_errors: true}, copy: {dest: "{{ dir }}/conf", content: new}]}]`)
-	s.volant("apply site.plan", 2, refusedText, "did not predict")
+	s.volant("apply site.plan", 2, refusedText, "did not predict", `"changed": true`, "changed=1")
 	s.has("h1/conf", "old\n", "h2/conf", "old\n")
 }
 
