@@ -85,6 +85,7 @@ def prepare(feed, first):
         sys.path.insert(0, first['path'])
     if not first['screen']:
         sys.stdout, sys.stderr = Printed(feed, sys.stdout, 'stdout'), Printed(feed, sys.stderr, 'stderr')
+    use_locale()
     core.import_with(disk_cache)
     command_class('ansible-playbook')
 

@@ -31,6 +31,7 @@ type Options struct {
 	Activated   []string // package directories of the activated virtual environment, searched last
 	Dir         string   // working directory
 	Environ     []string // environment; nil is our own
+	Verbosity   int      // of the run, which plugins read from Display
 	Stdout      io.Writer
 	// Stderr gets what plugins display on standard error. It may be nil.
 	Stderr io.Writer

@@ -731,6 +731,7 @@ def main():
     if start.get('path'):
         sys.path.insert(0, start['path'])
     names = globals()
+    use_locale()
     core.import_with(disk_cache)
     from ansible import constants as settings
     from ansible.errors import AnsibleError
@@ -746,6 +747,7 @@ def main():
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
                  UndefinedError=UndefinedError, EvalContext=EvalContext, controller=channel)
     quiet(channel)
+    Display().verbosity = start['verbosity']
     sys.path += [d for d in start.get('activated') or [] if d not in sys.path]
     loading.init_plugin_loader(start.get('collections') or [])
     for d in start.get('library') or []:

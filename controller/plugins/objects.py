@@ -159,6 +159,12 @@ def replaced(owner: object, name: str, v: object) -> Iterator[None]:
         setattr(owner, name, before)
 
 
+def use_locale() -> None:
+    """Applies the locale of the environment as ansible-core's commands do, or plugins would sort and format as in C."""
+    with contextlib.suppress(locale.Error):  # Volant also runs with a locale that is not installed
+        locale.setlocale(locale.LC_ALL, "")
+
+
 def command_class(name: str) -> Any:
     """Imports the class of one of ansible-core's commands."""
     agent: Any = types.ModuleType("ansible._internal._ssh._agent_launch")  # slow to import, and never used here

@@ -187,6 +187,7 @@ func (h *Helper) hello() *value.Dict {
 	hello := value.DictOf("state", stateSource)
 	hello.Set("fast", !h.opt.NoFastPaths)
 	hello.Set("path", h.opt.Path)
+	hello.Set("verbosity", int64(h.opt.Verbosity))
 	hello.Set("library", value.Strings(h.opt.Configured["module"]...))
 	hello.Set("activated", value.Strings(h.opt.Activated...))
 	hello.Set("collections", value.Strings(h.opt.Collections...))

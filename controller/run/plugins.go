@@ -70,7 +70,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	core := u.Core()
 	printed := &events.PluginOutput{To: p.tell().To}
 	opt := plugins.Options{
-		CoreVersion: core.Version, Follow: u.Follow,
+		CoreVersion: core.Version, Follow: u.Follow, Verbosity: p.Display.Verbosity,
 		Python: core.Python, Dir: p.Dir, Sink: p.tell(), Routed: names.Routed,
 		Stdout: printed.Stdout(), Stderr: printed.Stderr(), GivenSecret: printed.MarkSecret,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
