@@ -185,7 +185,7 @@ func (h *managedHost) sendError(ctx context.Context, err error) error {
 				limit = min(limit, c.Int("VOLANT_MAX_RESULT"))
 			}
 			told := *f
-			told.Text += fmt.Sprintf(" The limit is %d bytes", limit)
+			told.Text = fmt.Sprintf("%s. The limit is %d bytes", strings.TrimSuffix(f.Text, "."), limit)
 			if limit < wire.MaxResult {
 				told.Text += "; set VOLANT_MAX_RESULT to raise it"
 			}
