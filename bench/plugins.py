@@ -52,6 +52,7 @@ class CallbackModule(CallbackBase):
 LOOPS = {
     "a filter that searches its argument": "users | home_of(name)",
     "a filter that changes its argument": "users | take(item)",
+    "a filter whose template could see a change": "(users | home_of(name)) ~ (users | length)",
     "the argument is a registered result": "read.json | home_of(name)",
     "a test": "name is listed_in(users)",
     "a lookup": "lookup('mine', name, users)",

@@ -35,10 +35,11 @@ func (h *Helper) plugin(kind, name string) (*jinja.Plugin, bool) {
 			return nil, loadError(kind, name, found.err)
 		}}, true
 	}
-	return &jinja.Plugin{Name: found.name, Markers: found.markers, Context: found.context, Lazy: true, Texts: true, Call: func(c *jinja.Context, a jinja.Args) (any, error) {
+	call := func(c *jinja.Context, a jinja.Args) (any, error) {
 		repeat(template.SinkOf(c.Data()), found.messages(c.Ctx()))
 		return h.apply(c, kind, found.name, name, a)
-	}}, true
+	}
+	return &jinja.Plugin{Name: found.name, Markers: found.markers, Context: found.context, Lazy: true, Texts: true, Changes: true, Call: call}, true
 }
 
 // loadError is the error of a plugin that exists but does not load.
@@ -59,8 +60,9 @@ func (h *Helper) viewOf(c *jinja.Context) (w *view, done func(), err error) {
 }
 
 // invoke runs a filter, test or lookup. Only those texts of its result are known as the operator's
-// that cannot be a managed host's.
-func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *value.Dict, untrusted bool, more *value.Dict) (any, error) {
+// that cannot be a managed host's. original has the arguments in which the template sees the
+// plugin's changes.
+func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *value.Dict, original jinja.Args, untrusted bool, more *value.Dict) (any, error) {
 	if watch := stopwatch.From(c.Ctx()); watch != nil {
 		watch.Relabel(stopwatch.Filter, stopwatch.PythonFilter)
 		watch.Relabel(stopwatch.Test, stopwatch.PythonTest)
@@ -81,6 +83,9 @@ func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *v
 	}
 	frame := value.DictOf("op", kind, "name", name, "args", args, "kwargs", kwargs)
 	frame.Update(more)
+	if c.Lends() {
+		frame.Set("changes", true)
+	}
 	own := w.textsOf()
 	if untrusted = untrusted || c.Untrusted(); untrusted {
 		own = w.textsOf(pos...)
@@ -96,17 +101,21 @@ func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *v
 		own.keep(value.ListOf(pos...))
 		own.keep(named)
 	}
+	judge := func(v any) any { return v }
 	switch {
 	case w.s.tainted: // also by an earlier call, whose text the plugin may have kept
 		w.out.Taint()
 		if w.own != nil {
 			own.further = append(own.further, w.own)
 		}
-		return own.relink(v), nil
+		judge = own.relink
 	case untrusted: // another part of the template read a host's
-		return trust.KeepAll(v), nil
+		judge = trust.KeepAll
 	}
-	return v, nil
+	if c.Lends() {
+		return w.carryBack(v, originals(original, named), judge)
+	}
+	return judge(v), nil
 }
 
 // apply runs a filter or test.
@@ -115,7 +124,7 @@ func (h *Helper) apply(c *jinja.Context, kind, full, name string, a jinja.Args) 
 	for _, k := range a.Kw {
 		named.Set(k.Name, k.Value)
 	}
-	v, err := h.invoke(c, kind, name, a.Pos, named, false, value.NewDict(0))
+	v, err := h.invoke(c, kind, name, a.Pos, named, a.Original(), false, value.NewDict(0))
 	if err != nil {
 		return nil, explain(err, value.Repr(full)+" "+kind, c.Data())
 	}
@@ -163,7 +172,7 @@ func (h *Helper) lookup(l *template.LookupCall, name string, flattened bool) ([]
 			more.Set("search", dirs)
 		}
 	}
-	v, err := h.invoke(l.C, "lookup", name, l.Terms, l.Opts, l.Untrusted, more)
+	v, err := h.invoke(l.C, "lookup", name, l.Terms, l.Opts, l.Original, l.Untrusted, more)
 	if err != nil {
 		return nil, explain(err, value.Repr(l.Name)+" lookup", l.Scope)
 	}

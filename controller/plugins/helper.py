@@ -209,7 +209,7 @@ def tagged(name, value):
     return {'~': name, 'v': value}
 
 
-def encode(v, depth=0, keep=None):
+def encode(v: Any, depth: int = 0, keep: Any = None) -> Any:
     """The JSON of a value; keep may encode it otherwise, or return None."""
     if depth > MAX_DEPTH:
         raise ValueError('the value is nested too deeply')
@@ -561,9 +561,11 @@ class Helper:
         with core.rendering(templar):  # markers of what is undefined can only be made in one
             Ref.variable = None
             args, kwargs = [argument(a) for a in frame['args']], {k: argument(v) for k, v in frame['kwargs'].items()}
+            before = Snapshot([*args, *kwargs.values()]) if frame.get('changes') else None
             out = self.state.run(run, root, frame['watch'])
             with core.markers(True):
-                return Encoded(encode(out, keep=tags))
+                result = encode(out, keep=tags)
+                return Encoded({'result': result, 'changes': before.changes()} if before else result)
 
     def apply(self, kind, frame, finish=lambda out: out):
         plugin = self.function(kind, frame['name'])
@@ -782,7 +784,8 @@ class Ref:
         self.number, self.variable = number, Ref.variable
 
     def resolve(self):
-        return controller.ask('ref', id=self.number, name=self.variable)
+        self.value = controller.ask('ref', id=self.number, name=self.variable)  # for changes.py
+        return self.value
 
 
 class Variable:

@@ -178,8 +178,8 @@ func (h *Helper) launchForking(source string, stdout, stderr io.Writer) (*proces
 
 // helperProgram returns the source that only helpers run.
 func helperProgram() string {
-	return shortcutsSource + keptSource + helperSource + inheritanceSource + textsSource + rulesSource + guardSource + inventorySource +
-		varsSource + cacheSource + becomeSource + elsewhereSource + readOnlySource + actionSource
+	return shortcutsSource + keptSource + changesSource + helperSource + inheritanceSource + textsSource + rulesSource + guardSource +
+		inventorySource + varsSource + cacheSource + becomeSource + elsewhereSource + readOnlySource + actionSource
 }
 
 // hello returns the first frame for a helper.

@@ -20,6 +20,9 @@ func (c *Context) Read(v any) (any, error) {
 		if err != nil {
 			return nil, &fatal{err}
 		}
+		if c.run.lends {
+			return c.run.own([2]any{x, r}, r), nil
+		}
 		return r, nil
 	case *value.Vault:
 		if d, ok := c.r.Vars.(Decrypter); ok {
@@ -436,7 +439,7 @@ func (c *Context) slice(v any, b [3]any) (any, error) {
 		var items []any
 		items, err = sliceItems(x.Items, b)
 		l := &value.List{Items: items}
-		if c.t.counts && c.run.raw[x] {
+		if c.run.raw[x] {
 			c.run.noteRaw(l)
 		}
 		out = l

@@ -55,6 +55,8 @@ type Args struct {
 	// Untrusted says that arguments hold text that a managed host sent. It is set
 	// for functions that are Direct.
 	Untrusted bool
+
+	original *Args // see Original
 }
 
 // Kwarg is one keyword argument.
@@ -102,6 +104,8 @@ type Plugin struct {
 	// Direct says that a global function gets its arguments just as they are,
 	// markers and unrendered items included (lookup, query, undef).
 	Direct bool
+	// Changes says that Call may change its arguments, through Context.Replace.
+	Changes bool
 	// Pure says that Call has no effect, and that its result depends only on its arguments.
 	Pure bool
 }

@@ -112,6 +112,7 @@ func (p *compiler) scan(body []stmt) {
 			}
 		}
 	})
+	scanLending(p.t, body)
 }
 
 func (p *compiler) body(body []stmt) (exec, error) {

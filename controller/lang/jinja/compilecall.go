@@ -1,6 +1,8 @@
 package jinja
 
 import (
+	"slices"
+
 	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
@@ -123,6 +125,9 @@ func (a *compiledArgs) eval(c *Context, f *frame, first any, lead, untrusted boo
 			args.Kw = append(args.Kw, Kwarg{name, w})
 		}
 	}
+	if c.run.lends {
+		args.original = &Args{Pos: slices.Clone(args.Pos), Kw: slices.Clone(args.Kw)}
+	}
 	if args.Untrusted = pos.any || kw.any; args.Untrusted {
 		args.keep(pos, kw)
 		*c.run.untrusted = true
@@ -180,6 +185,9 @@ func (p *compiler) call(x *callExpr, caller eval) (eval, error) {
 				return nil, err
 			}
 			as.Kw = append(as.Kw, Kwarg{"caller", m})
+		}
+		if pl, ok := v.(*Plugin); !ok || !pl.Direct {
+			c.adoptArguments(as)
 		}
 		return c.Call(v, as)
 	}, nil

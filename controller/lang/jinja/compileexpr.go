@@ -40,7 +40,7 @@ func (p *compiler) expr(x expr) (eval, error) {
 				return nil, err
 			}
 			l := &value.List{Items: vs}
-			if c.t.counts {
+			if c.notesLiterals() {
 				c.run.noteRaw(l)
 			}
 			return l, nil
@@ -234,6 +234,9 @@ func (p *compiler) dict(x *dictExpr) (eval, error) {
 		for i := 0; i < len(kvs); i += 2 {
 			d.Set(kvs[i], kvs[i+1])
 		}
+		if c.run.lends {
+			c.run.noteRaw(d)
+		}
 		return d, nil
 	}, nil
 }
@@ -356,7 +359,7 @@ func (p *compiler) binary(x *binExpr) (eval, error) {
 		if s, ok := v.(string); ok && *c.run.untrusted && x.op == "+" && isPath(a) && isPath(b) {
 			v = trust.KeepPath(s)
 		}
-		if l, ok := v.(*value.List); ok && c.t.counts {
+		if l, ok := v.(*value.List); ok && c.notesLiterals() {
 			c.run.noteSum(l, a, b)
 		}
 		return v, err

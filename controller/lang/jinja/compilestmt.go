@@ -308,7 +308,7 @@ func (p *compiler) with(s *withStmt) (exec, error) {
 		}
 		f.clear(sc.from, to)
 		for i, a := range stores {
-			if err := a(c, f, vs[i]); err != nil {
+			if err := a(c, f, c.assigned(vs[i])); err != nil {
 				return err
 			}
 		}

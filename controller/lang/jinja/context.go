@@ -54,9 +54,10 @@ func (c *Context) runRoot(out *output) (*frame, error) {
 		return nil, err
 	}
 	defer c.run.leave()
-	if c.t.bindsBeforeLoad && !c.Mutates() && loadsMutator(c, c.t, map[string]bool{}) {
+	if c.t.bindsBeforeLoad && !c.Mutates() && loadsMutator(c) {
 		copyVariables(c)
 	}
+	beginLending(c)
 	f := c.frame()
 	err := c.t.root(c, f, out)
 	if err == nil && c.parent != nil {
@@ -182,6 +183,8 @@ func (c *Context) find(name string, keep *slot) (any, bool, error) {
 				if r, err := c.Realize(v); err == nil {
 					v = r
 				}
+			}
+			if c.Mutates() || c.run.lends {
 				v = c.run.own(name, v)
 			}
 			if keep != nil {
@@ -201,20 +204,26 @@ func (c *Context) find(name string, keep *slot) (any, bool, error) {
 
 // own returns the render's own copy of a variable's container, so that the
 // template can change it.
-func (r *running) own(name string, v any) any {
+func (r *running) own(key, v any) any {
 	switch v.(type) {
 	case *value.List, *value.Dict, *value.Set:
 	default:
 		return v
 	}
-	if c, ok := r.copies[name]; ok {
+	if c, ok := r.copies[key]; ok {
+		r.reread()
 		return c
 	}
 	if r.copies == nil {
-		r.copies = map[string]any{}
+		r.copies = map[any]any{}
 	}
-	c := value.Copy(v)
-	r.copies[name] = c
+	var c any
+	if r.lends {
+		c = r.adopt(v, false, 0)
+	} else {
+		c = value.Copy(v)
+	}
+	r.copies[key] = c
 	return c
 }
 
@@ -517,6 +526,8 @@ func (c *Context) Call(fn any, a Args) (any, error) {
 		}
 		if !fn.Direct {
 			v = c.run.derived(v, a)
+		} else if c.run.lends { // a lookup may return the value of a variable
+			v = c.run.adopt(v, false, 0)
 		}
 		return v, nil
 	case Caller:

@@ -239,6 +239,7 @@ func (c *Context) finalizeItems(items []any, depth int, text bool) (*value.List,
 // concat joins nodes as ansible-core does: none give nil, a sole one stays as
 // it is, several become text. The first marker among several is the result.
 func (c *Context) concat(nodes []any) (any, error) {
+	c.putsChanged(nodes)
 	if c.r.Results != TypedResults {
 		return textOutput{c}.concatAsText(nodes)
 	}

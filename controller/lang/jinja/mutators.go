@@ -42,9 +42,14 @@ func scanLoads(t *Template, body []stmt) {
 	})
 }
 
-// loadsMutator reports whether t loads a template, directly or not, that may change containers.
+// loadsMutator reports whether c's template loads one that may change containers.
+func loadsMutator(c *Context) bool {
+	return loadsAny(c, c.t, map[string]bool{}, func(t *Template) bool { return t.mutates })
+}
+
+// loadsAny reports whether t may load a template, directly or not, that matches.
 // A template that cannot be loaded fails when the render reaches it.
-func loadsMutator(c *Context, t *Template, seen map[string]bool) bool {
+func loadsAny(c *Context, t *Template, seen map[string]bool, matches func(*Template) bool) bool {
 	for _, name := range t.loads {
 		if name == computedName {
 			return true
@@ -53,7 +58,7 @@ func loadsMutator(c *Context, t *Template, seen map[string]bool) bool {
 			continue
 		}
 		seen[name] = true
-		if loaded, err := c.load(name, false); err == nil && (loaded.mutates || loadsMutator(c, loaded, seen)) {
+		if loaded, err := c.load(name, false); err == nil && (matches(loaded) || loadsAny(c, loaded, seen, matches)) {
 			return true
 		}
 	}
@@ -63,6 +68,11 @@ func loadsMutator(c *Context, t *Template, seen map[string]bool) bool {
 // copyVariables makes the rest of the render work on copies of the variables.
 func copyVariables(c *Context) {
 	c.run.loadedMutator = true
+	forgetNames(c)
+}
+
+// forgetNames drops the variables that c and the templates around it have looked up.
+func forgetNames(c *Context) {
 	for around := c; around != nil; around = around.outer {
 		clear(around.names) // they are looked up again, and then copied
 	}

@@ -118,7 +118,7 @@ func joinNodes(nodes []any) []any {
 // shared returns the values that the render's Sharer has for p, and applies their effects to c.
 func (p *Part) shared(c *Context) (values []any, ok bool) {
 	seesOnlyVariables := c.outer == nil && c.exported == nil && !c.novars
-	if c.r.Sharer == nil || !seesOnlyVariables || c.run.localsTainted || c.Mutates() {
+	if c.r.Sharer == nil || !seesOnlyVariables || c.run.localsTainted || c.Mutates() || c.run.lends {
 		return nil, false
 	}
 	run := c.run

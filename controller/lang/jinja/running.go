@@ -30,15 +30,16 @@ type running struct {
 	steps  int
 	long   int // bytes of long strings that filters made
 	depth  int
-	raw    map[*value.List]bool // lists made by the template itself, see List.count
-	args   []any                // what is left of the piece that room hands out
-	pieces int                  // how many there were
+	raw    map[any]bool // lists and dicts made by the template itself, see notesLiterals
+	args   []any        // what is left of the piece that room hands out
+	pieces int          // how many there were
 	read   map[*value.List]map[int]bool
-	copies map[string]any // variables the template may change, by name
+	copies map[any]any // values the template may change, by the name of a variable or by a nested template
 	// loadedMutator says that an included or imported template may change what it is given.
 	loadedMutator bool
 
 	taint
+	lending
 	groupState
 }
 
@@ -130,11 +131,11 @@ func (r *running) noteRead(l *value.List, i int) {
 	r.read[l][i] = true
 }
 
-func (r *running) noteRaw(l *value.List) {
+func (r *running) noteRaw(container any) {
 	if r.raw == nil {
-		r.raw = map[*value.List]bool{}
+		r.raw = map[any]bool{}
 	}
-	r.raw[l] = true
+	r.raw[container] = true
 }
 
 // noteSum notes the result of a + b or a * b when both are the template's own.

@@ -24,6 +24,8 @@ type Template struct {
 	counts  bool // it may call count on a list
 	escapes bool // values it makes may hold on to the context
 
+	callsChanger, lends bool // see scanLending
+
 	loads           []string // see scanLoads
 	bindsBeforeLoad bool
 }
@@ -94,6 +96,7 @@ func (t *Template) Render(r *Render) (any, error) {
 
 func (t *Template) render(c *Context) (any, error) {
 	if t.expr != nil {
+		beginLending(c)
 		v, err := t.expr(c, c.frame())
 		if err != nil {
 			return c.marker(err)

@@ -81,6 +81,20 @@ func (t *taint) puts(v any, untrusted bool) {
 	}
 }
 
+// putsChanged notes that the lists and dicts of an output may have got text of a managed host after
+// they were written to it, as in {{ names }}{% set _ = names.append(ansible_hostname) %}.
+func (c *Context) putsChanged(nodes []any) {
+	if !c.run.localsTainted || (!c.Mutates() && !c.run.lends) {
+		return
+	}
+	for _, v := range nodes {
+		switch v.(type) {
+		case *value.List, *value.Dict, value.Tuple, *value.Set:
+			c.run.puts(v, true)
+		}
+	}
+}
+
 // isPath reports whether no text of a host in v has a slash, see trust.KeepPath.
 func isPath(v any) bool {
 	switch v := v.(type) {
@@ -178,7 +192,7 @@ func (c *Context) put(store assign, f *frame, v any, untrusted bool) error {
 	m := c.run.untrusted
 	outer := *m
 	*m = untrusted
-	err := store(c, f, v)
+	err := store(c, f, c.assigned(v))
 	*m = outer
 	return err
 }

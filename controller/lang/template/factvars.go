@@ -47,6 +47,9 @@ func (v *factVars) Item(c *jinja.Context, key any) (any, bool, error) {
 	if name, isText := value.Text(key); !isText || !v.f.Trusted(name, out) {
 		v.s.readFacts()
 	}
+	if c != nil && c.Lends() {
+		return c.Lend([2]any{v.f, value.Str(key)}, out), true, nil
+	}
 	if c == nil || !c.Mutates() {
 		return out, true, nil
 	}

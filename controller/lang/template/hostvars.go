@@ -117,6 +117,9 @@ func (v *allVars) Item(c *jinja.Context, key any) (any, bool, error) {
 	}
 	if v.reader == nil {
 		r, ok, err := v.s.resolve(name)
+		if c != nil && c.Lends() {
+			return c.Lend([2]any{v.s, name}, r), ok, err
+		}
 		return private(c, r), ok, err
 	}
 	r, err := v.reader.from(v.s, func() (r any, err error) {

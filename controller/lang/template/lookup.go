@@ -44,6 +44,8 @@ type LookupCall struct {
 	Dir  string
 	// Untrusted: a term or option contains text that a managed host sent.
 	Untrusted bool
+	// Original has the terms and options as the template has them, before they are rendered.
+	Original jinja.Args
 
 	tolerant bool // an error does not fail the task: errors is warn or ignore
 }
@@ -116,7 +118,9 @@ func queryGlobal(c *jinja.Context, a jinja.Args) (any, error) {
 			kw = append(kw, k)
 		}
 	}
-	return lookupNamed(c, jinja.Args{Pos: a.Pos, Kw: append(kw, jinja.Kwarg{Name: "wantlist", Value: true}), Untrusted: a.Untrusted}, "_query")
+	kw = append(kw, jinja.Kwarg{Name: "wantlist", Value: true})
+	a.Kw = kw
+	return lookupNamed(c, a, "_query")
 }
 
 func lookupGlobal(c *jinja.Context, a jinja.Args) (any, error) { return lookupNamed(c, a, "_lookup") }
@@ -137,6 +141,7 @@ func lookupNamed(c *jinja.Context, a jinja.Args, fn string) (any, error) {
 		return nil, err
 	}
 	l := &LookupCall{Scope: s, C: c, Name: name, Terms: append([]any(nil), a.Pos[1:]...), Opts: value.NewDict(len(a.Kw)), Untrusted: a.Untrusted}
+	l.Original = jinja.Args{Pos: a.Original().Pos[1:], Kw: a.Original().Kw}
 	for _, kw := range a.Kw {
 		l.Opts.Set(kw.Name, kw.Value)
 	}

@@ -35,6 +35,13 @@ func (o Outside) HandOut(vars *value.Dict) {
 	}
 }
 
+// Changing notes that a plugin's changes are about to reach its arguments. It may have encoded a
+// secret in them, or have removed the one that its result is computed from.
+func (o Outside) Changing(arguments value.Tuple) {
+	known, _ := operations{o.s}.asRead(arguments, 0)
+	o.s.opt.Secrets.HandedOut(known)
+}
+
 // Scope is the scope that is read.
 func (o Outside) Scope() *Scope { return o.s }
 

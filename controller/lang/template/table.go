@@ -91,6 +91,13 @@ func (t *table) find(kind, name string, ours map[string]*jinja.Plugin, in func(j
 	return p, ok
 }
 
+// LookupChanges implements jinja.LookupTable.
+func (t *table) LookupChanges(name string) bool {
+	base, _ := short(name)
+	_, own := t.own("lookup", name, builtinLookups[base] != nil)
+	return own
+}
+
 // Global implements jinja.Table.
 func (t *table) Global(name string) (any, bool) {
 	if name == "omit" && !t.behavior.Has(compat.OmitIsNotText) {
