@@ -164,6 +164,7 @@ type Task struct {
 	// this host: one that the host may name as what is sent to it.
 	Fetched func(path string) bool
 	Home    string // home directory of who runs the controller
+	TmpDir  string // the setting local_tmp
 	// RawArgs are the arguments before rendering, for actions that evaluate
 	// them themselves (assert, debug var).
 	RawArgs *value.Dict

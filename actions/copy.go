@@ -67,7 +67,7 @@ func copyAction(ctx context.Context, r *Run) (Result, error) {
 		// ansible-core writes a temporary file, and shows its name and mode.
 		source := r.Controller.Content(data)
 		name := "." + steadyText(dest)
-		source.Path, source.Mode = path.Join(path.Dir(LocalTmp(c.Home)), name), 0o600
+		source.Path, source.Mode = path.Join(path.Dir(LocalTmp(c.TmpDir)), name), 0o600
 		return c.copySource(ctx, opened(source), name)
 	}
 	if err := r.refuseSent("src", src); err != nil {

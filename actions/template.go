@@ -68,7 +68,7 @@ func template(ctx context.Context, r *Run) (Result, error) {
 	args.Set("follow", option(r.Args, "follow", false))
 	source := r.Controller.Content(text)
 	// ansible-core copies a temporary file, and shows its name.
-	source.Path = LocalTmp(r.Home) + "/" + path.Base(found)
+	source.Path = LocalTmp(r.TmpDir) + "/" + path.Base(found)
 	args.Set("src", source.Path)
 	args.Set("dest", dest)
 	source.Mode = uint32(info.Mode().Perm())
@@ -86,10 +86,10 @@ func template(ctx context.Context, r *Run) (Result, error) {
 
 // LocalTmp is the name a diff shows for what a task made of controller files:
 // that of the temporary file or directory ansible-core would have made.
-// Nothing is written here.
-func LocalTmp(home string) string {
-	home = cmp.Or(home, "/root") // no file has this name anyway
-	return fmt.Sprintf("%s/.ansible/tmp/ansible-local-%d%s/tmp%s", home, os.Getpid(), randomText(), randomText())
+// dir is the setting local_tmp. Nothing is written here.
+func LocalTmp(dir string) string {
+	dir = cmp.Or(dir, "/root/.ansible/tmp") // no file has this name anyway
+	return fmt.Sprintf("%s/ansible-local-%d%s/tmp%s", dir, os.Getpid(), randomText(), randomText())
 }
 
 // steadyText is like randomText, but the same for the same text: a request that it is part

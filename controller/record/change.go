@@ -11,7 +11,7 @@ import (
 )
 
 // localTmp matches the end of the directory that a diff shows for a rendered template. Its name is random.
-var localTmp = lazyregexp.New(`/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+var localTmp = lazyregexp.New(`/ansible-local-\d\w+/tmp\w+/`)
 
 // withoutLocalTmp removes those directories from a diff. A pattern for the whole path would be tried at every byte.
 func withoutLocalTmp(diff []byte) (out []byte) {

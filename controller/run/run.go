@@ -260,6 +260,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, do fu
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
 			Bus: bus, Transport: tr, Fallbacks: tr.fleet, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Masker: p.Masker, Read: p.Read, Explain: q.Explain,
+			TmpDir: p.Config.String("DEFAULT_LOCAL_TMP"),
 			Inputs: q.Inputs, Changes: q.Changes, Plan: q.Plan, Hold: q.Hold, Packages: q.Packages, Behavior: p.Config.Behavior, Compare: q.Compare,
 			CompareReadOnly: q.CompareReadOnly, CompareValues: q.CompareValues, Warn: func(text string) { p.tell().Warning(errors.New(text)) },
 		},

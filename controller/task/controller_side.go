@@ -39,7 +39,7 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 	_, marked, _ := it.vars.Lookup("inventory_hostname")
 	t := &actions.Task{
 		Behavior: it.runner.opt.Behavior, Masker: it.runner.opt.Masker,
-		Home: it.runner.opt.Home, Action: it.action, Args: it.args.Dict, RawArgs: it.raw,
+		Home: it.runner.opt.Home, TmpDir: it.runner.opt.TmpDir, Action: it.action, Args: it.args.Dict, RawArgs: it.raw,
 		Marked: func(arg string) bool { return it.args.Marked[arg] },
 		Chosen: it.mayChoose, SafeName: template.SafeName,
 		Fetched: func(path string) bool { return it.runner.opt.Store.Fetched(it.Host, path) },
@@ -170,7 +170,7 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 		}
 		src := c.Content(b)
 		// ansible-core decrypts to a temporary file, whose name and mode it uses.
-		src.Path, src.Mode = actions.LocalTmp(c.runner.opt.Home), 0o600
+		src.Path, src.Mode = actions.LocalTmp(c.runner.opt.TmpDir), 0o600
 		return src, nil
 	}
 	if !known {

@@ -115,6 +115,7 @@ type Shared struct {
 	// there is none.
 	Keys    func(ctx context.Context, text string, keys actions.Keys) (typed string, interactive bool, err error)
 	Home    string // home directory of who runs the controller
+	TmpDir  string // the setting local_tmp
 	Excerpt string // shown as the source of tasks that are in no file (ad hoc)
 }
 

@@ -133,7 +133,7 @@ func (it *Item) Content() []byte {
 }
 
 // localTmp matches the directory that a diff shows for a rendered template, or for the content of copy. Its name is random.
-var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/(tmp\w+/)?`)
+var localTmp = lazyregexp.New(`[^\s"]*/ansible-local-\d+\w{8}/(tmp\w+/)?`)
 
 // withoutTimes returns a result whose diffs lack the times of files, which differ between any two checks.
 func withoutTimes(result *value.Dict) *value.Dict {
