@@ -99,8 +99,8 @@ func needsLending(c *Context) bool {
 // Lends reports whether the render could see what a plugin changes in its arguments.
 func (c *Context) Lends() bool { return c.run.lends }
 
-// Lend returns the render's own copy of a value that an Indexer has under key, if the render
-// Lends. key must be comparable, and tell the value from those of other indexers.
+// Lend returns the render's own copy of a value that an Indexer has under key, if the
+// render Lends. key must be comparable, and tell the value from those of other indexers.
 func (c *Context) Lend(key, v any) any {
 	if !c.run.lends {
 		return v
