@@ -108,7 +108,7 @@ func (c *Context) Lend(key, v any) any {
 	return c.run.own(key, v)
 }
 
-// notesLiterals reports whether the render must know the containers that the template itself has made.
+// notesLiterals reports whether the render must know the containers that the template has made.
 func (c *Context) notesLiterals() bool { return c.t.counts || c.run.lends }
 
 // adopt returns v with containers that belong to the render. It copies the others, unless they
