@@ -97,7 +97,7 @@ def run_side(project: Project, checkout: Path, side: str, out: Path, repeats: in
     run_side(project, checkout, side, out, repeats, retry=False)
 
 
-def run_converged(project: Project, checkout: Path, out: Path, repeats: int) -> None:
+def run_converged(project: Project, checkout: Path, out: Path, repeats: int, with_mitogen: bool) -> None:
     """Converges one host with Volant, runs a pass of every side on it, and writes out/SIDE.json."""
     out.mkdir(parents=True, exist_ok=True)
     for side in SIDES:
@@ -108,8 +108,10 @@ def run_converged(project: Project, checkout: Path, out: Path, repeats: int) -> 
                 raise subprocess.CalledProcessError(code, 'volant')
         volant = [run_pass(work, 'volant', out / f'volant.second-{number + 1}') for number in range(repeats)]
         pipelining = run_pass(work, 'pipelining', out / 'pipelining.second')
-        mitogen = run_pass(work, 'mitogen', out / 'mitogen.second', limit=2 * pipelining.wall)
-    for side, runs in ('volant', volant), ('pipelining', [pipelining]), ('mitogen', [mitogen]):
+        passes = {'volant': volant, 'pipelining': [pipelining]}
+        if with_mitogen:
+            passes['mitogen'] = [run_pass(work, 'mitogen', out / 'mitogen.second', limit=2 * pipelining.wall)]
+    for side, runs in passes.items():
         (out / f'{side}.json').write_text(json.dumps({'second': [dataclasses.asdict(run) for run in runs]}))
 
 
@@ -140,16 +142,17 @@ def main() -> int:
     if os.environ.get('LOCK') == '1':
         return locks.run([(projects[name], checkout) for name, checkout in found.items()], out)
     converged = os.environ.get('CONVERGED') == '1'
+    with_mitogen = 'mitogen' in sides
     if converged and sides != ['none']:
-        if 'SIDES' in os.environ:
-            raise UsageError('CONVERGED=1 runs all sides, so SIDES can only be none')
+        if not {'volant', 'pipelining'} <= set(sides):
+            raise UsageError('with CONVERGED=1, SIDES must be none, or include volant and pipelining')
         sides = ['all sides']
     lines, code = [table.HEADER], 0
     for name, checkout in found.items():
         for side in (side for side in sides if side != 'none'):
             try:
                 if converged:
-                    run_converged(projects[name], checkout, out / name, int(repeats))
+                    run_converged(projects[name], checkout, out / name, int(repeats), with_mitogen)
                 else:
                     run_side(projects[name], checkout, side, out / name, int(repeats))
             except subprocess.CalledProcessError as error:
