@@ -59,6 +59,7 @@ nav:
           - access.md
           - outbound-agents.md
           - database.md
+          - kubernetes.md
           - recovery.md
           - metrics.md
   - Reference:

@@ -25,6 +25,7 @@
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image-test          the archive of make image, run by podman as a server and a controller (root)
+#   helm                the chart with Helm 3 and 4, the API server of Kubernetes and podman (root)
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
@@ -156,6 +157,12 @@ image-test)
   prepare image reference VERSION="$version"
   scripts/packages.sh podman
   isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "${go_test[@]}" ./e2e/image -archive="$PWD/dist/volant-$version-linux-$(go env GOARCH).oci.tar"
+  ;;
+helm)
+  prepare system-needs native
+  scripts/kubernetes.sh "$cache/kubernetes"
+  scripts/conda.sh "$cache/helm4" kubernetes-helm=4.2.0
+  isolated_test "${go_test[@]}" -timeout 30m ./e2e/helm -cache="$cache"
   ;;
 chaos) scripts/chaos.sh "${SEED-}" "${RUNS-}" ;;
 chaos-servers)

@@ -32,7 +32,8 @@ for shell in bash zsh fish; do
   put 644 "$work/completion" "${files[i]}"
   i=$((i + 1))
 done
-for file in "$root"/contrib/*; do put 644 "$file" "share/doc/volant/examples/${file##*/}"; done
+(cd "$root/contrib" && find . -name __pycache__ -prune -o -type f -print) |
+  while read -r file; do put 644 "$root/contrib/$file" "share/doc/volant/examples/$file"; done
 (cd "$root" && find README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs -name '*.md' -o -name '*.svg' -o -name LICENSE) |
   while read -r file; do put 644 "$root/$file" "share/doc/volant/$file"; done
 ln -sfn examples "$prefix/share/doc/volant/contrib" # as pages link to them

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 compared='archive|become|controller|dnf|edit|facts|file|http|misc|plays|read|reboot|run|system|template'
 # The longest come first, so that no step runs alone at the end.
 suites=(test-system test-slow "diff ONLY=^($compared)" dist-test e2e-servers conformance omitted cores plugins arm vet
-  debian-testing "package-versions PROFILES=redhat" tools clouds connections image-test fleet-churn soak)
+  debian-testing "package-versions PROFILES=redhat" tools clouds connections image-test helm fleet-churn soak)
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
 # This step measures time, so it runs alone, after the others.
 alone=latency

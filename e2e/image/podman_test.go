@@ -3,7 +3,6 @@ package image
 import (
 	"context"
 	"flag"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -12,15 +11,14 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testkit/testneed"
-	"volant/internal/testkit/testwait"
+	"volant/internal/testkit/podmantest"
 )
 
 var archive = flag.String("archive", "", "the archive that make image wrote; by default, the test builds one with the program in VOLANT_BIN")
 
 const image = "localhost/volant"
 
-// podman has the image in a store of its own. It uses runc, because crun does not support machines with both versions of cgroups.
+// podman has the image in a store of its own.
 type podman struct {
 	t       *testing.T
 	archive string
@@ -29,29 +27,13 @@ type podman struct {
 
 func loadImage(t *testing.T) *podman {
 	t.Helper()
-	testneed.Programs(t, "podman", "runc")
-	dir, err := os.MkdirTemp("", "volant-image-") //nolint:usetesting // podman limits the length of these paths
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &podman{t: t, archive: *archive, options: []string{
-		"--root", dir + "/root", "--runroot", dir + "/run", "--tmpdir", dir + "/tmp", "--network-config-dir", dir + "/net",
-		"--storage-driver", "overlay", "--runtime", "runc", "--cgroup-manager", "cgroupfs", "--events-backend", "none",
-		"--storage-opt", "overlay.skip_mount_home=true", // the last of several podman processes may leave that mount behind
-	}}
-	t.Cleanup(func() {
-		if out, code := p.try("", "rm", "--all", "--force", "--time", "0"); code != 0 {
-			t.Errorf("removing the containers: %s", out)
-		}
-		// The podman process that cleans up after a container may still create its lock files.
-		testwait.Until(t, "the removal of "+dir, func() bool { return os.RemoveAll(dir) == nil })
-	})
+	p := &podman{t: t, archive: *archive, options: podmantest.Store(t)}
 	if p.archive == "" {
 		bin, err := harness.Binaries()
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.archive = filepath.Join(dir, "volant.oci.tar")
+		p.archive = filepath.Join(t.TempDir(), "volant.oci.tar")
 		harness.Must(t, nil, filepath.Join(harness.Root(t), "scripts/image/build.sh"), filepath.Join(bin, "volant"), "test", p.archive)
 	}
 	p.must("pull", "docker-archive:"+p.archive)
@@ -92,11 +74,7 @@ func (p *podman) feed(input string, args ...string) string {
 
 // run returns the arguments that start a container with no privileges, in which only the volume is writable.
 func run(volume string, args ...string) []string {
-	return append([]string{
-		"run", "--pull=never", "--read-only", "--read-only-tmpfs=false", "--cap-drop=all", "--security-opt=no-new-privileges",
-		"--ulimit=nofile=4096", "--ulimit=nproc=4096", // podman's defaults may exceed the hard limits of the test
-		"--volume", volume + ":/var/lib/volant",
-	}, args...)
+	return podmantest.Confined(append([]string{"--volume", volume + ":/var/lib/volant"}, args...)...)
 }
 
 // serve starts the image's default command, unless args have another after the image.

@@ -130,7 +130,7 @@ func TestInstall(t *testing.T) {
 			}
 		}
 	}
-	for _, file := range []string{"share/man/man1/volant-playbook.1.gz", "share/man/man8/volant-agent.8.gz", "share/zsh/site-functions/_volant", "share/fish/vendor_completions.d/volant.fish"} {
+	for _, file := range []string{"share/man/man1/volant-playbook.1.gz", "share/man/man8/volant-agent.8.gz", "share/zsh/site-functions/_volant", "share/fish/vendor_completions.d/volant.fish", "share/doc/volant/examples/helm/volant/templates/statefulset.yaml"} {
 		if st, err := os.Stat(filepath.Join(prefix, file)); err != nil || st.Size() == 0 {
 			t.Errorf("%s: %v", file, err)
 		}

@@ -109,9 +109,9 @@ func userText(path, content string) string {
 
 // userFiles are the files with user-facing text, other than Go.
 var userFiles = []string{
-	"README.md", "CHANGELOG.md", "SECURITY.md", "docs/*.md", "docs/reference/*.md", "contrib/*", "scripts/demo.sh", "scripts/needs.sh", "scripts/dist/*.sh",
+	"README.md", "CHANGELOG.md", "SECURITY.md", "docs/*.md", "docs/reference/*.md", "contrib/*.*", "scripts/demo.sh", "scripts/needs.sh", "scripts/dist/*.sh",
 	"bootstrap/*.sh", "controller/plugins/*.py", "controller/server/relay/*.sh", "controller/server/ui/templates/*", "controller/server/ui/static/*.js",
-	"hostagent/python/*.py", "internal/*/*.sh",
+	"hostagent/python/*.py", "internal/*/*.sh", "contrib/helm/volant/*.*", "contrib/helm/volant/*/*",
 }
 
 // TestVocabulary keeps unconventional words out of messages, help, pages and the manual.

@@ -13,7 +13,7 @@ from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parents[2]
 # Files outside docs that the manual links to. The site has them below project/.
-PROJECT_FILES = ('CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'bench/*/README.md', 'contrib/*.*')
+PROJECT_FILES = ('CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'bench/*/README.md', 'contrib/*.*', 'contrib/helm/volant/values.yaml')
 RELATIVE_LINK = re.compile(r'(?<=\]\()[\w./@-]+(?=[#)])')
 TABLE_CODE = re.compile(r'`[^`\n]*`')
 # Search results by directory: guides first, and pages for developers last.

@@ -1,5 +1,5 @@
-// Package kubetest runs the API server of Kubernetes and its etcd for tests. There is no node and
-// no controller, so objects are stored but nothing acts on them. scripts/kubernetes.sh installs the
+// Package kubetest runs the API server of Kubernetes and its etcd for tests. There is no node, and
+// nothing acts on objects unless a test starts controllers. scripts/kubernetes.sh installs the
 // programs.
 package kubetest
 
@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,9 +24,10 @@ import (
 
 // Cluster is an API server on loopback.
 type Cluster struct {
-	URL        string
-	Token      string // of an administrator
-	Kubeconfig string // the path of a file with URL, Token and the server's certificate
+	URL         string
+	Token       string // of an administrator
+	Certificate string // the path of the server's certificate
+	Kubeconfig  string // the path of a file with URL, Token and Certificate
 
 	bin, dir string
 }
@@ -44,7 +46,8 @@ func Start(t *testing.T, bin string, flags ...string) *Cluster {
 	t.Helper()
 	address := freeport.Address(t)
 	c := &Cluster{URL: "https://" + address.String(), Token: rand.Text(), bin: bin, dir: t.TempDir()}
-	c.Kubeconfig = c.write(t, "kubeconfig", fmt.Sprintf(kubeconfig, c.URL, filepath.Join(c.dir, "apiserver.crt"), c.Token))
+	c.Certificate = filepath.Join(c.dir, "apiserver.crt")
+	c.Kubeconfig = c.write(t, "kubeconfig", fmt.Sprintf(kubeconfig, c.URL, c.Certificate, c.Token))
 
 	etcd := "http://" + freeport.Address(t).String()
 	c.start(t, "etcd", "--data-dir=etcd", "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd,
@@ -66,6 +69,13 @@ func Start(t *testing.T, bin string, flags ...string) *Cluster {
 		return c.Command(t, "get", "--raw=/readyz").Run() == nil && c.Command(t, "get", "namespace", "default").Run() == nil
 	})
 	return c
+}
+
+// StartControllers starts the named controllers of kube-controller-manager until the test ends.
+func (c *Cluster) StartControllers(t *testing.T, names ...string) {
+	t.Helper()
+	c.start(t, "kube-controller-manager", "--kubeconfig="+c.Kubeconfig, "--leader-elect=false", "--secure-port=0",
+		"--controllers="+strings.Join(names, ","))
 }
 
 // Command returns a kubectl command for the cluster.
