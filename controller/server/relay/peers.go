@@ -40,24 +40,11 @@ type peer struct {
 	agents map[string]peerAgent // by key; guarded by Relay.mu
 }
 
-// peerAgent is an agent that is connected to another relay.
-type peerAgent struct {
-	Key   []byte    `json:"key"`
-	Name  string    `json:"name"`
-	Since time.Time `json:"since"`
-}
-
 // peerRequest begins a stream. It asks for a link to an agent, or else for a peerList.
 type peerRequest struct {
 	Agent   []byte `json:"agent,omitempty"`
 	User    string `json:"user,omitempty"`    // whose run asks; empty if unknown
 	Version uint64 `json:"version,omitempty"` // of the list that the asking relay has
-}
-
-// peerList has no agents if its version is the one that was asked with.
-type peerList struct {
-	Version uint64      `json:"version"`
-	Agents  []peerAgent `json:"agents"`
 }
 
 // keepPeers follows the relays of other servers until ctx ends.
@@ -147,17 +134,8 @@ func (r *Relay) follow(ctx context.Context, p *peer) error {
 			return err
 		}
 		s.Reset()
-		if list.Version == version {
-			continue
-		}
 		version = list.Version
-		r.mu.Lock()
-		r.peers[p], p.agents = true, make(map[string]peerAgent, len(list.Agents))
-		for _, a := range list.Agents {
-			p.agents[string(a.Key)] = a
-			r.arrived(a.Key)
-		}
-		r.mu.Unlock()
+		r.applyList(p, list)
 	}
 }
 

@@ -69,19 +69,6 @@ func (r *Relay) answerPeer(s session.Stream) {
 	r.connect(s.Context(), req.User, outbound.Local{Stream: s}, req.Agent, r.agent(req.Agent).open)
 }
 
-// listFor lists the agents that are connected here, unless the peer has this version.
-func (r *Relay) listFor(version uint64) peerList {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	list := peerList{Version: r.version}
-	if version != r.version {
-		for key, a := range r.agents {
-			list.Agents = append(list.Agents, peerAgent{[]byte(key), a.name, a.since})
-		}
-	}
-	return list
-}
-
 // DropRemoved ends the connections of hosts that were replaced, or removed through another server.
 func (r *Relay) DropRemoved(ctx context.Context) error {
 	present := r.present() // first: whoever is connected was in the database before

@@ -55,7 +55,7 @@ type Relay struct {
 	agents   map[string]*agent        // by key
 	awaited  map[string]chan struct{} // by key: closed when that agent connects
 	returned map[string]bool          // by key: the agents that have come back since Begun and peerLost
-	version  uint64                   // of agents, for peers
+	changes  agentLog                 // of agents, for peers
 	peers    map[*peer]bool
 	peerLost time.Time // when a peer last stopped answering
 }
@@ -75,7 +75,7 @@ func New(o Options) *Relay {
 		o.Begun = time.Now()
 	}
 	return &Relay{
-		Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1), version: 1,
+		Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1),
 		agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, returned: map[string]bool{}, peers: map[*peer]bool{},
 	}
 }
@@ -205,7 +205,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 	r.mu.Lock()
 	before := r.agents[string(key)]
 	r.agents[string(key)] = a
-	r.version++
+	r.changes.add(string(key), len(r.agents))
 	r.arrived(key)
 	r.mu.Unlock()
 	if before != nil {
@@ -223,7 +223,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 	r.mu.Lock()
 	if r.agents[string(key)] == a {
 		delete(r.agents, string(key))
-		r.version++
+		r.changes.add(string(key), len(r.agents))
 	}
 	r.mu.Unlock()
 }
