@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/e2e/harness"
 	"volant/internal/testkit/kubetest"
 	"volant/internal/testkit/podmantest"
 )
@@ -48,6 +49,7 @@ spec:
 
 func startCluster(t *testing.T) *cluster {
 	c := &cluster{podmanOptions: podmantest.Store(t)}
+	c.loadImage(t)
 	c.Cluster = kubetest.Start(t, filepath.Join(*cache, "kubernetes/bin"))
 	c.Kubectl(t, "create", "--filename", write(t, t.TempDir(), "definition.yml", serviceMonitors))
 	c.StartControllers(t, "statefulset-controller", "job-controller", "garbage-collector-controller")
@@ -55,6 +57,13 @@ func startCluster(t *testing.T) *cluster {
 	authorities.AppendCertsFromPEM([]byte(read(t, c.Certificate)))
 	c.client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: authorities}}}
 	return c
+}
+
+// loadImage builds the image, and gives it the two tags that the test upgrades between.
+func (c *cluster) loadImage(t *testing.T) {
+	podman := func(args ...string) { harness.Must(t, nil, "podman", slices.Concat(c.podmanOptions, args)...) }
+	podman("pull", "docker-archive:"+harness.BuildImage(t))
+	podman("tag", repository, repository+":old", repository+":new")
 }
 
 func (c *cluster) podman(t *testing.T, args ...string) *exec.Cmd {

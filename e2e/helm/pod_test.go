@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/e2e/harness"
 	"volant/internal/testkit/podmantest"
 )
 
@@ -75,7 +74,7 @@ func (n *node) address(name string) string {
 // runArguments returns the arguments of podman for a container.
 func (n *node) runArguments(p pod, c container) []string {
 	user := p.Spec.SecurityContext
-	args := podmantest.Confined("--rm", "--no-healthcheck", "--http-proxy=false", "--network=host",
+	args := podmantest.Confined("--rm", "--no-healthcheck", "--http-proxy=false", "--network=host", "--image-volume=ignore",
 		"--name", c.Name+"-"+p.Metadata.UID, "--hostname", p.Metadata.Name,
 		"--user", fmt.Sprintf("%d:%d", user.RunAsUser, user.RunAsGroup), "--group-add", strconv.Itoa(user.FSGroup))
 
@@ -94,43 +93,11 @@ func (n *node) runArguments(p pod, c container) []string {
 		args = append(args, n.accountArguments(p)...)
 	}
 
-	command := slices.Concat(c.Command, c.Args)
-	if c.Command == nil {
-		command = []string{"sh", "/usr/local/bin/entrypoint.sh", "serve"}
+	if c.Command != nil {
+		args = append(args, "--entrypoint", c.Command[0], c.Image)
+		return slices.Concat(args, c.Command[1:], c.Args)
 	}
-	return slices.Concat(args, n.imageArguments(p, c), command)
-}
-
-// imageArguments stand in for the image, which takes minutes to build. The root file system has
-// this machine's /usr, the program, and the entry point and variables of the Containerfile.
-func (n *node) imageArguments(p pod, c container) []string {
-	root := n.directory(p.Metadata.UID + "-root-" + c.Name)
-	for _, name := range []string{"bin", "sbin", "lib", "lib64"} {
-		check(n.t, os.Symlink("usr/"+name, filepath.Join(root, name)))
-	}
-	check(n.t, os.Mkdir(filepath.Join(root, "etc"), 0o755))
-	write(n.t, root, "etc/passwd", "volant:x:10001:10001::/var/lib/volant:/bin/sh\n")
-	write(n.t, root, "etc/group", "volant:x:10001:\n")
-
-	programs := n.directory("programs")
-	write(n.t, programs, "volant", "") // the mount point
-	write(n.t, programs, "entrypoint.sh", read(n.t, "../../scripts/image/entrypoint.sh"))
-	bin, err := harness.Binaries()
-	check(n.t, err)
-	return []string{
-		"--volume=/usr:/usr:ro", "--volume=/etc/alternatives:/etc/alternatives:ro",
-		"--volume=" + programs + ":/usr/local/bin:ro", "--volume=" + bin + "/volant:/usr/local/bin/volant:ro",
-		"--env=HOME=/var/lib/volant", "--env=VOLANT_STATE_DIR=/var/lib/volant/server", "--env=USER=volant", "--env=LANG=C.UTF-8",
-		"--workdir=" + workDir(c), "--rootfs", root,
-	}
-}
-
-// workDir is that of the image, unless the container has no volume there.
-func workDir(c container) string {
-	if c.VolumeMounts == nil {
-		return "/"
-	}
-	return "/var/lib/volant"
+	return slices.Concat(args, []string{c.Image}, c.Args)
 }
 
 // accountArguments give a container the access of its service account to the API server.

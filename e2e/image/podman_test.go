@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -29,12 +28,7 @@ func loadImage(t *testing.T) *podman {
 	t.Helper()
 	p := &podman{t: t, archive: *archive, options: podmantest.Store(t)}
 	if p.archive == "" {
-		bin, err := harness.Binaries()
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.archive = filepath.Join(t.TempDir(), "volant.oci.tar")
-		harness.Must(t, nil, filepath.Join(harness.Root(t), "scripts/image/build.sh"), filepath.Join(bin, "volant"), "test", p.archive)
+		p.archive = harness.BuildImage(t)
 	}
 	p.must("pull", "docker-archive:"+p.archive)
 	return p
