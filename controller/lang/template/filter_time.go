@@ -2,12 +2,15 @@ package template
 
 import (
 	"math"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"volant/controller/compat"
 	"volant/controller/lang/jinja"
+	"volant/internal/locale"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
@@ -81,7 +84,7 @@ func argName(v any) string {
 	return lazyName(v)
 }
 
-// parsers are the patterns of strptime's directives.
+// parsers are the patterns of strptime's directives that are the same in all locales.
 var parsers = map[byte]string{
 	'd': `3[0-1]|[1-2]\d|0[1-9]|[1-9]| [1-9]`,
 	'f': `[0-9]{1,6}`,
@@ -100,11 +103,6 @@ var parsers = map[byte]string{
 	'y': `\d\d`,
 	'Y': `\d\d\d\d`,
 	'z': `[+-]\d\d:?[0-5]\d(?::?[0-5]\d(?:\.\d{1,6})?)?|(?-i:Z)`,
-	'A': `monday|tuesday|wednesday|thursday|friday|saturday|sunday`,
-	'a': `mon|tue|wed|thu|fri|sat|sun`,
-	'B': `january|february|march|april|may|june|july|august|september|october|november|december`,
-	'b': `jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec`,
-	'p': `am|pm`,
 	'Z': `utc|gmt`,
 	'%': `%`,
 }
@@ -121,9 +119,43 @@ func toDatetime(_ *jinja.Context, a []any) (any, error) {
 	return strptime(in, layout)
 }
 
-// strptime is Python's datetime.strptime in the C locale.
+// localeNames returns the names that strptime's directives match, with the days from Monday.
+func localeNames() map[byte][]string {
+	l := locale.CurrentTime()
+	fromMonday := func(days []string) []string { return slices.Concat(days[1:], days[:1]) }
+	return map[byte][]string{'A': fromMonday(l.Days), 'a': fromMonday(l.ShortDays), 'B': l.Months, 'b': l.ShortMonths, 'p': l.Halves}
+}
+
+// parserOf returns the pattern of a directive of strptime.
+func parserOf(directive byte) (string, bool) {
+	if pattern, ok := parsers[directive]; ok {
+		return pattern, true
+	}
+	names := slices.Clone(localeNames()[directive])
+	// The longest name comes first, or one that begins another would match in its place.
+	slices.SortStableFunc(names, func(a, b string) int { return len(b) - len(a) })
+	for i, name := range names {
+		names[i] = regexp.QuoteMeta(name)
+	}
+	return strings.Join(names, "|"), names != nil
+}
+
+// expandLocaleFormats replaces %c, %x and %X by the locale's formats, in directives that strptime has.
+func expandLocaleFormats(layout string) string {
+	if !strings.Contains(layout, "%c") && !strings.Contains(layout, "%x") && !strings.Contains(layout, "%X") {
+		return layout
+	}
+	formats := locale.CurrentTime().Formats
+	whole := strings.NewReplacer("%r", formats['r'], "%x", formats['x'], "%X", formats['X'])
+	parts := strings.NewReplacer("%T", "%H:%M:%S", "%R", "%H:%M", "%D", "%m/%d/%y", "%F", "%Y-%m-%d",
+		"%e", "%d", "%k", "%H", "%l", "%I", "%P", "%p", "%h", "%b", "%-e", "%d", "%-", "%", "%_", "%")
+	format := func(directive byte) string { return parts.Replace(whole.Replace(formats[directive])) }
+	return strings.NewReplacer("%%", "%%", "%c", format('c'), "%x", format('x'), "%X", format('X')).Replace(layout)
+}
+
+// strptime is Python's datetime.strptime.
 func strptime(in, layout string) (any, error) {
-	expanded := strings.NewReplacer("%c", "%a %b %d %H:%M:%S %Y", "%x", "%m/%d/%y", "%X", "%H:%M:%S").Replace(layout)
+	expanded := expandLocaleFormats(layout)
 	var pat strings.Builder
 	seen := map[byte]bool{}
 	for i := 0; i < len(expanded); i++ {
@@ -134,7 +166,7 @@ func strptime(in, layout string) (any, error) {
 			if i >= len(expanded) {
 				return nil, value.ValueErrorf("stray %%%% in format '%s'", layout)
 			}
-			p, ok := parsers[expanded[i]]
+			p, ok := parserOf(expanded[i])
 			if !ok {
 				return nil, value.ValueErrorf("'%c' is a bad directive in format '%s'", expanded[i], layout)
 			}
@@ -191,17 +223,12 @@ func assemble(re *pyregexp.Regexp, m *pyregexp.Match) (any, error) {
 		n, _ := strconv.Atoi(strings.TrimSpace(s))
 		return n
 	}
-	name := func(d byte, list string) int {
+	name := func(d byte) int {
 		s, ok := get(d)
 		if !ok {
 			return -1
 		}
-		for i, n := range strings.Split(list, "|") {
-			if strings.EqualFold(n, s) {
-				return i
-			}
-		}
-		return -1
+		return slices.IndexFunc(localeNames()[d], func(n string) bool { return strings.EqualFold(n, s) })
 	}
 	year := num('Y', 1900)
 	if _, ok := get('Y'); !ok {
@@ -213,16 +240,16 @@ func assemble(re *pyregexp.Regexp, m *pyregexp.Match) (any, error) {
 		}
 	}
 	month, day := num('m', 1), num('d', 1)
-	if i := name('B', parsers['B']); i >= 0 {
+	if i := name('B'); i >= 0 {
 		month = i + 1
 	}
-	if i := name('b', parsers['b']); i >= 0 {
+	if i := name('b'); i >= 0 {
 		month = i + 1
 	}
 	hour := num('H', 0)
 	if _, ok := get('I'); ok {
 		hour = num('I', 12) % 12
-		if p, _ := get('p'); strings.EqualFold(p, "pm") {
+		if name('p') == 1 {
 			hour += 12
 		}
 	}
@@ -240,8 +267,8 @@ func assemble(re *pyregexp.Regexp, m *pyregexp.Match) (any, error) {
 			month, day = int(d.Month()), d.Day()
 		}
 	}
-	weekday := max(name('A', parsers['A']), name('a', parsers['a']), num('u', 0)-1, (num('w', -7)+6)%7) // from Monday, or -1
-	for shift, letter := range []byte("WU") {                                                           // weeks that begin on Monday, and on Sunday
+	weekday := max(name('A'), name('a'), num('u', 0)-1, (num('w', -7)+6)%7) // from Monday, or -1
+	for shift, letter := range []byte("WU") {                               // weeks that begin on Monday, and on Sunday
 		if week := num(letter, -1); week >= 0 && weekday >= 0 && num('j', 0) == 0 {
 			first := (int(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).Weekday()) + 6 + shift) % 7
 			days := (weekday+shift)%7 - first

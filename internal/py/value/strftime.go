@@ -5,8 +5,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"volant/internal/lazyregexp"
+	"volant/internal/locale"
 )
 
 // DatetimeStrftime is the strftime method of a Python datetime.
@@ -17,13 +19,18 @@ func DatetimeStrftime(layout string, t time.Time) string {
 	}
 	micros := fmt.Sprintf("%06d", t.Nanosecond()/1000)
 	epoch := strconv.FormatInt(WithZone(t, time.Local).Unix(), 10) // the C library reads the fields as local time
+	// Python fills in %Z itself, so the C library has no zone for a %Z inside the locale's formats.
+	formats := func(c byte) string { return strings.ReplaceAll(locale.CurrentTime().Formats[c], "%Z", "") }
+	if strings.Contains(layout, "%c") || strings.Contains(layout, "%X") || strings.Contains(layout, "%r") {
+		layout = strings.NewReplacer("%%", "%%", "%c", formats('c'), "%X", formats('X'), "%r", formats('r')).Replace(layout)
+	}
 	return Strftime(strings.NewReplacer("%%", "%%", "%f", micros, "%s", epoch).Replace(layout), t, zone)
 }
 
 // conversion matches a directive with its flag and width.
 var conversion = lazyregexp.New(`%([-_0^#]?)(\d{0,3})[EO]?(.)`)
 
-// Strftime is C's strftime in the C locale; zone is what %Z gives.
+// Strftime is C's strftime in the locale of the process; zone is what %Z gives.
 func Strftime(layout string, t time.Time, zone string) string {
 	return conversion.ReplaceAllStringFunc(layout, func(written string) string {
 		m := conversion.FindStringSubmatch(written)
@@ -45,7 +52,7 @@ func Strftime(layout string, t time.Time, zone string) string {
 		if m[1] == "^" || m[1] == "#" {
 			s = strings.ToUpper(s)
 		}
-		return strings.Repeat(pad, max(0, width-len(s))) + s
+		return strings.Repeat(pad, max(0, width-utf8.RuneCountInString(s))) + s
 	})
 }
 
@@ -56,20 +63,20 @@ func directive(c byte, t time.Time, zone string) (string, bool) {
 	wday, yday := int(t.Weekday()), t.YearDay()-1
 	switch c {
 	case 'a':
-		return t.Format("Mon"), true
+		return locale.CurrentTime().ShortDays[wday], true
 	case 'A':
-		return t.Format("Monday"), true
+		return locale.CurrentTime().Days[wday], true
 	case 'b', 'h':
-		return t.Format("Jan"), true
+		return locale.CurrentTime().ShortMonths[t.Month()-1], true
 	case 'B':
-		return t.Format("January"), true
-	case 'c':
-		return t.Format("Mon Jan _2 15:04:05 2006"), true
+		return locale.CurrentTime().Months[t.Month()-1], true
+	case 'c', 'x', 'X', 'r':
+		return Strftime(locale.CurrentTime().Formats[c], t, zone), true
 	case 'C':
 		return two(t.Year() / 100), true
 	case 'd':
 		return two(t.Day()), true
-	case 'D', 'x':
+	case 'D':
 		return t.Format("01/02/06"), true
 	case 'e':
 		return fmt.Sprintf("%2d", t.Day()), true
@@ -96,11 +103,9 @@ func directive(c byte, t time.Time, zone string) (string, bool) {
 	case 'n':
 		return "\n", true
 	case 'p':
-		return t.Format("PM"), true
+		return locale.CurrentTime().Halves[t.Hour()/12], true
 	case 'P':
-		return t.Format("pm"), true
-	case 'r':
-		return t.Format("03:04:05 PM"), true
+		return strings.ToLower(locale.CurrentTime().Halves[t.Hour()/12]), true
 	case 'R':
 		return t.Format("15:04"), true
 	case 's':
@@ -109,7 +114,7 @@ func directive(c byte, t time.Time, zone string) (string, bool) {
 		return two(t.Second()), true
 	case 't':
 		return "\t", true
-	case 'T', 'X':
+	case 'T':
 		return t.Format("15:04:05"), true
 	case 'u':
 		return strconv.Itoa((wday+6)%7 + 1), true
