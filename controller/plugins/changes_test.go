@@ -34,6 +34,7 @@ func TestChangedArgumentsKeepTheirOrigin(t *testing.T) {
 		{"{{ v }}{% set _ = v | push(host) %}", "[1, '{{ 6 * 7 }}']", true},
 		{"{{ v }}{% set _ = v.append(host) %}", "[1, '{{ 6 * 7 }}']", true},
 		{"{% set l = lookup('vars', 'v') %}{% set _ = l.append(2), l | push(3) %}{{ l }}", "[1, 2, 3]", false},
+		{"{% set name, all = 'push', [v] %}{% set _ = all | map(name, 2) | list %}{{ all }}", "[[1, 2]]", false},
 		{"{{ v | push_object }}{{ v }}", "the plugin changed an argument in place", false},
 	} {
 		v, marked, err := e.Scope(t.Context(), all, template.ScopeOptions{}).Render(value.NewTemplate(c.text, value.Pos{}))

@@ -53,17 +53,20 @@ func callsChanger(table Table, x expr) bool {
 	case *testExpr:
 		return changes(lookupTest(table, x.name))
 	case *filterExpr:
-		var name string
-		find := lookupTest
+		position, find := -1, lookupTest // of the argument that names another plugin
 		switch strings.TrimPrefix(x.name, builtinPrefix) {
 		case "map":
-			name, find = textArgument(x.pos, 0), lookupFilter
+			position, find = 0, lookupFilter
 		case "select", "reject":
-			name = textArgument(x.pos, 0)
+			position = 0
 		case "selectattr", "rejectattr":
-			name = textArgument(x.pos, 1)
+			position = 1
 		}
-		return changes(lookupFilter(table, x.name)) || (name != "" && changes(find(table, name)))
+		if position < 0 || position >= len(x.pos) {
+			return changes(lookupFilter(table, x.name))
+		}
+		name := constantText(x.pos[position]) // a computed name could be that of any plugin
+		return name == "" || changes(lookupFilter(table, x.name)) || changes(find(table, name))
 	case *callExpr:
 		fn, isName := x.fn.(*nameExpr)
 		lookups, ok := table.(LookupTable)
