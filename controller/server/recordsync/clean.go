@@ -14,9 +14,9 @@ import (
 )
 
 // Remove removes the record of a run that has ended, from the database and from all servers.
-// also is run in the same transaction.
+// also is run in the same transaction, which has locked the index.
 func (a *Archive) Remove(ctx context.Context, id string, also func(tx *store.Tx) error) error {
-	err := a.db.Update(ctx, func(tx *store.Tx) error {
+	err := a.db.UpdateIndex(ctx, func(tx *store.Tx) error {
 		e, err := tx.LockRecord(ctx, id)
 		if err != nil {
 			return err

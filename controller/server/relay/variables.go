@@ -145,7 +145,7 @@ type HostChange func(*model.EnrolledHost) error
 // Configure changes the groups and variables of some hosts. It changes all of them or none.
 func (h *Hosts) Configure(ctx context.Context, names []string, change HostChange) error {
 	defer h.Changed()
-	return h.DB.Update(ctx, func(tx *store.Tx) error {
+	return h.DB.UpdateEnrolled(ctx, func(tx *store.Tx) error {
 		var changed []string
 		for _, name := range sorted(names) {
 			stored, err := configure(ctx, tx, name, change)

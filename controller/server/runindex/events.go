@@ -80,7 +80,7 @@ func setAfterLast(f *status.Facts, e model.Event) {
 // MarkUndoing notes on some hosts of PROJECT/JOB that an undo has started. Its results are indexed
 // only when it has ended on all of them.
 func MarkUndoing(ctx context.Context, tx *store.Tx, job string, hosts []string, now time.Time) error {
-	id, err := tx.JobID(ctx, job)
+	id, err := tx.LockJob(ctx, job)
 	if err != nil {
 		return err
 	}
@@ -92,6 +92,9 @@ func MarkUndoing(ctx context.Context, tx *store.Tx, job string, hosts []string, 
 func MarkConfigured(ctx context.Context, tx *store.Tx, hosts []string, now time.Time) error {
 	if len(hosts) == 0 {
 		return nil
+	}
+	if err := tx.LockIndex(ctx); err != nil {
+		return err
 	}
 	jobs, err := tx.ServerJobsWithInventory(ctx, datadir.Enrolled)
 	if err != nil {
@@ -108,6 +111,9 @@ func MarkConfigured(ctx context.Context, tx *store.Tx, hosts []string, now time.
 
 // MarkRestored notes a restore of the database at a time on all hosts of the server's jobs.
 func MarkRestored(ctx context.Context, tx *store.Tx, at time.Time) error {
+	if err := tx.LockIndex(ctx); err != nil {
+		return err
+	}
 	jobs, err := tx.IndexedJobs(ctx, 0)
 	if err != nil {
 		return err

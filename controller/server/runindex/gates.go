@@ -77,7 +77,7 @@ func (x *indexer) history(ctx context.Context) (revision.History, error) {
 
 // FailGate notes a failed gate on the hosts of its new hold.
 func FailGate(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time) error {
-	job, err := tx.JobID(ctx, h.FullName())
+	job, err := tx.LockJob(ctx, h.FullName())
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func FailGate(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time) er
 
 // PassGate reverses FailGate, because the gate has passed or was skipped.
 func PassGate(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time) error {
-	job, err := tx.JobID(ctx, h.FullName())
+	job, err := tx.LockJob(ctx, h.FullName())
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func syncRevision(history revision.History) func(string, *status.Facts) {
 // MarkRejected is SyncRevisions in the transaction that rejects a revision.
 func MarkRejected(ctx context.Context, tx *store.Tx, project, job string, now time.Time) error {
 	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
-	id, idErr := tx.JobID(ctx, project+"/"+job)
+	id, idErr := tx.LockJob(ctx, project+"/"+job)
 	results, resultsErr := tx.HostResults(ctx, id)
 	history, _, err := new(revisionCache).read(ctx, tx.Reader, project, job, revisionScope{})
 	if err := errors.Join(idErr, resultsErr, err); err != nil {

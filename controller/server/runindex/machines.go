@@ -89,7 +89,7 @@ func (x *indexer) saveMachines(ctx context.Context) error {
 // NoteLostAgents tells the other jobs on some machines that the watch of PROJECT/JOB has found
 // their resident agents missing or reinstalled. lost has the time by host.
 func NoteLostAgents(ctx context.Context, tx *store.Tx, job string, lost map[string]time.Time, now time.Time) error {
-	id, idErr := tx.JobID(ctx, job)
+	id, idErr := tx.LockJob(ctx, job)
 	results, err := tx.HostResults(ctx, id)
 	if err := errors.Join(idErr, err); err != nil {
 		return err

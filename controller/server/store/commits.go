@@ -130,9 +130,32 @@ func markingChanges(ctx context.Context, do func(*Tx) error) func(*Tx) error {
 	}
 }
 
-// commit commits the transaction, with a row in commits if its loss would count.
+// atCommit has do called just before the commit, while no other transaction can do the same. What
+// only such functions write is therefore in the order of the commits, and needs no other lock.
+// All writers wait for do, so it must be short.
+func (tx *Tx) atCommit(do func(context.Context) error) {
+	tx.beforeCommit = append(tx.beforeCommit, do)
+}
+
+// finish takes the commit lock, and calls the functions of atCommit.
+func (tx *Tx) finish(ctx context.Context) error {
+	if err := tx.lock(ctx, commitLock); err != nil {
+		return err
+	}
+	tx.unchecked = true
+	for _, do := range tx.beforeCommit {
+		if err := do(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// commit commits the transaction, with a row in commits if its loss would count. The commit lock
+// keeps those rows in order. Otherwise a standby could have a server's mark, and lack one of its
+// later commits that has a lower ID.
 func (tx *Tx) commit(ctx context.Context) error {
-	if (!tx.changed && !tx.audited) || tx.db.version < firstCommitsVersion {
+	if (!tx.changed && !tx.audited && len(tx.beforeCommit) == 0) || tx.db.version < firstCommitsVersion {
 		return tx.sql.Commit()
 	}
 
@@ -143,6 +166,9 @@ func (tx *Tx) commit(ctx context.Context) error {
 	}
 	if lost && !tx.notesRestore {
 		return ErrWentBack
+	}
+	if err := tx.finish(ctx); err != nil {
+		return err
 	}
 
 	next := model.DatabaseMark{At: time.UnixMilli(time.Now().UnixMilli())}

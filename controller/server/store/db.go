@@ -14,13 +14,16 @@ var ErrUnavailable = errors.New("the database is unavailable")
 // DB is an open database.
 type DB struct {
 	Reader
-	write, read *sql.DB   // write has one connection
-	path        string    // of SQLite
-	pg          *postgres // nil with SQLite
-	version     int64     // of the schema when it was opened
-	topics      topics
-	health      health
-	marker      marker
+	read *sql.DB
+	// Each of these has one connection. With SQLite, they are the same pool.
+	write, enrolling, indexing *sql.DB
+
+	path    string    // of SQLite
+	pg      *postgres // nil with SQLite
+	version int64     // of the schema when it was opened
+	topics  topics
+	health  health
+	marker  marker
 }
 
 // Close closes the database.
@@ -28,7 +31,7 @@ func (d *DB) Close() error {
 	d.health.stop()
 	var err error
 	if d.pg != nil {
-		err = d.pg.close()
+		err = errors.Join(d.pg.close(), d.enrolling.Close(), d.indexing.Close())
 	}
 	return errors.Join(err, d.read.Close(), d.write.Close())
 }

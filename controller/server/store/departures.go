@@ -78,6 +78,9 @@ func (tx *Tx) RetireHost(ctx context.Context, name string, now time.Time) error 
 }
 
 func (tx *Tx) addDeparture(ctx context.Context, name string, now, until time.Time) error {
+	if err := tx.LockEnrolled(ctx); err != nil {
+		return err
+	}
 	err := tx.execute(ctx, `INSERT INTO status_changes (at, run, job, previous, state, members)
 		SELECT CAST($1 AS BIGINT), h.run, h.job, h.state, '', CAST(h.host AS TEXT)`+hostJobsWithInventories+`
 		WHERE h.host = (SELECT id FROM hosts WHERE name = $2) AND `+countedResult, now.UnixMilli(), name)

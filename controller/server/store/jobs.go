@@ -33,6 +33,14 @@ func (r Reader) JobNames(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT name FROM jobs ORDER BY name")
 }
 
+// LockJob is LockIndex followed by JobID. In the other order, it could miss the job's first run.
+func (tx *Tx) LockJob(ctx context.Context, name string) (int64, error) {
+	if err := tx.LockIndex(ctx); err != nil {
+		return 0, err
+	}
+	return tx.JobID(ctx, name)
+}
+
 // SaveJobRun records a run of a job, unless the job has a later one or the run checks an applied revision.
 // It returns the job's id.
 func (tx *Tx) SaveJobRun(ctx context.Context, r *IndexedRun) (int64, error) {

@@ -35,7 +35,7 @@ const trigramIndex = `DO $$ BEGIN CREATE EXTENSION IF NOT EXISTS pg_trgm; CREATE
 
 const (
 	// migrationLock is the advisory lock of the server that migrates or registers.
-	migrationLock    = writeLock + 1
+	migrationLock    = 0x766f6c62
 	migrationTimeout = 10 * time.Minute
 )
 

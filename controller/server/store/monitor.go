@@ -86,11 +86,14 @@ func (d *DB) receive(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// endStalledWriter ends the session that holds the write lock and waits for its client in
-// the middle of a statement. idle_in_transaction_session_timeout does not cover that case.
-const endStalledWriter = `SELECT pg_terminate_backend(a.pid) FROM pg_locks l JOIN pg_stat_activity a ON a.pid = l.pid
-	WHERE l.locktype = 'advisory' AND l.classid = 0 AND l.objid = $1 AND l.granted AND a.datname = current_database() AND a.usename = current_user
-	AND a.wait_event_type = 'Client' AND a.state_change < clock_timestamp() - make_interval(secs => $2)`
+// endStalledWriter ends the sessions that hold one of the locks from $1 to $2, block another
+// session, and wait for their client in the middle of a statement.
+// idle_in_transaction_session_timeout does not cover that case.
+const endStalledWriter = `SELECT pg_terminate_backend(a.pid) FROM pg_stat_activity a
+	WHERE a.datname = current_database() AND a.usename = current_user
+	AND a.wait_event_type = 'Client' AND a.state_change < clock_timestamp() - make_interval(secs => $3)
+	AND a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = 0 AND objid BETWEEN $1 AND $2 AND granted)
+	AND a.pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM pg_locks WHERE NOT granted)`
 
 // turnedReadOnly also reads the settings of the role and the database, because open sessions ignore
 // a change of those, and would continue to write to a primary that was fenced off with them.
@@ -106,8 +109,9 @@ const turnedReadOnly = `SELECT current_setting('transaction_read_only')::boolean
 func (p *postgres) ping(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	if p.waiting.Load() {
-		_, _ = conn.Exec(ctx, endStalledWriter, uint32(writeLock), idleTimeout.Seconds()) // the ping finds a broken connection
+	if p.writing.Load() > 0 {
+		first, last := uint32(mainLock.key()), uint32(commitLock.key())
+		_, _ = conn.Exec(ctx, endStalledWriter, first, last, idleTimeout.Seconds()) // the ping finds a broken connection
 	}
 	readOnly, err := queryText(ctx, conn.PgConn(), turnedReadOnly)
 	if err == nil && readOnly == "t" {

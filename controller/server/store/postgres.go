@@ -25,9 +25,6 @@ const (
 
 	postgresReaders = 8
 	unlockedWriters = 4
-
-	// writeLock is the advisory lock of Update.
-	writeLock = 0x766f6c61
 )
 
 // postgres is what only this engine needs.
@@ -37,7 +34,7 @@ type postgres struct {
 	unlocked *sql.DB
 	sockets  sockets
 	outage   atomic.Pointer[outage] // nil: it answers
-	waiting  atomic.Bool            // Update waits for its lock
+	writing  atomic.Int32           // the transactions in progress
 	stop     context.CancelFunc
 	running  panics.Group
 }
@@ -60,8 +57,9 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", databaseName(p.primary.Load()), err), conn.Close(ctx))
 	}
 	p.unlocked = p.pool(unlockedWriters, "")
-	// With one connection, a frozen server is in the queue for the write lock only once.
-	d := &DB{pg: p, version: version, write: p.pool(1, ""), read: p.pool(postgresReaders, readOnlySettings)}
+	d := &DB{pg: p, version: version, read: p.pool(postgresReaders, readOnlySettings)}
+	// With one connection each, a frozen server has no further transactions in the queue for a lock.
+	d.write, d.enrolling, d.indexing = p.pool(1, ""), p.pool(1, ""), p.pool(1, "")
 	d.Reader = Reader{restricting{d.read, ""}, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
@@ -83,14 +81,6 @@ func (p *postgres) pool(size int, settings string) *sql.DB {
 // database.
 func (p *postgres) unbounded() *sql.DB {
 	return sql.OpenDB(connector{pg: p})
-}
-
-// lock waits until tx is the only writer.
-func (p *postgres) lock(ctx context.Context, tx *sql.Tx) error {
-	p.waiting.Store(true)
-	defer p.waiting.Store(false)
-	_, err := tx.ExecContext(ctx, "SELECT pg_advisory_xact_lock($1)", writeLock)
-	return err
 }
 
 func (p *postgres) close() error {

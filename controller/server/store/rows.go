@@ -56,6 +56,9 @@ func (tx *Tx) execute(ctx context.Context, statement string, args ...any) error 
 
 // modifies runs a statement and reports whether it affected a row.
 func (tx *Tx) modifies(ctx context.Context, statement string, args ...any) (bool, error) {
+	if err := tx.lockFor(ctx, statement); err != nil {
+		return false, err
+	}
 	result, err := tx.sql.ExecContext(ctx, statement, args...)
 	if err != nil {
 		return false, fmt.Errorf("writing to the database: %w", err)

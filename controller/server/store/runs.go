@@ -229,6 +229,9 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 // MarkRunCanceled gives an interrupted run the state canceled if its request was canceled, and
 // either has ended. The record does not tell who has sent the interrupt.
 func (tx *Tx) MarkRunCanceled(ctx context.Context, id string) error {
+	if id == "" { // the queue need not wait for the index
+		return nil
+	}
 	return tx.execute(ctx, `UPDATE runs SET state = $1 WHERE id = $2 AND state = $3
 		AND EXISTS (SELECT 1 FROM requests q WHERE q.id = runs.request AND q.run = runs.id AND q.cause = $4 AND (q.state = $5 OR runs.ended > 0))`,
 		string(record.StateCancelled), id, string(record.StateInterrupted), string(model.CauseCanceled), string(model.RequestFinished))

@@ -48,6 +48,7 @@ func openAt(ctx context.Context, path string, version int64) (*DB, error) {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
 	d.write.SetMaxOpenConns(1)
+	d.enrolling, d.indexing = d.write, d.write
 	if d.read, err = openFile(path, "?"+readerOptions); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}

@@ -64,8 +64,11 @@ const factsBatch = 2000
 // ChangeFacts calls change with the facts of each host, and stores them with the status that
 // follows. It records the changes of statuses. change may be nil, and must not use tx.
 func (tx *Tx) ChangeFacts(ctx context.Context, c FactsChange, change func(host int64, f *status.Facts)) error {
-	if c.Job == 0 {
+	if c.Job == 0 || len(c.Hosts) == 0 {
 		return nil
+	}
+	if err := tx.lockHosts(ctx, c.Hosts...); err != nil {
+		return err
 	}
 
 	changes := map[StatusChange][]int{}
@@ -247,6 +250,12 @@ func (tx *Tx) AdvanceSettledHosts(ctx context.Context, r *IndexedRun, v status.V
 
 // ChangeFactsOf is ChangeFacts for those of some named hosts that are a job's own.
 func (tx *Tx) ChangeFactsOf(ctx context.Context, job int64, hosts []string, now time.Time, change func(host string, f *status.Facts)) error {
+	if len(hosts) == 0 {
+		return nil
+	}
+	if err := tx.lockHosts(ctx); err != nil { // first, because a run may be adding these hosts
+		return err
+	}
 	names, err := tx.HostIDs(ctx, hosts)
 	if err != nil {
 		return err
@@ -280,6 +289,9 @@ func (tx *Tx) EndEvents(ctx context.Context, job int64, hosts []string, now time
 
 // RebuildStatuses derives the statuses of all hosts in a job from their facts.
 func (tx *Tx) RebuildStatuses(ctx context.Context, job int64, now time.Time) error {
+	if err := tx.LockIndex(ctx); err != nil {
+		return err
+	}
 	hosts, err := selectAll(ctx, tx.Reader, scanValue[int64], "SELECT host FROM host_jobs WHERE job = $1", job)
 	if err != nil {
 		return err
@@ -290,7 +302,7 @@ func (tx *Tx) RebuildStatuses(ctx context.Context, job int64, now time.Time) err
 // refreshDesired updates the statuses of the hosts whose state of convergence has changed.
 func (tx *Tx) refreshDesired(ctx context.Context) error {
 	for name, hosts := range tx.redesired {
-		job, err := tx.JobID(ctx, name)
+		job, err := tx.LockJob(ctx, name)
 		if err == nil && job != 0 {
 			err = tx.ChangeFactsOf(ctx, job, hosts, time.Now(), func(string, *status.Facts) {})
 		}

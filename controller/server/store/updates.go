@@ -193,6 +193,9 @@ func (tx *Tx) AddPackageUpdate(ctx context.Context, u record.Update) (uint32, er
 // DeleteUnusedPackageUpdates removes the updates that no host lacks. It keeps the last one, so that
 // SQLite does not give a new update the ID of one that a reader still refers to.
 func (tx *Tx) DeleteUnusedPackageUpdates(ctx context.Context) error {
+	if err := tx.LockIndex(ctx); err != nil {
+		return err
+	}
 	ids, err := selectAll(ctx, tx.Reader, scanValue[int64], "SELECT id FROM package_updates ORDER BY id")
 	if err != nil || len(ids) == 0 {
 		return err
