@@ -26,8 +26,11 @@ func TestHostGetsNoNameThatMeansSomethingElse(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := s.DB.Update(t.Context(), func(tx *store.Tx) error {
-		id, err := tx.EnsureHost(t.Context(), "Ran", time.Now())
-		return errors.Join(err, tx.ReplaceInventory(t.Context(), "i", "d", []int64{id}, []store.Membership{{Group: "Webs", Host: id}}))
+		ids, err := tx.EnsureHosts(t.Context(), []string{"Ran"}, time.Now())
+		if err != nil {
+			return err
+		}
+		return tx.ReplaceInventory(t.Context(), "i", "d", ids, []store.Membership{{Group: "Webs", Host: ids[0]}})
 	})
 	if err != nil {
 		t.Fatal(err)

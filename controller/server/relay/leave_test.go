@@ -153,11 +153,12 @@ func TestAgentOfARunLeavesUnderItsInventoryName(t *testing.T) {
 func TestHostThatHasLeftIsDepartedUntilItReturns(t *testing.T) {
 	s := newSite(t)
 	s.wantName(1, s.link(model.Enrollment{}), "web", "web")
-	var id int64
+	var ids []int64
 	s.must(s.DB.Update(t.Context(), func(tx *store.Tx) (err error) {
-		id, err = tx.EnsureHost(t.Context(), "web", time.Now())
+		ids, err = tx.EnsureHosts(t.Context(), []string{"web"}, time.Now())
 		return err
 	}))
+	id := ids[0]
 	s.leaves(1)
 	if departed, err := s.DB.DepartedHosts(t.Context(), "web"); !departed[id] {
 		t.Errorf("expected the host to have departed, got %v, %v", departed, err)

@@ -12,7 +12,7 @@ import (
 
 // confirmedHosts returns the hosts of a job with a changed input that awaits a handler, if a user
 // has acknowledged that finding until a time.
-func confirmedHosts(ctx context.Context, db store.Reader, job string, until time.Time) (map[string]bool, error) {
+func confirmedHosts(ctx context.Context, db store.Reader, job string, until time.Time, among store.Among) (map[string]bool, error) {
 	marks, err := db.Marks(ctx, until)
 	marks = slices.DeleteFunc(marks, func(m model.Mark) bool {
 		isSilence := !m.Until.IsZero()
@@ -22,7 +22,7 @@ func confirmedHosts(ctx context.Context, db store.Reader, job string, until time
 		return nil, err
 	}
 	id, idErr := db.JobID(ctx, job)
-	results, err := db.HostResults(ctx, id)
+	results, err := db.HostResultsAmong(ctx, id, among)
 
 	confirmed := map[string]bool{}
 	for _, m := range marks {
@@ -39,7 +39,7 @@ func confirmedHosts(ctx context.Context, db store.Reader, job string, until time
 
 // ConfirmedVariables returns the sorted names for jobenv.ConfirmedVariables.
 func (h *History) ConfirmedVariables(ctx context.Context, project, job string, now time.Time) (names []string, _ error) {
-	hosts, err := confirmedHosts(ctx, h.db.Reader, project+"/"+job, now)
+	hosts, err := confirmedHosts(ctx, h.db.Reader, project+"/"+job, now, nil)
 	if len(hosts) == 0 {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ func (h *History) add(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r, extra) }); err != nil {
+	if err := h.writeHosts(ctx, scopeOf(r), func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r, extra) }); err != nil {
 		return err
 	}
 	if h.projects.Facts != nil {
@@ -213,14 +213,19 @@ var outcomes = map[record.State]byte{
 }
 
 // hostIDs returns the ids of hosts, and adds those that are new.
-func (x *indexer) hostIDs(ctx context.Context, names []string) (ids []int64, err error) {
-	for _, name := range names {
-		if x.hosts[name] == 0 {
-			if x.hosts[name], err = x.tx.EnsureHost(ctx, keyOf(name), x.run.Started); err != nil {
-				return nil, err
-			}
-		}
-		ids = append(ids, x.hosts[name])
+func (x *indexer) hostIDs(ctx context.Context, names []string) ([]int64, error) {
+	unknown := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return x.hosts[name] != 0 })
+	found, err := x.tx.EnsureHosts(ctx, keysOf(unknown), x.run.Started)
+	if err != nil {
+		return nil, err
+	}
+	for i, name := range unknown {
+		x.hosts[name] = found[i]
+	}
+
+	ids := make([]int64, len(names))
+	for i, name := range names {
+		ids[i] = x.hosts[name]
 	}
 	return ids, nil
 }
@@ -250,14 +255,21 @@ func (x *indexer) saveInventory(ctx context.Context) error {
 	if stored, err := x.tx.InventoryDigest(ctx, id, x.run.Owner); stored == digest || err != nil {
 		return err
 	}
-	hosts, err := x.hostIDs(ctx, inventory.Hosts)
+	if err := x.tx.LockIndex(ctx); err != nil {
+		return err
+	}
+	hosts, err := x.tx.EnsureHosts(ctx, keysOf(inventory.Hosts), x.run.Started)
 	if err != nil {
 		return err
+	}
+	ids := make(map[string]int64, len(hosts))
+	for i, name := range inventory.Hosts {
+		ids[name] = hosts[i]
 	}
 	var members []store.Membership
 	for _, group := range slices.DeleteFunc(groups, func(g string) bool { return g == "ungrouped" }) {
 		for _, host := range inventory.Members(group) {
-			members = append(members, store.Membership{Group: keyOf(group), Host: x.hosts[host]})
+			members = append(members, store.Membership{Group: keyOf(group), Host: ids[host]})
 		}
 	}
 	if err := x.tx.ReplaceInventory(ctx, id, digest, hosts, members); err != nil {
@@ -300,10 +312,13 @@ func (x *indexer) hostSet(ctx context.Context, recaps []*record.HostRecap) (int6
 		return x.tx.AddHostSet(ctx, digest, ids)
 	}
 	ids, err := x.tx.HostSetMembers(ctx, set)
+	if err != nil {
+		return 0, err
+	}
 	for i := range min(len(ids), len(names)) {
 		x.hosts[names[i]] = ids[i]
 	}
-	return set, err
+	return set, x.tx.LockHosts(ctx, ids...) // another run may have added them after the transaction began
 }
 
 func (x *indexer) saveJob(ctx context.Context) (err error) {

@@ -32,7 +32,7 @@ func (x *indexer) noteDelegates(ctx context.Context) error {
 		return v != nil && !v.Partial && v.Found != model.HostUnreachable
 	}
 
-	earlier, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonDelegated)
+	earlier, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonDelegated, nil)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (x *indexer) noteDelegates(ctx context.Context) error {
 // keepDelegates keeps the job's delegates through a check. A check of the whole inventory would
 // otherwise drop a balancer as a host that has left the job, while its server is still out.
 func (x *indexer) keepDelegates(ctx context.Context) error {
-	delegates, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonDelegated)
+	delegates, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonDelegated, nil)
 	for _, host := range delegates {
 		x.note(host, x.addDelegate)
 	}

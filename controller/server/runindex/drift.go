@@ -41,7 +41,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	if err != nil {
 		return err
 	}
-	rebuilt, err := x.tx.RebuiltHosts(ctx, x.run.Job)
+	rebuilt, err := x.tx.RebuiltHostsAmong(ctx, x.run.Job, x.among())
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			continue
 		case baseline == nil:
 			if configured == nil {
-				if configured, err = x.tx.HostsConfiguredByOthers(ctx, x.run.JobID); err != nil {
+				if configured, err = x.tx.HostsConfiguredByOthers(ctx, x.run.JobID, x.among()); err != nil {
 					return err
 				}
 			}
@@ -198,7 +198,7 @@ func (x *indexer) driftBefore(ctx context.Context, hosts []string) (func(host in
 	var err error
 	if slices.ContainsFunc(hosts, func(host string) bool { return x.before[x.hosts[host]].Found == model.HostDrifted }) {
 		var rows []store.Finding
-		_, rows, err = resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
+		_, rows, err = resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true, Among: x.among()})
 		for _, row := range rows {
 			previous[key{row.Run, row.Task, row.Message}] = newFindingRow(row)
 		}
@@ -255,7 +255,7 @@ func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []stor
 	for _, host := range hosts {
 		missing[x.hosts[host]] = true
 	}
-	found, sets := map[int64]*store.IndexedRun{}, map[int64][]int64{}
+	found, sets := map[int64]*store.IndexedRun{}, map[int64]map[int]int64{}
 	for before := x.run.ID; err == nil && len(missing) > 0; runs = nil {
 		var applied []store.IndexedRun
 		if applied, err = x.tx.FinishedRunsBefore(ctx, before, x.run.JobID, x.run.Inventory, false, baselineBatch); err != nil {
@@ -269,13 +269,13 @@ func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []stor
 				continue
 			}
 			if sets[run.HostSet] == nil {
-				sets[run.HostSet], err = x.tx.HostSetMembers(ctx, run.HostSet)
+				sets[run.HostSet], err = x.tx.HostSetPlaces(ctx, run.HostSet, x.among())
 			}
 			members := sets[run.HostSet]
+			if len(members) == 0 { // another slice
+				continue
+			}
 			for place, outcome := range run.Outcomes.All {
-				if place >= len(members) {
-					break
-				}
 				leftInSync := outcome == record.OK || (outcome == record.Changed && !run.Check)
 				if leftInSync && missing[members[place]] && !undone.has(members[place], run.ID) {
 					found[members[place]] = run

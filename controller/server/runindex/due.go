@@ -18,6 +18,11 @@ import (
 // for nil. It reads only the records of runs after which no other has succeeded on such a host.
 // The Run of a result is the latest run that has recorded the host's state.
 func (h *History) DueHandlers(ctx context.Context, project, job string, hosts []string, now time.Time) (map[string]*record.Due, error) {
+	return h.dueHandlers(ctx, project, job, hosts, false, now)
+}
+
+// dueHandlers is DueHandlers. With limited, it does not read the rows of other hosts.
+func (h *History) dueHandlers(ctx context.Context, project, job string, hosts []string, limited bool, now time.Time) (map[string]*record.Due, error) {
 	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
 	name := project + "/" + job
 	id, err := h.db.JobID(ctx, name)
@@ -29,10 +34,19 @@ func (h *History) DueHandlers(ctx context.Context, project, job string, hosts []
 		return nil, err
 	}
 
-	history, historyErr := h.Revisions(ctx, project, job)
+	var scope revisionScope
+	if limited {
+		names, err := h.db.HostIDs(ctx, hosts)
+		if len(names) == 0 || err != nil {
+			return nil, err
+		}
+		scope = scopeOfHosts(names)
+	}
+
+	history, historyErr := h.revisionsOf(ctx, project, job, scope)
 	reversals, reversalsErr := h.db.JobReversals(ctx, name)
-	former, formerErr := h.db.FormerHosts(ctx, name)
-	rebuilt, rebuiltErr := h.db.RebuiltHosts(ctx, name)
+	former, formerErr := h.db.FormerHostsAmong(ctx, name, scope.ids)
+	rebuilt, rebuiltErr := h.db.RebuiltHostsAmong(ctx, name, scope.ids)
 	if err := errors.Join(historyErr, reversalsErr, formerErr, rebuiltErr); err != nil {
 		return nil, err
 	}
@@ -41,6 +55,7 @@ func (h *History) DueHandlers(ctx context.Context, project, job string, hosts []
 		reader: newRevisionReader(h.db.Reader, nil, nil, reversals), settled: map[string]bool{},
 		succeeded: map[string]string{}, inheriting: map[int64]bool{}, due: map[string]*record.Due{},
 	}
+	s.reader.scope = scope
 	maps.Copy(s.settled, former)
 	for i := range runs {
 		if err := s.add(ctx, &runs[i]); err != nil {
@@ -122,7 +137,7 @@ func mayHaveDueLines(s *record.Summary) bool {
 
 // hostsOf returns the wanted hosts on which a run may have left something that is still due.
 func (s *dueSearch) hostsOf(ctx context.Context, run *store.IndexedRun) (hosts []string, _ error) {
-	names, err := s.reader.namesOf(ctx, run)
+	names, err := s.reader.namesInScope(ctx, run)
 	if err != nil {
 		return nil, err
 	}

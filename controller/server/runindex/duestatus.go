@@ -56,7 +56,7 @@ func (h *History) stillDue(ctx context.Context, r *record.Report, project, job s
 	if len(hosts) == 0 {
 		return nil, nil
 	}
-	return h.DueHandlers(ctx, project, job, hosts, r.Begun)
+	return h.dueHandlers(ctx, project, job, hosts, isLimited(r), r.Begun)
 }
 
 // maxDueHandlers bounds the names in an event.

@@ -51,7 +51,7 @@ func (h *History) changeFacts(ctx context.Context, job int64, basis map[string]s
 	if len(hosts) == 0 {
 		return nil
 	}
-	return h.write(ctx, func(tx *store.Tx) error {
+	return h.writeHosts(ctx, store.HostScope{Hosts: hosts}, func(tx *store.Tx) error {
 		return tx.ChangeFactsOf(ctx, job, hosts, now, func(host string, f *status.Facts) {
 			if was := basis[host].Facts; f.Last.Run == was.Last.Run && reflect.DeepEqual(f.Events, was.Events) {
 				change(host, f)

@@ -66,7 +66,7 @@ func (x *indexer) revisionsAfterRun(ctx context.Context) (revision.History, erro
 func (x *indexer) history(ctx context.Context) (revision.History, error) {
 	if x.revisionHistory == nil {
 		project, job := x.serverJob()
-		history, _, err := x.revisions.read(ctx, x.tx.Reader, project, job, revisionScope{})
+		history, _, err := x.revisions.read(ctx, x.tx.Reader, project, job, x.revisionScope())
 		if err != nil {
 			return history, err
 		}

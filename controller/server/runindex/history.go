@@ -70,8 +70,14 @@ func NewWithProjects(db *store.DB, records record.Dir, projects Projects) *Histo
 // Records is the directory that this server's runs write to. Record finds those of all servers.
 func (h *History) Records() record.Dir { return h.records }
 
-// write runs do in a transaction and counts a change.
+// write runs do in a transaction that locks the whole index, and counts a change.
 func (h *History) write(ctx context.Context, do func(*store.Tx) error) error {
 	defer h.Changes.Add()
-	return h.db.Update(ctx, do)
+	return h.db.UpdateIndex(ctx, do)
+}
+
+// writeHosts is write for a transaction about some hosts. do may be called more than once.
+func (h *History) writeHosts(ctx context.Context, scope store.HostScope, do func(*store.Tx) error) error {
+	defer h.Changes.Add()
+	return h.db.UpdateHosts(ctx, scope, do)
 }

@@ -77,8 +77,8 @@ func (x *indexer) earlierInputs(ctx context.Context) (map[string]inputs.Earlier,
 		hosts = append(hosts, recap.Host)
 	}
 	lastRuns, runsErr := x.lastRunsAmong(ctx, hosts, nil, false, nil)
-	rebuilt, rebuiltErr := x.tx.RebuiltHosts(ctx, x.run.Job)
-	confirmed, err := confirmedHosts(ctx, x.tx.Reader, x.run.Job, x.run.Started)
+	rebuilt, rebuiltErr := x.tx.RebuiltHostsAmong(ctx, x.run.Job, x.among())
+	confirmed, err := confirmedHosts(ctx, x.tx.Reader, x.run.Job, x.run.Started, x.among())
 	if err := errors.Join(runsErr, rebuiltErr, err); err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func (h *History) ForgetInputs(ctx context.Context, now time.Time) error {
 	for _, job := range jobs {
 		failures = errors.Join(failures, h.forgetInputsOf(ctx, job, now))
 	}
-	return errors.Join(failures, h.db.Update(ctx, func(tx *store.Tx) error { return tx.DeleteUnusedInputSets(ctx) }))
+	return errors.Join(failures, h.db.UpdateIndex(ctx, func(tx *store.Tx) error { return tx.DeleteUnusedInputSets(ctx) }))
 }
 
 func (h *History) forgetInputsOf(ctx context.Context, job store.IndexedJob, now time.Time) error {
@@ -186,7 +186,7 @@ func (h *History) forgetInputsOf(ctx context.Context, job store.IndexedJob, now 
 
 	runs = slices.DeleteFunc(runs, func(run string) bool { return applied[run] })
 	for batch := range slices.Chunk(runs, 1000) {
-		if err := h.db.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRunInputs(ctx, batch) }); err != nil {
+		if err := h.db.UpdateIndex(ctx, func(tx *store.Tx) error { return tx.DeleteRunInputs(ctx, batch) }); err != nil {
 			return err
 		}
 	}

@@ -53,7 +53,7 @@ func (x *indexer) noteOvertakenMachines(ctx context.Context) error {
 		return nil
 	}
 
-	stored, err := x.tx.MachinesOfLaterRuns(ctx, x.run.JobID, x.run.ID, x.run.Started)
+	stored, err := x.tx.MachinesOfLaterRuns(ctx, x.run.JobID, x.run.ID, x.run.Started, x.among())
 	if err != nil {
 		return err
 	}
@@ -90,8 +90,9 @@ func (x *indexer) saveMachines(ctx context.Context) error {
 // their resident agents missing or reinstalled. lost has the time by host.
 func NoteLostAgents(ctx context.Context, tx *store.Tx, job string, lost map[string]time.Time, now time.Time) error {
 	id, idErr := tx.LockJob(ctx, job)
-	results, err := tx.HostResults(ctx, id)
-	if err := errors.Join(idErr, err); err != nil {
+	names, namesErr := tx.HostIDs(ctx, slices.Collect(maps.Keys(lost)))
+	results, err := tx.HostResultsAmong(ctx, id, amongHosts(names))
+	if err := errors.Join(idErr, namesErr, err); err != nil {
 		return err
 	}
 
@@ -136,7 +137,7 @@ func (x *indexer) eachMachine(ctx context.Context, do func(host int64, old, mach
 		return nil
 	}
 
-	stored, err := x.tx.Machines(ctx, x.run.JobID, x.run.ID)
+	stored, err := x.tx.Machines(ctx, x.run.JobID, x.run.ID, x.among())
 	if err != nil {
 		return err
 	}

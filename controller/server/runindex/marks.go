@@ -64,7 +64,8 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	if len(jobs) == 0 {
 		return errMayNotMark
 	}
-	return h.write(ctx, func(tx *store.Tx) error {
+	defer h.Changes.Add()
+	return h.db.Update(ctx, func(tx *store.Tx) error {
 		n, err := tx.DeleteExpiredMarks(ctx, m.At)
 		if err != nil {
 			return err
@@ -115,7 +116,8 @@ func (h *History) Unmark(ctx context.Context, id int64) error {
 	if !mayRun[m.Key.Job] && !p.MayEverywhere(model.RightRun) {
 		return errMayNotMark
 	}
-	return h.write(ctx, func(tx *store.Tx) (err error) {
+	defer h.Changes.Add()
+	return h.db.Update(ctx, func(tx *store.Tx) (err error) {
 		for _, o := range marks {
 			together := m.Key.State == model.HostUnreachable && o.Key.State == m.Key.State && o.User == m.User && o.At.Equal(m.At) && mayRun[o.Key.Job]
 			if err == nil && (o.ID == id || together) {

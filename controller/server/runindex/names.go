@@ -94,6 +94,14 @@ func keyOf(name string) string {
 	return clipped(name, maxTitle) + store.Digest(name)
 }
 
+func keysOf(names []string) []string {
+	keys := make([]string, len(names))
+	for i, name := range names {
+		keys[i] = keyOf(name)
+	}
+	return keys
+}
+
 // CompareNames orders web9 before web10.
 func CompareNames(a, b string) int {
 	fullA, fullB := a, b

@@ -71,7 +71,7 @@ func (x *indexer) setOwner(ctx context.Context, dir record.Dir, own func(job str
 func (h *History) AssignOwners(ctx context.Context, _ time.Time) error {
 	for {
 		var assigned bool
-		err := h.db.Update(ctx, func(tx *store.Tx) (err error) { assigned, err = tx.AssignOwners(ctx); return err })
+		err := h.db.UpdateIndex(ctx, func(tx *store.Tx) (err error) { assigned, err = tx.AssignOwners(ctx); return err })
 		if !assigned || err != nil {
 			return err
 		}

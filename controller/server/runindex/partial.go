@@ -19,7 +19,7 @@ func (x *indexer) notePartialRun(ctx context.Context) error {
 	if !hasAppliedJob || (x.report.Variant.IsZero() && x.report.End != nil) {
 		return nil
 	}
-	results, err := x.tx.HostResults(ctx, x.run.JobID)
+	results, err := x.tx.HostResultsAmong(ctx, x.run.JobID, x.among())
 	if err != nil {
 		return err
 	}

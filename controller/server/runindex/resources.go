@@ -103,12 +103,12 @@ func (x *indexer) attributeDrift(ctx context.Context) error {
 	if x.visits == nil || !x.run.Check || len(x.report.Changed) == 0 {
 		return nil
 	}
-	hosts, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonOtherRun)
+	hosts, err := x.tx.HostsWithEvent(ctx, x.run.JobID, model.ReasonOtherRun, x.among())
 	if len(hosts) == 0 {
 		return err
 	}
 
-	results, err := x.tx.HostResults(ctx, x.run.JobID)
+	results, err := x.tx.HostResultsAmong(ctx, x.run.JobID, x.among())
 	for _, f := range x.report.Changed {
 		for _, host := range f.Hosts {
 			e, _ := results[host].Facts.Event(model.ReasonOtherRun)
@@ -156,13 +156,17 @@ func (x *indexer) noteOtherJobs(ctx context.Context) error {
 		maps.Copy(all, resources)
 	}
 	shared, err := x.tx.OtherJobsWithResources(ctx, x.run.JobID, slices.Collect(maps.Keys(all)))
+	if len(shared) == 0 || err != nil {
+		return err
+	}
+	changed, err := x.tx.HostIDs(ctx, slices.Collect(maps.Keys(byHost)))
 	if err != nil {
 		return err
 	}
 
 	at := finishedAt(x.run)
 	for other, resources := range shared {
-		hosts, err := x.tx.SharedHosts(ctx, project, x.run.JobID, other)
+		hosts, err := x.tx.SharedHosts(ctx, project, x.run.JobID, other, amongHosts(changed))
 		if err != nil {
 			return err
 		}

@@ -101,6 +101,9 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		if target == nil || target.Owner != x.run.Owner && (!v.Lockout || x.run.Sender != "") {
 			continue
 		}
+		if err := x.tx.LockIndex(ctx); err != nil { // it may reject a revision for all hosts
+			return err
+		}
 		if err := x.tx.SaveReversal(ctx, v); err != nil {
 			return err
 		}
@@ -199,6 +202,9 @@ func (x *indexer) originalRun(ctx context.Context, run string) (string, error) {
 func (x *indexer) finishUndo(ctx context.Context) error {
 	if !x.run.Undo || x.run.Check || x.run.State == record.StateRunning {
 		return nil
+	}
+	if err := x.tx.LockIndex(ctx); err != nil {
+		return err
 	}
 	results, err := x.tx.HostResults(ctx, x.run.JobID)
 	if err != nil {

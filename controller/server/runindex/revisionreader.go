@@ -21,6 +21,8 @@ type revisionReader struct {
 	reversed map[string]map[string]string // results of undos, by run and host
 	undos    map[string][]string          // the runs of those undos, by the run that they reverse
 	rejected map[string]bool              // the runs whose stored events reject their revision
+	// setsInScope is sets with only the hosts of a run; see namesInScope.
+	setsInScope map[int64]map[int]string
 	// settled has the hosts that a later run without tags has completed, and settledSets the sets
 	// that have only such hosts.
 	settled     map[string]bool
@@ -35,7 +37,7 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 	r := &revisionReader{
 		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{}, undos: map[string][]string{},
 		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{}, repeats: map[string][]string{},
-		rejected: map[string]bool{},
+		rejected: map[string]bool{}, setsInScope: map[int64]map[int]string{},
 	}
 	revisionOf := map[string]string{} // by run
 	for _, e := range stored {
@@ -473,16 +475,19 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 	if r.settledSets[run.HostSet] || r.scope.isEmpty() {
 		return nil
 	}
+	names, err := r.namesInScope(ctx, run)
+	if len(names) == 0 || err != nil { // as for another slice
+		r.settledSets[run.HostSet] = true
+		return err
+	}
 	stopped := stoppedPlaces(run)
 	var lost map[int]bool
-	var err error
 	if !isPlan && !e.Repeats { // convergence and remediation retry such hosts
 		if lost, err = changedBefore(ctx, r.db, run, record.Unreachable); err != nil {
 			return err
 		}
 	}
 
-	names, err := r.namesInScope(ctx, run)
 	interrupted := !ranToItsEnd(run) && !isPlan
 	r.settledSets[run.HostSet] = true
 	for place, outcome := range run.Outcomes.All {
@@ -503,5 +508,5 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 			r.settledSets[run.HostSet] = false
 		}
 	}
-	return err
+	return nil
 }

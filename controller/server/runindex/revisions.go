@@ -55,7 +55,7 @@ func (c *revisionCache) readWithout(
 	open, openErr := db.OpenRequestsOfJob(ctx, project, job) // first, because they may start meanwhile
 	requests, requestsErr := c.appliedRequests(ctx, db, project, job, stored.Final)
 	reversals, reversalsErr := db.JobReversals(ctx, name)
-	rebuilt, rebuiltErr := db.RebuiltHosts(ctx, name)
+	rebuilt, rebuiltErr := db.RebuiltHostsAmong(ctx, name, s.ids)
 	r := newRevisionReader(db, requests, stored.Events, reversals)
 	r.scope = s
 	events, err := r.events(ctx, requests, stored.Events)

@@ -2,6 +2,8 @@ package runindex
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
@@ -34,27 +36,48 @@ func (h *History) revisionsOf(ctx context.Context, project, job string, s revisi
 type revisionScope struct {
 	limited bool
 	host    string // the only one, or "" for none
+
+	// These replace host in the scope of a run.
+	names map[string]bool
+	ids   store.Among
 }
 
-func (s revisionScope) isEmpty() bool { return s.limited && s.host == "" }
+// scopeOfHosts returns the scope of some hosts, which are given by their ids.
+func scopeOfHosts(hosts map[int64]string) revisionScope {
+	return revisionScope{limited: true, names: setOf(slices.Collect(maps.Values(hosts))), ids: amongHosts(hosts)}
+}
 
-func (s revisionScope) has(host string) bool { return !s.limited || host == s.host }
+func (s revisionScope) isEmpty() bool { return s.limited && s.host == "" && len(s.ids) == 0 }
+
+func (s revisionScope) has(host string) bool {
+	return !s.limited || s.names[host] || (s.host != "" && host == s.host)
+}
 
 // formerHosts returns the hosts in the scope that have left PROJECT/JOB.
 func (s revisionScope) formerHosts(ctx context.Context, db store.Reader, job string) (map[string]bool, error) {
-	if !s.limited {
-		return db.FormerHosts(ctx, job)
-	}
-	if s.isEmpty() {
+	switch {
+	case s.isEmpty():
 		return nil, nil
+	case s.host != "":
+		return db.FormerHost(ctx, job, s.host)
 	}
-	return db.FormerHost(ctx, job, s.host)
+	return db.FormerHostsAmong(ctx, job, s.ids)
 }
 
 // namesInScope is namesOf, but it may leave out the hosts that are not in the reader's scope.
 func (r *revisionReader) namesInScope(ctx context.Context, run *store.IndexedRun) (map[int]string, error) {
-	if !r.scope.limited || r.sets[run.HostSet] != nil {
+	switch {
+	case !r.scope.limited, r.sets[run.HostSet] != nil:
 		return r.namesOf(ctx, run)
+	case r.scope.host != "":
+		return r.db.HostSetName(ctx, run.HostSet, r.scope.host)
 	}
-	return r.db.HostSetName(ctx, run.HostSet, r.scope.host)
+	if r.setsInScope[run.HostSet] == nil {
+		names, err := r.db.HostSetNamesAmong(ctx, run.HostSet, r.scope.ids)
+		if err != nil {
+			return nil, err
+		}
+		r.setsInScope[run.HostSet] = names
+	}
+	return r.setsInScope[run.HostSet], nil
 }

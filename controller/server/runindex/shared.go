@@ -118,7 +118,7 @@ func (h *History) addShared(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return h.write(ctx, func(tx *store.Tx) error {
+	return h.writeHosts(ctx, scopeOf(r), func(tx *store.Tx) error {
 		first, err := tx.MarkRecordIndexed(ctx, id, at.Revision)
 		if err == nil && first {
 			err = h.index(ctx, tx, at.Dir, r, extra)

@@ -67,7 +67,7 @@ func (x *indexer) unreachedChanges(ctx context.Context) (map[string][]*findingRo
 	if !endedEarly(x.report) {
 		return nil, nil
 	}
-	_, rows, err := resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
+	_, rows, err := resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true, Among: x.among()})
 	reached := map[string]bool{}
 	for _, t := range x.report.Tasks {
 		reached[t.Name] = true

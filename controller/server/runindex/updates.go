@@ -135,6 +135,9 @@ func (x *indexer) saveUpdateAnswers(ctx context.Context, project, job string, an
 		}
 
 		for i, host := range hosts {
+			if err := x.lockHost(ctx, host); err != nil {
+				return err
+			}
 			row, answer := stored[keys[i]], answers[host]
 			if row.At.After(answer.At) { // records may arrive late
 				continue
@@ -184,6 +187,9 @@ func (x *indexer) alignUpdateHosts(ctx context.Context, project, job string, ans
 	for host := range current {
 		if _, has := asked[host]; has || !included(host) || !record.IsManaged(host) {
 			continue
+		}
+		if err := x.lockHost(ctx, host); err != nil {
+			return err
 		}
 		row := &store.HostUpdates{Project: project, Job: job, Host: host, At: x.run.Started, Answers: record.UnknownUpdates(UpdatesNotAsked)}
 		if err := x.tx.SaveHostUpdates(ctx, row); err != nil {

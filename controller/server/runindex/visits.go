@@ -17,7 +17,7 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 	if run.JobID == 0 || run.State == record.StateRunning || x.report.End == nil || x.report.Variant.OtherHosts() || run.Undo {
 		return nil
 	}
-	if x.before, err = x.tx.BriefResults(ctx, run.JobID); err != nil {
+	if x.before, err = x.tx.BriefResults(ctx, run.JobID, x.among()); err != nil {
 		return err
 	}
 
@@ -88,7 +88,7 @@ func (x *indexer) dropUnappliedPlan(ctx context.Context) error {
 	if err != nil || len(applied) > 0 {
 		return err
 	}
-	configured, err := x.tx.HostsWithJobs(ctx)
+	configured, err := x.tx.HostsWithJobs(ctx, x.among())
 	if err != nil {
 		return err
 	}
@@ -193,6 +193,9 @@ func (x *indexer) removeOtherHosts(ctx context.Context) error {
 	maps.DeleteFunc(others, func(_ int64, before store.BriefResult) bool { return !before.Counted })
 	if len(others) == 0 {
 		return nil
+	}
+	if err := x.tx.LockIndex(ctx); err != nil {
+		return err
 	}
 	removed, err := x.tx.RemovedHosts(ctx, x.run.JobID)
 	if err != nil {

@@ -84,6 +84,14 @@ func CleanText(text string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(text, "\uFFFD"), "\x00", "\uFFFD")
 }
 
+func cleanTexts(texts []string) []string {
+	clean := make([]string, len(texts))
+	for i, text := range texts {
+		clean[i] = CleanText(text)
+	}
+	return clean
+}
+
 // ResetSession implements driver.SessionResetter. The pool drops connections from before an
 // outage.
 func (c *conn) ResetSession(ctx context.Context) error {

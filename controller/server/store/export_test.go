@@ -27,3 +27,11 @@ func MigratePostgresTo(ctx context.Context, db *sql.DB, version int64) error {
 	}
 	return err
 }
+
+// AtCommit is atCommit.
+func (tx *Tx) AtCommit(do func(context.Context) error) { tx.atCommit(do) }
+
+// LatestCommit returns the highest ID of the table commits.
+func (tx *Tx) LatestCommit(ctx context.Context) (int64, error) {
+	return selectValue[int64](ctx, tx.Reader, "SELECT max(id) FROM commits")
+}

@@ -36,18 +36,54 @@ func (r Reader) InventoryDigest(ctx context.Context, id string, owner model.Owne
 }
 
 // ReplaceInventory records the hosts of an inventory and their groups. Hosts that have left it
-// keep their groups.
+// keep their groups. It writes only the rows that differ.
 func (tx *Tx) ReplaceInventory(ctx context.Context, id, digest string, hosts []int64, groups []Membership) error {
+	if err := tx.LockIndex(ctx); err != nil {
+		return err
+	}
 	if err := tx.execute(ctx, upsert("inventories", "id", "digest"), id, digest); err != nil {
 		return err
 	}
+	list := idList(hosts)
 	err := tx.executeAll(ctx, []string{
-		"UPDATE hosts SET inventory = '' WHERE inventory = $1",
-		"UPDATE hosts SET inventory = $1 WHERE id IN " + idList(hosts),
-		"DELETE FROM host_groups WHERE inventory = $1 AND host IN " + idList(hosts),
+		"UPDATE hosts SET inventory = '' WHERE inventory = $1 AND id NOT IN " + list,
+		"UPDATE hosts SET inventory = $1 WHERE inventory <> $1 AND id IN " + list,
 	}, id)
-	for i := 0; i < len(groups) && err == nil; i++ {
-		err = tx.execute(ctx, "INSERT INTO host_groups (name, host, inventory) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", groups[i].Group, groups[i].Host, id)
+	if err != nil {
+		return err
 	}
-	return err
+
+	unwanted, err := selectKeyed(ctx, tx.Reader, func(rows *sql.Rows, m *Membership, stored *bool) error {
+		*stored = true
+		return rows.Scan(&m.Group, &m.Host)
+	}, "SELECT name, host FROM host_groups WHERE inventory = $1 AND host IN "+list, id)
+	if err != nil {
+		return err
+	}
+	added, removed := map[string][]int64{}, map[string][]int64{} // by group
+	for _, m := range groups {
+		if _, stored := unwanted[m]; !stored {
+			added[m.Group] = append(added[m.Group], m.Host)
+		}
+		unwanted[m] = false
+	}
+	for m, isUnwanted := range unwanted {
+		if isUnwanted {
+			removed[m.Group] = append(removed[m.Group], m.Host)
+		}
+	}
+
+	for group, members := range removed {
+		if err := tx.execute(ctx, "DELETE FROM host_groups WHERE name = $1 AND inventory = $2 AND host IN "+idList(members), group, id); err != nil {
+			return err
+		}
+	}
+	for group, members := range added {
+		err := tx.execute(ctx, `INSERT INTO host_groups (name, inventory, host) SELECT CAST($1 AS TEXT), CAST($2 AS TEXT), id FROM hosts
+			WHERE id IN `+idList(members)+" ON CONFLICT DO NOTHING", group, id)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

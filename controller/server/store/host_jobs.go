@@ -115,6 +115,11 @@ func (r Reader) HostResults(ctx context.Context, job int64) (map[string]HostResu
 	return r.hostResults(ctx, job, "")
 }
 
+// HostResultsAmong is HostResults for some hosts.
+func (r Reader) HostResultsAmong(ctx context.Context, job int64, among Among) (map[string]HostResult, error) {
+	return r.hostResults(ctx, job, " AND "+among.has("h.host"))
+}
+
 // HostsAwaitingCheck is HostResults for the hosts with a reason that has model.Reason.Check.
 func (r Reader) HostsAwaitingCheck(ctx context.Context, job int64) (map[string]HostResult, error) {
 	return r.hostResults(ctx, job, ` AND h.state <> 'ok' AND h.reasons LIKE '%"check":true%'`)
@@ -140,9 +145,9 @@ func (r Reader) hostResults(ctx context.Context, job int64, condition string) (m
 }
 
 // HostsWithEvent returns the hosts of a job that have an event of a kind.
-func (r Reader) HostsWithEvent(ctx context.Context, job int64, kind model.ReasonKind) ([]string, error) {
+func (r Reader) HostsWithEvent(ctx context.Context, job int64, kind model.ReasonKind, among Among) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT o.name FROM host_jobs h JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND h.state <> 'ok' AND "+
-		r.matches("h.events", "$2"), job, containing(`"kind":"`+string(kind)+`"`))
+		"h.events <> '' AND "+among.has("h.host")+" AND "+r.matches("h.events", "$2"), job, containing(`"kind":"`+string(kind)+`"`))
 }
 
 // HostJob is a HostResult of any job.
@@ -158,6 +163,7 @@ type HostJobQuery struct {
 	Job, Host int64
 	Run       string
 	OutOfSync bool
+	Among     Among
 }
 
 // HostJobs returns the results of jobs on hosts. Unless q names a host, it leaves out those
@@ -169,6 +175,9 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 	}
 	if q.Job != 0 {
 		f.add("h.job = ?", q.Job)
+	}
+	if q.Among != nil {
+		f.add(q.Among.has("h.host"))
 	}
 	if q.Run != "" {
 		f.add("h.job = (SELECT job FROM runs WHERE id = ?) AND h.run = ?", q.Run, q.Run)
@@ -211,10 +220,11 @@ type BriefResult struct {
 }
 
 // BriefResults returns the results of a job by host, also those that are not current.
-func (r Reader) BriefResults(ctx context.Context, job int64) (map[int64]BriefResult, error) {
+func (r Reader) BriefResults(ctx context.Context, job int64, among Among) (map[int64]BriefResult, error) {
 	return selectKeyed(ctx, r, func(rows *sql.Rows, host *int64, h *BriefResult) error {
 		return rows.Scan(host, &h.Status, &h.Found, &h.Run, &h.Settled, &h.Counted)
-	}, "SELECT h.host, h.state, h.found, h.run, h.state = 'ok' AND h.events = '', "+countedResult+hostJobsWithInventories+" WHERE h.job = $1", job)
+	}, "SELECT h.host, h.state, h.found, h.run, h.state = 'ok' AND h.events = '', "+countedResult+hostJobsWithInventories+
+		" WHERE h.job = $1 AND "+among.has("h.host"), job)
 }
 
 // UnreachableHosts returns the hosts that a job's last run could not reach, with the start of

@@ -74,10 +74,7 @@ func (tx *Tx) lockScope(ctx context.Context, scope HostScope) error {
 		return err
 	}
 
-	names := make([]string, len(scope.Hosts))
-	for i, name := range scope.Hosts {
-		names[i] = CleanText(name)
-	}
+	names := cleanTexts(scope.Hosts)
 	slices.Sort(names)
 	tx.hosts = make(map[int64]bool, len(names))
 	for batch := range slices.Chunk(names, 1000) {
@@ -94,8 +91,9 @@ func (tx *Tx) lockScope(ctx context.Context, scope HostScope) error {
 	return nil
 }
 
-// lockHosts makes sure that no other transaction can change what the index has about some hosts.
-func (tx *Tx) lockHosts(ctx context.Context, hosts ...int64) error {
+// LockHosts makes sure that no other transaction can change what the index has about some hosts.
+// It is LockIndex unless UpdateHosts has locked them.
+func (tx *Tx) LockHosts(ctx context.Context, hosts ...int64) error {
 	if tx.hosts != nil && !slices.ContainsFunc(hosts, func(id int64) bool { return !tx.hosts[id] }) {
 		return nil
 	}

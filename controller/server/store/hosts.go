@@ -81,6 +81,17 @@ func idList(ids []int64) string {
 	return string(list) + ")"
 }
 
+// Among limits a query to the hosts with some ids. nil stands for all hosts.
+type Among []int64
+
+// has is the condition that a column has one of the ids.
+func (a Among) has(column string) string {
+	if a == nil {
+		return "TRUE"
+	}
+	return column + " IN " + idList(a)
+}
+
 // HostsLastSeen returns when each host last answered; the zero time means never. It leaves out
 // expired hosts, unless another host of that name has answered since.
 func (r Reader) HostsLastSeen(ctx context.Context) (map[string]time.Time, error) {
@@ -101,14 +112,14 @@ func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
 }
 
 // HostsWithJobs returns the hosts that have a status in some job.
-func (r Reader) HostsWithJobs(ctx context.Context) ([]int64, error) {
-	return selectAll(ctx, r, scanValue[int64], "SELECT DISTINCT host FROM host_jobs ORDER BY host")
+func (r Reader) HostsWithJobs(ctx context.Context, among Among) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], "SELECT DISTINCT host FROM host_jobs WHERE "+among.has("host")+" ORDER BY host")
 }
 
 // HostsConfiguredByOthers returns the hosts whose present machine another job has configured.
-func (r Reader) HostsConfiguredByOthers(ctx context.Context, job int64) (map[int64]bool, error) {
+func (r Reader) HostsConfiguredByOthers(ctx context.Context, job int64, among Among) (map[int64]bool, error) {
 	return selectMap[int64, bool](ctx, r, "SELECT DISTINCT h.host, TRUE"+hostJobsWithInventories+
-		" WHERE h.job <> $1 AND h.at >= h.rebuilt AND (h.applied > h.rebuilt OR h.found IN ('ok', 'drifted')) AND "+currentResult, job)
+		" WHERE h.job <> $1 AND h.at >= h.rebuilt AND (h.applied > h.rebuilt OR h.found IN ('ok', 'drifted')) AND "+currentResult+" AND "+among.has("h.host"), job)
 }
 
 // HostFacts returns the named hosts with only Name, Facts and Packages. These are empty unless
@@ -128,13 +139,57 @@ func (r Reader) HostFacts(ctx context.Context, owner model.Owner, names []string
 	return hosts, nil
 }
 
-// EnsureHost returns the id of a host, and adds the host if it is new.
-func (tx *Tx) EnsureHost(ctx context.Context, name string, at time.Time) (int64, error) {
-	id, err := selectValue[int64](ctx, tx.Reader, "SELECT id FROM hosts WHERE name = $1", name)
-	if id != 0 || err != nil {
-		return id, err
+// EnsureHosts returns the ids of hosts in the order of their names, and locks them. It adds those
+// that are new.
+func (tx *Tx) EnsureHosts(ctx context.Context, names []string, at time.Time) ([]int64, error) {
+	ids := make([]int64, 0, len(names))
+	for batch := range slices.Chunk(names, 100) {
+		if tx.db.pg != nil { // it returns the names as it has stored them
+			batch = cleanTexts(batch)
+		}
+		var f filter
+		addIn(&f, "name", batch)
+		byName, err := selectMap[string, int64](ctx, tx.Reader, "SELECT name, id FROM hosts"+f.where(), f.args...)
+		if err != nil {
+			return nil, err
+		}
+		if err := tx.LockHosts(ctx, slices.Collect(maps.Values(byName))...); err != nil {
+			return nil, err
+		}
+		if err := tx.addHosts(ctx, batch, byName, at); err != nil {
+			return nil, err
+		}
+		for _, name := range batch {
+			ids = append(ids, byName[name])
+		}
 	}
-	return selectValue[int64](ctx, tx.Reader, "INSERT INTO hosts (name, first_seen, last_seen) VALUES ($1, $2, 0) RETURNING id", name, at.UnixMilli())
+	return ids, nil
+}
+
+// addHosts adds the hosts that ids lacks to the table and to ids.
+func (tx *Tx) addHosts(ctx context.Context, names []string, ids map[string]int64, at time.Time) error {
+	args := []any{at.UnixMilli()}
+	var rows []string
+	for _, name := range names {
+		if _, known := ids[name]; !known {
+			ids[name] = 0 // a name may be repeated
+			args = append(args, name)
+			rows = append(rows, "($1, 0, $"+strconv.Itoa(len(args))+")")
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+
+	added, err := selectMap[string, int64](ctx, tx.Reader,
+		"INSERT INTO hosts (first_seen, last_seen, name) VALUES "+strings.Join(rows, ", ")+" RETURNING name, id", args...)
+	for name, id := range added {
+		ids[name] = id
+		if tx.hosts != nil { // no other transaction can see the row yet
+			tx.hosts[id] = true
+		}
+	}
+	return err
 }
 
 // SetHostsSeen records that the hosts of a run answered, with some exceptions.

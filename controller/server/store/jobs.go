@@ -42,8 +42,28 @@ func (tx *Tx) LockJob(ctx context.Context, name string) (int64, error) {
 }
 
 // SaveJobRun records a run of a job, unless the job has a later one or the run checks an applied revision.
-// It returns the job's id.
+// It returns the job's id. The row of a known job is written at the commit, because its slices
+// would otherwise wait for each other.
 func (tx *Tx) SaveJobRun(ctx context.Context, r *IndexedRun) (int64, error) {
+	id, err := selectValue[int64](ctx, tx.Reader, "SELECT id FROM jobs WHERE name = $1 AND (owner <> '' OR owner = $2)", r.Job, string(r.Owner))
+	if err != nil {
+		return 0, err
+	}
+	if id != 0 {
+		tx.atCommit(func(ctx context.Context) error {
+			_, err := tx.saveJobRun(ctx, r)
+			return err
+		})
+		return id, nil
+	}
+
+	if err := tx.LockIndex(ctx); err != nil { // the owner decides which runs count for the job
+		return 0, err
+	}
+	return tx.saveJobRun(ctx, r)
+}
+
+func (tx *Tx) saveJobRun(ctx context.Context, r *IndexedRun) (int64, error) {
 	return selectValue[int64](ctx, tx.Reader, `INSERT INTO jobs (name, run, at, owner) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO UPDATE
 		SET run = CASE WHEN $5 OR jobs.run > excluded.run THEN jobs.run ELSE excluded.run END,
 		at = CASE WHEN $5 OR jobs.at > excluded.at THEN jobs.at ELSE excluded.at END,
@@ -60,8 +80,15 @@ func (tx *Tx) SaveCompleteRun(ctx context.Context, job int64, inventory string, 
 
 // AddJobTasks makes task names searchable. It does nothing if the job's last list had this digest.
 func (tx *Tx) AddJobTasks(ctx context.Context, job int64, digest string, names []string) error {
-	changed, err := tx.modifies(ctx, "UPDATE jobs SET tasks = $1 WHERE id = $2 AND tasks <> $1", digest, job)
-	for i := 0; changed && i < len(names) && err == nil; i++ {
+	stored, err := selectValue[string](ctx, tx.Reader, "SELECT tasks FROM jobs WHERE id = $1", job)
+	if stored == digest || err != nil {
+		return err
+	}
+
+	tx.atCommit(func(ctx context.Context) error {
+		return tx.execute(ctx, "UPDATE jobs SET tasks = $1 WHERE id = $2", digest, job)
+	})
+	for i := 0; i < len(names) && err == nil; i++ {
 		var text int64
 		if text, err = tx.ensureText(ctx, names[i]); err == nil {
 			err = tx.execute(ctx, "INSERT INTO job_tasks (job, task) VALUES ($1, $2) ON CONFLICT DO NOTHING", job, text)

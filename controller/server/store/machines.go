@@ -9,20 +9,26 @@ import (
 // RebuiltHosts returns the hosts of PROJECT/JOB whose machine ID has changed, each with the start
 // of the request that first saw the present one.
 func (r Reader) RebuiltHosts(ctx context.Context, job string) (map[string]time.Time, error) {
+	return r.RebuiltHostsAmong(ctx, job, nil)
+}
+
+// RebuiltHostsAmong is RebuiltHosts for some hosts.
+func (r Reader) RebuiltHostsAmong(ctx context.Context, job string, among Among) (map[string]time.Time, error) {
 	return r.selectTimes(ctx, `SELECT o.name, h.rebuilt FROM host_jobs h JOIN hosts o ON o.id = h.host
-		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.rebuilt > 0`, job)
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.rebuilt > 0 AND `+among.has("h.host"), job)
 }
 
 // Machines returns the digest of the machine ID that a job last saw on each host, by the host's id.
 // It leaves out the hosts that a run after the given one has visited.
-func (r Reader) Machines(ctx context.Context, job int64, run string) (map[int64]string, error) {
-	return selectMap[int64, string](ctx, r, "SELECT host, machine FROM host_jobs WHERE job = $1 AND run <= $2", job, run)
+func (r Reader) Machines(ctx context.Context, job int64, run string, among Among) (map[int64]string, error) {
+	return selectMap[int64, string](ctx, r, "SELECT host, machine FROM host_jobs WHERE job = $1 AND run <= $2 AND "+among.has("host"), job, run)
 }
 
 // MachinesOfLaterRuns returns what Machines leaves out, except for the hosts on which a rebuild has
 // been found since a time.
-func (r Reader) MachinesOfLaterRuns(ctx context.Context, job int64, run string, since time.Time) (map[int64]string, error) {
-	return selectMap[int64, string](ctx, r, "SELECT host, machine FROM host_jobs WHERE job = $1 AND run > $2 AND rebuilt < $3", job, run, since.UnixMilli())
+func (r Reader) MachinesOfLaterRuns(ctx context.Context, job int64, run string, since time.Time, among Among) (map[int64]string, error) {
+	return selectMap[int64, string](ctx, r, "SELECT host, machine FROM host_jobs WHERE job = $1 AND run > $2 AND rebuilt < $3 AND "+among.has("host"),
+		job, run, since.UnixMilli())
 }
 
 // SetMachine records the first machine ID that a job sees on a host.

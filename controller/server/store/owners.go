@@ -34,7 +34,8 @@ func (tx *Tx) SetInventoryOwner(ctx context.Context, id, digest string, owner mo
 		return err
 	}
 	return tx.execute(ctx, `INSERT INTO host_owners (host, owner, first_seen, inventory) SELECT id, CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT) FROM hosts
-		WHERE id IN `+idList(hosts)+" ON CONFLICT (host, owner) DO UPDATE SET inventory = excluded.inventory", string(owner), at.UnixMilli(), id)
+		WHERE id IN `+idList(hosts)+" ON CONFLICT (host, owner) DO UPDATE SET inventory = excluded.inventory WHERE host_owners.inventory <> excluded.inventory",
+		string(owner), at.UnixMilli(), id)
 }
 
 // AssignOwners sets the owners of a batch of runs that an earlier release indexed, and of their jobs

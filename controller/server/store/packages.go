@@ -19,16 +19,14 @@ func (r Reader) HasPackageSet(ctx context.Context, digest string) (bool, error) 
 func (tx *Tx) AddPackageSet(ctx context.Context, digest string, packages []model.Package) error {
 	var ids []int
 	for _, p := range packages {
-		id, err := selectValue[int](ctx, tx.Reader, "SELECT id FROM packages WHERE name = $1 AND version = $2", p.Name, p.Version)
-		if id == 0 && err == nil {
-			id, err = selectValue[int](ctx, tx.Reader, "INSERT INTO packages (name, version) VALUES ($1, $2) RETURNING id", p.Name, p.Version)
-		}
+		id, _, err := tx.ensureRow(ctx, "SELECT id FROM packages WHERE name = $1 AND version = $2",
+			"INSERT INTO packages (name, version) VALUES ($1, $2)", []any{p.Name, p.Version})
 		if err != nil {
 			return err
 		}
-		ids = append(ids, id)
+		ids = append(ids, int(id))
 	}
-	return tx.execute(ctx, "INSERT INTO package_sets (digest, members) VALUES ($1, $2)", digest, record.Ranges(ids))
+	return tx.execute(ctx, "INSERT INTO package_sets (digest, members) VALUES ($1, $2) ON CONFLICT DO NOTHING", digest, record.Ranges(ids))
 }
 
 // SearchPackages returns the packages whose names contain text, the shortest names first.

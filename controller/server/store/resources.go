@@ -54,10 +54,11 @@ func (r Reader) OtherJobsWithResources(ctx context.Context, job int64, resources
 
 // SharedHosts returns the names of the hosts of another job, by id, that are the same machines in a
 // job of a project. Another project may have the same name for another machine.
-func (r Reader) SharedHosts(ctx context.Context, project string, job, other int64) (map[int64]string, error) {
+func (r Reader) SharedHosts(ctx context.Context, project string, job, other int64, among Among) (map[int64]string, error) {
 	prefix := project + "/"
 	return selectMap[int64, string](ctx, r, `SELECT o.id, o.name FROM host_jobs h JOIN hosts o ON o.id = h.host JOIN jobs j ON j.id = h.job
 		WHERE h.job = $1 AND (substr(j.name, 1, $2) = $3
-		OR EXISTS (SELECT 1 FROM host_jobs own WHERE own.job = $4 AND own.host = h.host AND own.machine = h.machine AND own.machine <> ''))`,
+		OR EXISTS (SELECT 1 FROM host_jobs own WHERE own.job = $4 AND own.host = h.host AND own.machine = h.machine AND own.machine <> ''))
+		AND `+among.has("h.host"),
 		other, utf8.RuneCountInString(prefix), prefix, job)
 }

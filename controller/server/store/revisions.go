@@ -123,6 +123,11 @@ func (r Reader) FormerHost(ctx context.Context, job, host string) (map[string]bo
 	return selectMap[string, bool](ctx, r, formerHosts+" AND o.name = $2", job, host)
 }
 
+// FormerHostsAmong is FormerHosts for some hosts.
+func (r Reader) FormerHostsAmong(ctx context.Context, job string, among Among) (map[string]bool, error) {
+	return selectMap[string, bool](ctx, r, formerHosts+" AND "+among.has("h.host"), job)
+}
+
 const formerHosts = "SELECT o.name, TRUE" + hostJobsWithInventories + ` JOIN hosts o ON o.id = h.host
 	WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND NOT ` + currentResult
 
@@ -134,6 +139,9 @@ func (r Reader) DifferingChecks(ctx context.Context) ([]int64, error) {
 
 // SetPendingMembers sets Finding.Pending.
 func (tx *Tx) SetPendingMembers(ctx context.Context, finding int64, members string) error {
+	if err := tx.LockIndex(ctx); err != nil { // a finding is shared by hosts
+		return err
+	}
 	return tx.execute(ctx, "UPDATE findings SET pending = $1 WHERE id = $2", members, finding)
 }
 
@@ -152,6 +160,11 @@ func (r Reader) HostSetNames(ctx context.Context, set int64) (map[int]string, er
 // HostSetName is HostSetNames for only one host.
 func (r Reader) HostSetName(ctx context.Context, set int64, host string) (map[int]string, error) {
 	return selectMap[int, string](ctx, r, hostSetNames+" AND h.name = $2", set, host)
+}
+
+// HostSetNamesAmong is HostSetNames for some hosts.
+func (r Reader) HostSetNamesAmong(ctx context.Context, set int64, among Among) (map[int]string, error) {
+	return selectMap[int, string](ctx, r, hostSetNames+" AND "+among.has("s.host"), set)
 }
 
 // Without the cast, SQLite prepares the query again at each call.

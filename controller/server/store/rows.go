@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -65,6 +66,20 @@ func (tx *Tx) modifies(ctx context.Context, statement string, args ...any) (bool
 	}
 	n, err := result.RowsAffected()
 	return n > 0, err
+}
+
+// ensureRow returns the id that find selects. If there is none, it runs insert, which takes the
+// arguments of find and some more. Another transaction may be adding the same row.
+func (tx *Tx) ensureRow(ctx context.Context, find, insert string, key []any, more ...any) (id int64, added bool, err error) {
+	if id, err = selectValue[int64](ctx, tx.Reader, find, key...); id != 0 || err != nil {
+		return id, false, err
+	}
+	id, err = selectValue[int64](ctx, tx.Reader, insert+" ON CONFLICT DO NOTHING RETURNING id", slices.Concat(key, more)...)
+	if id != 0 || err != nil {
+		return id, err == nil, err
+	}
+	id, err = selectValue[int64](ctx, tx.Reader, find, key...)
+	return id, false, err
 }
 
 // unixMillis scans a stored time into a time.Time. 0 is the zero time.

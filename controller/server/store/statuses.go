@@ -67,7 +67,7 @@ func (tx *Tx) ChangeFacts(ctx context.Context, c FactsChange, change func(host i
 	if c.Job == 0 || len(c.Hosts) == 0 {
 		return nil
 	}
-	if err := tx.lockHosts(ctx, c.Hosts...); err != nil {
+	if err := tx.LockHosts(ctx, c.Hosts...); err != nil {
 		return err
 	}
 
@@ -253,7 +253,7 @@ func (tx *Tx) ChangeFactsOf(ctx context.Context, job int64, hosts []string, now 
 	if len(hosts) == 0 {
 		return nil
 	}
-	if err := tx.lockHosts(ctx); err != nil { // first, because a run may be adding these hosts
+	if err := tx.LockHosts(ctx); err != nil { // first, because a run may be adding these hosts
 		return err
 	}
 	names, err := tx.HostIDs(ctx, hosts)

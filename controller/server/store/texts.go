@@ -21,13 +21,8 @@ func Digest(texts ...string) string {
 
 // ensureText returns the id of a task name or message, and adds the text if it is new.
 func (tx *Tx) ensureText(ctx context.Context, text string) (int64, error) {
-	digest := Digest(text)
-	id, err := selectValue[int64](ctx, tx.Reader, "SELECT id FROM texts WHERE digest = $1", digest)
-	if id != 0 || err != nil {
-		return id, err
-	}
-	id, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO texts (digest, body) VALUES ($1, $2) RETURNING id", digest, text)
-	if err != nil || tx.db.pg != nil { // PostgreSQL maintains its own index
+	id, added, err := tx.ensureRow(ctx, "SELECT id FROM texts WHERE digest = $1", "INSERT INTO texts (digest, body) VALUES ($1, $2)", []any{Digest(text)}, text)
+	if !added || tx.db.pg != nil { // PostgreSQL maintains its own index
 		return id, err
 	}
 	return id, tx.execute(ctx, "INSERT INTO texts_index (rowid, body) VALUES ($1, $2)", id, text)

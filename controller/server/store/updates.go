@@ -143,6 +143,9 @@ const UpdatesSuperseded = "the job with the latest answer no longer asks the hos
 // DeleteHostUpdates removes the answer of a host in a job. The older answers of its machine in
 // other jobs become unknown, because they would otherwise count again.
 func (tx *Tx) DeleteHostUpdates(ctx context.Context, project, job, host string) error {
+	if err := tx.LockIndex(ctx); err != nil {
+		return err
+	}
 	unknown, err := json.Marshal(record.UnknownUpdates(UpdatesSuperseded))
 	if err != nil {
 		return err
@@ -186,6 +189,9 @@ func (r Reader) PackageUpdates(ctx context.Context) (map[uint32]record.Update, e
 
 // AddPackageUpdate stores an update that PackageUpdates lacks, and returns its ID.
 func (tx *Tx) AddPackageUpdate(ctx context.Context, u record.Update) (uint32, error) {
+	if err := tx.LockIndex(ctx); err != nil { // two runs must not add the same update
+		return 0, err
+	}
 	return selectValue[uint32](ctx, tx.Reader, "INSERT INTO package_updates (package, installed, version, security, note) VALUES ($1, $2, $3, $4, $5) RETURNING id",
 		u.Package, u.Installed, u.Version, u.Security, u.Note)
 }

@@ -46,3 +46,13 @@ func Query(t testing.TB, db *store.DB, scan func(*sql.Rows) error, query string,
 	}
 	check(t, rows.Err())
 }
+
+// Blocks reports whether a transaction on PostgreSQL waits for another one, such as tx. It sends
+// a query in tx, which PostgreSQL would otherwise end as idle.
+func Blocks(t testing.TB, db *store.DB, tx *store.Tx) bool {
+	t.Helper()
+	_, err := tx.LatestRestore(t.Context())
+	check(t, err)
+	return Value[bool](t, db, `SELECT EXISTS (SELECT 1 FROM pg_stat_activity
+		WHERE datname = current_database() AND cardinality(pg_blocking_pids(pid)) > 0)`)
+}
