@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
 	"volant/controller/server/secrets"
+	"volant/controller/server/store"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
 	"volant/internal/panics"
@@ -68,47 +69,58 @@ func (s *Server) newRelay(ctx context.Context) error {
 const callersTopic = "callers"
 
 const (
-	// inventoryPauseFactor times the duration of writing an inventory is the pause before the next write. Thousands
-	// of hosts may enroll at once.
-	inventoryPauseFactor = 10
-	shortestRest         = 100 * time.Millisecond
-	longestRest          = 500 * time.Millisecond // unless writing takes longer: new hosts wait for it
-	// pollHosts is how soon a change is noticed that comes without a notification, as from the command line.
+	// pollHosts is how soon a change is noticed that comes without a notification, as from the
+	// command line.
 	pollHosts = time.Second
+	// announceRest lets the hosts that enroll at once share an announcement, which wakes all loops.
+	announceRest = 250 * time.Millisecond
 )
 
-// keepInventories rewrites the inventories of enrolled hosts when those change, until ctx ends.
-func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
-	var written int64
-	var named time.Time
-	for {
-		notified := false
-		select {
-		case <-changed:
-			notified = true
-		case <-time.After(pollHosts):
-		case <-ctx.Done():
-			return
-		}
-		if routed := s.routedHostsChanged(); notified || !routed.Equal(named) {
-			named = routed
-			if err := s.relay.NameLeftAgents(ctx, s.routedHosts); err != nil && ctx.Err() == nil {
-				s.Log.Warn("Finding the names of hosts that have left failed", "error", err)
-			}
-		}
-		version, err := s.db.EnrolledHostsVersion(ctx)
-		if !notified && (err != nil || version == written) { // the heartbeat reports a database that fails
+// nextPoll waits for a notification or for pollHosts, and reports whether there was one.
+func nextPoll(ctx context.Context, notifications <-chan struct{}) bool {
+	select {
+	case <-notifications:
+		return true
+	case <-time.After(pollHosts):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// announceEnrolled tells the parts of the server when enrolled hosts have changed, until ctx ends.
+// It signals outdated for the inventories.
+func (s *Server) announceEnrolled(ctx context.Context, outdated chan<- struct{}) {
+	changed, stop := s.db.Listen(callersTopic)
+	defer stop()
+	var announced store.EnrolledVersion
+	for ; ctx.Err() == nil; nextPoll(ctx, changed) {
+		version, err := s.db.EnrolledVersion(ctx)
+		if err != nil || version == announced { // the heartbeat reports a database that fails
 			continue
 		}
-		written = version
-		begun := time.Now()
+		announced = version
 		s.relay.Recheck()
-		s.writeInventories(ctx, s.relay.Hosts)
-		_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
-		took := time.Since(begun)
-		if !wait.Sleep(ctx, min(max(inventoryPauseFactor*took, shortestRest), max(took, longestRest))) {
-			return
+		wait.Signal(outdated)
+		s.announceInventories()
+		wait.Sleep(ctx, announceRest)
+	}
+}
+
+// nameLeftAgents names the departures of agents that runs have installed, until ctx ends.
+func (s *Server) nameLeftAgents(ctx context.Context) {
+	left, stop := s.db.Listen(relay.LeftTopic)
+	defer stop()
+	var named time.Time
+	for notified := true; ctx.Err() == nil; notified = nextPoll(ctx, left) {
+		routed := s.routedHostsChanged()
+		if !notified && routed.Equal(named) {
+			continue
 		}
+		named = routed
+		if err := s.relay.NameLeftAgents(ctx, s.routedHosts); err != nil && ctx.Err() == nil {
+			s.Log.Warn("Finding the names of hosts that have left failed", "error", err)
+		}
+		wait.Sleep(ctx, announceRest)
 	}
 }
 
@@ -200,13 +212,11 @@ func (s *Server) serveRelay(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx) // also where serving fails
 	defer cancel()
-	changed, stop := s.db.Listen(callersTopic)
-	defer stop()
-	if s.db.Shared() {
-		s.db.Notify(callersTopic) // others may have enrolled hosts since newRelay
-	}
-	keeping := panics.Group{Log: s.Log}
-	keeping.Loop(ctx, func(ctx context.Context) { s.keepInventories(ctx, changed) }) // ends with ctx
+	outdated := make(chan struct{}, 1)
+	keeping := panics.Group{Log: s.Log} // its loops end with ctx
+	keeping.Loop(ctx, func(ctx context.Context) { s.announceEnrolled(ctx, outdated) })
+	keeping.Loop(ctx, func(ctx context.Context) { s.keepInventories(ctx, outdated) })
+	keeping.Loop(ctx, s.nameLeftAgents)
 	err = s.relay.Serve(ctx, udp, tcp, local...)
 	cancel()
 	keeping.Wait()

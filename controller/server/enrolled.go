@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,37 +18,100 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
 	"volant/controller/server/store"
+	"volant/internal/wait"
+)
+
+const (
+	// restPerHost makes the pause between writes in the background grow as their cost does. They
+	// then take the same small share of a server's time at any size. Runs do not wait for them.
+	restPerHost  = time.Millisecond
+	shortestRest = 100 * time.Millisecond
+	// retryInventories is the pause after a write in the background has failed.
+	retryInventories = time.Minute
+	// maxInventoryAge bounds the age of volant_seen in a run, which changes without a new version.
+	maxInventoryAge = 5 * time.Minute
 )
 
 // enrolledFiles describes the last write of the files behind volant.enrolled.
 type enrolledFiles struct {
 	sync.Mutex // held while they are written
 
-	stamp    store.EnrolledStamp
-	read     time.Time        // just before the hosts were read
+	version  store.EnrolledVersion
+	read     time.Time // just before the hosts were read
+	hosts    int
 	failures map[string]error // by state directory
+}
+
+// failure returns the errors of all files.
+func (f *enrolledFiles) failure() error {
+	return errors.Join(slices.Collect(maps.Values(f.failures))...)
+}
+
+// announceInventories tells pages and automatic runs that volant.enrolled has changed.
+func (s *Server) announceInventories() {
+	s.services.Inventories.Add(1)
+	s.history.Changes.Add()
 }
 
 // writeInventories writes the files behind volant.enrolled: one for each project that has hosts or
 // access, and one with the unassigned hosts for the projects without access.
 func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
+	defer s.announceInventories()
 	s.inventories.Lock()
 	defer s.inventories.Unlock()
 
 	err := s.writeInventoriesLocked(ctx, hosts)
-	for _, failed := range s.inventories.failures {
-		err = errors.Join(err, failed)
-	}
+	s.logInventoryError(ctx, errors.Join(err, s.inventories.failure()))
+}
+
+func (s *Server) logInventoryError(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil {
 		s.Log.Error("Updating the inventory of enrolled hosts failed", "error", err)
 	}
 }
 
-// refreshInventories is executor.Executor.RefreshEnrolled. keepInventories notices the changes of
-// the command line and of other servers too late for a run that follows at once.
+// keepInventories updates the files for the commands that users run on them, until ctx ends.
+func (s *Server) keepInventories(ctx context.Context, outdated <-chan struct{}) {
+	var retry <-chan time.Time
+	for {
+		select {
+		case <-outdated:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+		rest, err := s.updateInventories(ctx)
+		s.logInventoryError(ctx, err)
+		if retry = nil; err != nil {
+			retry = time.After(retryInventories)
+		}
+		wait.Sleep(ctx, rest)
+	}
+}
+
+// updateInventories writes the files unless they are current, and returns the pause that is due.
+func (s *Server) updateInventories(ctx context.Context) (rest time.Duration, _ error) {
+	version, err := s.db.EnrolledVersion(ctx)
+	if err != nil {
+		return shortestRest, fmt.Errorf("reading the enrolled hosts: %w", err)
+	}
+
+	files := &s.inventories
+	files.Lock()
+	defer files.Unlock()
+
+	if files.version == version && files.failure() == nil {
+		return 0, nil
+	}
+	err = s.writeInventoriesLocked(ctx, s.relay.Hosts)
+	return max(shortestRest, time.Duration(files.hosts)*restPerHost), errors.Join(err, files.failure())
+}
+
+// refreshInventories is executor.Executor.RefreshEnrolled. keepInventories writes changes too late
+// for a run that follows at once.
 func (s *Server) refreshInventories(ctx context.Context, project string) error {
 	called := time.Now()
-	stamp, err := s.db.EnrolledStamp(ctx)
+	version, err := s.db.EnrolledVersion(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the enrolled hosts: %w", err)
 	}
@@ -56,7 +121,8 @@ func (s *Server) refreshInventories(ctx context.Context, project string) error {
 	defer files.Unlock()
 
 	dir := s.projects.StateDir(project)
-	isCurrent := files.stamp == stamp || files.read.After(called) // waiting callers share a write
+	isUnchanged := files.version == version && called.Sub(files.read) < maxInventoryAge
+	isCurrent := isUnchanged || files.read.After(called) // waiting callers share a write
 	if isCurrent && files.failures[dir] == nil {
 		return nil
 	}
@@ -71,19 +137,17 @@ func (s *Server) refreshInventories(ctx context.Context, project string) error {
 
 // writeInventoriesLocked returns the errors of the database, and records those of the files.
 func (s *Server) writeInventoriesLocked(ctx context.Context, hosts *relay.Hosts) error {
-	defer s.history.Changes.Add()
-	defer s.services.Inventories.Add(1)
-
+	ctx = model.Unrestricted(ctx) // a request may cause the write, but the files are for all projects
 	read := time.Now()
-	stamp, stampErr := s.db.EnrolledStamp(ctx) // first, so that it is never newer than the list
+	version, versionErr := s.db.EnrolledVersion(ctx) // first, so that it is never newer than the list
 	list, err := hosts.List(ctx)
-	if err := errors.Join(stampErr, err); err != nil {
+	if err := errors.Join(versionErr, err); err != nil {
 		return err
 	}
 
-	s.inventories.failures = s.putInventories(list)
-	s.inventories.stamp = stamp
-	s.inventories.read = read
+	files := &s.inventories
+	files.failures = s.putInventories(list)
+	files.version, files.read, files.hosts = version, read, len(list)
 	return nil
 }
 

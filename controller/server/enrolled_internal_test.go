@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -53,7 +54,7 @@ func TestCommandSeesCommittedEnrollmentChanges(t *testing.T) {
 	first := model.EnrolledHost{Name: "web1", Agent: []byte("1"), Seen: time.Unix(1e9, 0)}
 	second := model.EnrolledHost{Name: "web2", Agent: []byte("2"), Seen: time.Unix(1e9+1, 0)}
 	expect("web1", true, func(tx *store.Tx) error { return tx.AddEnrolledHost(ctx, first) })
-	expect("web1", false, func(tx *store.Tx) error { // the count and the version stay the same
+	expect("web1", false, func(tx *store.Tx) error { // the number of hosts stays the same
 		must(tx.RetireHost(ctx, first.Name, second.Seen))
 		return tx.AddEnrolledHost(ctx, second)
 	})
@@ -66,9 +67,34 @@ func TestCommandSeesCommittedEnrollmentChanges(t *testing.T) {
 		return err
 	})
 
-	writes := s.services.Inventories.Load()
+	written := s.inventories.read
 	inventory()
-	if got := s.services.Inventories.Load(); got != writes {
-		t.Errorf("expected no write without a change, got %d", got-writes)
+	rest, err := s.updateInventories(ctx)
+	must(err)
+	if rest != 0 || !s.inventories.read.Equal(written) {
+		t.Errorf("expected no write without a change, got one and a pause of %s", rest)
+	}
+
+	s.inventories.read = written.Add(-maxInventoryAge)
+	inventory()
+	if !s.inventories.read.After(written) {
+		t.Error("expected a run to renew volant_seen in old files")
+	}
+
+	// Writes in the background cover the same number of hosts in a second at both sizes.
+	added := 1
+	for _, size := range []int{100, 1000} {
+		must(s.db.Update(ctx, func(tx *store.Tx) error {
+			for ; added < size; added++ {
+				name := fmt.Sprint("host", added)
+				must(tx.AddEnrolledHost(ctx, model.EnrolledHost{Name: name, Agent: []byte(name), Seen: first.Seen}))
+			}
+			return nil
+		}))
+		rest, err := s.updateInventories(ctx)
+		must(err)
+		if perSecond := float64(size) / rest.Seconds(); perSecond != 1000 {
+			t.Errorf("with %d hosts: expected 1000 hosts to be written in a second, got %v", size, perSecond)
+		}
 	}
 }

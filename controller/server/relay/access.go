@@ -3,13 +3,14 @@ package relay
 import (
 	"context"
 	"crypto/ed25519"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/internal/panics"
 	"volant/internal/platform"
@@ -22,8 +23,14 @@ import (
 // ServerUser stands for the server's own user, and for root. No account has this name.
 const ServerUser = ":server"
 
-// recheckEvery is how often access is enforced without a notification.
-const recheckEvery = 30 * time.Second
+const (
+	// recheckEvery is how often access is enforced without a notification.
+	recheckEvery = 30 * time.Second
+	// recheckRetry replaces it while the changes of hosts cannot be read.
+	recheckRetry = time.Second
+	// recheckRest lets the agents that enroll at once share a pass.
+	recheckRest = 100 * time.Millisecond
+)
 
 // Access decides whose runs reach which hosts. Nil allows everything.
 type Access struct {
@@ -33,8 +40,7 @@ type Access struct {
 	// Keys returns the controller keys of all servers.
 	Keys func() (*Keys, error)
 
-	hosts atomic.Pointer[map[string]model.EnrolledHost] // by key, for when the database is down
-	keys  atomic.Pointer[Keys]
+	lists atomic.Pointer[keyLists]
 	links sync.Map // of *link
 }
 
@@ -88,25 +94,14 @@ func (a *Access) peerUser(c *net.UnixConn) (user string) {
 	return user
 }
 
-// host returns the host of an agent, or nil if it is unknown or cannot be looked up.
-func (r *Relay) host(ctx context.Context, key ed25519.PublicKey) *model.EnrolledHost {
-	if known := r.Access.hosts.Load(); known != nil {
-		if h, ok := (*known)[string(key)]; ok {
-			return &h
-		}
-	}
-	h, _ := r.Hosts.DB.EnrolledHost(ctx, key) // nil on an error
-	return h
-}
-
 func (r *Relay) allows(ctx context.Context, l *link) bool {
 	set := r.Access.Settings.Current()
 	if l.user == ServerUser || !restricted(set) {
 		return true
 	}
 	// An agent that a run installed serves only those who have logged in over SSH.
-	h := r.host(ctx, l.agent)
-	return h != nil && (h.ByRun && h.Project == "" || reaches(set, l.user, h.Project))
+	h, known := r.assignment(ctx, l.agent)
+	return known && ((h.byRun && h.project == "") || reaches(set, l.user, h.project))
 }
 
 // notAllowed is also the answer for a host that does not exist.
@@ -124,43 +119,47 @@ func (r *Relay) authorize(ctx context.Context, user string, key ed25519.PublicKe
 	return ctx, func() { r.Access.links.Delete(l); cancel() }, r.allows(ctx, l)
 }
 
-// Recheck applies changed assignments and settings to links and connected agents.
+// Recheck applies changed hosts, keys and settings to links and connected agents.
 func (r *Relay) Recheck() { wait.Signal(r.recheck) }
 
 // keepAccess enforces access until ctx ends.
 func (r *Relay) keepAccess(ctx context.Context) {
-	for r.Access != nil && ctx.Err() == nil {
-		r.enforce(ctx)
+	for ctx.Err() == nil {
+		next := recheckEvery
+		if err := r.enforce(ctx); err != nil { // the heartbeat reports a database that fails
+			next = recheckRetry
+		}
+		wait.Sleep(ctx, recheckRest)
 		select {
 		case <-r.recheck:
-		case <-time.After(recheckEvery):
+		case <-time.After(next):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// enforce ends the links that are not allowed any more, and updates the keys of agents.
-func (r *Relay) enforce(ctx context.Context) {
+// enforce ends the connections of removed hosts and the links that are not allowed any more, and
+// sends keys to the agents that may need others. It goes on with the last roster after an error.
+func (r *Relay) enforce(ctx context.Context) error {
+	outdated, err := r.updateRoster(ctx)
 	a := r.Access
-	if !restricted(a.Settings.Current()) {
-		a.hosts.Store(nil)
-	} else if hosts, err := r.Hosts.byKey(ctx); err == nil { // the heartbeat reports a database that fails
-		a.hosts.Store(&hosts)
+	if a == nil {
+		return err
 	}
-	for key := range a.links.Range {
-		if l := key.(*link); !r.allows(ctx, l) {
-			l.end()
+	if restricted(a.Settings.Current()) {
+		for key := range a.links.Range {
+			if l := key.(*link); !r.allows(ctx, l) {
+				l.end()
+			}
 		}
 	}
-	keys, err := a.Keys()
-	if err != nil {
-		r.Log.Error("Reading the controller keys for agents failed", "error", err)
-		return
+	if r.updateKeyLists() {
+		r.mu.Lock()
+		outdated = slices.Collect(maps.Values(r.agents))
+		r.mu.Unlock()
 	}
-	a.keys.Store(keys)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, agent := range r.agents {
+	for _, agent := range outdated {
 		go panics.Log(r.Log, func() { r.sendKeys(ctx, agent) }) // ends within outbound.AnswerWithin, or with ctx
 	}
+	return err
 }

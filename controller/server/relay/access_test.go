@@ -27,7 +27,7 @@ func TestOnlyAllowedUsersReachHost(t *testing.T) {
 		{model.EnrolledHost{ByRun: true, Project: "b"}, ":serverb"},
 	} {
 		r := New(Options{Log: slog.New(slog.DiscardHandler), Access: &Access{Settings: set}})
-		r.Access.hosts.Store(&map[string]model.EnrolledHost{string(fuzzKey): c.host})
+		r.roster.hosts[string(fuzzKey)] = assignmentOf(c.host)
 		var local, peer string
 		for _, user := range []string{ServerUser, "a", "b", "c", "d", ""} {
 			name := []byte(user)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"volant/controller/server/model"
@@ -33,8 +32,9 @@ const checkWithin = outbound.AnswerWithin - 3*time.Second
 
 // arrival is an agent that asks to enroll.
 type arrival struct {
-	host  model.EnrolledHost // what the agent reports, with the name that it claims
-	hello outbound.Hello
+	host    model.EnrolledHost // what the agent reports, with the name that it claims
+	hello   outbound.Hello
+	numbers *nameNumbers
 
 	reserved []map[string]bool // see Hosts.Reserved
 	admitted *admission
@@ -113,7 +113,9 @@ func (h *Hosts) prepare(ctx context.Context, a *arrival, link *model.Enrollment)
 		}
 		a.reserved = append(a.reserved, names)
 	}
-	_, err = a.unusedName(ctx, h.DB.Reader, link)
+	if link.Restricted() { // any other link has a number for each host
+		_, err = a.unusedName(ctx, h.DB.Reader, link)
+	}
 	return err
 }
 
@@ -228,17 +230,22 @@ func replace(ctx context.Context, db store.Reader, host *model.EnrolledHost, nam
 	return nil
 }
 
-// freeName returns the first of the claimed name and its numbered variants that is not reserved,
-// and that no other host or group has. The name of a removed host is free.
+// freeName returns the claimed name or a numbered variant that is not reserved, and that no other
+// host or group has. The name of a removed host is free.
 func (a *arrival) freeName(ctx context.Context, db store.Reader) (string, error) {
-	for i, name := 2, a.host.Name; ; i, name = i+1, fmt.Sprintf("%s-%d", a.host.Name, i) {
-		if a.isReserved(name) {
-			continue
+	numbered := func(n int) string {
+		if n == 1 {
+			return a.host.Name
 		}
-		if taken, err := db.HostNameTaken(ctx, name); !taken {
-			return name, err
-		}
+		return fmt.Sprintf("%s-%d", a.host.Name, n)
 	}
+	n, err := a.numbers.next(a.host.Name, func(n int) (bool, error) {
+		if a.isReserved(numbered(n)) {
+			return true, nil
+		}
+		return db.HostNameTaken(ctx, numbered(n))
+	})
+	return numbered(n), err
 }
 
 // unusedName returns the claimed name or a variant of it that is not reserved, because playbooks
@@ -271,29 +278,4 @@ func (a *arrival) variants() []string {
 		list = append(list, name+suffix)
 	}
 	return list
-}
-
-// groupCache has the groups of enrolled hosts and links, in lowercase.
-type groupCache struct {
-	mu    sync.Mutex
-	at    time.Time
-	link  int64 // the latest that it was read for
-	names map[string]bool
-}
-
-// get reads the groups at most once a second, and for a newer link.
-func (c *groupCache) get(ctx context.Context, db store.Reader, link int64) (map[string]bool, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.at) > time.Second || link > c.link {
-		lists, err := db.EnrolledGroups(ctx)
-		if err != nil {
-			return nil, err
-		}
-		c.at, c.link, c.names = time.Now(), max(c.link, link), map[string]bool{}
-		for _, group := range slices.Concat(lists...) {
-			c.names[strings.ToLower(group)] = true
-		}
-	}
-	return c.names, nil
 }

@@ -120,7 +120,7 @@ func TestExpiredHostGetsAnotherNameIfAnEarlierReleaseGaveItsOwnAway(t *testing.T
 	s.wantName(1, token, "a", "a-2")
 }
 
-// TestRetriesDoNotWrite holds the write lock, for which any writer would wait.
+// TestRetriesDoNotWrite holds the lock for which any write of an agent would wait.
 func TestRetriesDoNotWrite(t *testing.T) {
 	s := newSite(t)
 	token := s.link(model.Enrollment{Names: []string{"web-?"}})
@@ -135,14 +135,14 @@ func TestRetriesDoNotWrite(t *testing.T) {
 			t.Errorf("expected no failed update in the log, got %s", &log)
 		}
 	}()
-	err := s.DB.Update(t.Context(), func(*store.Tx) error {
+	err := s.DB.UpdateEnrolled(t.Context(), func(*store.Tx) error {
 		s.wantName(2, "wrong", "web-2", "used up, expired")
 		s.wantName(2, token, "db", "does not allow")
 		s.wantName(2, token, "web-1", "no free variant")
 		s.join(1, outbound.Hello{System: "last"})
 		return nil
 	})
-	s.flush(t.Context(), nil)
+	s.must(New(Options{Hosts: s.Hosts}).flush(t.Context()))
 	if err != nil || s.host("web-1").System != "last" {
 		t.Errorf("expected the flush to store the last details, got %+v, %v", s.host("web-1"), err)
 	}

@@ -181,7 +181,7 @@ func (h *Hosts) Assign(ctx context.Context, name, project string) error {
 		return err
 	}
 	defer h.Changed()
-	return h.DB.Update(ctx, func(tx *store.Tx) error {
+	return h.DB.UpdateEnrolled(ctx, func(tx *store.Tx) error {
 		if found, err := tx.AssignEnrolledHost(ctx, name, project); !found {
 			return cmp.Or[error](err, ErrNoHost)
 		}
@@ -194,7 +194,7 @@ const ErrNoEnrollment = auth.InputError("There is no such enrollment link.")
 
 // Revoke ends an enrollment link. Hosts that have used it stay enrolled.
 func (h *Hosts) Revoke(ctx context.Context, id int64) error {
-	return h.DB.Update(ctx, func(tx *store.Tx) error {
+	return h.DB.UpdateEnrolled(ctx, func(tx *store.Tx) error {
 		e, err := tx.RevokeEnrollment(ctx, id)
 		if e == nil {
 			return cmp.Or[error](err, ErrNoEnrollment)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
+	"maps"
 	"time"
 
 	"volant/controller/server/auth"
@@ -49,6 +50,7 @@ func (r *Relay) keepLeases(ctx context.Context) {
 			extended, err = r.extendLeases(ctx, extended)
 		} else if err == nil {
 			extended = time.Now()
+			r.Hosts.takeConnectionChanges()
 		}
 		step := min(max(shortest/stepsPerLease, shortestStep), longestStep)
 		switch {
@@ -71,7 +73,7 @@ func (r *Relay) extendLeases(ctx context.Context, last time.Time) (time.Time, er
 	if !due {
 		return now, nil
 	}
-	if err := r.Hosts.DB.Update(ctx, func(tx *store.Tx) error { return tx.ExtendHostLeases(ctx, reconnectWithin) }); err != nil {
+	if err := r.Hosts.DB.UpdateEnrolled(ctx, func(tx *store.Tx) error { return tx.ExtendHostLeases(ctx, reconnectWithin) }); err != nil {
 		return last, err
 	}
 	return now, nil
@@ -81,7 +83,8 @@ func (r *Relay) extendLeases(ctx context.Context, last time.Time) (time.Time, er
 func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, connected func(ed25519.PublicKey) time.Time) (expiry, error) {
 	var next expiry
 	var expired []string
-	err := h.DB.Update(ctx, func(tx *store.Tx) (err error) {
+	changed := h.takeConnectionChanges()
+	err := h.DB.UpdateEnrolled(ctx, func(tx *store.Tx) (err error) {
 		var elapsed time.Duration
 		next.at = h.Now()
 		if !last.at.IsZero() {
@@ -91,10 +94,11 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 			return err
 		}
 		renewals := map[time.Duration][]ed25519.PublicKey{} // by extra time; a statement for each host would hold up all writers
-		leases, err := tx.HostLeases(ctx)
+		leases, err := tx.HostLeases(ctx, 2*step, publicKeys(changed))
 		for _, l := range leases {
 			here := !connected(l.Agent).IsZero()
-			left := h.takeConnectionChange(l.Agent) // second, so that a host which leaves now is one or the other
+			// Second, so that a host which leaves now is one or the other.
+			left := changed[string(l.Agent)] || h.hasConnectionChange(l.Agent)
 			switch {
 			case err != nil:
 				return err
@@ -116,6 +120,7 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 		return err
 	})
 	if err != nil {
+		h.returnConnectionChanges(changed)
 		return expiry{}, err
 	}
 	if len(expired) > 0 {
@@ -125,13 +130,35 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 	return next, nil
 }
 
-// takeConnectionChange reports whether an agent has connected or disconnected here since the last call.
-func (h *Hosts) takeConnectionChange(key ed25519.PublicKey) bool {
+// takeConnectionChanges returns the keys of the agents that have connected or disconnected here
+// since the last call.
+func (h *Hosts) takeConnectionChanges() map[string]bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	left := h.left[string(key)]
-	delete(h.left, string(key))
-	return left
+	changed := h.left
+	h.left = map[string]bool{}
+	return changed
+}
+
+// returnConnectionChanges reverses takeConnectionChanges.
+func (h *Hosts) returnConnectionChanges(changed map[string]bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.Copy(h.left, changed)
+}
+
+// hasConnectionChange reports whether the next takeConnectionChanges will have an agent.
+func (h *Hosts) hasConnectionChange(key ed25519.PublicKey) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.left[string(key)]
+}
+
+func publicKeys(set map[string]bool) (keys []ed25519.PublicKey) {
+	for key := range set {
+		keys = append(keys, ed25519.PublicKey(key))
+	}
+	return keys
 }
 
 // resume renews the lease of a returning host if another relay could end it before the next step of this one.

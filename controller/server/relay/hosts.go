@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"log/slog"
-	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -17,7 +16,6 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/store"
 	"volant/internal/shorten"
-	"volant/internal/wait"
 	"volant/wire/outbound"
 )
 
@@ -34,20 +32,22 @@ type Hosts struct {
 	Admitter *Admitter        // nil for none
 	Now      func() time.Time // the clock
 
-	writing chan struct{} // has an element for each call of writeForAgent that uses the database
+	writing chan struct{}   // has an element while writeBatch runs
+	writes  chan agentWrite // the agents that wait for it are the senders
 
 	mu      sync.Mutex
 	seen    map[string]time.Time          // by key: what the database does not know yet
 	unsaved map[string]model.EnrolledHost // by key: details that update could not store
-	left    map[string]bool               // by key: see takeConnectionChange
+	left    map[string]bool               // by key: see takeConnectionChanges
 	updates counter                       // by key
 	groups  groupCache
+	numbers nameNumbers
 }
 
 // NewHosts returns the enrolled hosts of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
 	return &Hosts{
-		DB: db, Log: log, Changed: func() {}, Now: time.Now, writing: make(chan struct{}, maxWriting),
+		DB: db, Log: log, Changed: func() {}, Now: time.Now, writing: make(chan struct{}, 1), writes: make(chan agentWrite),
 		left: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{},
 	}
 }
@@ -61,26 +61,6 @@ func (h *Hosts) List(ctx context.Context) ([]model.EnrolledHost, error) {
 		list[i].Seen = h.lastSeen(list[i])
 	}
 	return list, err
-}
-
-// byKey returns all hosts by the keys of their agents.
-func (h *Hosts) byKey(ctx context.Context) (map[string]model.EnrolledHost, error) {
-	list, err := h.List(ctx)
-	hosts := make(map[string]model.EnrolledHost, len(list))
-	for _, host := range list {
-		hosts[string(host.Agent)] = host
-	}
-	return hosts, err
-}
-
-// lastSeen includes what the database does not know yet.
-func (h *Hosts) lastSeen(host model.EnrolledHost) time.Time {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if at := h.seen[string(host.Agent)]; at.After(host.Seen) {
-		return at
-	}
-	return host.Seen
 }
 
 // admit decides about an agent that connects. A new one needs an enrollment link.
@@ -103,7 +83,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		w.LinkUnused = h.isOtherLink(ctx, hello.Token, known)
 	default:
 		host.Name = claimedName(hello.Name, from)
-		a := &arrival{host: host, hello: hello}
+		a := &arrival{host: host, hello: hello, numbers: &h.numbers}
 		w.Name, err = h.enroll(ctx, a)
 		w.Renamed = a.renamed
 		w.LinkUnused = a.former != nil && h.isOtherLink(ctx, hello.Token, a.former)
@@ -123,26 +103,11 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 
 // isOtherLink reports whether token belongs to a valid link that did not enroll the host.
 func (h *Hosts) isOtherLink(ctx context.Context, token string, host *model.EnrolledHost) bool {
+	if token == "" {
+		return false
+	}
 	link, err := h.DB.ValidEnrollment(ctx, digest(token), nil, h.Now())
 	return err == nil && link != nil && link.ID != host.Link
-}
-
-// maxWriting agents may wait for the database at a time. The server's other writes compete with all of them.
-const maxWriting = 2
-
-// writeForAgent runs a transaction that a connecting agent needs. Agents queue for it, and retry if the queue is slow.
-// It outlasts the agent's deadline: canceling would waste the work and close the connection to PostgreSQL.
-func (h *Hosts) writeForAgent(ctx context.Context, do func(context.Context, *store.Tx) error) error {
-	queued, cancel := context.WithTimeout(ctx, outbound.AnswerWithin/2)
-	defer cancel()
-	select {
-	case h.writing <- struct{}{}:
-		defer func() { <-h.writing }()
-	case <-queued.Done():
-		return postpone("too many hosts are waiting for the database")
-	}
-	ctx = context.WithoutCancel(ctx)
-	return h.DB.Update(ctx, func(tx *store.Tx) error { return do(ctx, tx) })
 }
 
 const (
@@ -160,7 +125,7 @@ func (h *Hosts) update(ctx context.Context, known, host model.EnrolledHost) {
 	if !stored && h.updates.add(string(host.Agent), 1, updateWindow) <= maxUpdates {
 		ctx, cancel := context.WithTimeout(ctx, updateWithin)
 		defer cancel()
-		err := h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
+		err := h.writeForAgent(ctx, func(ctx context.Context, tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
 		if stored = err == nil; !stored {
 			h.Log.Warn("Updating an enrolled host failed and will be retried", "host", known.Name, "error", err)
 		}
@@ -219,7 +184,7 @@ func claimedName(claimed, from string) string {
 
 // Remove removes a host. Its agent needs a new token to connect again.
 func (h *Hosts) Remove(ctx context.Context, name string) (key ed25519.PublicKey, err error) {
-	err = h.DB.Update(ctx, func(tx *store.Tx) (err error) {
+	err = h.DB.UpdateEnrolled(ctx, func(tx *store.Tx) (err error) {
 		key, err = tx.RemoveEnrolledHost(ctx, name, h.Now())
 		return err
 	})
@@ -239,67 +204,4 @@ func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
 		return "this host is not enrolled with this server"
 	}
 	return "this host is not connected to the server; it was last seen on " + h.lastSeen(*host).UTC().Format("2006-01-02 15:04 MST")
-}
-
-func (h *Hosts) markSeen(key ed25519.PublicKey) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.seen[string(key)], h.left[string(key)] = h.Now(), true
-}
-
-// keepSeen is how often the times at which hosts were last seen are stored.
-const keepSeen = 5 * time.Minute
-
-// flushInterval is short while agents find a restored server. Load balancers drop a host that is
-// disconnected and, according to the database, has not connected since the restore.
-func flushInterval(restored bool, uptime time.Duration) time.Duration {
-	if restored && uptime < keepSeen {
-		return 20 * time.Second
-	}
-	return keepSeen
-}
-
-// Keep stores when hosts were last seen, until ctx ends. present returns the connected ones.
-func (h *Hosts) Keep(ctx context.Context, present func() []string) {
-	restore, err := h.DB.RestoreOf(ctx, "", "")
-	if err != nil && ctx.Err() == nil {
-		h.Log.Warn("Reading the time of the last restore failed", "error", err)
-	}
-	mayBeRestored := err != nil || !restore.At.IsZero()
-	started := time.Now()
-	for wait.Sleep(ctx, flushInterval(mayBeRestored, time.Since(started))) {
-		h.flush(ctx, present())
-		h.Changed() // the inventory says when hosts were last seen
-	}
-	h.flush(context.WithoutCancel(ctx), present())
-}
-
-func (h *Hosts) flush(ctx context.Context, present []string) {
-	h.mu.Lock()
-	seen, unsaved := h.seen, maps.Clone(h.unsaved)
-	h.seen = map[string]time.Time{}
-	maps.DeleteFunc(h.left, func(key string, _ bool) bool { return seen[key].IsZero() }) // those that are not ephemeral
-	h.mu.Unlock()
-	for _, key := range present {
-		seen[key] = h.Now()
-	}
-	if len(seen) == 0 && len(unsaved) == 0 {
-		return
-	}
-	err := h.DB.Update(ctx, func(tx *store.Tx) error {
-		for _, host := range unsaved {
-			if err := tx.UpdateEnrolledHost(ctx, host); err != nil {
-				return err
-			}
-		}
-		return tx.SetEnrolledHostsSeen(ctx, seen)
-	})
-	if err != nil {
-		h.Log.Warn("Recording when hosts were last seen failed", "error", err)
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	// A host that has connected again in the meantime keeps its newer entry.
-	maps.DeleteFunc(h.unsaved, func(key string, host model.EnrolledHost) bool { return host.Seen.Equal(unsaved[key].Seen) })
 }

@@ -60,8 +60,13 @@ func TestEnrolledHostIsAdmittedWhileTheDatabaseIsBusy(t *testing.T) {
 				}
 				canceled, cancel := context.WithCancel(t.Context())
 				cancel()
-				h.flush(canceled, nil) // fails, and must lose nothing
-				h.flush(t.Context(), nil)
+				r := New(Options{Hosts: h})
+				if err := r.flush(canceled); err == nil { // it must lose nothing
+					t.Error("expected the canceled flush to fail")
+				}
+				if err := r.flush(t.Context()); err != nil {
+					t.Error(err)
+				}
 				if host, err := db.EnrolledHost(t.Context(), key); err != nil || host == nil || host.Address != c.want {
 					t.Errorf("expected the address %s, got %+v, %v", c.want, host, err)
 				}
@@ -70,7 +75,7 @@ func TestEnrolledHostIsAdmittedWhileTheDatabaseIsBusy(t *testing.T) {
 	}
 }
 
-func TestSlowDatabaseEnrollsSomeHostsAndPostponesTheRest(t *testing.T) {
+func TestBusyDatabasePostponesHostsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
 		if err != nil {
@@ -116,19 +121,10 @@ func TestSlowDatabaseEnrollsSomeHostsAndPostponesTheRest(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		expect(maxWriting, agents-maxWriting)
+		expect(0, agents)
 		connect()
 		expect(agents, 0)
 	})
-}
-
-func TestRestoredServerStoresConnectionsWithinAMinute(t *testing.T) {
-	if got := flushInterval(true, 0); got >= time.Minute {
-		t.Errorf("expected less than a minute after a restore, got %s", got)
-	}
-	if flushInterval(false, 0) != keepSeen || flushInterval(true, time.Hour) != keepSeen {
-		t.Error("expected the usual interval at other times")
-	}
 }
 
 func TestFirstConnectionSinceARestoreIsStoredAtOnce(t *testing.T) {

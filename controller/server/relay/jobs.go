@@ -125,7 +125,7 @@ func (h *Hosts) Admit(ctx context.Context, names []string, change JobChange) err
 		after = append(after, *host)
 	}
 	defer h.Changed()
-	return h.DB.Update(ctx, func(tx *store.Tx) error {
+	return h.DB.UpdateEnrolled(ctx, func(tx *store.Tx) error {
 		for i, host := range after {
 			if same, err := tx.SetEnrolledHostJobs(ctx, before[i], host.Jobs); !same {
 				return cmp.Or(err, invalid("The host %s has changed in the meantime. Try again.", host.Name))

@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 )
@@ -31,7 +32,9 @@ func newSite(t *testing.T) site {
 }
 
 // openSite is newSite for simulated time, in which a test cannot become parallel.
-func openSite(t *testing.T) site {
+func openSite(t *testing.T) site { return openSiteWith(t, storetest.Open) }
+
+func openSiteWith(t *testing.T, open func(testing.TB, string) (*store.DB, error)) site {
 	dir, set := t.TempDir(), &settings.Settings{Projects: map[string]settings.Project{}}
 	const converging = "{playbook: p.yml, inventory: volant.enrolled, converge: true}"
 	for name, list := range map[string]string{
@@ -49,7 +52,7 @@ func openSite(t *testing.T) site {
 			}
 		}
 	}
-	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
+	db, err := open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

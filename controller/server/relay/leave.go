@@ -36,6 +36,9 @@ func (h *Hosts) leave(ctx context.Context, key ed25519.PublicKey, from string) (
 	}
 	h.Log.Info("A host has left", "host", host.Name, "from", from)
 	h.Changed()
+	if host.ByRun {
+		h.DB.Notify(LeftTopic)
+	}
 	return left, nil
 }
 

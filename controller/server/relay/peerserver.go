@@ -68,18 +68,3 @@ func (r *Relay) answerPeer(s session.Stream) {
 	}
 	r.connect(s.Context(), req.User, outbound.Local{Stream: s}, req.Agent, r.agent(req.Agent).open)
 }
-
-// DropRemoved ends the connections of hosts that were replaced, or removed through another server.
-func (r *Relay) DropRemoved(ctx context.Context) error {
-	present := r.present() // first: whoever is connected was in the database before
-	known, err := r.Hosts.byKey(ctx)
-	if err != nil {
-		return err
-	}
-	for _, key := range present {
-		if _, ok := known[key]; !ok {
-			r.Withdraw([]byte(key))
-		}
-	}
-	return nil
-}

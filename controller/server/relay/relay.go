@@ -51,11 +51,14 @@ type Relay struct {
 	recheck chan struct{}
 	waiters sync.Map // of *waiter
 
+	confirmed confirmation // only flush uses it
+
 	mu       sync.Mutex
 	agents   map[string]*agent        // by key
 	awaited  map[string]chan struct{} // by key: closed when that agent connects
 	returned map[string]bool          // by key: the agents that have come back since Begun and peerLost
 	changes  agentLog                 // of agents, for peers
+	roster   roster
 	peers    map[*peer]bool
 	peerLost time.Time // when a peer last stopped answering
 }
@@ -77,6 +80,7 @@ func New(o Options) *Relay {
 	return &Relay{
 		Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1),
 		agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, returned: map[string]bool{}, peers: map[*peer]bool{},
+		roster: roster{hosts: map[string]assignment{}, unchecked: map[string]bool{}},
 	}
 }
 
@@ -131,7 +135,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	work.Loop(ctx, r.keepPeers)
 	work.Loop(ctx, r.keepLeases)
 	work.Loop(ctx, r.keepProgress)
-	work.Loop(ctx, func(ctx context.Context) { r.Hosts.Keep(ctx, r.present) })
+	work.Loop(ctx, r.keepSeen)
 	for {
 		conn, err := l.Accept(ctx)
 		if err != nil {
@@ -202,15 +206,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		return
 	}
 	a := &agent{conn: conn, name: welcome.Name, since: time.Now(), streams: welcome.Streams, greeting: beats}
-	r.mu.Lock()
-	before := r.agents[string(key)]
-	r.agents[string(key)] = a
-	r.changes.add(string(key), len(r.agents))
-	r.arrived(key)
-	r.mu.Unlock()
-	if before != nil {
-		_ = before.conn.Close(session.CodeReplaced, "the agent has reconnected")
-	}
+	r.add(key, a)
 	r.sendKeys(ctx, a)
 	if welcome.Wait {
 		go panics.Log(r.Log, func() { r.sendProgress(conn) }) // ends with the connection
@@ -219,13 +215,35 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		_, err = beats.Read(beat)
 	}
 	<-conn.Context().Done()
-	r.Hosts.markSeen(key) // first, so that it never looks absent without having left
+	r.remove(key, a)
+}
+
+// add registers the connection of an agent, and closes its earlier one.
+func (r *Relay) add(key ed25519.PublicKey, a *agent) {
 	r.mu.Lock()
+	before := r.agents[string(key)]
+	r.agents[string(key)] = a
+	r.changes.add(string(key), len(r.agents))
+	r.arrived(key)
+	if _, known := r.roster.hosts[string(key)]; !known {
+		r.checkLater(string(key))
+	}
+	r.Hosts.markSeen(key)
+	r.mu.Unlock()
+	if before != nil {
+		_ = before.conn.Close(session.CodeReplaced, "the agent has reconnected")
+	}
+}
+
+// remove reverses add, unless the agent has reconnected.
+func (r *Relay) remove(key ed25519.PublicKey, a *agent) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Hosts.markSeen(key) // under mu, so that it never looks absent without having left
 	if r.agents[string(key)] == a {
 		delete(r.agents, string(key))
 		r.changes.add(string(key), len(r.agents))
 	}
-	r.mu.Unlock()
 }
 
 // greet answers the Hello of an agent. Its heartbeats follow on the same stream.
@@ -287,7 +305,7 @@ func (r *Relay) agent(key ed25519.PublicKey) *agent {
 // Withdraw closes the connection of an agent.
 func (r *Relay) Withdraw(key ed25519.PublicKey) {
 	if a := r.agent(key); a != nil {
-		_ = a.conn.Close(session.CodeRefused, "this host was removed from the server")
+		a.withdraw()
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
@@ -48,8 +47,8 @@ func (h *Hosts) storeReturn(ctx context.Context, known *model.EnrolledHost) {
 	defer cancel()
 	restored, err := h.DB.LatestRestore(ctx)
 	if err == nil && known.Seen.Before(restored) {
-		seen := map[string]time.Time{string(known.Agent): h.Now()}
-		err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetEnrolledHostsSeen(ctx, seen) })
+		seen := []store.Sighting{{Agent: known.Agent, At: h.Now()}}
+		err = h.writeForAgent(ctx, func(ctx context.Context, tx *store.Tx) error { return tx.AddSightings(ctx, 0, seen) })
 	}
 	if err != nil {
 		h.Log.Warn("Recording when a host was last seen failed and will be retried", "host", known.Name, "error", err)

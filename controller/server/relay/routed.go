@@ -9,6 +9,9 @@ import (
 	"volant/controller/server/store"
 )
 
+// LeftTopic is notified when an agent that a run has installed leaves. See NameLeftAgents.
+const LeftTopic = "left agents"
+
 // nameWithin is how long after the departure of an agent a server adds the names that it knows.
 // Later, another server may have found that a name belongs to a new machine.
 const nameWithin = time.Minute
@@ -33,7 +36,7 @@ func (r *Relay) NameLeftAgents(ctx context.Context, routed func() ([]fleet.Route
 	if len(added) == 0 && len(removed) == 0 {
 		return nil
 	}
-	return r.Hosts.DB.Update(ctx, func(tx *store.Tx) error {
+	return r.Hosts.DB.UpdateEnrolled(ctx, func(tx *store.Tx) error {
 		for _, a := range added {
 			if err := tx.NameLeftAgent(ctx, a); err != nil {
 				return err

@@ -12,14 +12,15 @@ import (
 	"volant/controller/server/model"
 )
 
-const selectEnrolledHosts = `SELECT name, agent, host_groups, project, seen, address, release, system, account,
-	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `'), job_names, made, enrolment, ephemeral,
+const selectEnrolledHosts = `SELECT name, agent, host_groups, project, ` + lastSeen + `, address, release, system, account,
+	coalesce((SELECT e.who FROM enrolments e WHERE e.id = callers.enrolment), '') = '` + model.EnrolledByRuns + `', job_names, made, enrolment, ephemeral,
 	expires - ` + relayUptime + `, coalesce(
 		(SELECT v.vars FROM caller_vars v WHERE v.agent = callers.agent AND v.enrolment = callers.enrolment),
 		(SELECT e.vars FROM enrolments e WHERE e.id = callers.enrolment), '{}') FROM callers`
 
-// nextVersion is the version of a row of callers that changes.
-const nextVersion = "(SELECT coalesce(max(version), 0) + 1 FROM callers)"
+// hostsPerStatement bounds the hosts that a statement lists. For more, PostgreSQL may prefer to
+// read the whole table, and the driver of SQLite is slow.
+const hostsPerStatement = 100
 
 func agentKey(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
 
@@ -49,27 +50,6 @@ func (r Reader) EnrolledHostNamed(ctx context.Context, name string) (*model.Enro
 	return selectOne(ctx, r, scanEnrolledHost, selectEnrolledHosts+" WHERE name = $1", name)
 }
 
-// EnrolledHostsVersion returns a number that changes when a host enrolls, or gets other jobs,
-// groups or variables, or another project, address or system.
-func (r Reader) EnrolledHostsVersion(ctx context.Context) (int64, error) {
-	return selectValue[int64](ctx, r, "SELECT "+nextVersion)
-}
-
-// EnrolledStamp differs after each change to the inventory of enrolled hosts, other than when they
-// were last seen. The highest version alone misses removals, and is used again after them.
-type EnrolledStamp struct{ hosts, versions, enrollmentTimes int64 }
-
-// EnrolledStamp returns the present stamp.
-func (r Reader) EnrolledStamp(ctx context.Context) (EnrolledStamp, error) {
-	stamp, err := selectOne(ctx, r, func(rows *sql.Rows, s *EnrolledStamp) error {
-		return rows.Scan(&s.hosts, &s.versions, &s.enrollmentTimes)
-	}, "SELECT count(*), CAST(coalesce(sum(version), 0) AS BIGINT), CAST(coalesce(sum(made), 0) AS BIGINT) FROM callers")
-	if err != nil {
-		return EnrolledStamp{}, err
-	}
-	return *stamp, nil
-}
-
 // HasEnrolledHosts reports whether any host is enrolled.
 func (r Reader) HasEnrolledHosts(ctx context.Context) (bool, error) {
 	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM callers)")
@@ -77,9 +57,12 @@ func (r Reader) HasEnrolledHosts(ctx context.Context) (bool, error) {
 
 // HostNameTaken reports whether an enrolled host, or a host or group of any recorded run, has a name.
 func (r Reader) HostNameTaken(ctx context.Context, name string) (bool, error) {
-	return selectValue[bool](ctx, r, `SELECT EXISTS (SELECT 1 FROM callers WHERE name = $1) OR EXISTS (SELECT 1 FROM host_groups WHERE name = $1)
-		OR EXISTS (SELECT 1 FROM hosts WHERE name = $1 AND name NOT IN (SELECT name FROM removed_callers))
-		OR EXISTS (SELECT 1 FROM departures WHERE name = $1 AND agent <> '')`, name)
+	// Two of the tables have an index only on the name in lowercase.
+	return selectValue[bool](ctx, r, `SELECT EXISTS (SELECT 1 FROM callers WHERE name = $1)
+		OR EXISTS (SELECT 1 FROM host_groups WHERE lower(name) = $2 AND name = $1)
+		OR (EXISTS (SELECT 1 FROM hosts WHERE name = $1)
+			AND NOT EXISTS (SELECT 1 FROM removed_callers WHERE lower(name) = $2 AND name = $1))
+		OR EXISTS (SELECT 1 FROM departures WHERE name = $1 AND agent <> '')`, name, strings.ToLower(name))
 }
 
 // HostNameUsed reports whether any host or group has or had a name, which is in lowercase, in any case.
@@ -89,11 +72,6 @@ func (r Reader) HostNameUsed(ctx context.Context, lower string) (bool, error) {
 		tests = append(tests, "EXISTS (SELECT 1 FROM "+table+" WHERE lower(name) = $1)")
 	}
 	return selectValue[bool](ctx, r, "SELECT "+strings.Join(tests, " OR "), lower)
-}
-
-// EnrolledGroups returns the lists of groups that enrolled hosts and links have.
-func (r Reader) EnrolledGroups(ctx context.Context) ([][]string, error) {
-	return selectAll(ctx, r, scanJSON[[]string], "SELECT host_groups FROM callers UNION SELECT host_groups FROM enrolments WHERE hosts > 0")
 }
 
 // EnrolledNameLike returns the name of an enrolled host that differs from a name at most in case, or "".
@@ -120,10 +98,14 @@ func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
 	if err := tx.execute(ctx, "DELETE FROM left_hosts WHERE agent = $1 OR name = $2", agentKey(h.Agent), h.Name); err != nil {
 		return err
 	}
-	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project,
-		job_names, ephemeral, expires, version) VALUES ($1, $2, $3, $4, $5, $5, $6, $7, $8, $9, $10, $11, $12, $12 + `+relayUptime+", "+nextVersion+")",
+	err := tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project,
+		job_names, ephemeral, expires) VALUES ($1, $2, $3, $4, $5, $5, $6, $7, $8, $9, $10, $11, $12, $12 + `+relayUptime+")",
 		agentKey(h.Agent), h.Name, h.Link, encodeList(h.Groups), h.Seen.UnixMilli(), h.Address, h.Release, h.System, h.User, h.Project,
 		encodeList(h.Jobs), h.Ephemeral.Milliseconds())
+	if err != nil {
+		return err
+	}
+	return tx.noteHostChange(ctx, "agent = ?", agentKey(h.Agent))
 }
 
 // LastEnrollment returns when the newest host enrolled, in Unix milliseconds, or 0.
@@ -133,25 +115,38 @@ func (r Reader) LastEnrollment(ctx context.Context) (int64, error) {
 
 // UpdateEnrolledHost stores the address, release and system of a host.
 func (tx *Tx) UpdateEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
-	return tx.execute(ctx, `UPDATE callers SET address = $1, release = $2, system = $3,
-		version = CASE WHEN address = $1 AND system = $3 THEN version ELSE `+nextVersion+" END WHERE agent = $4",
-		h.Address, h.Release, h.System, agentKey(h.Agent))
+	agent := agentKey(h.Agent)
+	if err := tx.noteHostChange(ctx, "agent = ? AND (address <> ? OR system <> ?)", agent, h.Address, h.System); err != nil {
+		return err
+	}
+	return tx.execute(ctx, "UPDATE callers SET address = $1, release = $2, system = $3 WHERE agent = $4", h.Address, h.Release, h.System, agent)
 }
 
 // AssignEnrolledHost sets the project of a host, and reports whether there is such a host.
 func (tx *Tx) AssignEnrolledHost(ctx context.Context, name, project string) (bool, error) {
-	return tx.modifies(ctx, "UPDATE callers SET project = $1, version = "+nextVersion+" WHERE name = $2", project, name)
+	found, err := tx.modifies(ctx, "UPDATE callers SET project = $1 WHERE name = $2", project, name)
+	if found {
+		err = tx.noteHostChange(ctx, "name = ?", name)
+	}
+	return found && err == nil, err
 }
 
 // SetEnrolledHostJobs replaces the jobs of a host. It reports false if the host's agent, project or jobs are not those of h.
 func (tx *Tx) SetEnrolledHostJobs(ctx context.Context, h model.EnrolledHost, jobs []string) (bool, error) {
-	return tx.modifies(ctx, "UPDATE callers SET job_names = $1, version = "+nextVersion+" WHERE agent = $2 AND project = $3 AND job_names = $4",
+	same, err := tx.modifies(ctx, "UPDATE callers SET job_names = $1 WHERE agent = $2 AND project = $3 AND job_names = $4",
 		encodeList(jobs), agentKey(h.Agent), h.Project, encodeList(h.Jobs))
+	if same {
+		err = tx.noteHostChange(ctx, "agent = ?", agentKey(h.Agent))
+	}
+	return same && err == nil, err
 }
 
 // SetEnrolledHostGroups stores the groups of a host.
 func (tx *Tx) SetEnrolledHostGroups(ctx context.Context, h model.EnrolledHost) error {
-	return tx.execute(ctx, "UPDATE callers SET host_groups = $1, version = "+nextVersion+" WHERE agent = $2", encodeList(h.Groups), agentKey(h.Agent))
+	if err := tx.execute(ctx, "UPDATE callers SET host_groups = $1 WHERE agent = $2", encodeList(h.Groups), agentKey(h.Agent)); err != nil {
+		return err
+	}
+	return tx.noteHostChange(ctx, "agent = ?", agentKey(h.Agent))
 }
 
 // SetEnrolledHostVariables stores the variables of a host, in place of those of its link.
@@ -165,7 +160,7 @@ func (tx *Tx) SetEnrolledHostVariables(ctx context.Context, h model.EnrolledHost
 	if err != nil {
 		return err
 	}
-	return tx.execute(ctx, "UPDATE callers SET version = "+nextVersion+" WHERE agent = $1", agentKey(h.Agent))
+	return tx.noteHostChange(ctx, "agent = ?", agentKey(h.Agent))
 }
 
 func encodeVariables(v model.HostVariables) (string, error) {
@@ -176,25 +171,13 @@ func encodeVariables(v model.HostVariables) (string, error) {
 	return string(text), err
 }
 
-// SetEnrolledHostsSeen stores when agents were last seen, by the bytes of their keys.
-func (tx *Tx) SetEnrolledHostsSeen(ctx context.Context, seen map[string]time.Time) error {
-	s, err := tx.sql.PrepareContext(ctx, "UPDATE callers SET seen = $1 WHERE agent = $2")
-	if err != nil {
-		return err
-	}
-	defer s.Close() //nolint:errcheck // it ends with the transaction
-	for key, at := range seen {
-		if _, err := s.ExecContext(ctx, at.UnixMilli(), agentKey(ed25519.PublicKey(key))); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // RemoveEnrolledHost removes a host, also one that has left and may return, and returns its agent's
 // key, or nil if there is no such host. The agent can enroll again only with a link that is
 // created later.
 func (tx *Tx) RemoveEnrolledHost(ctx context.Context, name string, now time.Time) (ed25519.PublicKey, error) {
+	if err := tx.noteHostChange(ctx, "name = ?", name); err != nil {
+		return nil, err
+	}
 	agent, err := selectValue[string](ctx, tx.Reader, "DELETE FROM callers WHERE name = $1 RETURNING agent", name)
 	if err == nil && agent == "" {
 		agent, err = selectValue[string](ctx, tx.Reader, "SELECT d.agent"+returnableHosts+" AND d.name = $1", name)

@@ -26,20 +26,41 @@ func (r Reader) ShortestEphemeral(ctx context.Context) (time.Duration, error) {
 	return time.Duration(least) * time.Millisecond, err
 }
 
-// HostLeases returns the ephemeral hosts.
-func (tx *Tx) HostLeases(ctx context.Context) ([]model.EnrolledHost, error) {
-	return selectAll(ctx, tx.Reader, scanEnrolledHost, selectEnrolledHosts+" WHERE ephemeral > 0")
+// HostLeases returns the ephemeral hosts that have less than their full time and a margin left, and
+// those among some agents.
+func (tx *Tx) HostLeases(ctx context.Context, margin time.Duration, agents []ed25519.PublicKey) ([]model.EnrolledHost, error) {
+	hosts, err := selectAll(ctx, tx.Reader, scanEnrolledHost,
+		selectEnrolledHosts+" WHERE ephemeral > 0 AND expires - ephemeral < "+relayUptime+" + $1", margin.Milliseconds())
+	if err != nil {
+		return nil, err
+	}
+	for batch := range slices.Chunk(agents, hostsPerStatement) {
+		var f filter
+		addIn(&f, "agent", agentKeys(batch))
+		more, err := selectAll(ctx, tx.Reader, scanEnrolledHost, selectEnrolledHosts+f.where(), f.args...)
+		if err != nil {
+			return nil, err
+		}
+		hosts = append(hosts, slices.DeleteFunc(more, func(h model.EnrolledHost) bool {
+			return h.Ephemeral == 0 || h.Remaining < h.Ephemeral+margin.Truncate(time.Millisecond)
+		})...)
+	}
+	return hosts, nil
+}
+
+func agentKeys(agents []ed25519.PublicKey) []string {
+	keys := make([]string, len(agents))
+	for i, agent := range agents {
+		keys[i] = agentKey(agent)
+	}
+	return keys
 }
 
 // RenewHostLeases gives ephemeral hosts their full time, and some more.
 func (tx *Tx) RenewHostLeases(ctx context.Context, more time.Duration, agents ...ed25519.PublicKey) error {
-	for batch := range slices.Chunk(agents, 1000) {
+	for batch := range slices.Chunk(agents, hostsPerStatement) {
 		f := filter{args: []any{more.Milliseconds()}}
-		keys := make([]string, len(batch))
-		for i, agent := range batch {
-			keys[i] = agentKey(agent)
-		}
-		addIn(&f, "agent", keys)
+		addIn(&f, "agent", agentKeys(batch))
 		if err := tx.execute(ctx, "UPDATE callers SET expires = "+relayUptime+" + ephemeral + $1"+f.where(), f.args...); err != nil {
 			return err
 		}
@@ -55,6 +76,9 @@ func (tx *Tx) ExtendHostLeases(ctx context.Context, least time.Duration) error {
 // ExpireHost removes a host, which may return with its link. The results of runs that start before until stop being current.
 func (tx *Tx) ExpireHost(ctx context.Context, name string, now, until time.Time) error {
 	if err := tx.addDeparture(ctx, name, now, until); err != nil {
+		return err
+	}
+	if err := tx.noteHostChange(ctx, "name = ?", name); err != nil {
 		return err
 	}
 	return tx.executeAll(ctx, []string{

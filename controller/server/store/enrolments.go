@@ -13,7 +13,8 @@ const (
 	// enrollmentOfAccount matches the links that a user of the server has created. The command line
 	// stores the name of an operating system user as the creator, and writes no audit entry.
 	enrollmentOfAccount = `EXISTS (SELECT 1 FROM audit a
-			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000)`
+			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `'
+			AND a.at > enrolments.made - 60000 AND a.at < enrolments.made + 60000)`
 	// orphanedEnrollment matches the links whose token was deleted, or whose creator is not an
 	// administrator.
 	orphanedEnrollment = `(token <> '' AND NOT EXISTS (SELECT 1 FROM tokens t JOIN people p ON p.id = t.person
@@ -34,6 +35,11 @@ func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
 func (r Reader) Enrollments(ctx context.Context, now time.Time) ([]model.Enrollment, error) {
 	return selectAll(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+validEnrollment+" AND who <> $2 ORDER BY id DESC LIMIT 5000",
 		now.UnixMilli(), model.EnrolledByRuns)
+}
+
+// EnrollmentGroups returns the distinct lists of groups of the links that are not used up.
+func (r Reader) EnrollmentGroups(ctx context.Context) ([][]string, error) {
+	return selectAll(ctx, r, scanJSON[[]string], "SELECT DISTINCT host_groups FROM enrolments WHERE hosts > 0")
 }
 
 // ValidEnrollment returns the link with a digest. It returns nil if the link is not valid, or is

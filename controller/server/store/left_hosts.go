@@ -44,13 +44,13 @@ func (r Reader) LeftHosts(ctx context.Context) (map[string]time.Time, error) {
 	return left, err
 }
 
-// unrevokedLinks selects the IDs of the links that nobody has ended. They may have expired.
-const unrevokedLinks = "(SELECT id FROM enrolments WHERE (hosts > 0 OR used_up) AND NOT " + orphanedEnrollment + ")"
+// unrevokedLink selects a link that nobody has ended, by the ID that follows. It may have expired.
+const unrevokedLink = "SELECT 1 FROM enrolments WHERE (hosts > 0 OR used_up) AND NOT " + orphanedEnrollment + " AND enrolments.id = "
 
 // returnableHosts has the rows d of departures whose hosts have left, and may return with their
 // keys.
 const returnableHosts = ` FROM left_hosts l JOIN departures d ON d.agent = l.agent AND d.name = l.name
-	WHERE (NOT l.revocable OR d.enrolment IN ` + unrevokedLinks + `)
+	WHERE (NOT l.revocable OR EXISTS (` + unrevokedLink + `d.enrolment))
 	AND NOT EXISTS (SELECT 1 FROM removed_callers r WHERE r.agent = l.agent AND r.at >= l.at) AND ` + nameIsFree
 
 // AddLeftHost stores that a host has announced its departure. The host then has at most keep to
@@ -62,7 +62,7 @@ func (tx *Tx) AddLeftHost(ctx context.Context, h model.EnrolledHost, now time.Ti
 	if h.ByRun {
 		h.Name = ""
 	}
-	return tx.execute(ctx, "INSERT INTO left_hosts (agent, name, at, revocable) VALUES ($1, $2, $3, $4 IN "+unrevokedLinks+")",
+	return tx.execute(ctx, "INSERT INTO left_hosts (agent, name, at, revocable) VALUES ($1, $2, $3, EXISTS ("+unrevokedLink+"$4))",
 		agentKey(h.Agent), h.Name, now.UnixMilli(), h.Link)
 }
 

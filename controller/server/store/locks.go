@@ -32,7 +32,7 @@ var (
 		"callers", "caller_changes", "caller_identities", "caller_vars", "removed_callers", "enrolments", "departures", "left_hosts", "relay_clock",
 	}
 	// unlockedTables are only appended to, or their writers lock single rows.
-	unlockedTables = []string{"audit", "records", "record_chunks", "record_facts"}
+	unlockedTables = []string{"audit", "caller_relays", "records", "record_chunks", "record_facts"}
 )
 
 // lockOf returns the lock that guards a table.

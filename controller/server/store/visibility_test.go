@@ -17,7 +17,7 @@ func TestEveryTableIsClassified(t *testing.T) {
 		"submissions",
 		// Found only by a key from a restricted row.
 		"inventories", "host_sets", "set_hosts", "texts", "packages", "package_sets", "contents", "input_sets", "record_facts", "departures",
-		"left_hosts", "caller_vars", "package_updates",
+		"left_hosts", "caller_vars", "caller_relays", "package_updates",
 		// Found only by the name of a visible job.
 		"schedules", "firings",
 		// Read only on behalf of the server. runindex.Visible guards records.
