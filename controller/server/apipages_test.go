@@ -69,7 +69,7 @@ var pageOperations = map[string]string{
 	"GET /requests/{request}":            "get-request get-request-plan get-request-plan-markdown",
 	"POST /requests/{request}/{action}":  "approve-request preview-request reject-request cancel-request cancel-run",
 	"GET /pipelines":                     "list-pipelines",
-	"GET /pipelines/{request}":           "get-pipeline get-request",
+	"GET /pipelines/{request}":           "get-pipeline list-pipeline-hosts get-request",
 	"POST /pipelines/{request}/{action}": "pause-pipeline resume-pipeline skip-pipeline cancel-pipeline undo-pipeline approve-pipeline reject-pipeline",
 	"GET /notices":                       "list-notifications list-notification-targets",
 	"POST /notices":                      "test-notification-target",

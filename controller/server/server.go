@@ -155,7 +155,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		ConvergenceStopped: func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error {
 			return s.notifier.ConvergenceStopped(ctx, tx, project, job, hosts, reason)
 		},
-		Connected: s.connected,
+		Connected: s.connected, AgentServers: s.agentServers, AgentsMoving: s.agentsMoving,
 		AlertsRefused: func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error {
 			return s.notifier.AlertsRefused(ctx, tx, project, job, why, hosts)
 		},

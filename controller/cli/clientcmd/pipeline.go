@@ -133,6 +133,9 @@ func (r *remote) showPipeline(ctx context.Context, id int64) error {
 	if hosts := p.HostSummary(); hosts != "" {
 		lines = append(lines, hosts)
 	}
+	if len(p.ResumeHosts) > 0 {
+		lines = append(lines, "Hosts to resume: "+record.Cell(hostrange.Join(p.ResumeHosts)))
+	}
 	for _, command := range p.NextCommands {
 		lines = append(lines, record.Cell(command))
 	}

@@ -40,6 +40,7 @@ type Job struct {
 	Steps        []model.Step            `json:"steps,omitempty"`
 	OnFailure    string                  `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
 	Slices       int                     `json:"slices,omitempty"`
+	SliceSize    int                     `json:"slice_size,omitempty" doc:"The most hosts that a slice has"`
 	Watch        *model.Watch            `json:"watch,omitempty" doc:"Absent if the job is not watched"`
 	Updates      bool                    `json:"updates" doc:"Its runs ask their hosts about updates"`
 	Remediate    *RemediateOptions       `json:"remediate,omitempty"`
@@ -210,7 +211,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: runspec.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
 		Secrets: j.Secrets, Env: runspec.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(runspec.RulesOf(j)),
 		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, runspec.Values(j.Launch.Inventories)},
-		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(), Updates: j.CollectsUpdates(),
+		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, SliceSize: j.SliceSize, Watch: j.Watch.Model(), Updates: j.CollectsUpdates(),
 		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
 	}
 	out.HealthPlaybooks = j.Health()

@@ -11,6 +11,7 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/rollouts"
 )
 
 // PipelineStatus is the status of a pipeline.
@@ -48,6 +49,8 @@ type PipelineDetail struct {
 	Actions    List[model.PipelineAction] `json:"actions" doc:"Those that the caller may take now"`
 	Stages     List[PipelineStage]        `json:"stages"`
 
+	ResumeHosts List[string] `json:"resume_hosts,omitempty" doc:"Of slices that have failed: the hosts on which resume would run the job"`
+
 	Drained List[string] `json:"drained_hosts,omitempty" doc:"The hosts that its runs have left drained, and that still are"`
 
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
@@ -68,6 +71,7 @@ type PipelineStage struct {
 	Message    string                 `json:"message,omitempty"`
 	Job        string                 `json:"job,omitempty"`
 	Hosts      List[string]           `json:"hosts" doc:"Of a wave, a slice or their undo"`
+	Server     string                 `json:"server_id,omitempty" doc:"The server that the agents of a slice were connected to"`
 	Departed   List[string]           `json:"departed_hosts,omitempty" doc:"Those of hosts that have left since they got the revision"`
 	Release    int64                  `json:"release,omitempty" doc:"The request whose revision a rollback applies"`
 	Attempts   List[StageAttempt]     `json:"attempts" doc:"Resuming a failed stage adds one"`
@@ -89,6 +93,17 @@ type StageAttempt struct {
 	Request int64        `json:"request_id" doc:"If the stage's job is a pipeline, also the ID of that"`
 	Run     string       `json:"run_id,omitempty"`
 	Failed  List[string] `json:"failed_hosts" doc:"Including unreachable ones"`
+
+	Replaced     bool   `json:"replaced,omitempty" doc:"The check was interrupted and repeated, so none of its results count"`
+	AwaitsServer string `json:"awaits_server_id,omitempty" doc:"The server that was lost during the run, and has yet to confirm how it ended"`
+}
+
+// PipelineHost is the result of a host in a sliced job.
+type PipelineHost struct {
+	Name    string  `json:"name"`
+	Slice   int     `json:"slice" doc:"The number of its stage"`
+	Outcome Outcome `json:"outcome,omitempty" doc:"Missing until its slice has ended, and after the run was deleted"`
+	Run     string  `json:"run_id,omitempty" doc:"The run whose result counts"`
 }
 
 // PipelineDecision is the input of an action on a pipeline.
@@ -127,6 +142,7 @@ func (v *v2) pipelines() {
 		})
 	})
 	respond(v, op("GET /pipelines/{id}", "get-pipeline", "Get a pipeline with its stages and gates"), v.getPipeline)
+	respond(v, op("GET /pipelines/{id}/hosts", "list-pipeline-hosts", "List the hosts of slices, each with its one result"), v.listPipelineHosts)
 	for action, summary := range map[model.PipelineAction]string{
 		model.PipelinePause:   "Let running stages finish, and start no others",
 		model.PipelineResume:  "Continue a pipeline, and repeat what failed or was inconclusive",
@@ -147,6 +163,39 @@ func (v *v2) pipelines() {
 	})
 }
 
+func (v *v2) listPipelineHosts(ctx context.Context, in *struct {
+	ByID[int64]
+	Paging
+},
+) (page Page[PipelineHost], _ error) {
+	p, err := v.Services.Rollouts.Pipeline(ctx, in.ID)
+	if err != nil {
+		return page, err
+	}
+	var hosts []PipelineHost
+	for i, s := range p.Stages {
+		if s.Kind == model.StageSlice {
+			hosts = append(hosts, each(s.Hosts, func(name string) PipelineHost { return PipelineHost{Name: name, Slice: i + 1} })...)
+		}
+	}
+	if page, err = pageInOrder(in.Paging, hosts); err != nil {
+		return page, err
+	}
+
+	// Only the slices of this page are read.
+	var results map[string]rollouts.HostResult
+	for i, host := range page.Items {
+		if i == 0 || host.Slice != page.Items[i-1].Slice {
+			if results, err = v.Services.Rollouts.SliceResults(ctx, p.Stages[host.Slice-1]); err != nil {
+				return page, err
+			}
+		}
+		result := results[host.Name]
+		page.Items[i].Outcome, page.Items[i].Run = outcomes[result.State], result.Run
+	}
+	return page, nil
+}
+
 func (v *v2) getPipeline(ctx context.Context, in *struct {
 	ByID[int64]
 	Charts bool `query:"charts" doc:"Include the series of each gate"`
@@ -163,6 +212,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
 	out.Hosts.Changed = results.Changed
 	out.Drained = results.Drained
+	out.ResumeHosts = pipeline.ResumeHosts(p)
 	out.LeftAlone = pipeline.StoppedHosts(results.Stops)
 	out.NextCommands = pipeline.NextCommands(p, results.Stops)
 	if u := p.Undo; u != nil && !u.Rollback {
@@ -190,8 +240,10 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		})
 		out.Stages = append(out.Stages, PipelineStage{
 			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.ShownState(), Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
-			Departed: s.Departed, Release: s.Release, Health: s.Health, Skipped: s.Skipped,
-			Attempts:  each(s.Attempts, func(a model.Attempt) StageAttempt { return StageAttempt{a.Request, a.Run, a.Failed} }),
+			Server: s.Server, Departed: s.Departed, Release: s.Release, Health: s.Health, Skipped: s.Skipped,
+			Attempts: each(s.Attempts, func(a model.Attempt) StageAttempt {
+				return StageAttempt{a.Request, a.Run, a.Failed, a.Replaced, a.AwaitsServer}
+			}),
 			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished, Results: s.Results,
 		})
 	}

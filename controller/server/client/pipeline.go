@@ -34,6 +34,7 @@ type Pipeline struct {
 	WaitingFor string `json:"waiting_for"`
 	Stage      int    `json:"stage"`
 
+	ResumeHosts  []string `json:"resume_hosts"` // of slices that have failed
 	UndoWarnings []string `json:"undo_warnings"`
 	Drained      []string `json:"drained_hosts"`
 

@@ -70,3 +70,16 @@ func (m *Member) Relays() (out []string) {
 	}
 	return out
 }
+
+// ServersByRelay returns the ID of the server at each address of Relays.
+func (m *Member) ServersByRelay() map[string]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	ids := map[string]string{}
+	for _, s := range m.servers {
+		if address := m.cards[s.ID].Relay; address != "" && s.HasLease() {
+			ids[address] = s.ID
+		}
+	}
+	return ids
+}

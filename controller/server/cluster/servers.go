@@ -59,3 +59,6 @@ func (m *Member) Forget(ctx context.Context, _ time.Time) error {
 		return errors.Join(tx.DeleteServersDownFor(ctx, voucherLife), tx.DeleteOrphanedSharedValues(ctx, kindCard))
 	})
 }
+
+// Lease returns the fencing number of this server's latest lease.
+func (m *Member) Lease() int64 { return m.number() }

@@ -57,6 +57,12 @@ type Env struct {
 	Converged func(project, job string, took time.Duration, isNew bool)
 	// Connected is optional. It returns the enrolled hosts that are connected to any server, and since when.
 	Connected func() map[string]time.Time
+	// AgentServers is optional. It returns the ID of the server that each enrolled host is
+	// connected to, or nil if there is only one server.
+	AgentServers func() map[string]string
+	// AgentsMoving is optional. It reports whether the agent of one of the hosts is on its way from
+	// a lost server to another.
+	AgentsMoving func(hosts []string) bool
 	// AlertsRefused is optional. It is called in the transaction that stores the refusal.
 	AlertsRefused func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error
 

@@ -16,11 +16,16 @@ import (
 )
 
 // Every server reads the whole queue and makes the same choice: a run goes to the server with the fewest
-// active hosts. If they disagree, the claim in the database decides.
+// active hosts, and a slice to the server of its agents. If they disagree, the claim in the database
+// decides.
 
 // yieldFor is how long a request is left to a server with less load. That one may have died, or
 // lack the project.
 const yieldFor = 300 * time.Millisecond
+
+// yieldToAgentsFor is how long a slice is left to the server of its agents while that has a free
+// slot. It may be unable to start the slice, as when it cannot fetch the commit.
+const yieldToAgentsFor = 30 * time.Second
 
 const (
 	// slowAfter is how long a preparation may delay requests that are not known to share its hosts.
@@ -79,6 +84,10 @@ func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Reque
 func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
 	since := cmp.Or(dq.yielding.Get(q), time.Now())
 	dq.yielding.Update(q, func(t *time.Time) { *t = time.Time{} })
+	home := dq.agentServer(r, q)
+	if home.ID != "" && home.Runs >= home.Slots && !dq.Cluster.Is(home.ID) { // it waits for its turn there
+		return nil
+	}
 	if ok, err := dq.mayStart(ctx, r, q); !ok {
 		return err
 	}
@@ -94,16 +103,32 @@ func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
 	dq.tasks.keep(q, taskList)
 	dq.yielding.Update(q, func(t *time.Time) { *t = since })
 
-	best := leastLoaded(r.servers, slices.Concat(r.running, r.preparing), q.Server)
+	best, patience := home.ID, yieldToAgentsFor
+	if best == "" {
+		best, patience = leastLoaded(r.servers, slices.Concat(r.running, r.preparing), q.Server), yieldFor
+	}
 	betterElsewhere := best != "" && !dq.Cluster.Is(best)
 	preparingHere := dq.tasks[taskKey{q.ID, taskPrepare}] != nil
-	if betterElsewhere && !preparingHere && time.Since(since) < yieldFor {
+	if betterElsewhere && !preparingHere && time.Since(since) < patience {
 		q.Server = best
-		r.yielded = true
+		r.yielded = r.yielded || home.ID == "" // the regular polls are soon enough for a slice
 		r.running = append(r.running, q)
 		return nil
 	}
 	return dq.startHere(ctx, r, q)
+}
+
+// agentServer returns the server that the agents of a slice were connected to, with its runs in this
+// round. It returns the zero value for other requests, and if that server starts no runs of the job.
+func (dq *Queue) agentServer(r *round, q *model.Request) model.Server {
+	if q.Options.Parent == nil {
+		return model.Server{}
+	}
+	s := cluster.ByID(r.servers, q.Options.Parent.Server)
+	if !s.Up() || s.Draining || dq.Cluster.LacksProject(s.ID, q.Project) {
+		return model.Server{}
+	}
+	return withLoad(s, r.running)
 }
 
 // mayStart reports whether nothing keeps this server from starting a queued request. It starts the
@@ -230,21 +255,25 @@ func (dq *Queue) forOtherRevisions(ctx context.Context, q *model.Request, server
 	return dq.isActivePeer(origin) && !dq.Reconciler.Reproduces(ctx, q)
 }
 
+// withLoad returns a server with the runs and hosts that it has among some running requests.
+func withLoad(s model.Server, running []*model.Request) model.Server {
+	s.Runs = 0
+	s.Hosts = 0
+	for _, q := range running {
+		if q.Server == s.ID && !queue.Yields(q) {
+			s.Runs++
+			s.Hosts += q.Load
+		}
+	}
+	return s
+}
+
 // leastLoaded is the id of the server that should take the next run; "" if none can. Of equal
 // ones it is the server that was asked, which need not be woken.
 func leastLoaded(servers []model.Server, running []*model.Request, asked string) (best string) {
 	least := 0
 	for _, s := range servers {
-		s.Runs = 0
-		s.Hosts = 0
-		for _, q := range running {
-			if q.Server == s.ID && !queue.Yields(q) {
-				s.Runs++
-				s.Hosts += q.Load
-			}
-		}
-
-		if !s.TakesRuns() {
+		if s = withLoad(s, running); !s.TakesRuns() {
 			continue
 		}
 

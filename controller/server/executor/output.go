@@ -14,7 +14,6 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
-	"volant/controller/server/runspec"
 	"volant/internal/capped"
 )
 
@@ -77,7 +76,7 @@ const (
 	// MaxListings bounds the listings that run at a time.
 	MaxListings = 4 // at a time
 	// MaxListingSize bounds the output of a listing.
-	MaxListingSize = 16 << 20 // bytes of output
+	MaxListingSize = 64 << 20 // bytes of output; each play lists its hosts
 )
 
 // ParseHosts returns the sorted names in the output of --list-hosts.
@@ -96,8 +95,8 @@ func ParseHosts(lines *bufio.Scanner) (hosts []string, err error) {
 		}
 	}
 	slices.Sort(hosts)
-	if hosts = slices.Compact(hosts); lists == 0 || left != 0 || len(hosts) > runspec.MaxHosts {
-		return nil, model.Errorf("The list is incomplete or too long.")
+	if hosts = slices.Compact(hosts); lists == 0 || left != 0 {
+		return nil, model.Errorf("The list is incomplete.")
 	}
 	return hosts, lines.Err()
 }

@@ -37,7 +37,7 @@ func (j *Job) Scan() Scan {
 		s.Playbooks = append(s.Playbooks, p.Value)
 	}
 	if s.Split = j.Split(); s.Split {
-		s.Sequential = j.Slices <= 1
+		s.Sequential = !j.sliced()
 		for _, p := range j.Inventory {
 			s.Inventories = append(s.Inventories, p.Value)
 		}

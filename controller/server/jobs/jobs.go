@@ -81,6 +81,7 @@ type Job struct {
 	Steps     []yamlfile.At[Step] `yaml:"steps" doc:"In place of playbook: jobs to run in sequence, and approvals as {approve: TEAM}"`
 	OnFailure yamlfile.At[string] `yaml:"on_failure" doc:"The job that runs after a step has failed"`
 	Slices    int                 `yaml:"slices" doc:"Split the hosts into this many runs, which servers execute side by side"`
+	SliceSize int                 `yaml:"slice_size" doc:"Split the hosts into runs of at most this many, which servers execute side by side; 0 turns it off"`
 
 	Verify  yamlfile.At[string] `yaml:"verify" doc:"A playbook that checks the hosts after each change"`
 	Drain   yamlfile.At[string] `yaml:"drain" doc:"A playbook that takes a host out of service before it changes"`

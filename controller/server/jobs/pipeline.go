@@ -10,11 +10,17 @@ import (
 	"volant/controller/server/yamlfile"
 )
 
-// MaxSlices bounds the key slices.
-const MaxSlices = 100
+const (
+	// MaxSlices bounds the key slices.
+	MaxSlices = 100
+	// maxSliceSize is the number of hosts that a request may name.
+	maxSliceSize = 100_000
+)
 
 // Split reports whether the hosts of the job are divided among several runs.
-func (j *Job) Split() bool { return j.Rollout != nil || j.Slices > 0 }
+func (j *Job) Split() bool { return j.Rollout != nil || j.sliced() }
+
+func (j *Job) sliced() bool { return j.Slices > 1 || j.SliceSize > 0 }
 
 // Approvals returns the teams that approve between the waves or steps of the job.
 func (j *Job) Approvals() (teams []yamlfile.At[string]) {
@@ -74,6 +80,12 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 	switch {
 	case j.Slices < 0 || j.Slices > MaxSlices:
 		wrong("slices", fmt.Sprintf("must be from 1 to %d", MaxSlices))
+	case j.SliceSize < 0 || j.SliceSize > maxSliceSize:
+		wrong("slice_size", fmt.Sprintf("must be from 1 to %d, or 0 to turn it off", maxSliceSize))
+	case j.SliceSize > 0 && j.Slices > 0:
+		wrong("slice_size", "cannot be combined with slices. To turn off a default, set slice_size: 0 or slices: 1")
+	case j.SliceSize > 0 && j.Rollout != nil:
+		wrong("slice_size", "cannot be combined with rollout. To turn off a default, set slice_size: 0 or rollout: false")
 	case j.Slices > 0 && j.Rollout != nil:
 		wrong("slices", "cannot be combined with rollout. To turn off a default, set slices: 1 or rollout: false")
 	case j.Rollout != nil && !j.Plan && own["plan"] != nil:

@@ -38,6 +38,8 @@ type Pipeline struct {
 	Converges             bool `json:",omitempty"` // see RunSpec.LeavesHostsPending
 	Check                 bool `json:",omitempty"` // it was requested in check mode
 	Complete              bool // its slices have all hosts of the job
+	// Sequential says that its slices run one after another, because of serial or drain.
+	Sequential bool `json:",omitempty"`
 	// UnplannedHosts are sorted. Releases before 0.6.0 stored only their number.
 	UnplannedHosts []string `json:",omitempty"`
 	// New are the sorted hosts of the waves that a converging job had not configured before.
@@ -101,7 +103,7 @@ func (s RunSpec) PipelineKind() PipelineKind {
 		return PipelineSteps
 	case d.Rollout != nil && !o.Check:
 		return PipelineRollout
-	case d.Slices > 1:
+	case d.Slices > 1 || d.SliceSize > 0:
 		return PipelineSlices
 	}
 	return ""
@@ -189,6 +191,8 @@ type Stage struct {
 	State StageState `json:"state"`
 	Job   string     `json:"job,omitempty"`
 	Hosts []string   `json:"hosts,omitempty" doc:"Of a wave, a slice or their undo"`
+	// Server is the ID of the server that the agents of a slice were connected to, or "".
+	Server string `json:"server,omitempty"`
 	// Departed are the sorted hosts that have left since they got the revision. Those of a wave do
 	// not include hosts on which a task or a gate has failed.
 	Departed []string `json:"departed,omitempty"`
@@ -236,6 +240,19 @@ type Attempt struct {
 	Lost        []string `json:"lost,omitempty" doc:"Failed hosts on which no task has failed, sorted"`
 
 	PartlyUndone []string `json:"partly_undone,omitempty" doc:"Failed hosts that an undo has partly undone"`
+
+	// The remaining fields are only for slices.
+
+	// EndedEarly says that the run has not gone through all its hosts.
+	EndedEarly bool `json:"ended_early,omitempty"`
+	// Completed counts the hosts that the run had finished when it ended early.
+	Completed int `json:"completed,omitempty"`
+	// Replaced says that the check was interrupted, and that the next attempt has all its hosts.
+	// None of its results count, even if they arrive later.
+	Replaced bool `json:"replaced,omitempty"`
+	// AwaitsServer is the ID of the server that was lost during the run, until that server has
+	// confirmed how the run ended. Meanwhile the run may go on, and may finish hosts of Failed.
+	AwaitsServer string `json:"awaits_server,omitempty"`
 }
 
 // Initiator names who has caused a request. An automatic undo has only the rights of its Requester.
@@ -253,6 +270,7 @@ type Parent struct {
 	Kind      StageKind `json:"kind"`
 	Repeat    bool      `json:"repeat,omitempty"`    // an earlier attempt of the stage may have made some of its changes
 	Automatic bool      `json:"automatic,omitempty"` // a stage for on_failure: undo or rollback, which needs no approval and no window
+	Server    string    `json:"server,omitempty"`    // as in Stage
 	Hidden    bool      `json:"-"`                   // the reader may not view the pipeline
 }
 

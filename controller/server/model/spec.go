@@ -62,6 +62,7 @@ type Definition struct {
 	Steps     []Step   `json:"steps,omitempty"`
 	OnFailure string   `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
 	Slices    int      `json:"slices,omitempty"`
+	SliceSize int      `json:"slice_size,omitempty" doc:"The most hosts that a slice has"`
 
 	PlanPrivateDiffs bool `json:"plan_private_diffs,omitempty" doc:"Those who may approve a run see the diffs of private files in its plan"`
 

@@ -15,6 +15,7 @@ type Prepared struct {
 	MaxFailures     int
 	Refusal         string
 	Complete        bool
+	Sequential      bool
 	Unplanned       []string // sorted
 	Held, Pending   []string // sorted
 	ChangesPackages bool     // an implicit gate follows each wave
@@ -32,6 +33,7 @@ func (e Prepared) apply(m *machine) bool {
 	m.UnplannedHosts = e.Unplanned
 	m.Held, m.Pending = e.Held, e.Pending
 	m.New = e.New
+	m.Sequential = e.Sequential
 	m.Gated = m.Gated || e.ChangesPackages
 	m.Previous, m.RollbackOnFailure = e.Previous, e.RollbackOnFailure
 	for i := range m.Stages {
@@ -97,7 +99,12 @@ type Ended struct {
 	Leftovers    model.StageLeftovers // of an undo
 
 	Health    model.StageHealth // of this run alone
-	Completed []string          // with Aborted: the sorted hosts that a repetition leaves out
+	Completed []string          // with Failed: the sorted hosts that a repetition leaves out
+
+	// These matter only for a slice.
+	Interrupted  bool   // the run or its server has died; no user or limit has stopped it
+	RecordEnded  bool   // the record has the end of the run
+	AwaitsServer string // as in model.Attempt
 }
 
 func (e Ended) apply(m *machine) bool {
@@ -110,7 +117,8 @@ func (e Ended) apply(m *machine) bool {
 		e.keepLeftAlone(within(s.Hosts, LeftAlone(&m.Pipeline)))
 		s.StageLeftovers = e.Leftovers
 	}
-	if HasRequest(*s) {
+	hadRequest := HasRequest(*s)
+	if hadRequest {
 		e.keepFailures(failedTasks(s.Attempts[:len(s.Attempts)-1]))
 		m.closeAttempt(e)
 		m.KeptUpgrades = e.KeptUpgrades
@@ -132,6 +140,8 @@ func (e Ended) apply(m *machine) bool {
 		s.State = model.StageSucceeded
 	case m.Canceling != "":
 		s.State = model.StageCanceled
+	case s.Kind == model.StageSlice && hadRequest:
+		m.failSlice(e)
 	case s.Kind == model.StageUndo && (e.Outcome == Failed || e.UndoFailed):
 		m.stopUndo(e.Stage)
 	}

@@ -16,8 +16,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// Event is something that happens to a pipeline: Prepared, Started, Ended, Evaluated, Surveyed,
-// Tick or Action.
+// Event is something that happens to a pipeline: Prepared, Started, Ended, Confirmed, Evaluated,
+// Surveyed, Tick or Action.
 type Event interface {
 	// apply changes m, and reports whether the event can happen.
 	apply(m *machine) bool
@@ -54,6 +54,8 @@ func Current(p *model.Pipeline) int {
 		return -1
 	}
 	switch {
+	case p.Sequential && find(endedEarly) >= 0: // as serial ends a play, so that a bad change spreads no further
+		return -1
 	case p.Kind == model.PipelineSlices:
 		return find(open)
 	case p.Kind == model.PipelineSteps && find(failed) >= 0:
@@ -84,7 +86,7 @@ func Due(p *model.Pipeline) int {
 	if SurveyDue(p) {
 		return -1
 	}
-	if p.Kind == model.PipelineSlices {
+	if p.Kind == model.PipelineSlices && !p.Sequential {
 		return slices.IndexFunc(p.Stages, func(s model.Stage) bool { return s.State == model.StageNotStarted })
 	}
 	if i := Current(p); i >= 0 && p.Stages[i].State == model.StageNotStarted {

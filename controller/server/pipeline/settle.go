@@ -65,6 +65,8 @@ func (m *machine) cancel() {
 func (m *machine) finish() {
 	if m.Undo != nil {
 		m.finishUndo()
+	} else if m.Kind == model.PipelineSlices && slices.ContainsFunc(m.Stages, unfinished) {
+		m.end(model.PipelineFailed, model.CausePipelineFailed, m.slicesFailure())
 	} else if i := slices.IndexFunc(m.Stages, failed); i >= 0 {
 		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace(m.Stages[i].Name+" failed. "+m.Stages[i].Message))
 	} else if m.provedNothing() {

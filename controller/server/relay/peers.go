@@ -36,8 +36,9 @@ type Peers struct {
 
 // peer is a connection to another relay.
 type peer struct {
-	conn   session.Conn
-	agents map[string]peerAgent // by key; guarded by Relay.mu
+	address string
+	conn    session.Conn
+	agents  map[string]peerAgent // by key; guarded by Relay.mu
 }
 
 // peerRequest begins a stream. It asks for a link to an agent, or else for a peerList.
@@ -78,7 +79,7 @@ func (r *Relay) keepPeer(ctx context.Context, address string) {
 		conn, err := r.dialPeer(ctx, address)
 		if err == nil {
 			warned = false
-			err = r.follow(ctx, &peer{conn: conn})
+			err = r.follow(ctx, &peer{address: address, conn: conn})
 		}
 		if !warned && ctx.Err() == nil {
 			warned = true
@@ -126,6 +127,7 @@ func (r *Relay) follow(ctx context.Context, p *peer) error {
 		delete(r.peers, p)
 		r.peerLost = time.Now() // its agents will connect to another server
 		clear(r.returned)
+		r.noteMoving(p, r.peerLost)
 	}()
 	for version := uint64(0); ; wait.Sleep(ctx, peerPoll) {
 		var list peerList

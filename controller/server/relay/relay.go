@@ -60,7 +60,8 @@ type Relay struct {
 	changes  agentLog                 // of agents, for peers
 	roster   roster
 	peers    map[*peer]bool
-	peerLost time.Time // when a peer last stopped answering
+	peerLost time.Time              // when a peer last stopped answering
+	moving   map[string]movingAgent // by host
 }
 
 // agent is a connected agent.

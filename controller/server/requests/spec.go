@@ -32,7 +32,8 @@ func (rs *Service) asRepetition(s model.RunSpec) (model.RunSpec, *jobs.Job, erro
 		return s, nil, err
 	}
 	d := s.Definition
-	d.SSHKey, d.RevertOnLockout, d.Plan, d.Watch, d.Rollout, d.Slices = now.SSHKey, now.RevertOnLockout, now.Plan, now.Watch, nil, 0
+	d.SSHKey, d.RevertOnLockout, d.Plan, d.Watch = now.SSHKey, now.RevertOnLockout, now.Plan, now.Watch
+	d.Rollout, d.Slices, d.SliceSize = nil, 0, 0
 	d.PlanPrivateDiffs, d.Updates = now.PlanPrivateDiffs, now.Updates
 	s.Rules = runspec.RulesOf(j)
 	s.Rules.Retry = false

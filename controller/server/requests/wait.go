@@ -70,6 +70,10 @@ func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, er
 	if q.Unsupported {
 		return unsupported, nil
 	}
+	isSlice := q.Options.Parent != nil && q.Options.Parent.Kind == model.StageSlice
+	if isSlice && rs.AgentsMoving != nil && rs.AgentsMoving(q.Options.Hosts) { // they would be unreachable
+		return "Agents of its hosts have lost their server, and are connecting to another.", nil
+	}
 	if behind, err := rs.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return "This server is fetching the commit that the other servers use for the project.", err
 	}

@@ -204,6 +204,8 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 		return requests.ErrStage(q)
 	case reopens && len(q.Options.SecretAnswers) > 0:
 		return model.Conflict("The values of secret prompts are deleted when a pipeline ends. Request the job again.")
+	case reopens:
+		return ro.refuseUnconfirmed(ctx, p)
 	}
 	return nil
 }

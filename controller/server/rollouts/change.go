@@ -60,18 +60,14 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 			}
 		}
 
-		switch {
+		switch _, confirms := event.(pipeline.Confirmed); {
 		case p.State.Open() && !next.State.Open():
-			if err := countAsOneRun(ctx, tx, q, next); err != nil {
+			return closeRequest(ctx, tx, q, next)
+		case !p.State.Open() && confirms: // it stays closed, with another outcome
+			if _, err := requests.Transition(ctx, tx, q, queue.Reopen, func(r *model.Request) { r.Delegated = true }); err != nil {
 				return nil, err
 			}
-			return requests.Transition(ctx, tx, q, closingEvent(next.State), func(r *model.Request) {
-				r.Cause = next.Cause
-				r.Error = ""
-				if next.Cause != "" {
-					r.Error = next.Message
-				}
-			})
+			return closeRequest(ctx, tx, q, next)
 		case !p.State.Open():
 			return reopen(ctx, tx, q)
 		case p.Canceling == "" && next.Canceling != "":
@@ -84,6 +80,20 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		ro.releaseHosts(ctx, q, next)
 	}
 	return next, err
+}
+
+// closeRequest gives the request of a pipeline that has ended its outcome.
+func closeRequest(ctx context.Context, tx *store.Tx, q *model.Request, p *model.Pipeline) (*model.Request, error) {
+	if err := countAsOneRun(ctx, tx, q, p); err != nil {
+		return nil, err
+	}
+	return requests.Transition(ctx, tx, q, closingEvent(p.State), func(r *model.Request) {
+		r.Cause = p.Cause
+		r.Error = ""
+		if p.Cause != "" {
+			r.Error = p.Message
+		}
+	})
 }
 
 // closingEvent returns what the end of a pipeline does to its request.

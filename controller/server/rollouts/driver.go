@@ -30,6 +30,7 @@ type Service struct {
 	Reachable func(context.Context, *model.Request) ([]string, error)
 	Inventory func(context.Context, *model.Request) (hosts []string, static bool, _ error)
 	driven    core.Local[driven]
+	former    formerSlices // belongs to the goroutine of Pass
 }
 
 // driven is what this server knows about an open pipeline.
@@ -52,6 +53,10 @@ func (ro *Service) Pass(ctx context.Context) (next time.Duration, failures error
 		}
 		return true
 	})
+
+	if failures = ro.confirmFormerSlices(ctx); len(ro.former.pipelines) > 0 {
+		next = time.Second // the exit of a process that this server has not adopted wakes no loop
+	}
 
 	for _, q := range open {
 		if !q.Delegated || q.Unsupported {
@@ -121,8 +126,12 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 		return ro.StoreEvent(ctx, q, p, pipeline.Action{Action: model.PipelineCancel, User: by, Reason: q.Error})
 	}
 
+	open, err := ro.DB.OpenParts(ctx, p.ID)
+	if err != nil {
+		return nil, err
+	}
 	for i, s := range p.Stages {
-		if !pipeline.HasRequest(s) {
+		if !pipeline.HasRequest(s) || open[s.Attempts[len(s.Attempts)-1].Request] {
 			continue
 		}
 		ended, err := ro.outcomeOf(ctx, q, s)
@@ -133,6 +142,9 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 			continue
 		}
 		ended.Stage = i
+		if err := ro.addLostServer(ctx, ended, p); err != nil {
+			return nil, err
+		}
 		if ended.KeptUpgrades, err = ro.Requests.Rollbacks().KeptUpgrades(ctx, q); err != nil {
 			return nil, err
 		}

@@ -95,7 +95,7 @@ func (r *PipelineResults) count(s model.Stage) {
 	last := true
 	for _, a := range slices.Backward(s.Attempts) {
 		run := r.Runs[a.Run]
-		if run == nil {
+		if run == nil || a.Replaced {
 			continue
 		}
 		if last {
@@ -104,7 +104,7 @@ func (r *PipelineResults) count(s model.Stage) {
 			r.Counts.Incomplete += run.Stopped.Incomplete
 			r.Counts.NotRun += run.Stopped.NotRun
 		}
-		if last || len(a.Failed) == run.Failed+run.Unreachable { // otherwise it was interrupted, and repeated whole
+		if last || a.Completed > 0 || len(a.Failed) == run.Failed+run.Unreachable { // otherwise it was interrupted, and repeated whole
 			r.Counts.OK += run.Summary().OK
 			r.Counts.Changed += run.Summary().Changed
 			r.Changed += run.Changed
@@ -117,7 +117,7 @@ func (r *PipelineResults) count(s model.Stage) {
 func (r *PipelineResults) countEarlierChanges(ctx context.Context, db store.Reader, s model.Stage) error {
 	var runs []string
 	for _, a := range s.Attempts {
-		if r.Runs[a.Run] != nil {
+		if r.Runs[a.Run] != nil && !a.Replaced {
 			runs = append(runs, a.Run)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/pipeline/slicing"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
@@ -29,12 +30,20 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 		held, err = ro.DB.HeldHosts(ctx, q.Project, q.Job)
 	}
 
-	count := q.Definition.Slices
 	// With serial: 1 or drain, four slices would take four hosts down at once.
-	if (listed.Serial && !q.Options.Check) || q.Drains() {
-		count = 1
+	prepared.Sequential = (listed.Serial && !q.Options.Check) || q.Drains()
+	rule := slicing.Rule{Count: q.Definition.Slices, Size: q.Definition.SliceSize}
+	if prepared.Sequential {
+		rule.Count = min(rule.Count, 1)
 	}
-	prepared.Stages = sliceStages(model.Without(hosts, held), count)
+	if err == nil {
+		var servers map[string]string
+		if ro.AgentServers != nil {
+			servers = ro.AgentServers()
+		}
+		sorted := slices.Compact(slices.SortedFunc(slices.Values(model.Without(hosts, held)), runindex.CompareNames))
+		prepared.Stages, err = slicing.Divide(sorted, servers, rule)
+	}
 	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
 
 	wholeJob := q.Definition.Limit == "" && !q.Options.Partial()
@@ -116,18 +125,4 @@ func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model
 		return "", nil
 	}
 	return fmt.Sprintf("the slices failed on %d of %d hosts", bad, all), nil
-}
-
-// sliceStages deals hosts, in the order of their names, to at most n slices. hosts are those that
-// the plays name within the limit, without the held ones.
-func sliceStages(hosts []string, n int) []model.Stage {
-	hosts = slices.Compact(slices.SortedFunc(slices.Values(hosts), runindex.CompareNames))
-	stages := make([]model.Stage, min(n, len(hosts)))
-	for i := range stages {
-		stages[i] = model.Stage{Kind: model.StageSlice, Name: fmt.Sprintf("Slice %d of %d", i+1, len(stages)), State: model.StageNotStarted}
-		for at := i; at < len(hosts); at += len(stages) {
-			stages[i].Hosts = append(stages[i].Hosts, hosts[at])
-		}
-	}
-	return stages
 }

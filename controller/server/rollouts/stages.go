@@ -79,7 +79,7 @@ func (ro *Service) stageRequest(ctx context.Context, q *model.Request, p *model.
 // childOf returns the queued request of a stage, without secrets. It has the approval of its parent q,
 // and is admitted when it starts.
 func (ro *Service) childOf(q *model.Request, p *model.Pipeline, i int, spec model.RunSpec) *model.Request {
-	spec.Options.Parent = &model.Parent{Pipeline: q.ID, Stage: i, Kind: p.Stages[i].Kind, Automatic: p.Undo != nil && p.Undo.User == ""}
+	spec.Options.Parent = &model.Parent{Pipeline: q.ID, Stage: i, Kind: p.Stages[i].Kind, Server: p.Stages[i].Server, Automatic: p.Undo != nil && p.Undo.User == ""}
 	spec.Options.Parent.Repeat = slices.ContainsFunc(p.Stages[i].Attempts, func(a model.Attempt) bool { return !a.NotRun })
 	child := &model.Request{RunSpec: spec, State: model.RequestQueued, Requested: ro.Now(), Server: ro.Cluster.ID, Attempt: 1}
 	if spec.Options.Force { // it overrides only a pause from before the request
@@ -125,7 +125,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		return nil, nil
 	}
 
-	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error}
+	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error, Interrupted: q.Cause == model.CauseServerLost}
 	var state record.State
 	switch {
 	case q.Cause == model.CauseHeld && s.Kind == model.StageRollback:
@@ -151,6 +151,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			leavesPending := q.LeavesHostsPending() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
 			evaluateRun(ended, r, s, leavesPending)
 			addDueHandlers(ended, r, s)
+			addEarlyEnd(ended, q, r, s)
 			ro.addHealth(ctx, ended, parent, r, s)
 			if err := ro.leaveToEarlierAttempt(ctx, ended, r, s); err != nil {
 				return nil, err
@@ -208,7 +209,7 @@ func (ro *Service) stepResults(ctx context.Context, q *model.Request) (r model.R
 	var runs []string
 	for _, s := range p.Stages {
 		for _, a := range s.Attempts {
-			if a.Run != "" && !s.OfUndo {
+			if a.Run != "" && !s.OfUndo && !a.Replaced {
 				runs = append(runs, a.Run)
 			}
 		}
@@ -367,8 +368,15 @@ func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.
 	ended.Message += firstError(r, ended.Failed)
 
 	held, err := ro.DB.HeldHosts(ctx, q.Project, q.Job)
+	leftOut := make(map[string]bool, len(held))
+	for _, host := range held {
+		leftOut[host] = true
+	}
+	for _, h := range r.Recaps() {
+		delete(leftOut, h.Host)
+	}
 	for _, host := range pipeline.Hosts(s) {
-		if slices.Contains(held, host) && !slices.ContainsFunc(r.Recaps(), func(h *record.HostRecap) bool { return h.Host == host }) {
+		if leftOut[host] {
 			ended.Held = append(ended.Held, host)
 		}
 	}

@@ -3,8 +3,6 @@ package rollouts
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -16,18 +14,6 @@ func TestStaleWaveHasAMessageOfOneLine(t *testing.T) {
 	evaluateRun(&ended, &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: &end, State: end.State}}, model.Stage{Kind: model.StageWave}, false)
 	if want := "Stale: file a changed; file b changed. Resolve this."; ended.Message != want {
 		t.Errorf("expected %q, got %q", want, ended.Message)
-	}
-}
-
-func TestSlicesAreDisjointAndNotEmpty(t *testing.T) {
-	for n, want := range map[int][][]string{2: {{"h1", "h10"}, {"h2"}}, 9: {{"h1"}, {"h2"}, {"h10"}}} {
-		var got [][]string
-		for _, s := range sliceStages([]string{"h10", "h2", "h1"}, n) {
-			got = append(got, s.Hosts)
-		}
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%d slices (-want +got):\n%s", n, diff)
-		}
 	}
 }
 

@@ -206,6 +206,7 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 	add("Steps", steps...)
 	add("Step on failure", d.OnFailure)
 	add("Slices", number(d.Slices))
+	add("Slice size", number(d.SliceSize))
 	if d.Plan {
 		add("Held to a plan", "yes")
 	}

@@ -28,7 +28,7 @@ import (
 
 const (
 	maxPattern = 50_000 // bytes; an argument may have 128 KiB, and quoting makes it longer
-	// MaxHosts bounds the hosts that a request or a listing names.
+	// MaxHosts bounds the hosts that a request names.
 	MaxHosts = 100_000
 	// MaxReason bounds the reason of a request.
 	MaxReason = 1000 // characters
@@ -40,7 +40,7 @@ func DefinitionOf(j *jobs.Job) (d *model.Definition, err error) {
 		Playbooks: Values(j.Playbook), Inventories: Values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
 		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j), RevertOnLockout: time.Duration(j.RevertOnLockout),
 		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
-		Plan: j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(),
+		Plan: j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, SliceSize: j.SliceSize, Watch: j.Watch.Model(),
 		PlanPrivateDiffs: j.PlanPrivateDiffs, Converge: j.Converge.Model(), Updates: j.CollectsUpdates(), HealthPlaybooks: j.Health(),
 	}
 	for _, step := range j.Steps {

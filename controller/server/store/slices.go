@@ -27,6 +27,24 @@ func (r Reader) SliceRuns(ctx context.Context, p *model.Pipeline) ([]*model.Run,
 	return r.selectRuns(ctx, " WHERE r.id IN (SELECT run FROM requests WHERE id IN "+ids+") ORDER BY r.id")
 }
 
+// OpenParts returns the IDs of the open requests that are part of a request.
+func (r Reader) OpenParts(ctx context.Context, request int64) (map[int64]bool, error) {
+	ids, err := selectAll(ctx, r, scanValue[int64], "SELECT id FROM requests WHERE part_of = $1 AND part_of > 0 AND "+requestIsOpen, request)
+	open := make(map[int64]bool, len(ids))
+	for _, id := range ids {
+		open[id] = true
+	}
+	return open, err
+}
+
+// SlicedUnderEarlierLease returns the IDs of the unfinished pipelines of which a server has started
+// a slice before it got a lease.
+func (r Reader) SlicedUnderEarlierLease(ctx context.Context, server string, lease int64) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], `SELECT p.id FROM pipelines p WHERE p.kind = $1 AND p.state NOT IN ($2, $3)
+		AND EXISTS (SELECT 1 FROM requests q WHERE q.part_of = p.id AND q.part_of > 0 AND q.server = $4 AND q.lease > 0 AND q.lease < $5) ORDER BY p.id`,
+		string(model.PipelineSlices), string(model.PipelineSucceeded), string(model.PipelineCanceled), server, lease)
+}
+
 // worstSlices replaces each run that is a slice of its job's latest pipeline with the slice that stands for all.
 func (r Reader) worstSlices(ctx context.Context, byJob map[string]*model.Run) error {
 	latest, err := r.LatestPipelines(ctx)
@@ -56,9 +74,11 @@ func severity(s record.State) int {
 }
 
 // SaveCompleteSlices is SaveCompleteRun for slices that together had all hosts of their job. It
-// does nothing unless the first attempt of each has a run.
+// does nothing unless the first attempt that counts of each has a run.
 func (tx *Tx) SaveCompleteSlices(ctx context.Context, p *model.Pipeline) error {
-	ids := requestsOf(p, func(a []model.Attempt) model.Attempt { return a[0] })
+	ids := requestsOf(p, func(a []model.Attempt) model.Attempt {
+		return a[max(0, slices.IndexFunc(a, func(attempt model.Attempt) bool { return !attempt.Replaced }))]
+	})
 	return tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) SELECT job, inventory, min(begun) FROM runs
 		WHERE job IS NOT NULL AND id IN (SELECT run FROM requests WHERE id IN `+ids+`) GROUP BY job, inventory HAVING count(*) = $1
 		ON CONFLICT (job, inventory) DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, len(p.Stages))

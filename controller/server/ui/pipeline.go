@@ -25,6 +25,7 @@ type pipelinePage struct {
 	Request  *model.Request
 	Plan     string // its summary, if that can be read
 	Hosts    pipeline.HostProgress
+	ToResume []string // see pipeline.ResumeHosts
 	Bar      template.HTML
 	Actions  workActions
 	Buttons  []pipelineButton // the other actions
@@ -139,6 +140,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	}
 	page.ReleaseNote = p.noteOnRelease(ctx, q)
 	page.Hosts = hostProgress(page.Pipeline)
+	page.ToResume = pipeline.ResumeHosts(page.Pipeline)
 	page.Bar = bar(progressShares(page.Hosts)...)
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= page.Hosts.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts, q.Options.Check)
