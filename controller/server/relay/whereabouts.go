@@ -7,7 +7,7 @@ import (
 )
 
 // moveWithin is how long the agents of a dead server take to reach another: 40 seconds to notice,
-// a random pause of up to 20, and time for a second attempt.
+// and time for further attempts, since they all arrive at once.
 const moveWithin = 90 * time.Second
 
 // movingAgent is an agent that was connected to a peer when that stopped answering.
