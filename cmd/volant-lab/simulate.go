@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/controller/fleet"
@@ -28,6 +29,10 @@ const (
 	simSpare       = 100
 )
 
+// simOutboundAgents is the most outbound agents in one process. The garbage collection of a
+// larger heap delays their answers until runs report them as unreachable.
+const simOutboundAgents = 2500
+
 type simulateCmd struct {
 	dirFlag
 	Agents   int    `help:"Number of agents." default:"100"`
@@ -35,6 +40,7 @@ type simulateCmd struct {
 	Modules  bool   `xor:"results" help:"Run native modules on this machine. By default, every module returns the result of ping."`
 	Recorded bool   `xor:"results" help:"Run each distinct module call once on this machine, as the host s00000, and vary its result for each agent."`
 	Call     string `help:"JSON file that describes a server to which the agents also connect." hidden:""`
+	Outbound bool   `help:"The agents accept no connections, and no inventory is written. Those that match a pattern in DIR/calling connect to the server of --call. Agent N uses only its address number N, modulo their count." hidden:""`
 	First    int    `help:"Index of the first agent, for a child process. It prints its hosts and exits when standard input closes." hidden:""`
 }
 
@@ -68,6 +74,12 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 		each *= 2
 	}
 	here := min(c.Agents, (limit-simSpare)/each)
+	if c.Outbound {
+		if call == nil || len(call.Addresses) == 0 {
+			return errors.New("--outbound requires --call with the address of a server")
+		}
+		here = min(here, simOutboundAgents)
+	}
 	if c.Agents < 1 || here < 1 {
 		return fmt.Errorf("cannot simulate %d agents with a limit of %d open files", c.Agents, limit)
 	}
@@ -95,6 +107,13 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 		recording := &sim.Recording{Runner: runner.New(runner.Options{}), Name: simHost(0)}
 		opt.RunnerOf = func(i int) subtask.Runner { return recording.Host(simHost(first+i), first+i) }
 	}
+	if c.Outbound {
+		opt.Outbound = func(i int) (string, home.Call) {
+			server := *call
+			server.Addresses = []string{call.Addresses[(first+i)%len(call.Addresses)]}
+			return simHost(first + i), server
+		}
+	}
 	s, err := sim.Start(opt)
 	if err != nil {
 		return err
@@ -104,25 +123,31 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	go followPatterns(ctx, filepath.Join(c.Dir, "flood"), s.Agents, first, (*sim.Agent).SetFlooding) // ends with ctx
 	state := filepath.Join(c.Dir, "state")
 	var hosts strings.Builder
-	for i, a := range s.Agents {
-		// The port stands for an SSH server's, and makes each a host of its own.
-		fmt.Fprintf(&hosts, "%s ansible_host=127.0.0.1 ansible_port=%d ansible_user=sim\n", simHost(first+i), a.Addr.Port)
-		if err := fleet.SavePin(state, "127.0.0.1", a.Addr.Port, "sim", a.Key, a.Addr.String()); err != nil {
-			return err
-		}
+	if c.Outbound {
+		var calling sync.WaitGroup
+		calling.Go(func() { followPatterns(ctx, filepath.Join(c.Dir, "calling"), s.Agents, first, (*sim.Agent).SetCalling) }) // ends with ctx
+		defer func() {
+			cancel()
+			calling.Wait()
+		}()
+	} else if err := pinAgents(&hosts, state, s.Agents, first); err != nil {
+		return err
 	}
 	if rest != nil {
 		if err := rest.hosts(&hosts); err != nil {
 			return err
 		}
 	}
-	if c.First > 0 {
+	switch {
+	case c.First > 0:
 		fmt.Println(hosts.String()) // an empty line ends them
 		go func() {                 // ends with the process
 			defer cancel()
 			_, _ = io.Copy(io.Discard, os.Stdin)
 		}()
-	} else {
+	case c.Outbound:
+		fmt.Printf("lab: %d agents simulated; list those that should connect in %s/calling\n", c.Agents, c.Dir)
+	default:
 		if err := os.WriteFile(filepath.Join(c.Dir, "inventory.ini"), []byte("[lab]\n"+hosts.String()), 0o644); err != nil {
 			return err
 		}
@@ -133,6 +158,18 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 		return nil
 	}
 	return rest.wait(ctx)
+}
+
+// pinAgents saves the keys of agents in a state directory, and writes their inventory lines.
+func pinAgents(inventory *strings.Builder, state string, agents []*sim.Agent, first int) error {
+	for i, a := range agents {
+		// The port stands for an SSH server's, and makes each a host of its own.
+		fmt.Fprintf(inventory, "%s ansible_host=127.0.0.1 ansible_port=%d ansible_user=sim\n", simHost(first+i), a.Addr.Port)
+		if err := fleet.SavePin(state, "127.0.0.1", a.Addr.Port, "sim", a.Key, a.Addr.String()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // simRest is a child that simulates what its parent has no room for. It ends when
@@ -157,6 +194,9 @@ func (c *simulateCmd) startRest(first, n int) (*simRest, error) {
 	}
 	if c.Memory {
 		args = append(args, "--memory")
+	}
+	if c.Outbound {
+		args = append(args, "--outbound")
 	}
 	cmd := exec.Command(self, args...)
 	cmd.Stderr = os.Stderr

@@ -39,6 +39,9 @@ type Options struct {
 	Ports    int                           // first port; 0: any free ones
 	Memory   bool                          // no journal on disk
 	Call     *home.Call                    // a server that all of them call besides; nil: none
+	// Outbound, if set, makes agents that accept no connections. It returns the name of each and
+	// its server, in place of Call. They call that server only after Agent.SetCalling.
+	Outbound func(agent int) (name string, server home.Call)
 	Log      *slog.Logger
 }
 
@@ -52,10 +55,13 @@ type Sim struct {
 // Agent is one of them.
 type Agent struct {
 	Key   ed25519.PublicKey
-	Addr  *net.UDPAddr
+	Addr  *net.UDPAddr // nil for an outbound agent
 	Agent *daemon.Agent
-	ep    *session.Endpoint
+	ep    *session.Endpoint // nil for an outbound agent
 	host  *host
+
+	call   func() context.CancelFunc // starts calling the server
+	hangUp context.CancelFunc        // nil while it does not call
 }
 
 // Start starts the agents on loopback. Close ends them.
@@ -102,44 +108,77 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 		return err
 	}
 	h.changed = a.WatchChanged
-	addr := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}
+	agent := &Agent{Key: id.Public(), Agent: a, host: h}
+	s.Agents = append(s.Agents, agent)
+	c := &callhome.Caller{
+		Home: home.Home(dir), Identity: id, Hello: callhome.Hello(cfg.Version), Log: slog.New(slog.DiscardHandler), Steady: true,
+		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.ServeRelayed(ctx, rw, id, opt.Allow) },
+	}
+	agent.call = func() context.CancelFunc {
+		ctx, cancel := context.WithCancel(ctx)
+		s.wg.Go(func() { c.Run(ctx) }) // ends with ctx
+		return cancel
+	}
+	if opt.Outbound != nil {
+		name, server := opt.Outbound(i)
+		c.Hello.Name = name
+		return c.Home.AddCall(server)
+	}
+
+	port := 0
 	if opt.Ports != 0 {
-		addr.Port = opt.Ports + i
+		port = opt.Ports + i
 	}
-	udp, err := net.ListenUDP("udp4", addr)
+	if err := s.listen(ctx, agent, id, port, opt.Allow); err != nil {
+		return err
+	}
+	if opt.Call == nil {
+		return nil
+	}
+	c.Hello.Name = fmt.Sprintf("c%d", agent.Addr.Port)
+	if err := c.Home.AddCall(*opt.Call); err != nil {
+		return err
+	}
+	agent.SetCalling(true)
+	time.Sleep(callEvery)
+	return nil
+}
+
+// listen lets an agent accept connections on loopback until ctx ends.
+func (s *Sim) listen(ctx context.Context, a *Agent, id *session.Identity, port int, allow func(ed25519.PublicKey) error) error {
+	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
 	if err != nil {
-		return errors.Join(err, a.Close())
+		return err
 	}
-	ep := session.NewEndpoint(udp, id)
-	ep.KeepPacketsSmall()
-	l, err := ep.Listen(opt.Allow)
+	a.ep = session.NewEndpoint(udp, id)
+	a.ep.KeepPacketsSmall()
+	a.Addr = a.ep.Addr()
+	l, err := a.ep.Listen(allow)
 	if err != nil {
-		return errors.Join(err, ep.Close(), a.Close())
+		return err
 	}
-	s.Agents = append(s.Agents, &Agent{Key: id.Public(), Addr: ep.Addr(), Agent: a, ep: ep, host: h})
 	s.wg.Go(func() { // ends with ctx
 		for {
 			conn, err := l.Accept(ctx)
 			if err != nil {
 				return
 			}
-			s.wg.Go(func() { _ = a.ServeConn(ctx, conn) }) // ends with the connection
+			s.wg.Go(func() { _ = a.Agent.ServeConn(ctx, conn) }) // ends with the connection
 		}
 	})
-	if opt.Call == nil {
-		return nil
-	}
-	c := callhome.Caller{
-		Home: home.Home(dir), Identity: id, Hello: callhome.Hello(cfg.Version), Log: slog.New(slog.DiscardHandler), Steady: true,
-		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.ServeRelayed(ctx, rw, id, opt.Allow) },
-	}
-	c.Hello.Name = fmt.Sprintf("c%d", ep.Addr().Port)
-	if err := c.Home.AddCall(*opt.Call); err != nil {
-		return err
-	}
-	s.wg.Go(func() { c.Run(ctx) }) // ends with ctx
-	time.Sleep(callEvery)
 	return nil
+}
+
+// SetCalling starts or stops the agent's calls to its server. It must not be called concurrently
+// with itself or with Sim.Close.
+func (a *Agent) SetCalling(on bool) {
+	switch {
+	case on && a.hangUp == nil:
+		a.hangUp = a.call()
+	case !on && a.hangUp != nil:
+		a.hangUp()
+		a.hangUp = nil
+	}
 }
 
 // Close ends every agent and removes nothing but their staging areas.
@@ -147,7 +186,9 @@ func (s *Sim) Close() error {
 	s.cancel()
 	var errs []error
 	for _, a := range s.Agents {
-		errs = append(errs, a.ep.Close())
+		if a.ep != nil {
+			errs = append(errs, a.ep.Close())
+		}
 	}
 	s.wg.Wait()
 	for _, a := range s.Agents {
