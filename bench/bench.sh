@@ -11,7 +11,7 @@
 #   selinux    the four public roles on two virtual machines, with and without SELinux (root; RUNS=n)
 #   profiles   converged runs on the lab profiles beside ansible-core (root; RUNS=n ONLY=names)
 #   links      connects, memory per link and reconnects with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
-#   sizing     memory and CPU of controller, pool and server with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
+#   sizing     memory and CPU of the controller and the pool with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
 #   fleet      the controller's cost of converged checks on simulated hosts with recorded results (root; HOSTS="1000 10000" FORMS=names BEFORE=path/volant)
 #   growth     the cost per host of everyday patterns (root; HOSTS="400 4000" FORMS=names)
 #   changes    the cost per host of plans, diffs and undo previews (root; HOSTS="20 200")
@@ -24,6 +24,8 @@
 #   check      the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
 #   relay      1,000 and 10,000 simulated agents that call a server, which is killed and started again (AGENTS_CALLING=n for one number)
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
+#   cluster    three servers on PostgreSQL with outbound agents: the cost per host of enrollment, idling and sliced checks, also with a server
+#              killed or cut off, at a size and a tenth of it (root; HOSTS=n PHASES=idle,check,kill,cut SLICE=n SPREAD=60s TENTH=0 PROFILE=dir VOLANT_BIN=dir)
 #   latency    the latency targets of tests, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
 #   plugins    Python's start and plugins with a large argument, beside ansible-core (ONLY=regexp)
@@ -122,6 +124,10 @@ servers)
   for count in ${SERVERS:-1 2 3}; do
     VOLANT_BIN=$PWD/bin go test ./bench/scaling -run TestFigures -count=1 -v -args -servers.figures "$count"
   done
+  ;;
+cluster)
+  [ -n "${VOLANT_BIN-}" ] || prepare native reference
+  VOLANT_ANSIBLE_CORE=${VOLANT_ANSIBLE_CORE:-$reference} bench/cluster.sh
   ;;
 latency)
   prepare system-needs native

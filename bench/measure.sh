@@ -3,5 +3,5 @@
 # the last line is the test's result.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-VOLANT_BIN=$PWD/bin ${GO:-go} test "$1" -run "$2" -count=1 -timeout 0 -v -args "${@:3}" |
+VOLANT_BIN=${VOLANT_BIN:-$PWD/bin} ${GO:-go} test -vet=off "$1" -run "$2" -count=1 -timeout 0 -v -args "${@:3}" |
   grep --line-buffered -v -E '^(=== |PASS$|FAIL|ok\s)|^ *--- '

@@ -3,7 +3,6 @@
 package reconnect_test
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -23,10 +22,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-var (
-	counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
-	listen = flag.String("relay.listen", "", "address of the relay; by default, a free port")
-)
+var counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
 
 // backWithin is how long all agents may take to come back.
 const backWithin = time.Minute
@@ -103,7 +99,7 @@ type server struct {
 func newServer(t *testing.T, n int) *server {
 	t.Helper()
 	s := &server{t: t, dir: t.TempDir()}
-	page, relay := freeport.Address(t).String(), cmp.Or(*listen, freeport.Address(t).String())
+	page, relay := freeport.Address(t).String(), freeport.Address(t).String()
 	data := filepath.Join(s.dir, "data")
 	if err := os.MkdirAll(data, 0o700); err != nil {
 		t.Fatal(err)

@@ -22,12 +22,17 @@ import (
 // nobody is the user that runs PostgreSQL in tests run by root, because PostgreSQL refuses to run as root.
 const nobody = 65534
 
+// testOptions make a server fast. Autovacuum would visit the database of each earlier test every
+// minute.
+const testOptions = "-h 127.0.0.1 -c fsync=off -c full_page_writes=off -c max_connections=200 -c autovacuum=off -c wal_init_zero=off"
+
 // Postgres is a server on a loopback port.
 type Postgres struct {
 	Addr     string
 	Password string // of the user volant, who owns the databases and is no superuser
 
 	bin, dir  string
+	options   string // of the server, besides its port and its socket
 	databases atomic.Int64
 	remove    func() error
 }
@@ -65,7 +70,7 @@ func start() (p *Postgres, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p = &Postgres{bin: filepath.Dir(initdb), Password: rand.Text()}
+	p = &Postgres{bin: filepath.Dir(initdb), Password: rand.Text(), options: testOptions}
 	if p.dir, err = os.MkdirTemp("/tmp", "volant-postgres-"); err != nil { // nobody may not be able to enter TMPDIR
 		return nil, err
 	}
@@ -132,14 +137,28 @@ func (p *Postgres) port() string {
 }
 
 func (p *Postgres) resume() error {
-	// Autovacuum would visit the database of each earlier test every minute.
-	const settings = " -c fsync=off -c full_page_writes=off -c max_connections=200 -c autovacuum=off -c wal_init_zero=off"
-	return p.run("pg_ctl", "start", "-w", "-D", "data", "-l", "log", "-o", "-h 127.0.0.1 -p "+p.port()+" -k "+p.dir+settings)
+	return p.run("pg_ctl", "start", "-w", "-D", "data", "-l", "log", "-o", "-p "+p.port()+" -k "+p.dir+" "+p.options)
+}
+
+// Expose restarts the server on another address of this machine, for the clients of that network.
+// It then has PostgreSQL's own settings and the given options, as a benchmark needs.
+func (p *Postgres) Expose(t testing.TB, host, options string) {
+	t.Helper()
+	check(t, p.run("pg_ctl", "stop", "-D", "data"))
+	const rules = "local all all trust\nhost all all samenet scram-sha-256\n"
+	check(t, os.WriteFile(filepath.Join(p.dir, "data", "pg_hba.conf"), []byte(rules), 0o600))
+	p.Addr, p.options = net.JoinHostPort(host, p.port()), "-h "+host+" "+options
+	p.Resume(t)
+}
+
+// Superuser returns the connection string of the superuser, for the database postgres.
+func (p *Postgres) Superuser() string {
+	return "user=postgres dbname=postgres host=" + p.dir + " port=" + p.port()
 }
 
 func (p *Postgres) administer(statement string) error {
 	ctx := context.Background()
-	conn, err := pgx.Connect(ctx, "user=postgres dbname=postgres host="+p.dir+" port="+p.port())
+	conn, err := pgx.Connect(ctx, p.Superuser())
 	if err != nil {
 		return err
 	}
