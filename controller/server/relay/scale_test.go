@@ -77,16 +77,16 @@ func TestRosterFollowsOnlyWhatChanged(t *testing.T) {
 			expect("after a reconnection", 0, 1)
 			s.wantName(size, s.link(model.Enrollment{}), "new", "new")
 			attach(r, size)
-			expect("after an enrollment", 1, 2)
+			expect("after an enrollment", 1, 3)
 			s.must(s.Assign(t.Context(), "h2", "shop"))
-			expect("after an assignment", 1, 2)
+			expect("after an assignment", 1, 3)
 			if got, _ := r.assignment(ctx, agentKey(2)); got.project != "shop" {
 				t.Errorf("expected h2 to belong to shop, got %+v", got)
 			}
 
 			_, err := s.Remove(t.Context(), "h3")
 			s.must(err)
-			expect("after a removal", 0, 2)
+			expect("after a removal", 0, 3)
 			if !isClosed(r.agent(agentKey(3))) || isClosed(r.agent(agentKey(4))) {
 				t.Error("expected only the removed host to be disconnected")
 			}
@@ -307,6 +307,9 @@ func TestAgentsCauseNoTableScan(t *testing.T) {
 		// These tables do not grow with the fleet.
 		small := regexp.MustCompile(`^SCAN (CONSTANT ROW|relay_clock|restores|unconfirmed_releases|people)\b`)
 		for _, query := range queries {
+			if strings.HasSuffix(query, "ORDER BY version DESC LIMIT 1") { // its scan ends at the first row
+				continue
+			}
 			args := make([]any, len(sorted(regexp.MustCompile(`\$\d+`).FindAllString(query, -1))))
 			storetest.Query(t, s.DB, func(rows *sql.Rows) error {
 				var step string

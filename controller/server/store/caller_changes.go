@@ -64,60 +64,48 @@ func (r Reader) EnrolledVersion(ctx context.Context) (EnrolledVersion, error) {
 // does not have that version, as after a restore. It does not depend on the caller's permissions.
 func (r Reader) EnrolledChanges(ctx context.Context, since EnrolledVersion) (EnrolledChanges, error) {
 	ctx = model.Unrestricted(ctx)
-	log, found, err := r.callerChangesAfter(ctx, since)
-	switch {
-	case err != nil:
+	version, err := r.EnrolledVersion(ctx) // first, so that it is never newer than the hosts
+	changes := EnrolledChanges{Version: version}
+	if err != nil || version == since {
+		return changes, err
+	}
+	log, found, err := r.callerChanges(ctx, since, version)
+	if err != nil {
 		return EnrolledChanges{}, err
-	case !found:
-		return r.allEnrolledHosts(ctx)
-	case len(log) == 0:
-		return EnrolledChanges{Version: since}, nil
+	}
+	if !found {
+		changes.Complete = true
+		if changes.Hosts, err = r.EnrolledHosts(ctx); err != nil {
+			return EnrolledChanges{}, err
+		}
+		return changes, nil
 	}
 
-	changes := EnrolledChanges{Version: log[len(log)-1].version}
 	var agents []string
 	for _, c := range log {
 		agents = append(agents, c.host.agent)
 	}
 	slices.Sort(agents)
-	for batch := range slices.Chunk(slices.Compact(agents), hostsPerStatement) {
-		var f filter
-		addIn(&f, "agent", batch)
-		hosts, err := selectAll(ctx, r, scanEnrolledHost, selectEnrolledHosts+f.where(), f.args...)
-		if err != nil {
-			return EnrolledChanges{}, err
-		}
-		changes.Hosts = append(changes.Hosts, hosts...)
+	if changes.Hosts, err = r.enrolledHostsOf(ctx, slices.Compact(agents)); err != nil {
+		return EnrolledChanges{}, err
 	}
 	changes.Removed, err = removedHosts(log, changes.Hosts)
 	return changes, err
 }
 
-// callerChangesAfter reports false if the table does not have all changes after a version.
-func (r Reader) callerChangesAfter(ctx context.Context, since EnrolledVersion) (_ []callerChange, found bool, _ error) {
-	if !since.known {
+// callerChanges reports false if the table does not have all changes from one version to another.
+func (r Reader) callerChanges(ctx context.Context, from, to EnrolledVersion) (_ []callerChange, found bool, _ error) {
+	if !from.known {
 		return nil, false, nil
 	}
-	log, err := selectAll(ctx, r, scanCallerChange, selectCallerChanges+" WHERE version >= $1 ORDER BY version", since.number)
-	if since.number == 0 {
-		return log, len(log) == 0 || log[0].version.number == 1, err
-	}
-	if len(log) == 0 || log[0].version != since {
+	log, err := selectAll(ctx, r, scanCallerChange, selectCallerChanges+" WHERE version BETWEEN $1 AND $2 ORDER BY version", from.number, to.number)
+	switch {
+	case len(log) == 0:
 		return nil, false, err
+	case from.number == 0:
+		return log, log[0].version.number == 1, nil
 	}
-	return log[1:], true, nil
-}
-
-func (r Reader) allEnrolledHosts(ctx context.Context) (EnrolledChanges, error) {
-	version, err := r.EnrolledVersion(ctx) // first, so that it is never newer than the hosts
-	if err != nil {
-		return EnrolledChanges{}, err
-	}
-	hosts, err := r.EnrolledHosts(ctx)
-	if err != nil {
-		return EnrolledChanges{}, err
-	}
-	return EnrolledChanges{Version: version, Complete: true, Hosts: hosts}, nil
+	return log[1:], log[0].version == from, nil
 }
 
 // removedHosts returns the hosts of some changes that are not among those that are enrolled.

@@ -6,17 +6,20 @@ import (
 	"database/sql"
 	"encoding/base64"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
 	"volant/controller/server/model"
 )
 
-const selectEnrolledHosts = `SELECT name, agent, host_groups, project, ` + lastSeen + `, address, release, system, account,
+const selectEnrolledHosts = selectEnrolledColumns + " FROM callers"
+
+const selectEnrolledColumns = `SELECT name, agent, host_groups, project, ` + lastSeen + `, address, release, system, account,
 	coalesce((SELECT e.who FROM enrolments e WHERE e.id = callers.enrolment), '') = '` + model.EnrolledByRuns + `', job_names, made, enrolment, ephemeral,
 	expires - ` + relayUptime + `, coalesce(
 		(SELECT v.vars FROM caller_vars v WHERE v.agent = callers.agent AND v.enrolment = callers.enrolment),
-		(SELECT e.vars FROM enrolments e WHERE e.id = callers.enrolment), '{}') FROM callers`
+		(SELECT e.vars FROM enrolments e WHERE e.id = callers.enrolment), '{}')`
 
 // hostsPerStatement bounds the hosts that a statement lists. For more, PostgreSQL may prefer to
 // read the whole table, and the driver of SQLite is slow.
@@ -43,6 +46,26 @@ func (r Reader) EnrolledHosts(ctx context.Context) ([]model.EnrolledHost, error)
 // EnrolledHost returns the host of an agent, or nil.
 func (r Reader) EnrolledHost(ctx context.Context, agent ed25519.PublicKey) (*model.EnrolledHost, error) {
 	return selectOne(ctx, r, scanEnrolledHost, selectEnrolledHosts+" WHERE agent = $1", agentKey(agent))
+}
+
+// enrolledHostsOf returns the hosts of some agents, whose keys are encoded.
+func (r Reader) enrolledHostsOf(ctx context.Context, keys []string) (hosts []model.EnrolledHost, _ error) {
+	if r.db.pg != nil && len(keys) > 0 {
+		// LIMIT forces a lookup for each key. PostgreSQL would otherwise choose to read a small table
+		// whole, and keep that plan while a fleet enrolls.
+		return selectAll(ctx, r, scanEnrolledHost, selectEnrolledColumns+` FROM unnest(string_to_array($1, ' ')) wanted,
+			LATERAL (SELECT * FROM callers WHERE agent = wanted LIMIT 1) callers`, strings.Join(keys, " "))
+	}
+	for batch := range slices.Chunk(keys, hostsPerStatement) {
+		var f filter
+		addIn(&f, "agent", batch)
+		more, err := selectAll(ctx, r, scanEnrolledHost, selectEnrolledHosts+f.where(), f.args...)
+		if err != nil {
+			return nil, err
+		}
+		hosts = append(hosts, more...)
+	}
+	return hosts, nil
 }
 
 // EnrolledHostNamed returns a host, or nil.

@@ -34,18 +34,13 @@ func (tx *Tx) HostLeases(ctx context.Context, margin time.Duration, agents []ed2
 	if err != nil {
 		return nil, err
 	}
-	for batch := range slices.Chunk(agents, hostsPerStatement) {
-		var f filter
-		addIn(&f, "agent", agentKeys(batch))
-		more, err := selectAll(ctx, tx.Reader, scanEnrolledHost, selectEnrolledHosts+f.where(), f.args...)
-		if err != nil {
-			return nil, err
+	named, err := tx.enrolledHostsOf(ctx, agentKeys(agents))
+	for _, h := range named {
+		if h.Ephemeral > 0 && h.Remaining >= h.Ephemeral+margin.Truncate(time.Millisecond) {
+			hosts = append(hosts, h)
 		}
-		hosts = append(hosts, slices.DeleteFunc(more, func(h model.EnrolledHost) bool {
-			return h.Ephemeral == 0 || h.Remaining < h.Ephemeral+margin.Truncate(time.Millisecond)
-		})...)
 	}
-	return hosts, nil
+	return hosts, err
 }
 
 func agentKeys(agents []ed25519.PublicKey) []string {
