@@ -3,9 +3,11 @@ package server
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/memo"
 	"volant/controller/server/store"
 	"volant/internal/panics"
 	"volant/internal/wait"
@@ -15,22 +17,34 @@ import (
 type chore struct {
 	name     string
 	interval time.Duration
-	do       func(ctx context.Context, now time.Time) error
+	do       choreFunc
 }
+
+type choreFunc func(ctx context.Context, now time.Time) error
 
 // choreRetry is the longest wait before a failed chore is retried.
 const choreRetry = time.Hour
 
 func (s *Server) chores() []chore {
 	const day = 24 * time.Hour
+	var hostsTurn sync.Mutex // at the start, these chores would together take the cores from the first pages
+	inTurn := func(do choreFunc) choreFunc {
+		return func(ctx context.Context, now time.Time) error {
+			hostsTurn.Lock()
+			defer hostsTurn.Unlock()
+			return do(ctx, now)
+		}
+	}
+	storeRevisions := inTurn(s.afterChanges(s.history.StoreRevisions))
+
 	chores := []chore{
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
 		{"deriving the history of hosts", time.Hour, s.history.BackfillStatusChanges},
-		{"deriving the statuses of hosts", day, s.history.RebuildStatuses},
-		{"storing revisions", 10 * time.Minute, s.history.StoreRevisions},
+		{"deriving the statuses of hosts", day, inTurn(s.history.RebuildStatuses)},
+		{"storing revisions", 10 * time.Minute, s.onFirstServer(storeRevisions)},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
-			_ = s.history.StoreRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors
+			_ = storeRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors
 			return s.deleteOldRecords(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting the inputs of old runs", day, s.history.ForgetInputs},
@@ -55,6 +69,27 @@ func (s *Server) chores() []chore {
 		refresh = ldap.Interval()
 	}
 	return append(chores, chore{"refreshing LDAP users", refresh, s.access.RefreshLDAP})
+}
+
+// afterChanges skips a chore that depends only on the database, until a table that it has read changes.
+func (s *Server) afterChanges(do choreFunc) choreFunc {
+	var done memo.Value[struct{}]
+	return func(ctx context.Context, now time.Time) error {
+		_, err := done.Get(ctx, memo.Source{DB: s.db, Now: time.Now}, func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, do(ctx, now)
+		})
+		return err
+	}
+}
+
+// onFirstServer leaves a chore to one of the servers that share the database.
+func (s *Server) onFirstServer(do choreFunc) choreFunc {
+	return func(ctx context.Context, now time.Time) error {
+		if isFirst, err := s.services.Reconciler.IsFirst(ctx); !isFirst {
+			return err
+		}
+		return do(ctx, now)
+	}
 }
 
 // run repeats the chore until ctx is canceled. It starts immediately, so that a server that is

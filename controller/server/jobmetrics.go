@@ -2,47 +2,50 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/updates"
 	"volant/metrics"
 )
 
-// revisionCounts keeps the numbers of hosts by revision, because deriving them reads the history of every job.
-type revisionCounts struct {
-	mu    sync.Mutex
-	until time.Time
-	all   []metrics.Revision
-}
-
-// revisionStaleFactor times the time that counting took is how long its result is used.
-const revisionStaleFactor = 20
+// metricsRestPerRow is how long a count is used after a change, for each row that it has read.
+const metricsRestPerRow = 300 * time.Microsecond
 
 // revisionMetrics returns the revisions of the jobs that the caller may view.
 func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revision, _ error) {
-	c := &s.revisions
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if started := time.Now(); started.After(c.until) {
-		var all []metrics.Revision
-		for project, j := range s.services.AllJobs {
-			own, err := s.countRevisions(model.Unrestricted(ctx), project, j.Name)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, own...)
-		}
-		c.all, c.until = all, time.Now().Add(revisionStaleFactor*time.Since(started))
+	source := memo.Source{DB: s.db, Now: time.Now, RestPerRow: metricsRestPerRow}
+	all, err := s.revisions.Get(model.Unrestricted(ctx), source, s.countAllRevisions)
+	if err != nil {
+		return nil, err
 	}
+
 	may := model.PermissionsFrom(ctx)
-	for _, r := range c.all {
+	for _, r := range all.Value {
 		if may.May(model.RightView, r.Project, r.Job) {
 			visible = append(visible, r)
 		}
 	}
 	return visible, nil
+}
+
+// countAllRevisions reads the history of every job.
+func (s *Server) countAllRevisions(ctx context.Context) (all []metrics.Revision, _ error) {
+	list, _ := memo.DependFunc(ctx, func(context.Context) ([]*projects.Project, error) { return s.projects.List(), nil }, slices.Equal) // it cannot fail
+	for _, p := range list {
+		for _, j := range p.Jobs {
+			own, err := s.countRevisions(ctx, p.Name, j.Name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, own...)
+		}
+	}
+	return all, nil
 }
 
 // countRevisions returns the revisions of a job that hosts run.
@@ -158,7 +161,10 @@ func jobConvergenceMetrics(rows []model.Convergence, now time.Time) map[string]m
 	return sums
 }
 
-// updateCounts keeps the metrics of all hosts' updates, for as long as revisionCounts does.
+// updatesStaleFactor times the time that counting updates took is how long its result is used.
+const updatesStaleFactor = 20
+
+// updateCounts keeps the metrics of all hosts' updates, which also change with time.
 type updateCounts struct {
 	mu    sync.Mutex
 	until time.Time
@@ -181,7 +187,7 @@ func (s *Server) updateMetrics(ctx context.Context) (metrics.Updates, map[string
 		if err != nil {
 			return all, nil, err
 		}
-		c.all, c.byJob, c.until = all, byJob, time.Now().Add(revisionStaleFactor*time.Since(started))
+		c.all, c.byJob, c.until = all, byJob, time.Now().Add(updatesStaleFactor*time.Since(started))
 	}
 	return c.all, c.byJob, nil
 }

@@ -25,6 +25,7 @@ import (
 	"volant/controller/server/dispatch"
 	"volant/controller/server/docsite"
 	"volant/controller/server/live"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
 	"volant/controller/server/projects"
@@ -85,7 +86,7 @@ type Server struct {
 	metrics      *metrics.Server
 	metricsCache metricsCache
 	secretsCheck secretsCheck
-	revisions    revisionCounts
+	revisions    memo.Value[[]metrics.Revision]
 	updates      updateCounts
 	inventories  enrolledFiles
 	restricted   atomic.Pointer[[]string] // see noteRestricted

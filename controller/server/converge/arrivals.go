@@ -108,7 +108,7 @@ func (d *decider) departs(c model.Convergence) bool {
 		// The row stays while the host has a revision. Without it, pages would show the host's
 		// last status, and its return would go unnoticed.
 		applied, hasRevision := d.History.Hosts[c.Host]
-		isForgotten := d.Now.Sub(c.Finished) > keepDeparted && !hasRevision
+		isForgotten := !hasRevision && d.isPast(c.Finished.Add(keepDeparted))
 
 		// A later commit has added the host again, which the listing of the release cannot show.
 		isBack := applied.Started.After(c.Finished) && d.History.HasNewerInventory(c.Host) && !c.Enrolled && d.unlisted(c.Host)

@@ -131,7 +131,9 @@ type Decision struct {
 	Offline []string
 	// Relist has the other jobs whose listings a host waits for.
 	Relist []string
-	Next   time.Time // when the decision changes by itself, or zero
+	// Next is when the decision may change by itself, or zero. It is not repeated before that unless
+	// its state or its facts change, so every rule that compares with Facts.Now must set it.
+	Next time.Time
 }
 
 // decider has the facts and the decision so far.
@@ -259,7 +261,7 @@ func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, kno
 	c.Cause = doubt.Cause.Kind
 	c.Doubtful = doubt.Unchecked
 	c.Unverified = c.Unverified && !doubt.Stands()
-	c.Unselected = d.unlisted(c.Host) && d.Now.Sub(c.Arrived) > listedWithin
+	c.Unselected = d.unlisted(c.Host) && d.isPast(c.Arrived.Add(listedWithin))
 
 	retries := doubt.Untried && c.State == model.ConvergenceFailed
 	if !newlyBehind && c.Release == d.release && !retries {
@@ -421,6 +423,15 @@ func (d *decider) explainWait(hosts []model.Convergence, request int64) {
 			d.State[c.Host] = c
 		}
 	}
+}
+
+// isPast reports whether a time is before Now. If not, the decision changes when it is.
+func (d *decider) isPast(t time.Time) bool {
+	if d.Now.After(t) {
+		return true
+	}
+	d.wakeAt(t.Add(time.Nanosecond))
+	return false
 }
 
 func (d *decider) wakeAt(at time.Time) {

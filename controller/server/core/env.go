@@ -56,6 +56,7 @@ type Env struct {
 	// Converged is optional. One server calls it for each host that has converged. took starts at model.Convergence.Since.
 	Converged func(project, job string, took time.Duration, isNew bool)
 	// Connected is optional. It returns the enrolled hosts that are connected to any server, and since when.
+	// It never modifies a map that it has returned, and neither may callers.
 	Connected func() map[string]time.Time
 	// AgentServers is optional. It returns the ID of the server that each enrolled host is
 	// connected to, or nil if there is only one server.
@@ -73,6 +74,8 @@ type Env struct {
 	Work    panics.Group
 	Stopped chan struct{} // closed when the server stops, for tasks that outlive the context of their caller
 	wakeups runindex.Counter
+
+	enrolled enrolledCopy
 }
 
 // CurrentJob returns the project of a request as it is now, and its job.

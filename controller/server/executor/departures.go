@@ -42,11 +42,9 @@ func (e *Executor) Departures(ctx context.Context, s model.RunSpec) (Departures,
 		return d, err
 	}
 
-	enrolled, err := e.DB.EnrolledHosts(ctx)
-	restricted := e.Settings.Current().Projects[s.Project].Access != nil
+	enrolled, err := e.EnrolledIn(ctx, s.Project, nil)
 	for _, h := range enrolled {
-		inProject := h.Project == s.Project || (h.Project == "" && !restricted)
-		if inProject && !h.ByRun && h.Enrolled.After(d.Replaced[h.Name]) {
+		if h.Enrolled.After(d.Replaced[h.Name]) {
 			d.Replaced[h.Name] = h.Enrolled
 		}
 	}

@@ -7,23 +7,25 @@ import (
 
 	"volant/controller/server/converge"
 	"volant/controller/server/jobs"
-	"volant/controller/server/model"
 	"volant/controller/server/runspec"
 )
 
 // reconnectWithin is how long agents take to find a server that has started.
 const reconnectWithin = time.Minute
 
-// absentSince returns the sorted enrolled hosts that have not connected since a restore. They may
-// have left after the backup.
-func absentSince(restore model.Restore, f converge.Facts) (hosts []string) {
-	for host, enrolled := range f.Enrolled {
-		if enrolled.Seen.Before(restore.At) && f.Connected[host].IsZero() {
-			hosts = append(hosts, host)
+// absentSince takes the sorted hosts that were not seen since a restore. It returns those that are
+// enrolled in a job, and those of them that are not connected. These may have left after the backup.
+func absentSince(unseen []string, f converge.Facts) (enrolled, absent []string) {
+	for _, host := range unseen {
+		if _, inJob := f.Enrolled[host]; !inJob {
+			continue
+		}
+		enrolled = append(enrolled, host)
+		if f.Connected[host].IsZero() {
+			absent = append(absent, host)
 		}
 	}
-	slices.Sort(hosts)
-	return hosts
+	return enrolled, absent
 }
 
 // missingAndSettled returns those fields of converge.Visibility. A host that is not ephemeral, such

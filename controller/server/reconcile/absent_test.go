@@ -31,7 +31,11 @@ func TestHostThatIsAbsentSinceARestore(t *testing.T) {
 		e.restore = model.Restore{At: restored, Confirmed: true}
 		e.rows = converge.State{"lb": {Enrolled: true}}
 		f := converge.Facts{Now: now, Enrolled: map[string]model.EnrolledHost{"b": c.host}, Connected: c.connected}
-		e.absent = absentSince(e.restore, f)
+		var unseen []string
+		if c.host.Seen.Before(restored) {
+			unseen = []string{"b", "of another project"}
+		}
+		_, e.absent = absentSince(unseen, f)
 
 		v := converge.Visibility{Listing: &converge.Listing{Inventory: e.now.Inventory}, Listed: func(string) bool { return true }}
 		v.Missing, v.Settled = missingAndSettled(e.absent, f)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
@@ -34,6 +35,10 @@ func (rc *Service) Advise(ctx context.Context, name, reason string) (string, err
 
 	ctx = model.Unrestricted(ctx) // the caller may see the reason, and so the job
 	project, job, _ := strings.Cut(name, "/")
+	verdicts, err := rc.History.RevisionVerdicts(ctx, project, job)
+	if err != nil || !hasRejected(verdicts) { // the usual case needs no hosts
+		return reason, err
+	}
 	history, err := rc.History.Revisions(ctx, project, job)
 	if err != nil {
 		return reason, err
@@ -47,10 +52,14 @@ func (rc *Service) Advise(ctx context.Context, name, reason string) (string, err
 	return fmt.Sprintf(warning, reason, rejected.Cause(), requests.SafeStep(name, history)), nil
 }
 
+func hasRejected(history revision.History) bool {
+	return slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected })
+}
+
 // presentRejection returns the rejected revision whose change a run of a job with the default
 // values would apply, or nil.
 func presentRejection(ctx context.Context, rc *Service, project, job string, history revision.History) (*revision.Revision, error) {
-	if !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
+	if !hasRejected(history) {
 		return nil, nil
 	}
 	p := rc.Projects.Get(project)
@@ -58,7 +67,7 @@ func presentRejection(ctx context.Context, rc *Service, project, job string, his
 	if j == nil {
 		return nil, nil
 	}
-	content, _, _ := rc.Projects.Content(p) // nor can one without content
+	content := rc.contentOf(ctx, p)
 
 	basis := fmt.Append(nil, content)
 	for _, r := range history.Revisions {
@@ -68,6 +77,7 @@ func presentRejection(ctx context.Context, rc *Service, project, job string, his
 	}
 	cached, _ := rc.rejections.Load(project + "/" + job)
 	if known, ok := cached.(knownRejection); ok && known.basis == string(basis) && rc.Now().Sub(known.at).Abs() < rejectionAge {
+		memo.Until(ctx, known.at.Add(rejectionAge))
 		return known.rejected, nil
 	}
 
@@ -79,6 +89,7 @@ func presentRejection(ctx context.Context, rc *Service, project, job string, his
 			return nil, err
 		}
 	}
+	memo.Until(ctx, rc.Now().Add(rejectionAge))
 	rc.rejections.Store(project+"/"+job, knownRejection{basis: string(basis), at: rc.Now(), rejected: rejected})
 	return rejected, nil
 }

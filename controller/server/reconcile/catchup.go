@@ -29,10 +29,6 @@ func (rc *Service) catchUp(ctx context.Context) error {
 		return nil
 	}
 	rc.caughtUp = rc.Now()
-	connected := rc.Connected()
-	if len(connected) == 0 {
-		return nil
-	}
 	pauses, failures := rc.DB.SchedulePauses(ctx)
 	if failures != nil {
 		return failures
@@ -40,7 +36,7 @@ func (rc *Service) catchUp(ctx context.Context) error {
 
 	for project, j := range rc.AllJobs {
 		for _, schedule := range scheduler.CatchUps(project, j, pauses) {
-			err := rc.catchUpOn(ctx, j, schedule, connected)
+			err := rc.catchUpOn(ctx, j, schedule)
 			if why := model.Refusal(err); why != "" { // the next call tries again
 				rc.Log.Debug("A catch-up run was postponed", "project", project, "job", j.Name, "reason", why)
 			} else if err != nil {
@@ -52,23 +48,22 @@ func (rc *Service) catchUp(ctx context.Context) error {
 }
 
 // catchUpOn requests the run of one schedule on the connected hosts that have missed it.
-func (rc *Service) catchUpOn(ctx context.Context, j *jobs.Job, schedule scheduler.CatchUp, connected map[string]time.Time) error {
+func (rc *Service) catchUpOn(ctx context.Context, j *jobs.Job, schedule scheduler.CatchUp) error {
 	run, s := schedule.Run, schedule.Run.Spec()
-	missed, err := rc.DB.UnreachableHosts(ctx, s.FullName(), rc.Now().Add(-schedule.Within))
-	hosts := reconnected(missed, connected)
-	if len(hosts) == 0 || err != nil {
+	steps, err := rc.readNextSteps(ctx, s.Project, j, &rc.memoryOf(s.FullName()).parts.missed, rc.DB.UnreachableResults)
+	if len(steps.results) == 0 {
 		return err
 	}
 
-	p, policiesErr := rc.readPolicies(ctx, s.Project, j, "", rc.enrolledInPass)
-	id, idErr := rc.DB.JobID(ctx, s.FullName())
-	results, err := rc.DB.HostResults(ctx, id)
-	if err = cmp.Or(err, idErr, policiesErr); err != nil {
-		return err
+	missed := map[string]time.Time{}
+	since := rc.Now().Add(-schedule.Within).Truncate(time.Millisecond) // like the stored times
+	for host, r := range steps.results {
+		if !r.Started.Before(since) {
+			missed[host] = r.Started
+		}
 	}
-	hosts = slices.DeleteFunc(hosts, func(host string) bool {
-		r, inJob := results[host]
-		return !inJob || p.next(host, r).Kind != status.StepCatchUp
+	hosts := slices.DeleteFunc(reconnected(missed, steps.policies.connected), func(host string) bool {
+		return steps.policies.next(host, steps.results[host]).Kind != status.StepCatchUp
 	})
 
 	hosts = rc.affordable(s.FullName(), hosts)

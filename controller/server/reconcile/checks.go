@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/queue"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 	"volant/controller/server/status"
@@ -33,25 +34,20 @@ func (rc *Service) checkDoubts(ctx context.Context) (failures error) {
 
 func (rc *Service) checkDoubtsOf(ctx context.Context, project string, j *jobs.Job) error {
 	name := project + "/" + j.Name
-	id, err := rc.DB.JobID(ctx, name)
-	if id == 0 {
-		return err
-	}
-	if results, err := rc.DB.HostsAwaitingCheck(ctx, id); len(results) == 0 || err != nil {
-		return err
-	}
 	if decides, err := rc.assesses(ctx, project); !decides { // each server has a budget of its own
 		return err
 	}
-
-	// The results are read after the requests, so that they have the checks that have just ended.
-	p, policiesErr := rc.readPolicies(ctx, project, j, "", rc.enrolledInPass)
-	results, err := rc.DB.HostsAwaitingCheck(ctx, id)
-	if err = cmp.Or(err, policiesErr); err != nil {
+	steps, err := rc.readNextSteps(ctx, project, j, &rc.memoryOf(name).parts.doubted, rc.DB.HostsAwaitingCheck)
+	if len(steps.results) == 0 {
 		return err
 	}
+	p := steps.policies
+	if slices.ContainsFunc(p.open, func(q *model.Request) bool { return queue.BlocksHints(q, p.now) }) { // see comesFirst
+		return nil
+	}
+
 	var hosts []string
-	for host, r := range results {
+	for host, r := range steps.results {
 		if p.next(host, r).Action == status.Check && !rc.awaitsRepetition(name, host, r) {
 			hosts = append(hosts, host)
 		}
@@ -114,8 +110,8 @@ func (rc *Service) checkOf(ctx context.Context, project, job string, hosts []str
 // sharedOptions returns the first host with the variables of its revision or else of its last run,
 // and the other hosts that have the same. Other variables would turn drift into pending changes.
 func (rc *Service) sharedOptions(ctx context.Context, project, job string, hosts []string) (first model.Options, _ error) {
-	history, historyErr := rc.History.Revisions(ctx, project, job)
-	last, err := rc.DB.LastRequests(ctx, project+"/"+job)
+	history, historyErr := rc.History.RevisionsAmong(ctx, project, job, hosts)
+	last, err := rc.DB.LastRequestsOf(ctx, project+"/"+job, hosts)
 	if err = cmp.Or(err, historyErr); err != nil {
 		return first, err
 	}
@@ -177,7 +173,7 @@ func (rc *Service) newCheck(ctx context.Context, s model.RunSpec, inDoubt bool) 
 // and for a doubt in a job with converge. Otherwise, or if the release cannot run, it returns nil.
 func (rc *Service) checkOfRelease(ctx context.Context, s model.RunSpec, inDoubt bool) (*model.Request, error) {
 	j, _ := rc.Projects.Job(s.Project, s.Job) // the check of a missing job is refused
-	history, historyErr := rc.History.Revisions(ctx, s.Project, s.Job)
+	history, historyErr := rc.History.RevisionsAmong(ctx, s.Project, s.Job, s.Options.Hosts)
 	rejectedBy, err := rc.rejectedIn(ctx, s.Project, s.Job, history)
 	released := history.Released
 	if err = cmp.Or(err, historyErr); err != nil || j == nil || released == nil {
@@ -210,7 +206,7 @@ func (rc *Service) checkOfRelease(ctx context.Context, s model.RunSpec, inDoubt 
 // confirmCheck returns a refusal if a host has got another revision while a check of the release
 // was queued. The check would show the way back as pending changes.
 func (rc *Service) confirmCheck(ctx context.Context, q *model.Request) error {
-	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
+	history, err := rc.History.RevisionsAmong(ctx, q.Project, q.Job, q.Options.Hosts)
 	if err != nil {
 		return err
 	}

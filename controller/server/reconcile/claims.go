@@ -26,7 +26,7 @@ func (rc *Service) protectClaimedDrift(ctx context.Context, e *evidence, doubts 
 		return nil
 	}
 
-	findings, err := rc.History.Unresolved(ctx, e.project+"/"+e.job.Name, rc.Now())
+	findings, err := rc.unresolved(ctx, e.project+"/"+e.job.Name)
 	waitForClaims(doubts, findings)
 	return err
 }

@@ -68,7 +68,7 @@ const storeLifetime = 25 * time.Hour
 // expiredStore is about a host that has got such a secret. Only a run or a check can read it again.
 func expiredStore(e *evidence, host string) model.Event {
 	r := e.results[host]
-	if e.at.Sub(r.Started) < storeLifetime {
+	if !e.hasPassed(r.Started.Add(storeLifetime)) {
 		return model.Event{}
 	}
 

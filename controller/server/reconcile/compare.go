@@ -16,15 +16,14 @@ import (
 )
 
 // compare requests a check of the applied revision on the hosts where a check of another revision has
-// found pending changes, because those may hide drift.
-func (rc *Service) compare(ctx context.Context) error {
-	checks, failures := rc.DB.DifferingChecks(ctx)
+// found pending changes, because those may hide drift. The arguments are from examineChecks.
+func (rc *Service) compare(ctx context.Context, checks []int64, decided map[string]bool) (failures error) {
 	compared := map[int64]bool{}
 	for _, id := range checks {
 		compared[id] = rc.compared[id]
 		if !compared[id] {
 			failures = errors.Join(failures, panics.Catch(func() (err error) {
-				compared[id], err = rc.compareCheck(ctx, id)
+				compared[id], err = rc.compareCheck(ctx, id, decided)
 				return err
 			}))
 		}
@@ -34,9 +33,9 @@ func (rc *Service) compare(ctx context.Context) error {
 }
 
 // compareCheck requests the comparisons for the request of a check. done is false if it has to be called again.
-func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ error) {
+func (rc *Service) compareCheck(ctx context.Context, id int64, decided map[string]bool) (done bool, _ error) {
 	check, err := rc.DB.Request(ctx, id)
-	if check == nil || check.State.Open() {
+	if check == nil || check.State.Open() || !decided[check.Project] {
 		return check == nil && err == nil, err
 	}
 
@@ -58,7 +57,7 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 	}
 
 	hosts, hostsErr := rc.History.PendingHosts(ctx, check.Run)
-	history, err := rc.History.Revisions(ctx, check.Project, check.Job)
+	history, err := rc.History.RevisionsAmong(ctx, check.Project, check.Job, hosts)
 	if err = cmp.Or(err, hostsErr); err != nil {
 		return false, err
 	}

@@ -15,8 +15,10 @@ import (
 	"volant/controller/server/converge"
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
+	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/panics"
@@ -24,8 +26,8 @@ import (
 )
 
 // convergeAll advances the convergence of all jobs, and returns when it has to be called again, or zero.
-// rows is the number of hosts of all jobs together.
-func (rc *Service) convergeAll(ctx context.Context) (next time.Time, rows int, failures error) {
+// hosts is the number of hosts about which it has decided anew.
+func (rc *Service) convergeAll(ctx context.Context) (next time.Time, hosts int, failures error) {
 	names, failures := rc.DB.ConvergingJobs(ctx)
 	for project, j := range rc.AllJobs {
 		if name := project + "/" + j.Name; j.Converge.On && !slices.Contains(names, name) {
@@ -35,21 +37,27 @@ func (rc *Service) convergeAll(ctx context.Context) (next time.Time, rows int, f
 
 	var offline []string
 	for _, name := range names {
-		var d converge.Decision
+		var d memo.Result[decisionSummary]
 		err := panics.Catch(func() (err error) {
 			d, err = rc.converge(ctx, name)
 			return err
 		})
 		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
-		offline = append(offline, d.Offline...)
-		rows += len(d.State)
-		sooner := !d.Next.IsZero() && d.Next.Before(next)
-		if next.IsZero() || sooner {
-			next = d.Next
+		offline = append(offline, d.Value.offline...)
+		next = earliest(next, d.Value.next)
+		if !d.Reused {
+			hosts += d.Value.hosts
 		}
 	}
 	rc.offline.Store(&offline)
-	return next, rows, failures
+	return next, hosts, failures
+}
+
+// decisionSummary is what a pass needs of a converge.Decision that has been carried out.
+type decisionSummary struct {
+	offline []string
+	next    time.Time
+	hosts   int
 }
 
 // WatchReturns starts a pass when a host connects that convergence waits for, until ctx ends.
@@ -67,7 +75,7 @@ func (rc *Service) WatchReturns(ctx context.Context) {
 }
 
 // converge advances the convergence of PROJECT/JOB.
-func (rc *Service) converge(ctx context.Context, name string) (d converge.Decision, _ error) {
+func (rc *Service) converge(ctx context.Context, name string) (d memo.Result[decisionSummary], _ error) {
 	project, job, _ := strings.Cut(name, "/")
 	j, jobErr := rc.Projects.Job(project, job)
 	_, configured := rc.Settings.Current().Projects[project]
@@ -89,30 +97,44 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 		m.decided = nil
 		m.visible = nil
 		m.kept = nil
+		m.parts.decision.Forget()
 	}
 	if jobErr != nil || !j.Converge.On {
+		if !decides {
+			return d, nil
+		}
 		before, err := rc.convergence(ctx, project, job)
-		if err != nil || !decides {
+		if err != nil {
 			return d, err
 		}
 		keptErr := secretSharing{rc.memoryOf, rc.Projects}.dropKept(ctx, project, job)
-		return d, errors.Join(keptErr, rc.reportListing(ctx, project, job, survey{}), rc.setBlocked(ctx, project, job, ""), rc.storeConvergence(ctx, before, d, nil))
+		return d, errors.Join(keptErr, rc.reportListing(ctx, project, job, survey{}), rc.setBlocked(ctx, project, job, ""), rc.storeConvergence(ctx, before, converge.Decision{}, nil))
 	}
 	if !decides {
 		return d, rc.keepReproducible(ctx, project, j)
 	}
-	return rc.decideConvergence(ctx, project, j)
+
+	// Jobs wait for each other's decisions, so the whole pass rests, and no single job.
+	return reuse(ctx, rc, &m.parts.decision, 0, func(ctx context.Context) (decisionSummary, error) {
+		rc.dependOnJob(ctx, project, job, j)
+		decision, err := rc.decideConvergence(ctx, project, j)
+		return decisionSummary{offline: decision.Offline, next: decision.Next, hosts: len(decision.State)}, err
+	})
 }
 
 // keepReproducible surveys the release of a job for which another server decides, so that this one
 // can run it.
 func (rc *Service) keepReproducible(ctx context.Context, project string, j *jobs.Job) error {
-	history, err := rc.History.Revisions(ctx, project, j.Name)
-	if history.Released != nil {
+	verdicts, err := reuse(ctx, rc, &rc.memoryOf(project+"/"+j.Name).parts.release, restPerRow, func(ctx context.Context) (*revision.Revision, error) {
+		history, err := rc.History.RevisionVerdicts(ctx, project, j.Name)
+		return history.Released, err
+	})
+	if released := verdicts.Value; released != nil {
 		order := rc.newOrder(project, j, nil)
-		order.release = history.Released.Request
-		order.revision = history.Released.ID
+		order.release = released.Request
+		order.revision = released.ID
 		order.lists = false
+		order.inventories = 0 // enrollments do not affect what it can run
 		rc.surveyOf(ctx, order)
 	}
 	return err
@@ -120,7 +142,7 @@ func (rc *Service) keepReproducible(ctx context.Context, project string, j *jobs
 
 // decideConvergence decides about a converging job, and carries that out.
 func (rc *Service) decideConvergence(ctx context.Context, project string, j *jobs.Job) (d converge.Decision, _ error) {
-	before, f, err := rc.convergenceFacts(ctx, project, j, rc.enrolledInPass)
+	before, f, err := rc.convergenceFacts(ctx, project, j)
 	if err != nil {
 		return d, err
 	}
@@ -133,12 +155,12 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 		return d, err
 	}
 
-	d, added, err := rc.requestsOf(before, f, s)
+	d, added, err := rc.requestsOf(ctx, before, f, s)
 	if err != nil {
 		return d, err
 	}
 	for _, name := range d.Relist {
-		rc.relist(name, f.Now)
+		rc.keepRelisting(ctx, name, rc.Now)
 	}
 
 	m := e.memory
@@ -147,6 +169,9 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 		return d, err
 	}
 	m.decided = new(otherOf(project, j, d.State, f.History, s))
+	m.horizon = horizonOf(e, d.State)
+	rc.dependOnAgents(ctx, e, f, d.State)
+	memo.Until(ctx, earliest(d.Next, e.next))
 	return d, rc.reportBlocked(ctx, e, f, d.State)
 }
 
@@ -161,7 +186,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 		order.revision = released.ID
 	}
 	if order.release != 0 || len(e.sets) > 0 {
-		s = rc.surveyOf(ctx, order)
+		s = rc.dependOnSurvey(ctx, e.memory, order)
 	}
 	if s.release != 0 && s.lists {
 		if err := rc.reportListing(ctx, e.project, e.job.Name, s); err != nil {
@@ -192,13 +217,17 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	f.Busy = rc.busyHosts(e.project, e.job, open)
 	f.Rollout = runningRollout(e.project, e.job.Name, open)
 
-	e.absent = absentSince(e.restore, *f)
+	away, err := rc.readAbsences(ctx)
+	if err != nil {
+		return s, err
+	}
+	e.unseen, e.absent = absentSince(away.unseen, *f)
 	hidden, err := rc.updateVisible(ctx, e, *f, s)
 	if err != nil {
 		return s, err
 	}
 
-	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
+	e.setPresent(s, rc.dependOnSecrets(ctx, e), hidden, f.Enrolled)
 	f.Removed = e.removedHosts()
 	f.Unreleased = e.unreleasedHosts()
 	f.Checked = e.provenHosts
@@ -216,12 +245,13 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 const unconfirmedRelease = "Confirm the job's release after the restore, or run the job."
 
 // requestsOf returns the decision with a request for each of its batches.
-func (rc *Service) requestsOf(before converge.State, f converge.Facts, s survey) (converge.Decision, []*model.Request, error) {
+func (rc *Service) requestsOf(ctx context.Context, before converge.State, f converge.Facts, s survey) (converge.Decision, []*model.Request, error) {
 	d := converge.Decide(before, f)
 	var added []*model.Request
 	for _, batch := range d.Batches {
 		q, err := rc.Requests.NewRequest(batchOf(s.spec, batch), nil)
 		if f.Wait = model.Refusal(err); f.Wait != "" {
+			memo.Repeat(ctx) // a refusal has many possible causes
 			return converge.Decide(before, f), nil, nil
 		}
 		if err != nil {
@@ -274,8 +304,17 @@ func (rc *Service) decides(ctx context.Context, project string, configured bool)
 
 	self := servers[i]
 	return !slices.ContainsFunc(servers, func(s model.Server) bool {
-		return defersTo(self, s, configured) && !rc.Cluster.LacksProject(s.ID, project)
+		hasProject := project == anyProject || !rc.Cluster.LacksProject(s.ID, project)
+		return defersTo(self, s, configured) && hasProject
 	}), nil
+}
+
+// anyProject stands for a project that every server has.
+const anyProject = ""
+
+// IsFirst reports whether this server would decide for a project that every server has.
+func (rc *Service) IsFirst(ctx context.Context) (bool, error) {
+	return rc.decides(ctx, anyProject, true)
 }
 
 // defersTo reports whether self leaves the convergence of a project to another server that has the
@@ -306,7 +345,7 @@ func (rc *Service) convergence(ctx context.Context, project, job string) (conver
 
 // convergenceFacts returns the state of a job and the facts apart from its survey. It reads the
 // requests before the revisions, so that those include the runs of the closed ones.
-func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs.Job, enrolled enrolledReader) (converge.State, converge.Facts, error) {
+func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs.Job) (converge.State, converge.Facts, error) {
 	f := converge.Facts{Project: project, Job: j.Name, MaxFailures: j.Converge.MaxFailures, Results: map[int64]converge.Result{}}
 	state, err := rc.convergence(ctx, project, j.Name)
 	if err != nil {
@@ -325,18 +364,17 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 
 	var historyErr, enrolledErr error
 	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
-	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, enrolled)
-	var failedErr, leftErr error
+	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, nil)
+	var failedErr error
 	f.Failed, failedErr = rc.failedHosts(ctx, project+"/"+j.Name, state)
-	f.Left, leftErr = rc.DB.LeftHosts(ctx)
+	away, leftErr := rc.readAbsences(ctx)
+	f.Left = away.left
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	pause, pauseErr := rc.DB.Pause(ctx)
 	if pause != nil {
 		f.Wait = fmt.Sprintf("%s has paused all runs: %s", pause.Who, pause.Reason)
 	}
-	if rc.Connected != nil {
-		f.Connected = rc.Connected()
-	}
+	f.Connected = rc.connections()
 	if j.Drain.Value != "" {
 		drained, err := rc.DB.DrainedHosts(ctx, project, j.Name)
 		if err != nil {
@@ -346,42 +384,17 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	}
 	f.Now = rc.Now()
 	f.Held = model.HoldsByHost(holds)
-	f.InWindow = runspec.RulesOf(j).InWindow(f.Now)
+	rules := runspec.RulesOf(j)
+	f.InWindow = dependOn(ctx, func() bool { return rules.InWindow(rc.Now()) })
 	return state, f, errors.Join(historyErr, enrolledErr, failedErr, leftErr, holdsErr, pauseErr)
 }
 
-// enrolledReader returns all enrolled hosts.
-type enrolledReader func(context.Context) ([]model.EnrolledHost, error)
-
-// enrolledInPass is the enrolledReader of Pass, which reads them once for all jobs.
-func (rc *Service) enrolledInPass(ctx context.Context) ([]model.EnrolledHost, error) {
-	if rc.enrolled == nil {
-		hosts, err := rc.DB.EnrolledHosts(ctx)
-		if err != nil {
-			return nil, err
-		}
-		rc.enrolled = &hosts
-	}
-	return *rc.enrolled, nil
-}
-
-// enrolledHosts returns the hosts that volant.enrolled has in a job.
-func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job, read enrolledReader) (map[string]model.EnrolledHost, error) {
+// enrolledHosts returns the hosts that volant.enrolled has in a job: all, or those among some names.
+func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job, names []string) (map[string]model.EnrolledHost, error) {
 	if !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 		return nil, nil
 	}
-
-	all, err := read(ctx)
-	hosts := make(map[string]model.EnrolledHost, len(all))
-	restricted := rc.Settings.Current().Projects[project].Access != nil
-	for _, h := range all {
-		shared := h.Project == "" && !restricted
-		inProject := h.Project == project || shared
-		if inProject && !h.ByRun {
-			hosts[h.Name] = h
-		}
-	}
-	return hosts, err
+	return rc.EnrolledIn(ctx, project, names)
 }
 
 // resultOf returns how far the request of a running host has come.
@@ -402,7 +415,9 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 	if r.Queued { // everyone who may view the job sees the reason
 		rights := model.ProjectRights{Jobs: map[string]model.Rights{c.Job: model.RightView}}
 		viewer := &model.Permissions{Projects: map[string]model.ProjectRights{c.Project: rights}}
-		r.Waits, err = rc.Requests.Waits(model.WithPermissions(ctx, viewer), q)
+		r.Waits, err = memo.Depend(ctx, func(ctx context.Context) (string, error) { // it changes with time and with the servers
+			return rc.Requests.Waits(model.WithPermissions(ctx, viewer), q)
+		})
 		return r, err
 	}
 	if q.State.Open() || q.Run == "" {
@@ -509,7 +524,7 @@ func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *
 		return model.Errorf("Convergence was turned off.")
 	}
 
-	state, f, err := rc.convergenceFacts(ctx, q.Project, j, rc.DB.EnrolledHosts)
+	state, f, err := rc.convergenceFacts(ctx, q.Project, j)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@
 //   - A comparison checks the applied revision where pending changes may hide drift.
 //   - status.Next selects the hosts that get a check after an event, or a missed run.
 //
+// Each of these parts reads hosts only after one of its inputs has changed; see reuse.go.
+//
 // It keeps these invariants:
 //
 //   - One function adds all its requests, and spends the budget for those that hosts can cause.

@@ -32,8 +32,8 @@ var observedKinds = []model.ReasonKind{
 
 // storeEvents stores what has happened to the hosts of a job, and returns the observed events.
 func (rc *Service) storeEvents(ctx context.Context, e *evidence) (map[string][]model.Event, error) {
-	rc.relist(e.project+"/"+e.job.Name, e.newerInventory())
-	rc.relist(e.project+"/"+e.job.Name, e.lastConfigured())
+	rc.keepRelistingAfter(ctx, e.project+"/"+e.job.Name, e.newerInventory())
+	rc.keepRelistingAfter(ctx, e.project+"/"+e.job.Name, e.lastConfigured())
 
 	byHost := map[string][]model.Event{}
 	for host := range e.results {

@@ -21,6 +21,7 @@ type evidence struct {
 	jobID   int64 // in the index; 0 before its first run
 	memory  *jobMemory
 	at      time.Time // when it was read
+	next    time.Time // when it changes by itself, or zero; see hasPassed
 	private bool      // see inputs.State.Private
 
 	history   revision.History
@@ -28,7 +29,8 @@ type evidence struct {
 	results   map[string]store.HostResult
 	sets      map[string]store.RunInputSet // by run
 	restore   model.Restore
-	absent    []string                     // see absentSince; nil unless it converges
+	unseen    []string                     // see absentSince; nil unless it converges
+	absent    []string                     // likewise
 	watched   map[string]model.WatchStatus // the hosts with problems
 	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
@@ -63,7 +65,10 @@ type jobMemory struct {
 	releaseChecks map[releaseCheckKey]bool
 	reverted      map[revertedKey]bool
 
+	parts *jobParts
+
 	// Of a job that converges: what was decided last.
+	horizon   time.Time // see horizonOf
 	decided   *converge.Other
 	secretUse secretUse
 	kept      map[string]string // as from secretKeeper; nil until it is read
@@ -85,7 +90,7 @@ type comparisonKey struct {
 
 func (rc *Service) memoryOf(name string) *jobMemory {
 	if rc.memories[name] == nil {
-		rc.memories[name] = &jobMemory{}
+		rc.memories[name] = &jobMemory{parts: new(jobParts)}
 	}
 	return rc.memories[name]
 }
@@ -137,6 +142,15 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 		return nil, err
 	}
 	return e, e.readReleaseChecks(ctx, rc.Requests.Rollbacks())
+}
+
+// hasPassed reports whether a time has come. If not, the evidence changes then.
+func (e *evidence) hasPassed(t time.Time) bool {
+	if e.at.Before(t) {
+		e.next = earliest(e.next, t)
+		return false
+	}
+	return true
 }
 
 // readFailures reads the failures of the runs that left a host of a converging job incomplete

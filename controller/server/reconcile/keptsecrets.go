@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/server/converge"
 	"volant/controller/server/inputs"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 )
 
@@ -25,6 +26,18 @@ type secretKeeper interface {
 	KeepSecrets(ctx context.Context, project, job string, digests map[string]string) error
 }
 
+// readKept is secretKeeper.KeptSecrets for a decision, which is repeated when the copies change.
+func (s secretSharing) readKept(ctx context.Context, project, job string) (map[string]string, error) {
+	keeper := s.keeper
+	var failure error
+	read := func(context.Context) (kept map[string]string, _ error) {
+		kept, failure = keeper.KeptSecrets(project, job)
+		return kept, nil // a job that needs no sealed secret may never be able to read them
+	}
+	kept, _ := memo.DependFunc(ctx, read, func(was, now map[string]string) bool { return (was == nil) == (now == nil) && maps.Equal(was, now) })
+	return kept, failure
+}
+
 // dropKept deletes the copies of a job that shares no secrets.
 func (s secretSharing) dropKept(ctx context.Context, project, job string) error {
 	m := s.memoryOf(project + "/" + job)
@@ -33,7 +46,7 @@ func (s secretSharing) dropKept(ctx context.Context, project, job string) error 
 		return nil
 	}
 
-	kept, err := s.keeper.KeptSecrets(project, job)
+	kept, err := s.readKept(ctx, project, job)
 	if err != nil {
 		return nil //nolint:nilerr // the job may need no sealed secret, and a later pass tries again
 	}
@@ -50,6 +63,7 @@ func (s secretSharing) updateKept(ctx context.Context, e *evidence, f converge.F
 	if maps.Equal(wanted, e.memory.kept) {
 		return nil
 	}
+	memo.Repeat(ctx) // until the copies are as wanted
 	if err := s.keeper.KeepSecrets(ctx, f.Project, f.Job, wanted); err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ func (rc *Service) othersOf(ctx context.Context, f converge.Facts, own converge.
 		}
 	}
 
+	rc.dependOnNeighbors(ctx, f.Project, f.Job, linked)
 	others := map[string]converge.Other{f.Project + "/" + f.Job: own}
 	for project, j := range rc.AllJobs {
 		name := project + "/" + j.Name
@@ -116,7 +117,7 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 		if s.parsed == nil {
 			return nil, rc.outdateVisible(ctx, m, f, s)
 		}
-		visible = new(rc.visibleHosts(e, f, s.parsed))
+		visible = new(rc.visibleHosts(ctx, e, f, s.parsed))
 		visible.Sources = s.sources
 		visible.Unready = slices.DeleteFunc(s.parsed.GroupsWithin(visible.Waiting), func(group string) bool {
 			return !e.readsGroup(group) || s.allowsEmpty(e.job, group)
@@ -170,7 +171,7 @@ func sameHosts(a, b *model.VisibleHosts) bool {
 }
 
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.
-func (rc *Service) visibleHosts(e *evidence, f converge.Facts, parsed *inputs.Inventory) model.VisibleHosts {
+func (rc *Service) visibleHosts(ctx context.Context, e *evidence, f converge.Facts, parsed *inputs.Inventory) model.VisibleHosts {
 	v := converge.Visibility{Listing: f.Listing, Jobs: map[string]converge.Other{}, Left: f.Left, Listed: e.lister(parsed)}
 	v.Missing, v.Settled = missingAndSettled(e.absent, f)
 	for name, other := range f.Others {
@@ -181,7 +182,7 @@ func (rc *Service) visibleHosts(e *evidence, f converge.Facts, parsed *inputs.In
 
 	hosts, relist := v.Hosts()
 	for _, name := range relist {
-		rc.relist(name, f.Listing.Started)
+		rc.keepRelistingAfter(ctx, name, f.Listing.Started)
 	}
 
 	// The job's own listing must not be older than a run that it is compared with, or than a host
@@ -190,15 +191,15 @@ func (rc *Service) visibleHosts(e *evidence, f converge.Facts, parsed *inputs.In
 	if lastReader.IsZero() {
 		return hosts
 	}
-	own := f.Project + "/" + f.Job
-	rc.relist(own, lastReader)
+	latest := lastReader
 	for _, other := range v.Jobs {
 		for host, row := range other.State {
-			if row.State == model.ConvergenceDone && !f.Listing.Inventory.Has(host) {
-				rc.relist(own, row.Arrived)
+			if row.State == model.ConvergenceDone && !f.Listing.Inventory.Has(host) && row.Arrived.After(latest) {
+				latest = row.Arrived
 			}
 		}
 	}
+	rc.keepRelistingAfter(ctx, f.Project+"/"+f.Job, latest)
 	return hosts
 }
 

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
@@ -20,7 +22,7 @@ import (
 // A server may have hundreds of jobs without converge. Each is assessed only when something has
 // changed that could affect the result, and keeps little in memory in between.
 
-// reassessAfter is the longest time between two assessments of such a job.
+// reassessAfter is the longest time for which a result is used again.
 const reassessAfter = 10 * time.Minute
 
 // assessedState is what the assessment of a job depends on.
@@ -45,9 +47,8 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	open, openErr := rc.DB.OpenRequests(ctx)
 	indexed, indexErr := rc.DB.IndexedJobs(ctx, 0)
 	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
-	unknown, unknownErr := rc.DB.CountUnknownByCause(ctx)
 	lastEnrolled, enrolledErr := rc.DB.LastEnrollment(ctx)
-	if err := errors.Join(openErr, indexErr, restoreErr, unknownErr, enrolledErr); err != nil {
+	if err := errors.Join(openErr, indexErr, restoreErr, enrolledErr); err != nil {
 		return err
 	}
 
@@ -61,6 +62,9 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	}
 
 	var failures error
+	countUnknown := sync.OnceValues(func() (memo.Result[map[int64]int], error) {
+		return reuse(ctx, rc, &rc.unknownHosts, 0, rc.DB.CountUnknownByCause)
+	})
 	decides := map[string]bool{}
 	for project, j := range rc.AllJobs {
 		name := project + "/" + j.Name
@@ -76,8 +80,12 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 			if !decides[project] {
 				return err
 			}
+			unknown, err := countUnknown()
+			if err != nil {
+				return err
+			}
 			state := assessedState{
-				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown[job.ID],
+				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown.Value[job.ID],
 			}
 			if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 				state.lastEnrolled = lastEnrolled
@@ -110,13 +118,17 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		s = rc.surveyOf(ctx, order)
 	}
 	secrets := rc.secretsOf(ctx, project, j, m.secrets)
-	watched, err := watchProblems(ctx, rc.DB.Reader, project, j)
-	if err != nil {
-		return err
+	if j.Watch.On {
+		watched, err := reuse(ctx, rc, &m.parts.watchProblems, restPerRow, func(ctx context.Context) (map[string]model.WatchStatus, error) {
+			return watchProblems(ctx, rc.DB.Reader, project, j)
+		})
+		if watched.Rest > 0 || err != nil {
+			return err
+		}
+		state.watched = countProblems(watched.Value, rc.Now())
 	}
 
 	state.commit = rc.Projects.Commit(project)
-	state.watched = countProblems(watched, rc.Now())
 	state.inventory = s.inventory
 	state.unlisted = s.unlisted
 	state.inventoryIsNewer = s.valid.After(indexed.Started)
@@ -129,6 +141,17 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		return nil
 	}
 
+	// The runs of any job change the same tables, so the state decides, and reuse adds only its rest.
+	_, err := reuse(ctx, rc, &m.parts.assessment, restPerRow, func(ctx context.Context) (struct{}, error) {
+		memo.Repeat(ctx)
+		return struct{}{}, rc.assess(ctx, project, j, s, state)
+	})
+	return err
+}
+
+// assess stores the events of the hosts of a job without converge, which is in a state.
+func (rc *Service) assess(ctx context.Context, project string, j *jobs.Job, s survey, state assessedState) error {
+	m := rc.memoryOf(project + "/" + j.Name)
 	history, err := rc.History.Revisions(ctx, project, j.Name)
 	if err != nil {
 		return err
@@ -139,7 +162,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	}
 	defer m.forgetSnapshots()
 
-	enrolled, err := rc.enrolledHosts(ctx, project, j, rc.enrolledInPass)
+	enrolled, err := rc.enrolledHosts(ctx, project, j, nil)
 	if err != nil {
 		return err
 	}

@@ -1,15 +1,18 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"volant/controller/server/converge"
 	"volant/controller/server/jobs"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/remediation"
 	"volant/controller/server/revision"
@@ -36,22 +39,19 @@ type policies struct {
 	repairs     map[string]model.RemediationStatus
 }
 
-// readPolicies reads the policies of a job for one host or, if host is "", for all.
-func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job, host string, enrolled enrolledReader) (*policies, error) {
-	p := &policies{job: j, now: rc.Now(), convergence: converge.State{}, repairs: map[string]model.RemediationStatus{}}
-	if rc.Connected != nil {
-		p.connected = rc.Connected()
-	}
+// readPolicies reads the policies of a job for some hosts, of which there must be at least one.
+func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job, hosts []string) (*policies, error) {
+	p := &policies{job: j, now: rc.Now(), connected: rc.connections(), convergence: converge.State{}, repairs: map[string]model.RemediationStatus{}}
 
 	var openErr, enrolledErr error
 	p.open, openErr = rc.DB.OpenRequestsOfJob(ctx, project, j.Name)
-	p.enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, enrolled)
+	p.enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, hosts)
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	pauses, pausesErr := rc.DB.SchedulePauses(ctx)
-	rows, rowsErr := rc.DB.Convergences(ctx, project, j.Name, host)
+	rows, rowsErr := rc.DB.ConvergencesOf(ctx, project, j.Name, hosts)
 	stops, stopsErr := rc.DB.StoppedConvergences(ctx)
 	repairs, repairsErr := rc.DB.Remediation(ctx, project+"/"+j.Name)
-	history, historyErr := rc.revisionsOn(ctx, project, j.Name, host)
+	history, historyErr := rc.History.RevisionsAmong(ctx, project, j.Name, hosts)
 	rejectedBy, rejectedErr := rc.rejectedIn(ctx, project, j.Name, history)
 
 	p.rejected = rejectedBy != 0
@@ -71,12 +71,50 @@ func (rc *Service) readPolicies(ctx context.Context, project string, j *jobs.Job
 	return p, errors.Join(leftOutErr, openErr, enrolledErr, holdsErr, pausesErr, rowsErr, stopsErr, repairsErr, historyErr, rejectedErr)
 }
 
-// revisionsOn returns the revisions of a job with one host or, if host is "", with all.
-func (rc *Service) revisionsOn(ctx context.Context, project, job, host string) (revision.History, error) {
-	if host == "" {
-		return rc.History.Revisions(ctx, project, job)
+// nextSteps has the results of those hosts of a job that may need a run, and their policies.
+type nextSteps struct {
+	results  map[string]store.HostResult
+	policies *policies // nil without results
+}
+
+// resultReader returns some results of the job with an ID in the index.
+type resultReader func(ctx context.Context, job int64) (map[string]store.HostResult, error)
+
+// readNextSteps returns the nextSteps of the hosts that read selects, as of now. They have no
+// results while last rests.
+func (rc *Service) readNextSteps(ctx context.Context, project string, j *jobs.Job, last *memo.Value[nextSteps], read resultReader) (nextSteps, error) {
+	rest, err := rc.restIn(ctx, project)
+	if err != nil {
+		return nextSteps{}, err
 	}
-	return rc.History.RevisionsOn(ctx, project, job, host)
+	r, err := reuse(ctx, rc, last, rest, func(ctx context.Context) (nextSteps, error) {
+		rc.dependOnJob(ctx, project, j.Name, j)
+		id, err := rc.DB.JobID(ctx, project+"/"+j.Name)
+		if id == 0 {
+			return nextSteps{}, err
+		}
+		earlier, err := read(ctx, id)
+		if len(earlier) == 0 || err != nil {
+			return nextSteps{}, err
+		}
+
+		// The results are read again after the requests, so that they have the runs that have just
+		// ended. A host that appears only now has changed its table, and waits for the next pass.
+		p, policiesErr := rc.readPolicies(ctx, project, j, slices.Collect(maps.Keys(earlier)))
+		results, err := read(ctx, id)
+		maps.DeleteFunc(results, func(host string, _ store.HostResult) bool {
+			_, hasPolicy := earlier[host]
+			return !hasPolicy
+		})
+		return nextSteps{results, p}, cmp.Or(err, policiesErr)
+	})
+	if r.Value.policies == nil || r.Rest > 0 || err != nil {
+		return nextSteps{}, err
+	}
+
+	p := *r.Value.policies
+	p.now, p.connected = rc.Now(), rc.connections()
+	return nextSteps{r.Value.results, &p}, nil
 }
 
 // awaitedReturns returns the hosts that a rollback has left out, and for which no request is open
@@ -187,7 +225,7 @@ func (rc *Service) nextStep(ctx context.Context, host string, last *runindex.Hos
 	if j == nil { // its runs were reported to the server
 		return status.Next(r, status.Policy{}), nil
 	}
-	p, err := rc.readPolicies(ctx, project, j, host, rc.enrolledNamed(host))
+	p, err := rc.readPolicies(ctx, project, j, []string{host})
 	if err != nil {
 		return status.Step{}, err
 	}
@@ -200,15 +238,4 @@ func (rc *Service) nextStep(ctx context.Context, host string, last *runindex.Hos
 		}
 	}
 	return status.Next(r, policy), nil
-}
-
-// enrolledNamed returns an enrolledReader for one host.
-func (rc *Service) enrolledNamed(host string) enrolledReader {
-	return func(ctx context.Context) ([]model.EnrolledHost, error) {
-		h, err := rc.DB.EnrolledHostNamed(ctx, host)
-		if h == nil {
-			return nil, err
-		}
-		return []model.EnrolledHost{*h}, nil
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/budget"
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/remediation"
@@ -25,7 +26,6 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
-	"volant/internal/panics"
 )
 
 // Service is safe for concurrent use.
@@ -45,9 +45,14 @@ type Service struct {
 	Budget *budget.Budget
 
 	// Only Pass uses these.
-	memories map[string]*jobMemory // by PROJECT/JOB
-	enrolled *[]model.EnrolledHost // nil until this pass has read them
-	caughtUp time.Time             // see catchUp
+	memories        map[string]*jobMemory // by PROJECT/JOB
+	caughtUp        time.Time             // see catchUp
+	shortestRest    time.Duration         // of the parts that this pass has left out; see reuse
+	differingChecks memo.Value[[]int64]
+	missedResults   memo.Value[[]store.MissedResult]
+	unknownHosts    memo.Value[map[int64]int]
+
+	absences memo.Value[absences]
 
 	offline atomic.Pointer[[]string] // the hosts that convergence waits for
 }
@@ -69,50 +74,20 @@ func (rc *Service) Remediates(f *runindex.Finding) bool {
 	return err == nil && !j.Check && f.State != model.HostUnreachable
 }
 
-// Pass advances the convergence and the remediation of all jobs, and requests comparisons. It is for core.Env.Loop.
-func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
-	const minRest, restPerRow = 100 * time.Millisecond, 300 * time.Microsecond
-	started := time.Now()
-	wait := core.PollInterval
-	rc.enrolled = nil
-	due, rows, convergeErr := rc.convergeAll(ctx)
-	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx), rc.noteReconnected(ctx), rc.probeReturns(ctx))
-	if !due.IsZero() {
-		wait = min(wait, due.Sub(rc.Now()))
-	}
-
-	names, err := rc.DB.RemediatedJobs(ctx)
-	for project, j := range rc.AllJobs {
-		if name := project + "/" + j.Name; j.Remediate.On && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	for _, name := range names {
-		var next time.Time
-		jobErr := panics.Catch(func() (err error) {
-			next, err = rc.Reconcile(ctx, name)
-			return err
-		})
-		err = errors.Join(err, core.Ignore(jobErr, store.ErrRequestChanged))
-		if !next.IsZero() {
-			wait = min(wait, next.Sub(rc.Now()))
-		}
-	}
-	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx), rc.catchUp(ctx), rc.checkDoubts(ctx))
-
-	// Each pass reads all hosts, so a large fleet has fewer passes, each with more changes.
-	rest := max(minRest, 4*time.Since(started), time.Duration(rows)*restPerRow)
-	rest = min(rest, core.PollInterval)
-	select {
-	case <-time.After(rest):
-	case <-ctx.Done():
-	}
-	return max(time.Millisecond, wait-rest), err
+// remediationInputs are what a decision about the remediation of a job reads.
+type remediationInputs struct {
+	state remediation.State
+	facts remediation.Facts // zero if remediation is off
 }
 
 // Reconcile advances the remediation of PROJECT/JOB, and returns when the next grace period ends.
 // It returns store.ErrRequestChanged if another server was first, or has to decide.
 func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, err error) {
+	return rc.remediate(ctx, name, new(memo.Value[remediationInputs]))
+}
+
+// remediate is Reconcile with the inputs of an earlier call.
+func (rc *Service) remediate(ctx context.Context, name string, last *memo.Value[remediationInputs]) (next time.Time, err error) {
 	project, job, _ := strings.Cut(name, "/")
 	j, jobErr := rc.Projects.Job(project, job)
 	behind, err := rc.Projects.Behind(ctx, project)
@@ -123,27 +98,34 @@ func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, 
 		return next, store.ErrRequestChanged
 	}
 
-	before, err := rc.DB.Remediation(ctx, name)
+	rest, err := rc.restIn(ctx, project)
 	if err != nil {
 		return next, err
 	}
+	isOn := jobErr == nil && j.Remediate.On
+	read, err := reuse(ctx, rc, last, rest, func(ctx context.Context) (in remediationInputs, err error) {
+		rc.dependOnJob(ctx, project, job, j)
+		if in.state, err = rc.DB.Remediation(ctx, name); err == nil && isOn {
+			in.facts, err = rc.remediationFacts(ctx, project, j, in.state)
+		}
+		return in, err
+	})
+	if read.Rest > 0 || err != nil {
+		return next, err
+	}
+	before, f := read.Value.state, read.Value.facts
+	f.Now = rc.Now()
 
 	d := remediation.Decision{Cancel: map[int64]string{}}
 	var added *model.Request
-	if jobErr != nil || !j.Remediate.On {
+	if !isOn {
 		for _, h := range before {
 			d.Cancel[h.Request] = "Remediation was turned off."
 		}
-	} else {
-		f, err := rc.remediationFacts(ctx, project, j, before)
-		if err != nil {
-			return next, err
-		}
-		if d = remediation.Decide(before, f); len(d.Verify) > 0 {
-			added = rc.verification(ctx, f.Requests[before[d.Verify[0]].Request].Request, d.Verify)
-		} else if added, err = rc.nextRepair(ctx, project, job, d, f); err != nil {
-			return next, err
-		}
+	} else if d = remediation.Decide(before, f); len(d.Verify) > 0 {
+		added = rc.verification(ctx, f.Requests[before[d.Verify[0]].Request].Request, d.Verify)
+	} else if added, err = rc.nextRepair(ctx, project, job, d, f); err != nil {
+		return next, err
 	}
 
 	keepsRequests := added == nil && len(d.Cancel) == 0
@@ -180,12 +162,12 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 				return f, cmp.Or(err, store.ErrRequestChanged)
 			}
 			succeeded := q.Error == "" && record.State(p.RunState).Succeeded() && p.Unreachable == 0 // an offline host is not repaired
-			outdated := !q.Unsupported && rc.Requests.Outdated(q) != ""
+			outdated := !q.Unsupported && dependOn(ctx, func() bool { return rc.Requests.Outdated(q) != "" })
 			f.Requests[id] = remediation.Request{Request: q, RunStarted: p.RunStarted, Succeeded: succeeded, Outdated: outdated}
 		}
 	}
 
-	if f.Findings, err = rc.History.Unresolved(ctx, name, f.Now); len(f.Findings) == 0 || err != nil {
+	if f.Findings, err = rc.unresolved(ctx, name); len(f.Findings) == 0 || err != nil {
 		return f, err
 	}
 
@@ -197,7 +179,7 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 	}
 
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
-	history, historyErr := rc.History.Revisions(ctx, project, j.Name)
+	history, historyErr := rc.History.RevisionsAmong(ctx, project, j.Name, slices.Collect(maps.Keys(f.Findings)))
 	restore, restoreErr := rc.restoreOf(ctx, project, j.Name, history)
 	if restore.AwaitsConfirmation() {
 		f.Suspended = unconfirmedRelease

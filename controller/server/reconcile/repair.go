@@ -270,12 +270,11 @@ func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
 // rejectedIn is RejectedBy for a caller that has the job's revisions, with any of its hosts.
 func (rc *Service) rejectedIn(ctx context.Context, project, job string, history revision.History) (int64, error) {
 	p := rc.Projects.Get(project)
-	if p == nil || !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
+	if p == nil || !hasRejected(history) {
 		return 0, nil
 	}
 
-	content, _, _ := rc.Projects.Content(p) // without it, the job cannot run
-	if r := rejectedWith(history, content); r != nil {
+	if r := rejectedWith(history, rc.contentOf(ctx, p)); r != nil {
 		return r.Request, nil
 	}
 

@@ -81,6 +81,15 @@ func (rc *Service) probeReturns(ctx context.Context) (failures error) {
 // leftOutHosts returns the rollback that is the release of a job, and the sorted hosts that it has
 // left out and that may get it now. It returns no hosts if the release is no such rollback.
 func (rc *Service) leftOutHosts(ctx context.Context, project, job string) (*model.Request, []string, error) {
+	verdicts, err := rc.History.RevisionVerdicts(ctx, project, job)
+	if verdicts.Released == nil || err != nil {
+		return nil, nil, err
+	}
+	release, err := rc.DB.Request(ctx, verdicts.Released.Request)
+	if release == nil || !release.Options.RollsBack() { // the usual case needs no hosts
+		return nil, nil, err
+	}
+
 	history, err := rc.History.Revisions(ctx, project, job)
 	if err != nil {
 		return nil, nil, err
@@ -113,15 +122,25 @@ func (rc *Service) leftOutIn(ctx context.Context, project, job string, history r
 // hostsToProbe is leftOutHosts for the server that decides, without the hosts that need no further
 // request.
 func (rc *Service) hostsToProbe(ctx context.Context, project, job string) (*model.Request, []string, error) {
-	release, hosts, err := rc.leftOutHosts(ctx, project, job)
-	if len(hosts) == 0 || err != nil {
-		return nil, nil, err
-	}
 	if decides, err := rc.decides(ctx, project, true); !decides || err != nil {
 		return nil, nil, err
 	}
-	hosts, err = withoutRequested(ctx, rc.DB.Reader, release, hosts, 0)
-	return release, hosts[:min(len(hosts), converge.MaxBatch)], err
+
+	awaited, err := reuse(ctx, rc, &rc.memoryOf(project+"/"+job).parts.returns, 0, func(ctx context.Context) (awaitedReturn, error) {
+		release, hosts, err := rc.leftOutHosts(ctx, project, job)
+		if len(hosts) == 0 || err != nil {
+			return awaitedReturn{}, err
+		}
+		hosts, err = withoutRequested(ctx, rc.DB.Reader, release, hosts, 0)
+		return awaitedReturn{release, hosts[:min(len(hosts), converge.MaxBatch)]}, err
+	})
+	return awaited.Value.release, awaited.Value.hosts, err
+}
+
+// awaitedReturn is the result of hostsToProbe.
+type awaitedReturn struct {
+	release *model.Request
+	hosts   []string
 }
 
 // withoutRequested removes the hosts whose request is open or was canceled by a user, and those

@@ -124,7 +124,7 @@ func (s secretSharing) shareSecrets(ctx context.Context, e *evidence, f *converg
 		return s.dropKept(ctx, f.Project, f.Job)
 	}
 
-	kept, err := s.keeper.KeptSecrets(f.Project, f.Job)
+	kept, err := s.readKept(ctx, f.Project, f.Job)
 	if err == nil { // otherwise no run gets a secret, and the hosts are unknown
 		e.memory.kept = kept
 	}

@@ -142,7 +142,7 @@ func (rc *Service) surveyOf(ctx context.Context, o surveyOrder) survey {
 	if due && !s.running[name] {
 		s.running[name] = true
 		delete(s.requested, name)
-		rc.Work.Go(func() { rc.runSurvey(ctx, o, last, surveyRest-age) }) // ends with ctx
+		rc.Work.Go(func() { rc.runSurvey(ctx, o, last, max(surveyRest, convergenceRest(len(last.selected)))-age) }) // ends with ctx
 	}
 
 	if last.release != o.release {

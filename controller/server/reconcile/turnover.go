@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/converge"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 )
@@ -55,6 +56,7 @@ func (e *evidence) reopeningLinks(ctx context.Context, manager *projects.Manager
 	if len(e.unverifiedGroups()) == 0 {
 		return nil, nil
 	}
+	memo.Repeat(ctx) // links expire, and reopen after a time
 	valid, linksErr := manager.DB.Enrollments(ctx, now)
 	unconfirmed, err := manager.Unconfirmed(ctx)
 	if err := errors.Join(linksErr, err); err != nil {

@@ -59,23 +59,24 @@ func uncheckedChange(e *evidence, host string) model.Event {
 func unreachableAgent(e *evidence, host string) model.Event {
 	s, r := e.watched[host], e.results[host]
 	isKnown := r.Facts.Has(model.ReasonAgentUnreachable) // another error text renews s.Updated
-	staysAway := isKnown || e.at.Sub(s.Updated) >= reconnectWithin
-	return eventIf(s.Unreachable && !r.Started.After(s.Updated) && staysAway, model.ReasonAgentUnreachable)
+	isAway := s.Unreachable && !r.Started.After(s.Updated)
+	return eventIf(isAway && (isKnown || e.hasPassed(s.Updated.Add(reconnectWithin))), model.ReasonAgentUnreachable)
 }
 
 // noteReconnected stores that the agents of unreachable hosts have connected since their last runs.
 func (rc *Service) noteReconnected(ctx context.Context) error {
-	missed, err := rc.DB.MissedResults(ctx)
-	if len(missed) == 0 {
+	rest, err := rc.restIn(ctx, anyProject)
+	if err != nil {
 		return err
 	}
-	var connected map[string]time.Time
-	if rc.Connected != nil {
-		connected = rc.Connected()
+	missed, err := reuse(ctx, rc, &rc.missedResults, rest, rc.DB.MissedResults)
+	if len(missed.Value) == 0 || missed.Rest > 0 || err != nil {
+		return err
 	}
 
+	connected := rc.connections()
 	byJob := map[int64][]string{}
-	for _, m := range missed {
+	for _, m := range missed.Value {
 		if m.WatchedSince.After(m.Started) || connected[m.Host].After(m.Started) {
 			byJob[m.Job] = append(byJob[m.Job], m.Host)
 		}

@@ -24,12 +24,11 @@ type outdatedChecks struct{ *Service }
 
 // dropWithdrawn ends the pending changes that a check has found for a commit, once the project is
 // back at the commit that the hosts have, as after a force push, or the change was reverted or
-// rejected.
-func (rc *Service) dropWithdrawn(ctx context.Context) error {
-	checks, failures := rc.DB.DifferingChecks(ctx)
+// rejected. The arguments are from examineChecks.
+func (rc *Service) dropWithdrawn(ctx context.Context, checks []int64, decided map[string]bool) (failures error) {
 	if len(checks) == 0 {
 		rc.examined = nil
-		return failures
+		return nil
 	}
 	requests, err := rc.DB.OpenRequests(ctx)
 	if err != nil {
@@ -52,7 +51,7 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 
 		failures = errors.Join(failures, panics.Catch(func() error {
 			check, err := rc.DB.Request(ctx, id)
-			if check == nil || check.State.Open() {
+			if check == nil || check.State.Open() || !decided[check.Project] {
 				return err
 			}
 			commit := rc.Projects.Commit(check.Project)

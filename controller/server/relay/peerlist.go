@@ -77,6 +77,9 @@ func (r *Relay) listFor(version uint64) peerList {
 func (r *Relay) applyList(p *peer, list peerList) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.peers[p] || list.Whole || len(list.Agents)+len(list.Gone) > 0 {
+		r.names = nil
+	}
 	r.peers[p] = true
 	if list.Whole || p.agents == nil {
 		p.agents = make(map[string]peerAgent, len(list.Agents))

@@ -125,6 +125,7 @@ func (r *Relay) follow(ctx context.Context, p *peer) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.peers, p)
+		r.names = nil
 		r.peerLost = time.Now() // its agents will connect to another server
 		clear(r.returned)
 		r.noteMoving(p, r.peerLost)

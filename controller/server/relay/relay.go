@@ -58,6 +58,7 @@ type Relay struct {
 	awaited  map[string]chan struct{} // by key: closed when that agent connects
 	returned map[string]bool          // by key: the agents that have come back since Begun and peerLost
 	changes  agentLog                 // of agents, for peers
+	names    map[string]time.Time     // the result of Names; nil after a change
 	roster   roster
 	peers    map[*peer]bool
 	peerLost time.Time              // when a peer last stopped answering
@@ -225,6 +226,7 @@ func (r *Relay) add(key ed25519.PublicKey, a *agent) {
 	before := r.agents[string(key)]
 	r.agents[string(key)] = a
 	r.changes.add(string(key), len(r.agents))
+	r.names = nil
 	r.arrived(key)
 	if _, known := r.roster.hosts[string(key)]; !known {
 		r.checkLater(string(key))
@@ -244,6 +246,7 @@ func (r *Relay) remove(key ed25519.PublicKey, a *agent) {
 	if r.agents[string(key)] == a {
 		delete(r.agents, string(key))
 		r.changes.add(string(key), len(r.agents))
+		r.names = nil
 	}
 }
 
@@ -319,9 +322,14 @@ func (r *Relay) Connected(key ed25519.PublicKey) time.Time {
 }
 
 // Names returns the connected hosts, and when each connected.
+// It returns the same map until a connection changes, so callers must not modify it.
 func (r *Relay) Names() map[string]time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.names != nil {
+		return r.names
+	}
+
 	out := make(map[string]time.Time, len(r.agents))
 	for p := range r.peers {
 		for _, a := range p.agents {
@@ -331,6 +339,7 @@ func (r *Relay) Names() map[string]time.Time {
 	for _, a := range r.agents {
 		out[a.name] = a.since
 	}
+	r.names = out
 	return out
 }
 

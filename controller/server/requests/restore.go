@@ -139,15 +139,12 @@ func (rb Rollbacks) absentHostWarnings(ctx context.Context, s model.RunSpec) ([]
 		return nil, err
 	}
 
-	enrolled, err := rb.DB.EnrolledHosts(model.Unrestricted(ctx)) // only the job's own are named
+	unseen, err := rb.DB.EnrolledHostsUnseenSince(ctx, restore.At) // only the job's own are named
 	connected := rb.Connected()
-	var absent []string
-	for _, h := range enrolled {
-		_, isVisible := slices.BinarySearch(visible.Ready, h.Name)
-		if isVisible && h.Seen.Before(restore.At) && connected[h.Name].IsZero() {
-			absent = append(absent, h.Name)
-		}
-	}
+	absent := slices.DeleteFunc(unseen, func(host string) bool {
+		_, isVisible := slices.BinarySearch(visible.Ready, host)
+		return !isVisible || !connected[host].IsZero()
+	})
 	if len(absent) == 0 {
 		return nil, err
 	}

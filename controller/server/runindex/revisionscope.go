@@ -19,6 +19,21 @@ func (h *History) RevisionsOn(ctx context.Context, project, job, host string) (r
 	return h.revisionsOf(ctx, project, job, revisionScope{limited: true, host: host})
 }
 
+// maxScope bounds the hosts of RevisionsAmong. For more, it takes less time to read all.
+const maxScope = 1000
+
+// RevisionsAmong is RevisionsOn for several hosts. It may have the others too.
+func (h *History) RevisionsAmong(ctx context.Context, project, job string, hosts []string) (revision.History, error) {
+	if len(hosts) > maxScope {
+		return h.Revisions(ctx, project, job)
+	}
+	ids, err := h.db.HostIDs(model.Unrestricted(ctx), hosts)
+	if err != nil {
+		return revision.History{}, err
+	}
+	return h.revisionsOf(ctx, project, job, revisionScope{limited: true, names: setOf(hosts), ids: amongHosts(ids)})
+}
+
 // RevisionVerdicts is RevisionsOn without any host: the released revision and the rejected ones.
 func (h *History) RevisionVerdicts(ctx context.Context, project, job string) (revision.History, error) {
 	return h.revisionsOf(ctx, project, job, revisionScope{limited: true})

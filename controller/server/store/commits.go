@@ -156,6 +156,9 @@ func (tx *Tx) finish(ctx context.Context) error {
 // later commits that has a lower ID.
 func (tx *Tx) commit(ctx context.Context) error {
 	if (!tx.changed && !tx.audited && len(tx.beforeCommit) == 0) || tx.db.version < firstCommitsVersion {
+		if err := tx.stampTables(ctx); err != nil {
+			return err
+		}
 		return tx.sql.Commit()
 	}
 
@@ -168,6 +171,9 @@ func (tx *Tx) commit(ctx context.Context) error {
 		return ErrWentBack
 	}
 	if err := tx.finish(ctx); err != nil {
+		return err
+	}
+	if err := tx.stampTables(ctx); err != nil {
 		return err
 	}
 

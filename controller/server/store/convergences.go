@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"volant/controller/server/model"
@@ -13,8 +14,18 @@ import (
 
 // ConvergingJobs returns the jobs that have a stored state or failure of convergence, as PROJECT/JOB.
 func (r Reader) ConvergingJobs(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM convergences UNION SELECT project || '/' || job FROM failures WHERE kind IN ($1, $2) ORDER BY 1",
+	stored, storedErr := r.jobsIn(ctx, "convergences")
+	failed, err := selectAll(ctx, r, scanValue[string], "SELECT project || '/' || job FROM failures WHERE kind IN ($1, $2)",
 		string(model.FailureConvergence), string(model.FailureFollow))
+	names := append(stored, failed...)
+	slices.Sort(names)
+	return slices.Compact(names), cmp.Or(storedErr, err)
+}
+
+const selectConvergences = "SELECT body, version FROM convergences"
+
+func scanConvergence(rows *sql.Rows, c *model.Convergence) error {
+	return rows.Scan(jsonColumn{c}, &c.Version)
 }
 
 // Convergences returns stored states by project, job and host. Empty arguments do not filter.
@@ -27,8 +38,7 @@ func (r Reader) Convergences(ctx context.Context, project, job, host string) ([]
 			conditions = append(conditions, fmt.Sprintf("%s = $%d", filter[0], len(args)))
 		}
 	}
-	scan := func(rows *sql.Rows, c *model.Convergence) error { return rows.Scan(jsonColumn{c}, &c.Version) }
-	return selectAll(ctx, r, scan, "SELECT body, version FROM convergences WHERE "+strings.Join(conditions, " AND ")+" ORDER BY project, job, host", args...)
+	return selectAll(ctx, r, scanConvergence, selectConvergences+" WHERE "+strings.Join(conditions, " AND ")+" ORDER BY project, job, host", args...)
 }
 
 // StoppedConvergences returns the jobs whose convergence has stopped, as PROJECT/JOB.

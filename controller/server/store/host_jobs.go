@@ -227,11 +227,9 @@ func (r Reader) BriefResults(ctx context.Context, job int64, among Among) (map[i
 		" WHERE h.job = $1 AND "+among.has("h.host"), job)
 }
 
-// UnreachableHosts returns the hosts that a job's last run could not reach, with the start of
-// that run. Runs before since do not count.
-func (r Reader) UnreachableHosts(ctx context.Context, job string, since time.Time) (map[string]time.Time, error) {
-	return r.selectTimes(ctx, `SELECT o.name, h.at FROM host_jobs h JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host
-		WHERE j.name = $1 AND h.found = 'silent' AND h.at >= $2`, job, since.UnixMilli())
+// UnreachableResults is HostResults for the hosts that the job's last run could not reach.
+func (r Reader) UnreachableResults(ctx context.Context, job int64) (map[string]HostResult, error) {
+	return r.hostResults(ctx, job, " AND h.found = 'silent'")
 }
 
 // MissedHostsOf returns, by job, the hosts of a run that the job's last run could not reach before

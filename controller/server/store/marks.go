@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"slices"
@@ -13,6 +14,11 @@ import (
 const acknowledgedFor = 90 * 24 * time.Hour
 
 const markIsActive = "(until > $1 OR until = 0 AND at >= $2)"
+
+// MarkExpiry returns when Marks stops returning a mark.
+func MarkExpiry(m model.Mark) time.Time {
+	return cmp.Or(m.Until, m.At.Add(acknowledgedFor+time.Millisecond))
+}
 
 // Marks returns the marks that are active at a time, the latest first.
 func (r Reader) Marks(ctx context.Context, now time.Time) ([]model.Mark, error) {

@@ -11,7 +11,7 @@ import (
 
 // RemediatedJobs returns each PROJECT/JOB that has a state of remediation, sorted.
 func (r Reader) RemediatedJobs(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM remediations ORDER BY 1")
+	return r.jobsIn(ctx, "remediations")
 }
 
 // Remediation returns the state of PROJECT/JOB. It is never nil.

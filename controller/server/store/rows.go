@@ -11,8 +11,17 @@ import (
 
 // each calls scan for each row of a query.
 func (r Reader) each(ctx context.Context, scan func(*sql.Rows) error, query string, args ...any) error {
-	if err := eachRow(ctx, r.q, scan, query, args...); err != nil {
+	count := 0
+	counting := func(rows *sql.Rows) error {
+		count++
+		return scan(rows)
+	}
+	if err := eachRow(ctx, r.q, counting, query, args...); err != nil {
 		return fmt.Errorf("reading the database: %w", r.db.noteDamage(err))
+	}
+	noteRead(ctx, query, count)
+	if in, isTx := r.q.(locking); isTx && count > 0 { // it may write, with RETURNING
+		in.tx.noteWrite(query)
 	}
 	return nil
 }
@@ -65,6 +74,9 @@ func (tx *Tx) modifies(ctx context.Context, statement string, args ...any) (bool
 		return false, fmt.Errorf("writing to the database: %w", err)
 	}
 	n, err := result.RowsAffected()
+	if n > 0 {
+		tx.noteWrite(statement)
+	}
 	return n > 0, err
 }
 

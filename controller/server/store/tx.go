@@ -30,6 +30,7 @@ type Tx struct {
 	changed, audited, notesRestore bool
 	// redesired has, by PROJECT/JOB, the hosts whose state of convergence has changed.
 	redesired map[string][]string
+	written   []string // the tables that it has changed; see stamps.go
 }
 
 // Update calls do in a transaction, which is committed if do returns nil. It holds the main lock,

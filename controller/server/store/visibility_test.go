@@ -12,7 +12,7 @@ func TestEveryTableIsClassified(t *testing.T) {
 	unrestricted := []string{
 		// No data of projects, or only for administrators.
 		"people", "invitations", "sessions", "tokens", "audit", "login_attempts", "pause", "servers", "shared_values", "sealed_secrets", "installation", "restores", "commits",
-		"restricted_projects",
+		"restricted_projects", "table_stamps",
 		// Encrypted for one user.
 		"submissions",
 		// Found only by a key from a restricted row.

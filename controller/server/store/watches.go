@@ -46,10 +46,12 @@ func (r Reader) WatchedJobs(ctx context.Context) ([][2]string, error) {
 	return selectAll(ctx, r, func(rows *sql.Rows, j *[2]string) error { return rows.Scan(&j[0], &j[1]) }, "SELECT DISTINCT project, job FROM watches")
 }
 
+const lastRequests = `SELECT o.name, coalesce((SELECT request FROM runs WHERE id = h.run), 0)` + hostJobsWithInventories + `
+	JOIN hosts o ON o.id = h.host WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND ` + currentResult
+
 // LastRequests returns the hosts of PROJECT/JOB, each with the request of its last run there, or 0.
 func (r Reader) LastRequests(ctx context.Context, job string) (map[string]int64, error) {
-	return selectMap[string, int64](ctx, r, `SELECT o.name, coalesce((SELECT request FROM runs WHERE id = h.run), 0)`+hostJobsWithInventories+`
-		JOIN hosts o ON o.id = h.host WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND `+currentResult, job)
+	return selectMap[string, int64](ctx, r, lastRequests, job)
 }
 
 // JobHasStatus reports whether PROJECT/JOB has a status on any host.

@@ -63,7 +63,7 @@ func (j *job) checked(q *model.Request, now time.Time) {
 		pause = retryUnfinished
 	}
 	for _, name := range q.Options.Hosts {
-		if h := j.hosts[name]; h != nil {
+		if h := j.activate(name); h != nil {
 			h.checked(now, pause)
 		}
 	}
@@ -71,7 +71,7 @@ func (j *job) checked(q *model.Request, now time.Time) {
 
 // due returns the hosts of a job that may be checked now, those that have waited longest first.
 func (s *Service) due(j *job, open []*model.Request, now time.Time) (names []string) {
-	for name, h := range j.hosts {
+	for name, h := range j.active {
 		if !h.wantsCheck(now) {
 			h.since, h.delayed = time.Time{}, false
 			continue

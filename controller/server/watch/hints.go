@@ -91,6 +91,18 @@ const (
 	maxInterval = time.Second
 )
 
+// intervalPerHost lengthens the time between two passes for each active host, up to maxInterval.
+const intervalPerHost = 10 * time.Microsecond
+
+// interval returns the least time until the next pass.
+func (s *Service) interval() time.Duration {
+	active := 0
+	for _, j := range s.jobs {
+		active += len(j.active)
+	}
+	return min(max(minInterval, time.Duration(active)*intervalPerHost), maxInterval)
+}
+
 // Run listens until ctx is canceled, and then ends the listeners.
 func (s *Service) Run(ctx context.Context) error {
 	defer s.work.Wait()
@@ -101,7 +113,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.Log.Error("Processing the hints of watched jobs failed", "error", err)
 		}
 		failed = err != nil
-		rested := time.After(minInterval)
+		rested := time.After(s.interval())
 		select {
 		case <-s.wakeups:
 		case <-changed:

@@ -41,6 +41,7 @@ type host struct {
 	unsharedLoss time.Time
 
 	stored *model.WatchStatus
+	kind   hostKind // as which it is counted
 }
 
 // receive takes a line of the listener, and reports whether it is about a new change.
@@ -89,6 +90,13 @@ func (h *host) wantsCheck(now time.Time) bool {
 		return h.known && (!h.introduced || retryDue)
 	}
 	return h.serial != 0 && (h.tries == 0 || retryDue)
+}
+
+// isIdle reports whether a host needs nothing, and stays as it is however much time passes.
+func (h *host) isIdle(now time.Time) bool {
+	awaitsCheck := h.wantsCheck(now) || !h.since.IsZero()
+	awaitsTime := now.Before(h.retry) || !now.After(h.clearedBy)
+	return !awaitsCheck && !awaitsTime && h.unsharedLoss.IsZero()
 }
 
 // requested notes a check of the host, or why none could be requested.

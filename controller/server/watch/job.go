@@ -5,6 +5,8 @@ import (
 	"maps"
 	"strings"
 	"time"
+
+	"volant/controller/server/memo"
 )
 
 const (
@@ -20,12 +22,22 @@ const (
 	longestRestart = time.Minute
 	// reportTimeout is how long a listener may take to report a host.
 	reportTimeout = 2 * time.Minute
+	// restPerHost is the least time between two readings of a job's hosts, for each of them.
+	restPerHost = 100 * time.Microsecond
 )
 
 // job is a watched job whose listener this server runs.
 type job struct {
 	Name
 	hosts map[string]*host
+	known memo.Value[map[string]int64] // as from store.Reader.LastRequests
+
+	// active has the hosts that a pass looks at: those that have changed, or wait for a check or for
+	// a time. Whatever changes a host adds it, and storeStatuses removes it once it is idle.
+	active map[string]*host
+	// shared is what the statuses of the other hosts were derived from, besides the hosts.
+	shared sharedStatus
+	counts [hostKinds]int // of the hosts, by host.kind
 
 	version   Version
 	refreshed time.Time
@@ -44,24 +56,50 @@ type job struct {
 // newJob returns a job with its stored statuses.
 func (s *Service) newJob(ctx context.Context, name Name) (*job, error) {
 	stored, err := s.DB.WatchStatuses(ctx, name.Project, name.Job, "")
-	j := &job{Name: name, hosts: map[string]*host{}, added: map[string]bool{}}
+	j := &job{Name: name, hosts: map[string]*host{}, active: map[string]*host{}, added: map[string]bool{}}
 	for i, status := range stored {
 		j.hosts[status.Host] = &host{stored: &stored[i], registered: status.Registered, agentLost: status.AgentLost}
 	}
+	j.activateAll()
 	return j, err
 }
 
+// activate returns a host that is about to change, or nil if the job lacks it.
+func (j *job) activate(name string) *host {
+	h := j.hosts[name]
+	if h != nil {
+		j.active[name] = h
+	}
+	return h
+}
+
+func (j *job) activateAll() { maps.Copy(j.active, j.hosts) }
+
 // refresh reads the version and the hosts of a job.
 func (s *Service) refresh(ctx context.Context, j *job, now time.Time) error {
-	known, err := s.DB.LastRequests(ctx, j.String())
+	source := memo.Source{DB: s.DB, Now: time.Now, RestPerRow: restPerHost}
+	known, err := j.known.Get(ctx, source, func(ctx context.Context) (map[string]int64, error) { return s.DB.LastRequests(ctx, j.String()) })
 	if err != nil {
 		return err
 	}
+	if known.Rest > 0 {
+		j.refreshed = time.Time{} // the next pass tries again
+		return nil
+	}
+	if !known.Reused {
+		j.setKnown(known.Value)
+	}
+
 	content, err := s.Jobs.WatchedContent(ctx, j.Project, j.Job)
 	if err != nil {
 		return err
 	}
 	j.version.Content, j.refreshed = content, now
+	return nil
+}
+
+// setKnown takes the hosts on which the job has run.
+func (j *job) setKnown(known map[string]int64) {
 	for name := range known {
 		if j.hosts[name] == nil {
 			j.hosts[name] = &host{}
@@ -72,9 +110,10 @@ func (s *Service) refresh(ctx context.Context, j *job, now time.Time) error {
 		if is && !h.known {
 			j.added[name] = true
 		}
-		h.known = is
+		if is != h.known {
+			j.activate(name).known = is
+		}
 	}
-	return nil
 }
 
 // retryHosts tells the listener that a run may have reached the hosts that it could not.
@@ -101,7 +140,7 @@ func (s *Service) supervise(ctx context.Context, j *job, now time.Time) {
 			if j.hosts[name] == nil && len(j.hosts) < maxHosts {
 				j.hosts[name] = &host{}
 			}
-			if h := j.hosts[name]; h != nil {
+			if h := j.activate(name); h != nil {
 				if h.receive(line) {
 					s.Metrics.Hints.Inc()
 				}
@@ -130,10 +169,15 @@ func (s *Service) supervise(ctx context.Context, j *job, now time.Time) {
 	if now.Before(j.restart) && len(j.added) == 0 { // it may have failed for lack of hosts
 		return
 	}
-	maps.DeleteFunc(j.hosts, func(_ string, h *host) bool { return !h.known && !h.heard && h.stored == nil })
-	for _, h := range j.hosts {
+	for name, h := range j.hosts {
+		if !h.known && !h.heard && h.stored == nil {
+			j.count(h, uncounted)
+			delete(j.hosts, name)
+			delete(j.active, name)
+		}
 		h.heard = false
 	}
+	j.activateAll()
 	clear(j.added)
 	j.listener = s.startListener(ctx, j, now)
 }

@@ -71,15 +71,12 @@ func (js *JobService) WatchedHere(ctx context.Context) (_ map[Name]string, err e
 func (js *JobService) WatchedContent(ctx context.Context, project, job string) (string, error) {
 	p := js.Projects.Get(project)
 	content, _, _ := js.Projects.Content(p) // without a digest, listeners are replaced by age
-	texts := []string{fmt.Sprint(content)}
+	files := fmt.Sprint(content)
 	if j, _ := p.Job(job); j == nil || !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
-		return texts[0], nil
+		return files, nil
 	}
-	hosts, err := js.DB.EnrolledHosts(ctx)
-	for _, h := range hosts {
-		texts = append(texts, h.Name, string(h.Agent)) // a host that enrolls again has another key
-	}
-	return store.Digest(texts...), err
+	enrolled, err := js.EnrolledDigest(ctx)
+	return store.Digest(files, string(enrolled[:])), err
 }
 
 // Listen implements Jobs. The process ends with its standard input, and so with the server.

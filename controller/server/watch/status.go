@@ -21,6 +21,43 @@ const (
 	maxText    = 1000 // bytes
 )
 
+// sharedStatus is what the statuses of all hosts of a job depend on.
+type sharedStatus struct {
+	failure string
+	overdue bool // the listener should have reported every host by now
+}
+
+func (j *job) sharedStatus(now time.Time) sharedStatus {
+	return sharedStatus{failure: j.failure, overdue: j.listener != nil && now.Sub(j.listener.started) > reportTimeout}
+}
+
+// hostKind is how the metrics count a host.
+type hostKind int
+
+const (
+	uncounted hostKind = iota
+	listenedTo
+	withProblem
+	hostKinds
+)
+
+func kindOf(h *host, status *model.WatchStatus) hostKind {
+	switch {
+	case status != nil && status.Problem != "":
+		return withProblem
+	case status != nil && h.heard:
+		return listenedTo
+	}
+	return uncounted
+}
+
+// count moves a host to another count.
+func (j *job) count(h *host, kind hostKind) {
+	j.counts[h.kind]--
+	j.counts[kind]++
+	h.kind = kind
+}
+
 // status returns what is to be stored about a host, or nil. Updated is not set.
 func (j *job) status(name string, b *budget.Budget, now time.Time) *model.WatchStatus {
 	h := j.hosts[name]
@@ -32,7 +69,7 @@ func (j *job) status(name string, b *budget.Budget, now time.Time) *model.WatchS
 		s.Problem = clip(j.failure)
 	case h.heard:
 		s.Problem, s.Unreachable, s.Unchecked = clip(h.problem(now)), h.line.Unreachable, h.isUnchecked(now)
-	case j.listener != nil && now.Sub(j.listener.started) > reportTimeout:
+	case j.sharedStatus(now).overdue:
 		s.Problem = "The server does not listen to this host. It may not be in the job's inventory."
 	default:
 		return h.stored
@@ -71,27 +108,47 @@ func (j *job) timeOf(name string, s *model.WatchStatus, now time.Time) time.Time
 	return now
 }
 
+// statusChange is a status that has yet to be stored, or nil for one that is to be deleted.
+type statusChange struct {
+	job    *job
+	host   string
+	status *model.WatchStatus
+}
+
+// appendChanges adds the changed statuses of a job to a batch, until that is full. It counts the
+// hosts that it has looked at, and removes the idle ones from job.active.
+func (j *job) appendChanges(changes []statusChange, b *budget.Budget, now time.Time) []statusChange {
+	if shared := j.sharedStatus(now); shared != j.shared {
+		j.shared = shared
+		j.activateAll()
+	}
+
+	for name, h := range j.active {
+		if len(changes) == storeBatch {
+			break
+		}
+		status := j.status(name, b, now)
+		j.count(h, kindOf(h, status))
+		if !sameStatus(status, h.stored) {
+			changes = append(changes, statusChange{j, name, status})
+		} else if h.isIdle(now) {
+			delete(j.active, name)
+		}
+	}
+	if len(j.active) == 0 {
+		j.active = map[string]*host{} // an emptied map takes as long to visit as when it was full
+	}
+	return changes
+}
+
 // storeStatuses writes a batch of the statuses that have changed, and counts the hosts.
 func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
-	type change struct {
-		job    *job
-		host   string
-		status *model.WatchStatus
-	}
-	var changes []change
+	var changes []statusChange
 	var listening, problems int
 	for _, j := range s.jobs {
-		for name, h := range j.hosts {
-			status := j.status(name, s.Budget, now)
-			if status != nil && status.Problem != "" {
-				problems++
-			} else if status != nil && h.heard {
-				listening++
-			}
-			if len(changes) < storeBatch && !sameStatus(status, h.stored) {
-				changes = append(changes, change{j, name, status})
-			}
-		}
+		changes = j.appendChanges(changes, s.Budget, now)
+		listening += j.counts[listenedTo]
+		problems += j.counts[withProblem]
 	}
 	s.Metrics.SetHosts(listening, problems)
 	if len(changes) == 0 {
@@ -122,7 +179,7 @@ func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
 func (s *Service) shareLostAgents(ctx context.Context, now time.Time) error {
 	for _, j := range s.jobs {
 		lost := map[string]time.Time{}
-		for name, h := range j.hosts {
+		for name, h := range j.active {
 			if !h.unsharedLoss.IsZero() && len(lost) < storeBatch {
 				lost[name] = h.unsharedLoss
 			}

@@ -14,6 +14,7 @@ func Exec(t testing.TB, db *store.DB, statement string, args ...any) {
 	_, write := db.PoolsForTests()
 	_, err := write.ExecContext(context.WithoutCancel(t.Context()), statement, args...)
 	check(t, err)
+	check(t, db.StampForTests(context.WithoutCancel(t.Context()), statement))
 }
 
 // Value returns the result of a query with one row and one column.
