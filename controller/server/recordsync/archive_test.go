@@ -2,9 +2,11 @@ package recordsync_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -18,6 +20,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/testwait"
 )
 
 func must(t *testing.T, err error) {
@@ -158,5 +161,34 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 	if n := results(t, b, first); n != 1 {
 		t.Errorf("%d results after it left the cache", n)
+	}
+}
+
+// TestRecordOfDeadServerIsIndexed has no server send a notification.
+func TestRecordOfDeadServerIsIndexed(t *testing.T) {
+	a, b := twoServers(t)
+	a.Archive().Lease, b.Archive().Lease = 400*time.Millisecond, 400*time.Millisecond
+	ctx, cancel := context.WithCancel(t.Context())
+	var sharing sync.WaitGroup
+	sharing.Go(func() { b.Share(ctx, slog.New(slog.DiscardHandler)) })
+	defer sharing.Wait()
+	defer cancel()
+
+	for _, ended := range []bool{true, false} {
+		run, err := sample.Begin(string(a.Records()), sample.Run{Hosts: []string{"web1"}})
+		must(t, err)
+		if ended {
+			must(t, run.End())
+		}
+		_, err = a.Archive().Locate(ctx, run.ID()) // it uploads the record
+		must(t, err)
+		testwait.Until(t, "the other server to index the record", func() bool {
+			runs, err := b.Index.RunsByID(ctx, []string{run.ID()})
+			must(t, err)
+			return len(runs) == 1 && runs[run.ID()].State != record.StateRunning
+		})
+		if !ended {
+			must(t, run.End())
+		}
 	}
 }

@@ -38,9 +38,9 @@ func (a *Archive) Run(ctx context.Context, log *slog.Logger, index func(ctx cont
 	tick := a.Lease / renewals
 	start("upload", tick, a.grown, a.uploadTracked)
 	start("renew leases", tick, nil, a.renew)
-	start("end leases", tick, nil, a.expirer())
-	start("download", tick, changed, a.followOthers)
-	start("index", tick, due, func(ctx context.Context) error { return a.indexDue(ctx, index) })
+	start("poll", tick, nil, a.poller())
+	start("download", time.Hour, changed, a.followOthers)
+	start("index", time.Hour, due, func(ctx context.Context) error { return a.indexDue(ctx, index) })
 	start("remove", time.Hour, gone, a.removeFiles)
 	start("trim the cache", a.Lease, nil, func(context.Context) error { return a.Trim() })
 	all.Wait()
@@ -111,13 +111,15 @@ func (a *Archive) renew(ctx context.Context) error {
 	return err
 }
 
-// expirer returns a function that marks records as abandoned when their lease has ended. No
-// server could renew a lease while the database was stalled or down, so they get time for that.
-func (a *Archive) expirer() func(context.Context) error {
+// poller returns a function that wakes the loops which have work, in case a notification was lost.
+// It also marks records as abandoned when their lease has ended. No server could renew a lease
+// while the database was stalled or down, so they get time for that.
+func (a *Archive) poller() func(context.Context) error {
 	var last, graceEnd time.Time
 	failed := false
 	return func(ctx context.Context) error {
-		now, err := a.db.Now(ctx)
+		work, err := a.db.RecordWork(ctx)
+		now := work.Now
 		switch {
 		case err != nil:
 			failed = true
@@ -128,7 +130,13 @@ func (a *Archive) expirer() func(context.Context) error {
 			graceEnd = now.Add(a.Lease)
 		}
 		last = now
-		if now.Before(graceEnd) {
+		if work.Open || a.followsAny() {
+			a.db.NotifyHere(topicChanged)
+		}
+		if work.Due {
+			a.db.NotifyHere(topicDue)
+		}
+		if !work.Open || now.Before(graceEnd) {
 			return nil
 		}
 		ids, err := a.db.AbandonRecords(ctx, now)
@@ -138,6 +146,18 @@ func (a *Archive) expirer() func(context.Context) error {
 		}
 		return err
 	}
+}
+
+// followsAny reports whether a copy is of a run that was in progress at its last download.
+func (a *Archive) followsAny() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, c := range a.copies {
+		if c.held != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // followOthers updates the copies of runs that go on elsewhere, or did so until now.

@@ -58,6 +58,21 @@ func (r Reader) OpenRecords(ctx context.Context) ([]Record, error) {
 	return selectAll(ctx, r, scanRecord, "SELECT "+recordColumns+" FROM records WHERE state = 'open'")
 }
 
+// RecordWork says whether servers have anything to do for the stored records.
+type RecordWork struct {
+	Now  time.Time // by the database's clock
+	Open bool      // a run is in progress
+	Due  bool      // ClaimRecordToIndex would find a record
+}
+
+// RecordWork returns what servers have to do. It is the only query about records of an idle server.
+func (r Reader) RecordWork(ctx context.Context) (w RecordWork, err error) {
+	now := r.db.nowSQL()
+	err = r.each(ctx, func(rows *sql.Rows) error { return rows.Scan(unixMillis{&w.Now}, &w.Open, &w.Due) },
+		"SELECT "+now+", EXISTS (SELECT 1 FROM records WHERE state = 'open'), EXISTS (SELECT 1 FROM records WHERE index_due > 0 AND index_due <= "+now+")")
+	return w, err
+}
+
 // RemovedRecordIDs returns the records whose files servers must remove.
 func (r Reader) RemovedRecordIDs(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT id FROM records WHERE state = 'removed'")

@@ -43,6 +43,9 @@ func (d *DB) Notify(topic string) {
 	d.NotifyOthers(topic)
 }
 
+// NotifyHere is Notify without the listeners of other servers.
+func (d *DB) NotifyHere(topic string) { d.topics.wake(topic) }
+
 // NotifyOthers is Notify without the listeners of this server.
 func (d *DB) NotifyOthers(topic string) {
 	t := &d.topics
