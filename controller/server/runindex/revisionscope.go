@@ -54,12 +54,13 @@ type revisionScope struct {
 
 	// These replace host in the scope of a run.
 	names map[string]bool
+	byID  map[int64]string
 	ids   store.Among
 }
 
 // scopeOfHosts returns the scope of some hosts, which are given by their ids.
 func scopeOfHosts(hosts map[int64]string) revisionScope {
-	return revisionScope{limited: true, names: setOf(slices.Collect(maps.Values(hosts))), ids: amongHosts(hosts)}
+	return revisionScope{limited: true, names: setOf(slices.Collect(maps.Values(hosts))), byID: hosts, ids: amongHosts(hosts)}
 }
 
 func (s revisionScope) isEmpty() bool { return s.limited && s.host == "" && len(s.ids) == 0 }
@@ -88,9 +89,13 @@ func (r *revisionReader) namesInScope(ctx context.Context, run *store.IndexedRun
 		return r.db.HostSetName(ctx, run.HostSet, r.scope.host)
 	}
 	if r.setsInScope[run.HostSet] == nil {
-		names, err := r.db.HostSetNamesAmong(ctx, run.HostSet, r.scope.ids)
+		places, err := r.db.HostSetPlaces(ctx, run.HostSet, r.scope.ids)
 		if err != nil {
 			return nil, err
+		}
+		names := make(map[int]string, len(places))
+		for place, id := range places {
+			names[place] = r.scope.byID[id]
 		}
 		r.setsInScope[run.HostSet] = names
 	}

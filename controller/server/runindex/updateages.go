@@ -3,7 +3,6 @@ package runindex
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"volant/controller/record"
@@ -140,31 +139,18 @@ func UpdateSuccession(earlier, later record.Update) (keepsAge, security bool) {
 // machineName identifies a machine. Clones may share a machine ID.
 type machineName struct{ machine, hostname string }
 
-// updatesOfOtherNames returns the updates of the job's hosts that are not in a run, if that has a
-// host for the first time. The host may have been renamed, which must not reset its ages.
-func (x *indexer) updatesOfOtherNames(
-	ctx context.Context, project, job string, answers map[string]record.HostUpdates,
-) (map[machineName][]store.PendingUpdate, error) {
-	others, err := x.tx.HostsAskedForUpdates(ctx, project, job)
-	hasNewName := false
-	for host := range answers {
-		_, known := others[keyOf(host)]
-		hasNewName = hasNewName || !known
-		delete(others, keyOf(host))
+// updatesOfOtherNames returns the updates of the job's hosts that are not in a run, on some
+// machines. A host may have been renamed, which must not reset its ages.
+func (x *indexer) updatesOfOtherNames(ctx context.Context, project, job string, machines []string, inRun map[string]bool) (map[machineName][]store.PendingUpdate, error) {
+	if len(machines) == 0 {
+		return nil, nil
 	}
-	if !hasNewName || err != nil {
-		return nil, err
-	}
-
+	rows, err := x.tx.UpdatesOfMachines(ctx, project, job, machines)
 	updates := map[machineName][]store.PendingUpdate{}
-	for hosts := range slices.Chunk(slices.Collect(maps.Keys(others)), updatesBatch) {
-		rows, err := x.tx.UpdatesOfHosts(ctx, project, job, hosts)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range rows {
+	for _, row := range rows {
+		if !inRun[row.Host] {
 			updates[machineName{row.Machine, row.Hostname}] = row.Pending
 		}
 	}
-	return updates, nil
+	return updates, err
 }

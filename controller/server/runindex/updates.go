@@ -115,16 +115,11 @@ func (x *indexer) saveUpdateAnswers(ctx context.Context, project, job string, an
 	if err != nil {
 		return err
 	}
-	renamed, err := x.updatesOfOtherNames(ctx, project, job, answers)
-	if err != nil {
-		return err
-	}
 
-	for hosts := range slices.Chunk(slices.Sorted(maps.Keys(answers)), updatesBatch) {
-		keys := make([]string, len(hosts))
-		for i, host := range hosts {
-			keys[i] = keyOf(host)
-		}
+	all := slices.Sorted(maps.Keys(answers))
+	inRun := setOf(keysOf(all))
+	for hosts := range slices.Chunk(all, updatesBatch) {
+		keys := keysOf(hosts)
 		rows, err := x.tx.UpdatesOfHosts(ctx, project, job, keys)
 		if err != nil {
 			return err
@@ -132,6 +127,16 @@ func (x *indexer) saveUpdateAnswers(ctx context.Context, project, job string, an
 		stored := make(map[string]store.HostUpdates, len(rows))
 		for _, row := range rows {
 			stored[row.Host] = row
+		}
+		var newMachines []string
+		for i, host := range hosts {
+			if machine := answers[host].Machine; machine != "" && stored[keys[i]].Machine == "" {
+				newMachines = append(newMachines, machine)
+			}
+		}
+		renamed, err := x.updatesOfOtherNames(ctx, project, job, newMachines, inRun)
+		if err != nil {
+			return err
 		}
 
 		for i, host := range hosts {

@@ -220,7 +220,7 @@ func (x *indexer) noteAnswers(ctx context.Context) error {
 	if err := x.tx.SetHostsSeen(ctx, x.run, unreachable, at); err != nil {
 		return err
 	}
-	missed, err := x.tx.MissedHostsOf(ctx, x.run, unreachable, at)
+	missed, err := x.tx.MissedHostsOf(ctx, x.run, x.among(), unreachable, at)
 	if err != nil {
 		return err
 	}

@@ -234,8 +234,8 @@ func (r Reader) UnreachableResults(ctx context.Context, job int64) (map[string]H
 
 // MissedHostsOf returns, by job, the hosts of a run that the job's last run could not reach before
 // a time, with some exceptions.
-func (r Reader) MissedHostsOf(ctx context.Context, run *IndexedRun, except []int64, before time.Time) (map[int64][]int64, error) {
-	return r.hostsByJob(ctx, `SELECT h.job, h.host FROM host_jobs h WHERE h.found = 'silent' AND h.host NOT IN `+idList(except)+`
+func (r Reader) MissedHostsOf(ctx context.Context, run *IndexedRun, among Among, except []int64, before time.Time) (map[int64][]int64, error) {
+	return r.hostsByJob(ctx, `SELECT h.job, h.host FROM host_jobs h WHERE h.found = 'silent' AND `+among.has("h.host")+` AND h.host NOT IN `+idList(except)+`
 		AND EXISTS (SELECT 1 FROM set_hosts WHERE host = h.host AND host_set = $1)
 		AND coalesce((SELECT ended FROM runs WHERE id = h.run), h.at) < $2`, run.HostSet, before.UnixMilli())
 }

@@ -59,12 +59,19 @@ func (tx *Tx) lockAll(ctx context.Context) error {
 	return nil
 }
 
+// lookUpByKey makes PostgreSQL find the rows of hosts by their keys. It would otherwise read whole
+// tables, again and again, for a slice that has a twentieth of the fleet.
+const lookUpByKey = "SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off"
+
 // lockScope shares the index lock, and locks the job and the rows of the hosts that exist. All
 // transactions lock hosts in the order of their names.
 func (tx *Tx) lockScope(ctx context.Context, scope HostScope) error {
-	lockJob := "pg_advisory_xact_lock_shared"
-	if scope.WholeJob {
-		lockJob = "pg_advisory_xact_lock"
+	lockJob := "pg_advisory_xact_lock"
+	if !scope.WholeJob {
+		lockJob += "_shared"
+		if err := tx.execute(ctx, lookUpByKey); err != nil {
+			return err
+		}
 	}
 	if err := tx.execute(ctx, "SELECT pg_advisory_xact_lock_shared($1)", indexLock.key()); err != nil {
 		return err

@@ -162,11 +162,6 @@ func (r Reader) HostSetName(ctx context.Context, set int64, host string) (map[in
 	return selectMap[int, string](ctx, r, hostSetNames+" AND h.name = $2", set, host)
 }
 
-// HostSetNamesAmong is HostSetNames for some hosts.
-func (r Reader) HostSetNamesAmong(ctx context.Context, set int64, among Among) (map[int]string, error) {
-	return selectMap[int, string](ctx, r, hostSetNames+" AND "+among.has("s.host"), set)
-}
-
 // Without the cast, SQLite prepares the query again at each call.
 const hostSetNames = "SELECT s.place, h.name FROM set_hosts s JOIN hosts h ON h.id = s.host WHERE s.host_set = CAST($1 AS BIGINT)"
 

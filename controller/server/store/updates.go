@@ -103,6 +103,14 @@ func (r Reader) UpdatesOfHosts(ctx context.Context, project, job string, hosts [
 	return r.hostUpdates(ctx, f.and(), f.args...)
 }
 
+// UpdatesOfMachines is UpdatesOfHosts for the hosts with some machine IDs.
+func (r Reader) UpdatesOfMachines(ctx context.Context, project, job string, machines []string) ([]HostUpdates, error) {
+	var f filter
+	f.add("project = ? AND job = ?", project, job)
+	addIn(&f, "machine", machines)
+	return r.hostUpdates(ctx, f.and(), f.args...)
+}
+
 // HostsAskedForUpdates returns when a job last asked each of its hosts.
 func (r Reader) HostsAskedForUpdates(ctx context.Context, project, job string) (map[string]time.Time, error) {
 	return r.selectTimes(ctx, "SELECT host, at FROM host_updates WHERE project = $1 AND job = $2", project, job)
