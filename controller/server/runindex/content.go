@@ -37,7 +37,7 @@ func contentOf(r *record.Report) *content {
 	c.variables, c.inputs = map[string]string{}, maps.Clone(r.Inputs)
 	// Remediation compares the sets of inputs, where a target would count as another task.
 	maps.DeleteFunc(c.inputs, func(part, _ string) bool { return strings.HasPrefix(part, events.TargetPrefix) })
-	// Only the hosts of a run are compared with it. Each slice would otherwise store the whole fleet.
+	// Only the hosts of a run are compared with it. A slice would otherwise store the fleet.
 	own := setOf(hostsOf(r))
 	placesOf := func(members string) []int {
 		return slices.DeleteFunc(record.Numbers(members, len(hosts)), func(i int) bool { return isLimited(r) && !own[hosts[i]] })

@@ -58,7 +58,7 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	}
 	p.unlocked = p.pool(unlockedWriters, "")
 	d := &DB{pg: p, version: version, read: p.pool(postgresReaders, readOnlySettings)}
-	// With one connection each, a frozen server has no further transactions in the queue for a lock.
+	// With one connection each, a frozen server has few transactions that wait for a lock.
 	d.write, d.enrolling, d.indexing = p.pool(1, ""), p.pool(1, ""), p.pool(1, "")
 	d.Reader = Reader{restricting{d.read, ""}, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
