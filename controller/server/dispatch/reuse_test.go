@@ -37,36 +37,33 @@ func (f *enrolledFleet) hasTrouble() {
 
 func TestPassWithoutAChangeReadsNoHosts(t *testing.T) {
 	hostTables := regexp.MustCompile(`\b(host_jobs|set_hosts|callers|watches|revisions)\b|body.* FROM (convergences|remediations)`)
-	var rows []int
+	var rows, fullRows []int
 	for _, hosts := range []int{5, 50} {
 		storetest.Simulate(t, func(t *testing.T) {
 			f := newEnrolledFleet(t, hosts)
 			f.hasTrouble()
-			f.passesFor(35 * time.Second) // until the new host is no longer recent, and all surveys are
+			*f.now = f.now.Add(35 * time.Second) // until all surveys are newer than the last arrival
+			f.reconcileUntilQuiet()
 
 			read := f.countRows(func() {
 				f.connect(false, "web0002") // convergence does not wait for it
-				f.update(func(ctx context.Context, tx *store.Tx) error { return tx.DeleteSubmissionsBefore(ctx, *f.now) })
 				*f.now = f.now.Add(10 * time.Second)
-				f.pass()
+				f.reconciles(t)
 			})
 			for _, query := range read.queries {
 				if hostTables.MatchString(query) && query != "SELECT coalesce(max(made), 0) FROM callers" {
 					t.Errorf("%d hosts: expected no query of hosts, got %s", hosts, query)
 				}
 			}
-			rows = append(rows, read.rows)
+			f.forgetResults()
+			rows, fullRows = append(rows, read.rows), append(fullRows, f.countRows(func() { f.reconciles(t) }).rows)
+			f.Work.Wait()
 		})
 	}
-	t.Logf("rows read with 5 and 50 hosts: %v", rows)
-	if rows[0] == 0 || rows[1] != rows[0] {
-		t.Errorf("expected as many rows for 50 hosts as for 5, got %v", rows)
+	t.Logf("rows read with 5 and 50 hosts: %v, and by a full pass: %v", rows, fullRows)
+	if rows[1] != rows[0] || fullRows[1] <= fullRows[0] {
+		t.Errorf("expected only a full pass to read more rows for more hosts, got %v and %v", rows, fullRows)
 	}
-}
-
-func (f *enrolledFleet) passesFor(d time.Duration) {
-	*f.now = f.now.Add(d)
-	f.reconcileUntilQuiet()
 }
 
 func TestCopyOfEnrolledHostsReadsOnlyThoseThatChanged(t *testing.T) {
@@ -95,8 +92,14 @@ func TestCopyOfEnrolledHostsReadsOnlyThoseThatChanged(t *testing.T) {
 	}
 }
 
-// New settings make a server compute every part of its next pass again. If the passes before have
-// reused a result wrongly, that one finds something to store.
+// forgetResults replaces the settings with equal ones, so that the next pass computes every part.
+func (f *enrolledFleet) forgetResults() {
+	same := settings.Defaults()
+	same.Projects, same.Secrets, same.Groups = f.Settings.Projects, f.Settings.Secrets, f.Settings.Groups
+	f.Settings.Replace(same)
+}
+
+// If a pass has reused a result wrongly, a full one finds something to store.
 func TestReusedPassLeavesNothingToAFullOne(t *testing.T) {
 	for seed := range *reuseSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -108,9 +111,7 @@ func TestReusedPassLeavesNothingToAFullOne(t *testing.T) {
 					history = append(history, f.changeAtRandom(random))
 					f.reconcileUntilQuiet()
 
-					same := settings.Defaults()
-					same.Projects, same.Secrets, same.Groups = f.Settings.Projects, f.Settings.Secrets, f.Settings.Groups
-					f.Settings.Replace(same)
+					f.forgetResults()
 					if changed := f.pass(); len(changed) > 0 {
 						t.Fatalf("expected a full pass to change nothing, got %q after %q", changed, history)
 					}

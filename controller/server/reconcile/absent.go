@@ -14,7 +14,8 @@ import (
 const reconnectWithin = time.Minute
 
 // absentSince takes the sorted hosts that were not seen since a restore. It returns those that are
-// enrolled in a job, and those of them that are not connected. These may have left after the backup.
+// enrolled in a job, and those of them that are not connected, which may have left after the
+// backup.
 func absentSince(unseen []string, f converge.Facts) (enrolled, absent []string) {
 	for _, host := range unseen {
 		if _, inJob := f.Enrolled[host]; !inJob {

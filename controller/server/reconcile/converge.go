@@ -217,11 +217,11 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	f.Busy = rc.busyHosts(e.project, e.job, open)
 	f.Rollout = runningRollout(e.project, e.job.Name, open)
 
-	away, err := rc.readAbsences(ctx)
+	unseen, err := rc.unseenHosts(ctx)
 	if err != nil {
 		return s, err
 	}
-	e.unseen, e.absent = absentSince(away.unseen, *f)
+	e.unseen, e.absent = absentSince(unseen, *f)
 	hidden, err := rc.updateVisible(ctx, e, *f, s)
 	if err != nil {
 		return s, err
@@ -365,10 +365,9 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	var historyErr, enrolledErr error
 	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
 	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, nil)
-	var failedErr error
+	var failedErr, leftErr error
 	f.Failed, failedErr = rc.failedHosts(ctx, project+"/"+j.Name, state)
-	away, leftErr := rc.readAbsences(ctx)
-	f.Left = away.left
+	f.Left, leftErr = rc.leftHosts(ctx)
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	pause, pauseErr := rc.DB.Pause(ctx)
 	if pause != nil {

@@ -52,7 +52,8 @@ type Service struct {
 	missedResults   memo.Value[[]store.MissedResult]
 	unknownHosts    memo.Value[map[int64]int]
 
-	absences memo.Value[absences]
+	left   memo.Value[map[string]time.Time]
+	unseen memo.Value[[]string]
 
 	offline atomic.Pointer[[]string] // the hosts that convergence waits for
 }

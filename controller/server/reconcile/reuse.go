@@ -13,7 +13,6 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/remediation"
 	"volant/controller/server/revision"
-	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
 
@@ -46,7 +45,7 @@ type jobParts struct {
 func reuse[T any](ctx context.Context, rc *Service, v *memo.Value[T], rest time.Duration, compute func(context.Context) (T, error)) (memo.Result[T], error) {
 	r, err := v.Get(ctx, memo.Source{DB: rc.DB, Now: rc.Now, RestPerRow: rest}, func(ctx context.Context) (T, error) {
 		memo.Until(ctx, rc.Now().Add(reassessAfter)) // SQL from outside Volant stamps no table
-		dependOn(ctx, func() *settings.Settings { return rc.Settings.Current() })
+		dependOn(ctx, rc.Settings.Current)
 		_, _ = memo.DependFunc(ctx, func(context.Context) ([]*projects.Project, error) { return rc.Projects.List(), nil }, slices.Equal) // it cannot fail
 		return compute(ctx)
 	})
@@ -100,34 +99,41 @@ func (rc *Service) unresolved(ctx context.Context, job string) (map[string]remed
 	return findings, err
 }
 
-// absences are the hosts that may be gone although an inventory still has them.
-type absences struct {
-	left   map[string]time.Time // as from store.Reader.LeftHosts
-	unseen []string             // the sorted enrolled hosts that were not seen since the last restore
-}
-
-// readAbsences returns the absences, which callers must not modify. Their tables change whenever a
-// host is seen, so the caller depends only on the result.
-func (rc *Service) readAbsences(ctx context.Context) (absences, error) {
-	query := func(ctx context.Context) (a absences, err error) {
-		restore, err := rc.DB.RestoreOf(ctx, "", "")
-		if err != nil {
-			return a, err
-		}
-		if a.unseen, err = rc.DB.EnrolledHostsUnseenSince(ctx, restore.At); err != nil {
-			return a, err
-		}
-		a.left, err = rc.DB.LeftHosts(ctx)
-		for _, at := range a.left {
+// leftHosts is store.Reader.LeftHosts. Its tables change whenever a host connects, so the caller
+// depends only on the result, which it must not modify.
+func (rc *Service) leftHosts(ctx context.Context) (map[string]time.Time, error) {
+	return dependOnResult(ctx, rc, &rc.left, func(ctx context.Context) (map[string]time.Time, error) {
+		left, err := rc.DB.LeftHosts(ctx)
+		for _, at := range left {
 			memo.Until(ctx, store.LeftHostExpiry(at))
 		}
-		return a, err
-	}
-	read := func(ctx context.Context) (absences, error) {
-		r, err := rc.absences.Get(ctx, memo.Source{DB: rc.DB, Now: time.Now}, query) // the clock of LeftHosts
+		return left, err
+	})
+}
+
+// unseenHosts returns the sorted enrolled hosts that were not seen since the last restore, like
+// leftHosts. Once all were seen or removed, only another restore changes that.
+func (rc *Service) unseenHosts(ctx context.Context) ([]string, error) {
+	return dependOnResult(ctx, rc, &rc.unseen, func(ctx context.Context) ([]string, error) {
+		restore, err := rc.DB.RestoreOf(ctx, "", "")
+		if err != nil {
+			return nil, err
+		}
+		unseen, err := rc.DB.EnrolledHostsUnseenSince(store.Untracked(ctx), restore.At)
+		if len(unseen) > 0 {
+			memo.Repeat(ctx) // relays confirm their connections without a stamp
+		}
+		return unseen, err
+	})
+}
+
+// dependOnResult returns a value that all jobs share, which expires by the clock of the store.
+func dependOnResult[T any](ctx context.Context, rc *Service, v *memo.Value[T], query func(context.Context) (T, error)) (T, error) {
+	read := func(ctx context.Context) (T, error) {
+		r, err := v.Get(ctx, memo.Source{DB: rc.DB, Now: time.Now}, query)
 		return r.Value, err
 	}
-	return memo.DependFunc(ctx, read, func(was, now absences) bool { return reflect.DeepEqual(was, now) })
+	return memo.DependFunc(ctx, read, func(was, now T) bool { return reflect.DeepEqual(was, now) })
 }
 
 // connections returns core.Env.Connected, or nil. The caller has to declare what it depends on.
