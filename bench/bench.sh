@@ -25,7 +25,7 @@
 #   relay      1,000 and 10,000 simulated agents that call a server, which is killed and started again (AGENTS_CALLING=n for one number)
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
 #   cluster    three servers on PostgreSQL with outbound agents: the cost per host of enrollment, idling and sliced checks, also with a server
-#              killed or cut off, at a size and a tenth of it (root; HOSTS=n PHASES=idle,check,kill,cut SLICE=n SPREAD=60s TENTH=0 PROFILE=dir VOLANT_BIN=dir)
+#              killed or cut off, at a size and a tenth of it (root; HOSTS=n PHASES=idle,check,kill,cut SLICE=n DIALS=n TENTH=0 PROFILE=dir VOLANT_BIN=dir)
 #   latency    the latency targets of tests, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
 #   plugins    Python's start and plugins with a large argument, beside ansible-core (ONLY=regexp)

@@ -14,4 +14,4 @@ export TMPDIR
 trap 'rm -rf "$TMPDIR"' EXIT
 trap 'sleep 2; exit 130' INT # PostgreSQL needs a moment to remove its directory
 bench/measure.sh ./bench/scaling TestCluster -cluster.hosts "${HOSTS:-1500}" -cluster.phases "${PHASES-idle,check,kill,cut}" \
-  -cluster.slice "${SLICE:-0}" -cluster.spread "${SPREAD:-0s}" -cluster.tenth="${TENTH:-1}" -cluster.profile "${PROFILE:+$(realpath -m "$PROFILE")}"
+  -cluster.slice "${SLICE:-0}" -cluster.dials "${DIALS:-32}" -cluster.tenth="${TENTH:-1}" -cluster.profile "${PROFILE:+$(realpath -m "$PROFILE")}"

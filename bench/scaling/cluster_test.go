@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,7 +15,7 @@ var (
 	fleetSize  = flag.Int("cluster.hosts", 0, "with how many hosts TestCluster measures")
 	phaseNames = flag.String("cluster.phases", "", "the phases that follow the enrollment: idle, check, kill and cut, with commas")
 	sliceSize  = flag.Int("cluster.slice", 0, "hosts in a slice, at both sizes; by default, a 30th of the hosts")
-	spread     = flag.Duration("cluster.spread", 0, "the time over which the agents start to call; by default, all call at once")
+	dials      = flag.Int("cluster.dials", 32, "the most handshakes that a process of the simulator has in progress; 0: no limit")
 	withTenth  = flag.Bool("cluster.tenth", true, "first measure a tenth of the hosts, and print ratios")
 	profileDir = flag.String("cluster.profile", "", "directory for the servers' Go profiles and logs, and the slowest statements")
 )
@@ -28,6 +26,8 @@ const (
 
 	emptyTime = 10 * time.Second
 	idleTime  = 30 * time.Second
+	// statisticsLag is how long PostgreSQL may keep the last counts of an idle connection to itself.
+	statisticsLag = 11 * time.Second
 	// healthCheckDelay is how long the load balancer takes to notice that a server has failed.
 	healthCheckDelay = 5 * time.Second
 	phaseTimeout     = 20 * time.Minute
@@ -52,6 +52,9 @@ func TestCluster(t *testing.T) {
 	createNetwork(t)
 	slice := cmp.Or(*sliceSize, *fleetSize/(10*serverCount)) // the smaller fleet has one for each server
 	fmt.Printf("%d servers with %d runs each, and slices of up to %d hosts.\n", serverCount, concurrentRuns, slice)
+	if *dials > 0 {
+		fmt.Printf("Each process of the simulator has at most %d handshakes in progress.\n", *dials)
+	}
 	fmt.Printf(legend, allowedGrowth)
 
 	sizes := []int{*fleetSize}
@@ -78,7 +81,7 @@ type round struct {
 }
 
 func (r *round) run(selected []string) {
-	time.Sleep(settleTime)                                      // the measurement excludes the start
+	time.Sleep(statisticsLag)                                   // the measurement excludes the start
 	r.empty = r.meter.measure(func() { time.Sleep(emptyTime) }) // the measured interval
 	r.idle = r.empty
 	printPhase("no hosts", r.empty, nil, nil)
@@ -86,6 +89,7 @@ func (r *round) run(selected []string) {
 	r.phase("enroll", r.enroll)
 	r.verifyEnrolled()
 	if slices.Contains(selected, "idle") {
+		time.Sleep(statisticsLag)                                 // the measurement excludes the enrollment
 		r.idle = r.phase("idle", func() { time.Sleep(idleTime) }) // the measured interval
 	}
 	if slices.Contains(selected, "check") {
@@ -130,13 +134,9 @@ func (r *round) awaitAgents(servers []*server) {
 	r.await("agents connected", r.hosts, time.Second, func() int { return r.connected(servers) })
 }
 
-// enroll lets the agents call, by the last digit of their names.
+// enroll lets all agents call.
 func (r *round) enroll() {
-	for digit := range 10 {
-		r.write(r.agentsDir, "calling.new", fmt.Sprintf("*[0-%d]", digit))
-		must(r.t, os.Rename(filepath.Join(r.agentsDir, "calling.new"), filepath.Join(r.agentsDir, "calling")))
-		time.Sleep(*spread / 10) // the requested pace
-	}
+	r.write(r.agentsDir, "calling", "*")
 	r.awaitAgents(r.servers)
 }
 

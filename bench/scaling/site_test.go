@@ -218,7 +218,7 @@ func (s *site) simulate() {
 	must(s.t, err)
 	s.write(s.agentsDir, "call.json", string(text))
 
-	cmd := exec.Command(program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory",
+	cmd := exec.Command(program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory", "--dials="+strconv.Itoa(*dials),
 		"--agents", strconv.Itoa(s.hosts), "--dir", s.agentsDir, "--call", filepath.Join(s.agentsDir, "call.json"))
 	// The simulator has several processes. With a thread for each core, they would starve the servers.
 	cmd.Env = append(harness.ServerEnviron(s.t.TempDir()), "GOMAXPROCS=1")

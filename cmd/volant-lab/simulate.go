@@ -41,6 +41,7 @@ type simulateCmd struct {
 	Recorded bool   `xor:"results" help:"Run each distinct module call once on this machine, as the host s00000, and vary its result for each agent."`
 	Call     string `help:"JSON file that describes a server to which the agents also connect." hidden:""`
 	Outbound bool   `help:"The agents accept no connections, and no inventory is written. Those that match a pattern in DIR/calling connect to the server of --call. Agent N uses only its address number N, modulo their count." hidden:""`
+	Dials    int    `help:"How many agents of each process may dial the server at a time. By default, all may." hidden:""`
 	First    int    `help:"Index of the first agent, for a child process. It prints its hosts and exits when standard input closes." hidden:""`
 }
 
@@ -99,7 +100,7 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 		}
 		defer rest.close()
 	}
-	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory, Call: call}
+	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory, Call: call, Dials: c.Dials}
 	if c.Modules {
 		opt.Runner = runner.New(runner.Options{})
 	}
@@ -185,7 +186,7 @@ func (c *simulateCmd) startRest(first, n int) (*simRest, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"simulate", "--dir", c.Dir, "--agents", strconv.Itoa(n), "--first", strconv.Itoa(first), "--call=" + c.Call}
+	args := []string{"simulate", "--dir", c.Dir, "--agents", strconv.Itoa(n), "--first", strconv.Itoa(first), "--call=" + c.Call, "--dials=" + strconv.Itoa(c.Dials)}
 	if c.Modules {
 		args = append(args, "--modules")
 	}

@@ -28,6 +28,9 @@ type Caller struct {
 	// Steady disables the inotify watch on the list of servers. The kernel allows a user only about 100
 	// instances, and a simulation has more agents than that.
 	Steady bool
+	// Dials, if set, has an element for each dial in progress, and its capacity limits them. Simulated
+	// agents share a processor, on which thousands of concurrent handshakes would all time out.
+	Dials chan struct{}
 
 	orphans sync.WaitGroup // the links of lost connections, whose sub-tasks are still running
 }

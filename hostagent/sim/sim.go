@@ -42,12 +42,14 @@ type Options struct {
 	// Outbound, if set, makes agents that accept no connections. It returns the name of each and
 	// its server, in place of Call. They call that server only after Agent.SetCalling.
 	Outbound func(agent int) (name string, server home.Call)
+	Dials    int // how many agents may dial their server at a time; 0: all
 	Log      *slog.Logger
 }
 
 // Sim is the running agents.
 type Sim struct {
 	Agents []*Agent
+	dials  chan struct{} // nil without a limit
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 }
@@ -74,6 +76,9 @@ func Start(opt Options) (*Sim, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Sim{cancel: cancel}
+	if opt.Dials > 0 {
+		s.dials = make(chan struct{}, opt.Dials)
+	}
 	for i := range opt.Agents {
 		if err := s.start(ctx, i, opt); err != nil {
 			return nil, errors.Join(fmt.Errorf("starting agent %d: %w", i, err), s.Close())
@@ -111,7 +116,7 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 	agent := &Agent{Key: id.Public(), Agent: a, host: h}
 	s.Agents = append(s.Agents, agent)
 	c := &callhome.Caller{
-		Home: home.Home(dir), Identity: id, Hello: callhome.Hello(cfg.Version), Log: slog.New(slog.DiscardHandler), Steady: true,
+		Home: home.Home(dir), Identity: id, Hello: callhome.Hello(cfg.Version), Log: slog.New(slog.DiscardHandler), Steady: true, Dials: s.dials,
 		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.ServeRelayed(ctx, rw, id, opt.Allow) },
 	}
 	agent.call = func() context.CancelFunc {
