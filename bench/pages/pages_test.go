@@ -1,4 +1,4 @@
-// Package pages_test measures the pages of a server with a year of runs.
+// Package pages_test measures the pages of a server with a year of runs, and with a large fleet.
 package pages_test
 
 import (
