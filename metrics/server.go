@@ -2,11 +2,15 @@ package metrics
 
 import (
 	"io"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 )
 
@@ -302,14 +306,6 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		rejected(r.Project + "/" + r.Job).Add(float64(r.Rejected))
 		revisions(r.Project+"/"+r.Job, r.ID, r.Commit, r.Status).Set(float64(r.Hosts))
 	}
-	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")
-	for host, at := range now.LastSeen {
-		v := 0.0
-		if !at.IsZero() {
-			v = seconds(at)
-		}
-		seen.WithLabelValues(label(host)).Set(v)
-	}
 	addConvergence(state, now)
 	addQueue(state, now)
 	addUpdates(state, now)
@@ -317,12 +313,41 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	if err != nil {
 		return err
 	}
+	if len(now.LastSeen) > 0 {
+		families = append(families, lastSeenFamily(now.LastSeen))
+		slices.SortFunc(families, func(a, b *dto.MetricFamily) int { return strings.Compare(a.GetName(), b.GetName()) })
+	}
 	for _, f := range families {
 		if _, err := expfmt.MetricFamilyToText(w, f); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// lastSeenFamily returns a series for each host. It bypasses the registry, whose checks would take
+// most of a second for 100,000 hosts.
+func lastSeenFamily(byHost map[string]time.Time) *dto.MetricFamily {
+	byLabel := make(map[string]float64, len(byHost))
+	for host, at := range byHost {
+		value := 0.0
+		if !at.IsZero() {
+			value = seconds(at)
+		}
+		byLabel[label(host)] = value
+	}
+
+	family := &dto.MetricFamily{
+		Name: new("volant_server_host_last_seen_timestamp_seconds"), Type: dto.MetricType_GAUGE.Enum(),
+		Help: new("Time at which a host last responded in a run; 0 if it never has."),
+	}
+	labelName := new("host")
+	for _, host := range slices.Sorted(maps.Keys(byLabel)) {
+		family.Metric = append(family.Metric, &dto.Metric{
+			Label: []*dto.LabelPair{{Name: labelName, Value: new(host)}}, Gauge: &dto.Gauge{Value: new(byLabel[host])},
+		})
+	}
+	return family
 }
 
 // ServerType is the Content-Type of what Write writes.
