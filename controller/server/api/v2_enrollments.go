@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -116,22 +117,24 @@ func (v *v2) enrollments() {
 		}
 		return v.Relay.Hosts.Revoke(ctx, in.ID)
 	})
-	hosts := collection[EnrolledHost, string]{"enrolled host", func(h EnrolledHost) string { return h.Name }, v.enrolledHosts}
-	hosts.register(v, "/enrolled-hosts", "enrolled-host")
+	respond(v, op("GET /enrolled-hosts", "list-enrolled-hosts", "List enrolled hosts"), v.enrolledHosts)
+	respond(v, op("GET /enrolled-hosts/{id}", "get-enrolled-host", "Get one enrolled host"), func(ctx context.Context, in *ByID[string]) (EnrolledHost, error) {
+		return v.enrolledHost(ctx, in.ID)
+	})
 	act(v, op("PUT /enrolled-hosts/{id}/project", "assign-enrolled-host", "Assign an enrolled host to a project"), func(ctx context.Context, in *IDBody[string, HostAssignment]) error {
-		if _, err := hosts.find(ctx, in.ID); err != nil {
+		if _, err := v.enrolledHost(ctx, in.ID); err != nil {
 			return err
 		}
 		return v.Relay.Hosts.Assign(ctx, in.ID, in.Body.Project)
 	})
 	act(v, op("PUT /enrolled-hosts/{id}/jobs", "admit-enrolled-host", "Set the jobs that may converge on an enrolled host"), func(ctx context.Context, in *IDBody[string, HostAdmission]) error {
-		if _, err := hosts.find(ctx, in.ID); err != nil {
+		if _, err := v.enrolledHost(ctx, in.ID); err != nil {
 			return err
 		}
 		return v.Relay.Hosts.Admit(ctx, []string{in.ID}, relay.SetJobs(in.Body.Jobs))
 	})
 	configure := func(ctx context.Context, name string, change relay.HostChange) error {
-		if _, err := hosts.find(ctx, name); err != nil {
+		if _, err := v.enrolledHost(ctx, name); err != nil {
 			return err
 		}
 		return v.Relay.Hosts.Configure(ctx, []string{name}, change)
@@ -150,20 +153,36 @@ func (v *v2) enrollments() {
 	})
 	act(v, op("DELETE /enrolled-hosts/{id}", "delete-enrolled-host", "Remove an enrolled host, or one that has left, and end its connection"), func(ctx context.Context, in *ByID[string]) error {
 		mayHaveLeft := v.Relay != nil && model.PermissionsFrom(ctx).SeesAll()
-		if _, err := hosts.find(ctx, in.ID); err != nil && !mayHaveLeft {
+		if _, err := v.enrolledHost(ctx, in.ID); err != nil && !mayHaveLeft {
 			return err
 		}
 		return v.Relay.Remove(ctx, v.Access, in.ID)
 	})
 }
 
-func (v *v2) enrolledHosts(ctx context.Context) ([]EnrolledHost, error) {
+func (v *v2) enrolledHosts(ctx context.Context, in *Paging) (Page[EnrolledHost], error) {
+	return pageFrom(*in, func(h EnrolledHost) string { return h.Name }, func(after string, n int) ([]EnrolledHost, error) {
+		if v.Relay == nil {
+			return nil, nil
+		}
+		list, err := v.Relay.Hosts.After(ctx, after, n)
+		return each(list, v.enrolledHostOf), err
+	})
+}
+
+func (v *v2) enrolledHost(ctx context.Context, name string) (EnrolledHost, error) {
+	const errMissing = model.NotFoundError("There is no such enrolled host.")
 	if v.Relay == nil {
-		return nil, nil
+		return EnrolledHost{}, errMissing
 	}
-	list, err := v.Relay.Hosts.List(ctx)
-	return each(list, func(h model.EnrolledHost) EnrolledHost {
-		since := v.Relay.Connected(h.Agent)
-		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled, int(h.Ephemeral.Seconds()), h.Variables}
-	}), err
+	h, err := v.Relay.Hosts.Named(ctx, name)
+	if h == nil {
+		return EnrolledHost{}, cmp.Or[error](err, errMissing)
+	}
+	return v.enrolledHostOf(*h), nil
+}
+
+func (v *v2) enrolledHostOf(h model.EnrolledHost) EnrolledHost {
+	since := v.Relay.Connected(h.Agent)
+	return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled, int(h.Ephemeral.Seconds()), h.Variables}
 }

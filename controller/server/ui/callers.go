@@ -30,7 +30,7 @@ type callersPage struct {
 }
 
 type callerLine struct {
-	model.EnrolledHost
+	*model.EnrolledHost
 	Since time.Time // connected since; zero if it is offline
 }
 
@@ -39,7 +39,7 @@ func (p *adminPages) callers(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (p *adminPages) showCallers(w http.ResponseWriter, r *http.Request, status int, page *callersPage) error {
-	list, err := p.Relay.Hosts.List(r.Context())
+	list, err := p.Relay.Hosts.DB.EnrolledSummaries(r.Context())
 	if err == nil {
 		page.Links, err = p.Access.DB.Enrollments(r.Context(), time.Now())
 	}
@@ -59,6 +59,13 @@ func (p *adminPages) showCallers(w http.ResponseWriter, r *http.Request, status 
 		page.Hosts = append(page.Hosts, callerLine{h, since})
 	}
 	page.paginate(r)
+	for i, line := range page.Hosts {
+		whole, err := p.Relay.Hosts.Named(r.Context(), line.Name)
+		if err != nil {
+			return err
+		}
+		page.Hosts[i].EnrolledHost = cmp.Or(whole, line.EnrolledHost) // it may just have been removed
+	}
 	return p.show(w, r, status, "callers", adminPage("Enrolled hosts", page), page.List, page.LeftList, page.LinkList)
 }
 
