@@ -49,7 +49,7 @@ func (rc *Service) UnreleasedJobs(ctx context.Context) (list []Unreleased, _ err
 
 func (rc *Service) unreleased(ctx context.Context, project string, j *jobs.Job) (u Unreleased, _ error) {
 	u.Name = project + "/" + j.Name
-	history, err := rc.History.Revisions(ctx, project, j.Name)
+	history, err := rc.History.RevisionVerdicts(ctx, project, j.Name)
 	if err != nil {
 		return u, err
 	}
@@ -67,10 +67,15 @@ func (rc *Service) unreleased(ctx context.Context, project string, j *jobs.Job) 
 	rc.surveys.mu.Lock()
 	added := rc.surveys.latest[u.Name].added
 	rc.surveys.mu.Unlock()
-	if added.release == released.Request {
-		hasRun := func(host string) bool { return history.Hosts[host].Revision != "" }
-		u.Hosts = slices.DeleteFunc(slices.Clone(added.hosts), hasRun)
+	if added.release != released.Request || len(added.hosts) == 0 {
+		return u, nil
 	}
+
+	if history, err = rc.History.Revisions(ctx, project, j.Name); err != nil {
+		return u, err
+	}
+	hasRun := func(host string) bool { return history.Hosts[host].Revision != "" }
+	u.Hosts = slices.DeleteFunc(slices.Clone(added.hosts), hasRun)
 	return u, nil
 }
 

@@ -2,7 +2,6 @@ package revision
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 )
 
@@ -14,7 +13,7 @@ const maxFullRuns = 200
 
 // Derive returns the revisions that events lead to. They are in the order in which they happened.
 func Derive(events []Event) History {
-	h := History{Hosts: map[string]Applied{}, Earlier: map[string][]Applied{}, FullRuns: map[string][]string{}}
+	h := History{Hosts: make(map[string]Applied, hostsOfLargestRevision(events)), Earlier: map[string][]Applied{}, FullRuns: map[string][]string{}}
 	byID := map[string]*Revision{}
 	wasReleased := map[*Revision]bool{}
 	events = slices.Clone(events)
@@ -55,18 +54,32 @@ func Derive(events []Event) History {
 		h.apply(*e, r)
 	}
 
-	for _, host := range slices.Sorted(maps.Keys(h.Hosts)) {
-		r := byID[h.Hosts[host].Revision]
+	for host, a := range h.Hosts {
+		r := byID[a.Revision]
 		r.Hosts = append(r.Hosts, host)
-		if h.Hosts[host].Incomplete {
+		if a.Incomplete {
 			r.Incomplete = append(r.Incomplete, host)
 		}
+	}
+	for _, r := range h.Revisions {
+		slices.Sort(r.Hosts)
+		slices.Sort(r.Incomplete)
 	}
 	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !r.listed() })
 	sortLatestFirst(h.Revisions)
 	h.trimEarlier(byID)
 	h.keep(events, byID)
 	return h
+}
+
+// hostsOfLargestRevision estimates the size of History.Hosts.
+func hostsOfLargestRevision(events []Event) (most int) {
+	byRevision := map[string]int{}
+	for _, e := range events {
+		byRevision[e.Revision] += len(e.Applied) + len(e.Incomplete)
+		most = max(most, byRevision[e.Revision])
+	}
+	return most
 }
 
 // apply adds an event about r.

@@ -19,43 +19,68 @@ const maxColumns = 12
 // Arrange puts each host into its largest group, ignoring groups that contain nearly all hosts. groups has the
 // members of each group, which may include other hosts.
 func Arrange(hosts []string, groups map[string][]string) []*Column {
-	left := setOf(hosts)
-	members := map[string][]string{}
-	for name, all := range groups {
-		for _, h := range all {
-			if left[h] {
-				members[name] = append(members[name], h)
+	hosts = slices.Compact(slices.SortedFunc(slices.Values(hosts), CompareNames))
+	positions := make(map[string]int, len(hosts))
+	for i, host := range hosts {
+		positions[host] = i
+	}
+	columns, _ := arrange(hosts, membersAmong(groups, positions))
+	return columns
+}
+
+// membersAmong replaces the members of groups with their positions, and leaves out those without one.
+func membersAmong[Host comparable](groups map[string][]Host, positions map[Host]int) map[string][]int {
+	members := map[string][]int{}
+	for name, hosts := range groups {
+		var own []int
+		for _, host := range hosts {
+			if i, has := positions[host]; has {
+				own = append(own, i)
 			}
 		}
+		if len(own) > 0 {
+			members[name] = own
+		}
 	}
+	return members
+}
+
+// arrange is Arrange for sorted hosts, and for groups that have positions among those. It also
+// returns the place of each host in all columns together.
+func arrange(hosts []string, members map[string][]int) (columns []*Column, places []int) {
 	order := slices.SortedFunc(maps.Keys(members), func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(members[b]), len(members[a])), strings.Compare(a, b))
 	})
-	out := []*Column{}
-	for _, name := range order {
-		if 10*len(members[name]) > 9*len(hosts) && len(order) > 1 || len(out) == maxColumns {
-			continue
-		}
+	columns, places = []*Column{}, make([]int, len(hosts))
+	placed, count := make([]bool, len(hosts)), 0
+	add := func(name string, positions []int) {
 		c := &Column{Name: name}
-		for _, h := range members[name] {
-			if left[h] {
-				delete(left, h)
-				c.Hosts = append(c.Hosts, h)
+		for _, i := range positions {
+			if !placed[i] {
+				placed[i], places[i], c.Hosts = true, count, append(c.Hosts, hosts[i])
+				count++
 			}
 		}
 		if len(c.Hosts) > 0 {
-			out = append(out, c)
+			columns = append(columns, c)
 		}
 	}
-	if len(left) > 0 {
-		c := &Column{Hosts: slices.Collect(maps.Keys(left))}
-		if len(out) > 0 {
-			c.Name = "others"
+
+	for _, name := range order {
+		hasNearlyAll := 10*len(members[name]) > 9*len(hosts) && len(order) > 1
+		if !hasNearlyAll && len(columns) < maxColumns {
+			slices.Sort(members[name])
+			add(name, members[name])
 		}
-		out = append(out, c)
 	}
-	for _, c := range out {
-		slices.SortFunc(c.Hosts, CompareNames)
+	all := make([]int, len(hosts))
+	for i := range all {
+		all[i] = i
 	}
-	return out
+	if len(columns) > 0 {
+		add("others", all)
+	} else {
+		add("", all)
+	}
+	return columns, places
 }

@@ -3,8 +3,8 @@ package runindex
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/status"
@@ -37,16 +37,15 @@ type membership struct {
 	rows          []model.Convergence // of the fleet's hosts, and the stops
 	awaited       []cell              // the hosts that lack a release, and have no status in its job
 	departedHosts map[int64]bool      // from any job
-	unindexed     map[string]int64    // hosts that no run has had; their ids are negative
 }
 
-// newMembership relates the states of convergence to a fleet. With all, it adds the unindexed hosts
-// to that. A job without runs has the id 0.
+// newMembership relates the states of convergence to a fleet. With all, it adds the hosts that no
+// run has had to that, with negative ids. A job without runs has the id 0.
 func newMembership(rows []model.Convergence, fleet *fleetRows, all bool) membership {
 	if len(rows) == 0 {
 		return membership{}
 	}
-	m := membership{departedHosts: map[int64]bool{}, unindexed: map[string]int64{}}
+	m := membership{departedHosts: map[int64]bool{}}
 	hostIDs, jobIDs := make(map[string]int64, len(fleet.hosts)), map[string]int64{}
 	for id, name := range fleet.hosts {
 		hostIDs[name] = id
@@ -59,6 +58,7 @@ func newMembership(rows []model.Convergence, fleet *fleetRows, all bool) members
 		stored[cellKey{c.job, c.host}] = true
 	}
 
+	var unindexed int64
 	for _, c := range rows {
 		key := cellKey{jobIDs[c.FullName()], hostIDs[c.Host]}
 		if key.host == 0 && c.Host != "" && !all {
@@ -77,8 +77,9 @@ func newMembership(rows []model.Convergence, fleet *fleetRows, all bool) members
 		}
 
 		if key.host == 0 {
-			key.host = -int64(len(m.unindexed) + 1)
-			m.unindexed[c.Host], hostIDs[c.Host], fleet.hosts[key.host] = key.host, key.host, c.Host
+			unindexed++
+			key.host = -unindexed
+			hostIDs[c.Host], fleet.hosts[key.host] = key.host, c.Host
 		}
 		m.awaited = append(m.awaited, cell{key.job, key.host, result.Status})
 	}
@@ -90,32 +91,19 @@ func newMembership(rows []model.Convergence, fleet *fleetRows, all bool) members
 func (f *Fleet) Convergences() []model.Convergence { return f.members.rows }
 
 // statusOf returns the status of a host, also of one that is in no job.
-func (f *Fleet) statusOf(host store.Host) model.HostStatus {
-	worst := cmp.Or(f.byHost[host.ID], f.byHost[f.members.unindexed[host.Name]]) // the fleet may be older than the host's first run
-	if worst == "" && f.members.departedHosts[host.ID] {
+func (f *Fleet) statusOf(host *fleetHost) model.HostStatus {
+	if host.status == "" && f.members.departedHosts[host.id] {
 		return model.HostUnknown
 	}
-	return cmp.Or(worst, statusWithoutResults(host))
+	return cmp.Or(host.status, statusWithoutResults(host.lastSeen))
 }
 
 // statusWithoutResults returns the status of a host on which no job has a present result.
-func statusWithoutResults(host store.Host) model.HostStatus {
-	if host.LastSeen.IsZero() {
+func statusWithoutResults(lastSeen time.Time) model.HostStatus {
+	if lastSeen.IsZero() {
 		return model.HostNew
 	}
 	return model.HostUnknown
-}
-
-// withUnindexed adds the hosts that no run has had.
-func (f *Fleet) withUnindexed(hosts []store.Host) []store.Host {
-	rest := maps.Clone(f.members.unindexed)
-	for _, host := range hosts {
-		delete(rest, host.Name)
-	}
-	for name, id := range rest {
-		hosts = append(hosts, store.Host{ID: id, Name: name})
-	}
-	return hosts
 }
 
 // findHost returns a host, or nil, and its states of convergence. An unindexed host has a negative id.

@@ -47,3 +47,18 @@ func TestPageOfHostsDoesNotReadTheOthers(t *testing.T) {
 		t.Errorf("a page takes %.0f allocations among 200 hosts, and %.0f among 20", many, few)
 	}
 }
+
+func TestFleetMakesFewAllocationsForEachHost(t *testing.T) {
+	few, many := allocationsByHosts(t, func(f *fixture) func() {
+		return func() {
+			f.Changes.Add()
+			f.ExpireFleet()
+			if fleet, err := f.Fleet(t.Context(), ""); err != nil || fleet.Failed != 1 {
+				t.Errorf("expected one failed host, got %+v, %v", fleet, err)
+			}
+		}
+	})
+	if perHost := (many - few) / 180; perHost > 8 {
+		t.Errorf("expected at most 8 allocations for each host, got %.1f", perHost)
+	}
+}

@@ -3,7 +3,7 @@ package runindex
 import (
 	"cmp"
 	"context"
-	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -33,13 +33,23 @@ type Fleet struct {
 	Jobs    []*JobLine
 
 	hosts     map[int64]string
-	listed    []store.Host // by name, with the hosts that no run has had
-	byHost    map[int64]model.HostStatus
+	listed    []fleetHost             // by name, with the hosts that no run has had
 	cells     map[string][]packedCell // by job
 	outOfSync snapshot
 	members   membership
 	trends    *trendCache
 	revisions *fleetRevisions
+}
+
+// fleetHost is a host of a Fleet.
+type fleetHost struct {
+	id   int64
+	name string
+	// status is the worst of its jobs, or "" if the fleet does not count the host.
+	status model.HostStatus
+	// lastSeen is only set without a status.
+	lastSeen time.Time
+	place    int // in all columns together
 }
 
 // fleetScope keeps one new host from filling the page.
@@ -172,10 +182,9 @@ func staleFor(computation time.Duration) time.Duration {
 type fleetRows struct {
 	snapshot
 	inSync      map[int64][]int64
-	listed      []store.Host
 	hosts       map[int64]string
 	withoutJobs []int64
-	memberships []store.Membership
+	groups      map[string][]int64
 
 	ofRemovedJobs []int64 // hosts
 }
@@ -190,18 +199,23 @@ func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (er
 	if r.inSync, err = db.HostsInSync(ctx); err != nil {
 		return err
 	}
-	if r.listed, err = db.Hosts(ctx, group); err != nil {
+	if r.hosts, err = db.HostNames(ctx, group); err != nil {
 		return err
 	}
-	r.hosts = make(map[int64]string, len(r.listed))
-	for _, host := range r.listed {
-		r.hosts[host.ID] = host.Name
-	}
-	if r.withoutJobs, err = db.HostsWithoutJobs(ctx); err != nil {
+	if r.withoutJobs, err = db.HostsWithoutJobs(ctx, r.hostsWithoutResults()); err != nil {
 		return err
 	}
-	r.memberships, err = db.Memberships(ctx)
+	r.groups, err = db.GroupMembers(ctx, slices.Collect(maps.Keys(r.hosts)))
 	return err
+}
+
+// hostsWithoutResults returns the hosts that have no stored status.
+func (r *fleetRows) hostsWithoutResults() []int64 {
+	rest := maps.Clone(r.hosts)
+	for c := range r.cells {
+		delete(rest, c.host)
+	}
+	return slices.Collect(maps.Keys(rest))
 }
 
 func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
@@ -217,8 +231,9 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 		return nil, err
 	}
 	f := summarize(&rows, newMembership(convergences, &rows, group == ""))
-	f.listed = f.withUnindexed(rows.listed)
-	slices.SortFunc(f.listed, func(a, b store.Host) int { return CompareNames(a.Name, b.Name) })
+	if err := f.setLastSeen(ctx, h.db.Reader); err != nil {
+		return nil, err
+	}
 	for _, finding := range f.Findings {
 		finding.Group, finding.content = group, finding.contentID()
 	}
@@ -236,106 +251,142 @@ type cell struct {
 	status    model.HostStatus
 }
 
-// cells gives the stored statuses of the fleet's hosts.
+// cells gives the stored statuses, also those of hosts outside the fleet's group.
 func (r *fleetRows) cells(yield func(cell) bool) {
 	for job, ids := range r.inSync {
 		for _, host := range ids {
-			if r.hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
+			if !yield(cell{job, host, model.HostInSync}) {
 				return
 			}
 		}
 	}
 	for i := range r.results {
-		if result := &r.results[i]; r.hosts[result.Host] != "" && !yield(cell{result.Job, result.Host, result.Status}) {
+		if result := &r.results[i]; !yield(cell{result.Job, result.Host, result.Status}) {
 			return
 		}
 	}
 }
 
-// packedCell has a host's id above the letter of its status, which is the lowest byte.
+// packedCell has a host's position in Fleet.listed above the letter of its status, which is the
+// lowest byte.
 type packedCell int64
 
 // summarize aggregates the results on some hosts.
 func summarize(rows *fleetRows, m membership) *Fleet {
-	s, hosts := rows.snapshot, rows.hosts
-	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s, members: m}
-	f.Findings, f.Omitted = collect(s.results, s.findings, hosts, s.jobs, fleetScope)
-	for _, host := range rows.withoutJobs {
-		if hosts[host] != "" && !m.departedHosts[host] {
-			f.byHost[host] = model.HostNew
-		}
+	s := rows.snapshot
+	f := &Fleet{hosts: rows.hosts, listed: make([]fleetHost, 0, len(rows.hosts)), outOfSync: s, members: m}
+	f.Findings, f.Omitted = collect(s.results, s.findings, rows.hosts, s.jobs, fleetScope)
+	for id, name := range rows.hosts {
+		f.listed = append(f.listed, fleetHost{id: id, name: name})
 	}
-	statuses := func(yield func(cell) bool) {
-		for _, c := range m.awaited {
-			if !yield(c) {
-				return
+	slices.SortFunc(f.listed, func(a, b fleetHost) int { return CompareNames(a.name, b.name) })
+	positions := make(map[int64]int, len(f.listed))
+	for i, host := range f.listed {
+		positions[host.id] = i
+	}
+
+	setDefault := func(hosts []int64, status model.HostStatus) {
+		for _, host := range hosts {
+			if i, has := positions[host]; has && !m.departedHosts[host] {
+				f.listed[i].status = cmp.Or(f.listed[i].status, status)
 			}
 		}
-		rows.cells(yield)
 	}
-	for c := range statuses {
-		f.byHost[c.host] = worse(f.byHost[c.host], c.status)
-	}
-	for _, host := range rows.ofRemovedJobs {
-		if hosts[host] != "" && !m.departedHosts[host] {
-			f.byHost[host] = cmp.Or(f.byHost[host], model.HostUnknown)
-		}
-	}
-	names, groups := make([]string, 0, len(f.byHost)), map[string][]string{}
-	for host, status := range f.byHost {
-		f.Hosts++
-		*f.Of(status)++
-		names = append(names, hosts[host])
-	}
-	for _, member := range rows.memberships {
-		groups[member.Group] = append(groups[member.Group], hosts[member.Host])
-	}
-	f.Columns = Arrange(names, groups)
-	f.Jobs, f.cells = jobLines(statuses, s.jobs)
-	for _, j := range f.Jobs {
-		if j.At.After(f.Checked) {
-			f.Checked = j.At
-		}
-	}
+	setDefault(rows.withoutJobs, model.HostNew)
+	f.addCells(rows, positions)
+	setDefault(rows.ofRemovedJobs, model.HostUnknown)
+
+	f.addColumns(rows.groups)
 	return f
 }
 
-// jobLines returns a line for each job, those with the most hosts out of sync first, and the cells of each job by its name.
-func jobLines(statuses iter.Seq[cell], jobs map[int64]store.IndexedJob) ([]*JobLine, map[string][]packedCell) {
-	lines, byJob, cells := []*JobLine{}, map[int64]*JobLine{}, map[string][]packedCell{}
-	for c := range statuses {
-		job := jobs[c.job]
+// addCells gives each host the worst of its statuses. It adds a line for each job, those with the
+// most hosts out of sync first.
+func (f *Fleet) addCells(rows *fleetRows, positions map[int64]int) {
+	type jobCells struct {
+		counts model.States
+		cells  []packedCell
+	}
+	byJob := map[int64]*jobCells{}
+	add := func(c cell) bool {
+		i, has := positions[c.host]
+		if !has {
+			return true
+		}
+		f.listed[i].status = worse(f.listed[i].status, c.status)
+		j := byJob[c.job]
+		if j == nil {
+			j = &jobCells{}
+			byJob[c.job] = j
+		}
+		j.cells = append(j.cells, packedCell(i)<<8|packedCell(letters[c.status]))
+		j.counts.Hosts++
+		*j.counts.Of(c.status)++
+		return true
+	}
+	slices.Values(f.members.awaited)(add)
+	rows.cells(add)
+
+	f.Jobs, f.cells = []*JobLine{}, map[string][]packedCell{}
+	for id, j := range byJob {
+		job := rows.jobs[id]
 		if job.ID == 0 { // it has no runs, or was added between two queries
 			continue
 		}
-		if byJob[c.job] == nil {
-			byJob[c.job] = &JobLine{Name: job.Name, Run: job.Run, At: job.Started}
-			lines = append(lines, byJob[c.job])
+		f.Jobs, f.cells[job.Name] = append(f.Jobs, &JobLine{Name: job.Name, Run: job.Run, At: job.Started, Counts: j.counts}), j.cells
+		if job.Started.After(f.Checked) {
+			f.Checked = job.Started
 		}
-		cells[job.Name] = append(cells[job.Name], packedCell(c.host<<8|int64(letters[c.status])))
-		counts := &byJob[c.job].Counts
-		counts.Hosts++
-		*counts.Of(c.status)++
 	}
-	slices.SortFunc(lines, func(a, b *JobLine) int {
+	slices.SortFunc(f.Jobs, func(a, b *JobLine) int {
 		return cmp.Or((b.Counts.Hosts-b.Counts.InSync)-(a.Counts.Hosts-a.Counts.InSync), strings.Compare(a.Name, b.Name))
 	})
-	return lines, cells
+}
+
+// addColumns counts and arranges the hosts that have a status.
+func (f *Fleet) addColumns(groups map[string][]int64) {
+	names, positions := make([]string, 0, len(f.listed)), make(map[int64]int, len(f.listed))
+	for _, host := range f.listed {
+		if host.status != "" {
+			positions[host.id], names = len(names), append(names, host.name)
+			f.Hosts++
+			*f.Of(host.status)++
+		}
+	}
+
+	var places []int
+	f.Columns, places = arrange(names, membersAmong(groups, positions))
+	for i := range f.listed {
+		if host := &f.listed[i]; host.status != "" {
+			host.place, places = places[0], places[1:]
+		}
+	}
+}
+
+// setLastSeen completes the hosts without a status.
+func (f *Fleet) setLastSeen(ctx context.Context, db store.Reader) error {
+	byID := map[int64]*fleetHost{}
+	for i := range f.listed {
+		if host := &f.listed[i]; host.status == "" {
+			byID[host.id] = host
+		}
+	}
+	details, err := db.HostDetails(ctx, slices.Collect(maps.Keys(byID)))
+	for _, d := range details {
+		if host := byID[d.ID]; host != nil {
+			host.lastSeen = d.LastSeen
+		}
+	}
+	return err
 }
 
 // JobsWithStates returns copies of the first n jobs, with States. Each takes a byte per host of the fleet.
 func (f *Fleet) JobsWithStates(n int) []*JobLine {
-	places := make(map[string]int, len(f.byHost)) // in all columns together
-	for _, c := range f.Columns {
-		for _, host := range c.Hosts {
-			places[host] = len(places)
-		}
-	}
 	lines := []*JobLine{}
 	for _, j := range f.Jobs[:min(n, len(f.Jobs))] {
-		row := slices.Repeat([]byte{record.None}, len(places))
+		row := slices.Repeat([]byte{record.None}, f.Hosts)
 		for _, c := range f.cells[j.Name] {
-			row[places[f.hosts[int64(c>>8)]]] = byte(c & 0xff)
+			row[f.listed[c>>8].place] = byte(c & 0xff)
 		}
 		line, rest := *j, string(row)
 		line.States = nil

@@ -30,7 +30,7 @@ func (h *History) RevisionsIn(ctx context.Context, f *Fleet, project, job string
 	}
 	included := make(map[string]bool, len(f.cells[name]))
 	for _, c := range f.cells[name] {
-		included[f.hosts[int64(c>>8)]] = true
+		included[f.listed[c>>8].name] = true
 	}
 	excluded := func(host string) bool { return !included[host] }
 	for _, r := range history.Revisions {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -99,10 +98,10 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 		status = model.HostUnknown
 		host.Departed = true
 	}
-	host.State = cmp.Or(status, statusWithoutResults(*row))
+	host.State = cmp.Or(status, statusWithoutResults(row.LastSeen))
 	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.severity()-a.severity(), b.At.Compare(a.At)) })
 	if len(host.Jobs) == 0 && !departed {
-		if withoutJobs, err := h.db.HostsWithoutJobs(ctx); err != nil {
+		if withoutJobs, err := h.db.HostsWithoutJobs(ctx, []int64{row.ID}); err != nil {
 			return nil, err
 		} else if slices.Contains(withoutJobs, row.ID) {
 			host.State = worse(status, model.HostNew)
@@ -122,94 +121,13 @@ func (h *History) hostLines(ctx context.Context, hosts []store.Host) ([]*HostLin
 		byID[host.ID] = &HostLine{Name: host.Name, State: model.HostInSync, Seen: host.LastSeen, System: host.System, Kernel: host.Kernel, Groups: []string{}}
 		lines = append(lines, byID[host.ID])
 	}
-	memberships, err := h.db.Memberships(ctx, slices.Collect(maps.Keys(byID))...)
-	for _, m := range memberships {
-		if line := byID[m.Host]; line != nil {
-			line.Groups = append(line.Groups, m.Group)
+	groups, err := h.db.GroupMembers(ctx, slices.Collect(maps.Keys(byID)))
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		for _, host := range groups[group] {
+			if line := byID[host]; line != nil {
+				line.Groups = append(line.Groups, group)
+			}
 		}
 	}
 	return lines, err
-}
-
-// HostQuery selects hosts. Zero fields do not filter.
-type HostQuery struct {
-	Group         string
-	State         model.HostStatus
-	Text          string // in the name
-	After         string // hosts that sort after this name
-	Offset, Limit int
-	Order         string // "status", "last_seen", "system" or "kernel"; otherwise, and then, by name
-	Descending    bool
-
-	OnlyDeparted, WithoutDeparted bool
-
-	OnlyNamed bool // only the hosts among Names
-	Names     []string
-}
-
-// Hosts returns a page of hosts, in the order of q, and the number of hosts on all pages.
-func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, total int, err error) {
-	fleet, err := h.cachedFleet(ctx, q.Group)
-	if err != nil {
-		return nil, 0, err
-	}
-	expired, err := h.db.DepartedHosts(ctx, "")
-	if err != nil {
-		return nil, 0, err
-	}
-	text := strings.ToLower(q.Text)
-	hosts := slices.DeleteFunc(slices.Clone(fleet.listed), func(host store.Host) bool {
-		return text != "" && !strings.Contains(strings.ToLower(host.Name), text)
-	})
-	departed := func(host store.Host) bool {
-		return fleet.byHost[host.ID] == "" && (expired[host.ID] || fleet.members.departedHosts[host.ID])
-	}
-	status := func(host store.Host) model.HostStatus {
-		if departed(host) {
-			return model.HostUnknown
-		}
-		return fleet.statusOf(host)
-	}
-	compare := func(a, b store.Host) (c int) {
-		switch q.Order {
-		case "status":
-			c = status(a).Severity() - status(b).Severity()
-		case "last_seen":
-			c = a.LastSeen.Compare(b.LastSeen)
-		case "system":
-			c = CompareNames(a.System, b.System)
-		case "kernel":
-			c = CompareNames(a.Kernel, b.Kernel)
-		default:
-			c = CompareNames(a.Name, b.Name)
-		}
-		if c == 0 {
-			return CompareNames(a.Name, b.Name)
-		} else if q.Descending {
-			return -c
-		}
-		return c
-	}
-	after := store.Host{Name: q.After}
-	if i := slices.IndexFunc(hosts, func(host store.Host) bool { return host.Name == q.After }); i >= 0 {
-		after = hosts[i]
-	}
-	named := setOf(q.Names)
-	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool {
-		if (q.OnlyDeparted && !departed(host)) || (q.WithoutDeparted && departed(host)) || (q.OnlyNamed && !named[host.Name]) {
-			return true
-		}
-		return q.State != "" && status(host) != q.State || q.After != "" && compare(host, after) <= 0
-	})
-	slices.SortFunc(hosts, compare)
-	total, hosts = len(hosts), hosts[min(q.Offset, len(hosts)):]
-	if q.Limit > 0 {
-		hosts = hosts[:min(q.Limit, len(hosts))]
-	}
-	page, err = h.hostLines(ctx, hosts)
-	for i, line := range page {
-		line.State = status(hosts[i])
-		line.Departed = departed(hosts[i])
-	}
-	return page, total, err
 }

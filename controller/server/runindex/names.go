@@ -104,7 +104,12 @@ func keysOf(names []string) []string {
 
 // CompareNames orders web9 before web10.
 func CompareNames(a, b string) int {
+	if a == b {
+		return 0
+	}
 	fullA, fullB := a, b
+	same := commonPrefix(a, b)
+	a, b = a[same:], b[same:]
 	for a != "" && b != "" {
 		x, y := digits(a), digits(b)
 		if x > 0 && y > 0 {
@@ -124,6 +129,16 @@ func CompareNames(a, b string) int {
 		return strings.Compare(fullA, fullB)
 	}
 	return cmp.Compare(len(a), len(b))
+}
+
+// commonPrefix returns the length of the start that two names share, without a number at its end.
+func commonPrefix(a, b string) (length int) {
+	for i := 0; i < len(a) && i < len(b) && a[i] == b[i]; i++ {
+		if a[i] < '0' || a[i] > '9' {
+			length = i + 1
+		}
+	}
+	return length
 }
 
 func digits(s string) int {

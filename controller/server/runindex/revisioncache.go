@@ -31,6 +31,41 @@ func newAppliedRequest(q *model.Request) *appliedRequest {
 type revisionCache struct {
 	byJob sync.Map // of map[int64]*appliedRequest, which is not modified
 	specs sync.Map // by job, the store.Specs of the other requests that were read last
+	// These grow with the hosts of a job, and most reads find them unchanged.
+	journals sync.Map // by job, the store.StoredJournal that was read last
+	sets     sync.Map // by job, the namedSets of the last read with all hosts
+}
+
+// namedSets has the names of the hosts of sets, by digest and place. The digest stands for the
+// names themselves, whereas a new index gives the sets other IDs.
+type namedSets map[string]map[int]string
+
+// add adds a set, unless its names are not those of the digest, as when the index was rebuilt
+// between two queries.
+func (s namedSets) add(digest string, byPlace map[int]string) {
+	names := make([]string, len(byPlace))
+	for place := range names {
+		names[place] = byPlace[place]
+	}
+	if store.Digest(names...) == digest {
+		s[digest] = byPlace
+	}
+}
+
+// knownSets returns the sets of PROJECT/JOB, which must not be modified.
+func (c *revisionCache) knownSets(name string) namedSets {
+	value, _ := c.sets.Load(name)
+	sets, _ := value.(namedSets)
+	return sets
+}
+
+// journal returns the stored journal of a job, which must not be modified.
+func (c *revisionCache) journal(ctx context.Context, db store.Reader, project, job string) (revision.Journal, error) {
+	value, _ := c.journals.Load(project + "/" + job)
+	known, _ := value.(store.StoredJournal)
+	stored, err := db.RereadRevisionJournal(ctx, project, job, known)
+	c.journals.Store(project+"/"+job, stored)
+	return stored.Journal, err
 }
 
 // appliedRequests returns the requests of store.Reader.AppliedRequestIDs, the newest first.

@@ -31,13 +31,15 @@ type revisionReader struct {
 	// repeats has the runs that repeated the revision of an earlier run before that was undone,
 	// with the earlier runs.
 	repeats map[string][]string
+	// knownSets are those of an earlier reader, and usedSets those for the next one.
+	knownSets, usedSets namedSets
 }
 
 func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []revision.Event, reversals []model.Reversal) *revisionReader {
 	r := &revisionReader{
 		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{}, undos: map[string][]string{},
 		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{}, repeats: map[string][]string{},
-		rejected: map[string]bool{}, setsInScope: map[int64]map[int]string{},
+		rejected: map[string]bool{}, setsInScope: map[int64]map[int]string{}, usedSets: namedSets{},
 	}
 	revisionOf := map[string]string{} // by run
 	for _, e := range stored {
@@ -103,6 +105,9 @@ func (r *revisionReader) hasReversal(run, host string) bool {
 
 // markReversed updates the hosts of a stored event, which may be older than an undo.
 func (r *revisionReader) markReversed(e *revision.Event) {
+	if len(r.reversed) == 0 {
+		return
+	}
 	applied := e.Applied
 	e.Applied = nil
 	e.Incomplete = slices.Clone(e.Incomplete)
@@ -327,12 +332,23 @@ func (r *revisionReader) runOf(ctx context.Context, q *appliedRequest, id string
 	return run, err
 }
 
-// namesOf returns the hosts of a run by their places.
-func (r *revisionReader) namesOf(ctx context.Context, run *store.IndexedRun) (_ map[int]string, err error) {
-	if r.sets[run.HostSet] == nil {
-		r.sets[run.HostSet], err = r.db.HostSetNames(ctx, run.HostSet)
+// namesOf returns the hosts of a run by their places. The result must not be modified.
+func (r *revisionReader) namesOf(ctx context.Context, run *store.IndexedRun) (map[int]string, error) {
+	if names := r.sets[run.HostSet]; names != nil {
+		return names, nil
 	}
-	return r.sets[run.HostSet], err
+	if names := r.knownSets[run.HostSetDigest]; names != nil {
+		r.sets[run.HostSet], r.usedSets[run.HostSetDigest] = names, names
+		return names, nil
+	}
+
+	names, err := r.db.HostSetNames(ctx, run.HostSet)
+	if err != nil {
+		return nil, err
+	}
+	r.sets[run.HostSet] = names
+	r.usedSets.add(run.HostSetDigest, names)
+	return names, nil
 }
 
 func ranToItsEnd(run *store.IndexedRun) bool {

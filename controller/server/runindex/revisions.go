@@ -51,18 +51,21 @@ func (c *revisionCache) readWithout(
 	ctx context.Context, db store.Reader, project, job string, s revisionScope, former map[string]bool,
 ) (_ revision.History, changed *revision.Journal, _ error) {
 	name := project + "/" + job
-	stored, storedErr := db.RevisionJournal(ctx, project, job)
+	stored, storedErr := c.journal(ctx, db, project, job)
 	open, openErr := db.OpenRequestsOfJob(ctx, project, job) // first, because they may start meanwhile
 	requests, requestsErr := c.appliedRequests(ctx, db, project, job, stored.Final)
 	reversals, reversalsErr := db.JobReversals(ctx, name)
 	rebuilt, rebuiltErr := db.RebuiltHostsAmong(ctx, name, s.ids)
 	r := newRevisionReader(db, requests, stored.Events, reversals)
-	r.scope = s
+	r.scope, r.knownSets = s, c.knownSets(name)
 	events, err := r.events(ctx, requests, stored.Events)
 	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, rebuiltErr, err); err != nil {
 		return revision.History{}, nil, err
 	}
 	c.keep(name, requests)
+	if !s.limited {
+		c.sets.Store(name, r.usedSets)
+	}
 
 	final := stored.Final
 	if len(requests) > recentRequests {

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"slices"
 
 	"volant/controller/server/model"
 )
@@ -18,15 +19,15 @@ func (r Reader) GroupNames(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT name FROM host_groups ORDER BY name")
 }
 
-// Memberships returns the groups of at least the given hosts, or of all hosts if there are none,
-// sorted by group.
-func (r Reader) Memberships(ctx context.Context, hosts ...int64) ([]Membership, error) {
-	where := ""
-	if len(hosts) > 0 && len(hosts) <= 1000 { // for more, reading all is faster
-		where = " WHERE host IN " + idList(hosts)
+// GroupMembers returns the sorted hosts of each group. It may leave out those that are not among
+// some hosts.
+func (r Reader) GroupMembers(ctx context.Context, among []int64) (map[string][]int64, error) {
+	groups, err := selectIDsBy[string](ctx, r, "SELECT name, "+joinedIDs("host")+" FROM host_groups WHERE "+atLeast("host", among)+" GROUP BY name")
+	for name, hosts := range groups {
+		slices.Sort(hosts)
+		groups[name] = slices.Compact(hosts) // several inventories may have a host in the same group
 	}
-	return selectAll(ctx, r, func(rows *sql.Rows, m *Membership) error { return rows.Scan(&m.Group, &m.Host) },
-		"SELECT DISTINCT name, host FROM host_groups"+where+" ORDER BY name")
+	return groups, err
 }
 
 // InventoryDigest returns the digest that ReplaceInventory was last given if the owner has the same, or "".

@@ -197,7 +197,7 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 
 // HostsInSync returns the hosts on which each job is in sync, by the job's id.
 func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
-	return r.hostsByJob(ctx, "SELECT h.job, h.host"+hostJobsWithInventories+" WHERE h.state = 'ok' AND "+currentResult)
+	return selectIDsBy[int64](ctx, r, "SELECT h.job, "+joinedIDs("h.host")+hostJobsWithInventories+" WHERE h.state = 'ok' AND "+currentResult+" GROUP BY h.job")
 }
 
 func (r Reader) hostsByJob(ctx context.Context, query string, args ...any) (map[int64][]int64, error) {

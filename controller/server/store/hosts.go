@@ -49,13 +49,23 @@ func (r Reader) HostIDs(ctx context.Context, names []string) (map[int64]string, 
 	return byID, nil
 }
 
-// Hosts returns hosts in any order, without FirstSeen and the names of facts. group filters
-// unless empty.
-func (r Reader) Hosts(ctx context.Context, group string) ([]Host, error) {
-	f := hostFilter(group)
+// HostDetails returns at least the given hosts, without Name, FirstSeen and the names of facts.
+func (r Reader) HostDetails(ctx context.Context, ids []int64) ([]Host, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
 	return selectAll(ctx, r, func(rows *sql.Rows, h *Host) error {
-		return rows.Scan(&h.ID, &h.Name, unixMillis{&h.LastSeen}, &h.System, &h.Kernel)
-	}, "SELECT id, name, last_seen, system, kernel FROM hosts"+f.where(), f.args...)
+		return rows.Scan(&h.ID, unixMillis{&h.LastSeen}, &h.System, &h.Kernel)
+	}, "SELECT id, last_seen, system, kernel FROM hosts WHERE "+atLeast("id", ids))
+}
+
+// atLeast returns a condition that selects some ids. If they are many, it selects all, which is
+// faster.
+func atLeast(column string, ids []int64) string {
+	if len(ids) > 1000 {
+		return "TRUE"
+	}
+	return column + " IN " + idList(ids)
 }
 
 func hostFilter(group string) (f filter) {
@@ -92,6 +102,35 @@ func (a Among) has(column string) string {
 	return column + " IN " + idList(a)
 }
 
+// joinedIDs is the SQL for the ids in a column as one value, which idsColumn scans. A row for each
+// id would cost several times as much.
+func joinedIDs(column string) string { return "string_agg(CAST(" + column + " AS TEXT), ',')" }
+
+// idsColumn scans a column of joinedIDs.
+type idsColumn struct{ into *[]int64 }
+
+// Scan implements sql.Scanner.
+func (c idsColumn) Scan(value any) error {
+	var text sql.NullString
+	if err := text.Scan(value); err != nil || !text.Valid {
+		return err
+	}
+	*c.into = make([]int64, 0, strings.Count(text.String, ",")+1)
+	for number := range strings.SplitSeq(text.String, ",") {
+		id, err := strconv.ParseInt(number, 10, 64)
+		if err != nil {
+			return err
+		}
+		*c.into = append(*c.into, id)
+	}
+	return nil
+}
+
+// selectIDsBy returns the rows of a query with a key and a column of joinedIDs.
+func selectIDsBy[K comparable](ctx context.Context, r Reader, query string) (map[K][]int64, error) {
+	return selectKeyed(ctx, r, func(rows *sql.Rows, key *K, ids *[]int64) error { return rows.Scan(key, idsColumn{ids}) }, query)
+}
+
 // HostsLastSeen returns when each host last answered; the zero time means never. It leaves out
 // expired hosts, unless another host of that name has answered since.
 func (r Reader) HostsLastSeen(ctx context.Context) (map[string]time.Time, error) {
@@ -103,12 +142,38 @@ func (r Reader) selectTimes(ctx context.Context, query string, args ...any) (map
 }
 
 // HostsWithoutJobs returns the hosts on which no job has run, of the inventories that jobs use.
-// A rebuilt host is one of them, and an expired one is not.
-func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
-	return selectAll(ctx, r, scanValue[int64], `SELECT id FROM hosts
-		WHERE inventory IN (SELECT inventory FROM hosts WHERE inventory <> '' AND id IN (SELECT host FROM host_jobs))
-		AND id NOT IN (SELECT h.host FROM host_jobs h LEFT JOIN departures d ON d.host = h.host WHERE h.at >= coalesce(d.until, 0))
+// A rebuilt host is one of them, and an expired one is not. It may leave out those that are not
+// among some hosts.
+func (r Reader) HostsWithoutJobs(ctx context.Context, among []int64) ([]int64, error) {
+	if len(among) == 0 {
+		return nil, nil
+	}
+	byInventory := map[string][]int64{}
+	err := r.each(ctx, func(rows *sql.Rows) error {
+		var id int64
+		var inventory string
+		err := rows.Scan(&id, &inventory)
+		byInventory[inventory] = append(byInventory[inventory], id)
+		return err
+	}, "SELECT id, inventory FROM hosts o WHERE "+atLeast("id", among)+`
+		AND NOT EXISTS (SELECT 1 FROM host_jobs h LEFT JOIN departures d ON d.host = h.host WHERE h.host = o.id AND h.at >= coalesce(d.until, 0))
 		AND id NOT IN (SELECT host FROM departures WHERE NOT EXISTS (SELECT 1 FROM callers c WHERE c.name = departures.name))`)
+	if err != nil {
+		return nil, err
+	}
+
+	delete(byInventory, "")
+	var hosts []int64
+	for inventory, members := range byInventory {
+		isUsed, err := selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM hosts o JOIN host_jobs h ON h.host = o.id WHERE o.inventory = $1)", inventory)
+		if err != nil {
+			return nil, err
+		}
+		if isUsed {
+			hosts = append(hosts, members...)
+		}
+	}
+	return hosts, nil
 }
 
 // HostsWithJobs returns the hosts that have a status in some job.

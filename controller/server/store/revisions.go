@@ -12,12 +12,32 @@ import (
 )
 
 // RevisionJournal returns the stored revisions of a job, or a zero Journal.
-func (r Reader) RevisionJournal(ctx context.Context, project, job string) (j revision.Journal, _ error) {
-	body, err := selectValue[string](ctx, r, "SELECT journal FROM revisions WHERE project = $1 AND job = $2", project, job)
-	if body != "" {
-		err = json.Unmarshal([]byte(body), &j)
+func (r Reader) RevisionJournal(ctx context.Context, project, job string) (revision.Journal, error) {
+	stored, err := r.RereadRevisionJournal(ctx, project, job, StoredJournal{})
+	return stored.Journal, err
+}
+
+// StoredJournal is a journal with its stored text. It must not be modified.
+type StoredJournal struct {
+	revision.Journal
+	text string
+}
+
+// RereadRevisionJournal is RevisionJournal for a caller who reads the same job again and again. It
+// decodes the journal, which names every host, only if that differs from the known one.
+func (r Reader) RereadRevisionJournal(ctx context.Context, project, job string, known StoredJournal) (StoredJournal, error) {
+	text, err := selectValue[string](ctx, r, "SELECT journal FROM revisions WHERE project = $1 AND job = $2", project, job)
+	if text == "" || err != nil {
+		return StoredJournal{}, err
 	}
-	return j, err
+	if text == known.text {
+		return known, nil
+	}
+	stored := StoredJournal{text: text}
+	if err := json.Unmarshal([]byte(text), &stored.Journal); err != nil {
+		return StoredJournal{}, err
+	}
+	return stored, nil
 }
 
 // SaveRevisionJournal stores the revisions of a job.
@@ -148,8 +168,9 @@ func (tx *Tx) SetPendingMembers(ctx context.Context, finding int64, members stri
 // RunOutcomes returns a run with its start, its state, its host set and their outcomes, or nil.
 func (r Reader) RunOutcomes(ctx context.Context, id string) (*IndexedRun, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
-		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.StoppedOutcomes, &run.Offline, unixMillis{&run.Started})
-	}, "SELECT id, state, coalesce(host_set, 0), states, stopped_states, offline, begun FROM runs WHERE id = $1", id)
+		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.StoppedOutcomes, &run.Offline, unixMillis{&run.Started}, &run.HostSetDigest)
+	}, `SELECT id, state, coalesce(host_set, 0), states, stopped_states, offline, begun,
+		coalesce((SELECT s.digest FROM host_sets s WHERE s.id = runs.host_set), '') FROM runs WHERE id = $1`, id)
 }
 
 // HostSetNames returns the names of the hosts of a set, by their places.

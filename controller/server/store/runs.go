@@ -35,6 +35,8 @@ type IndexedRun struct {
 	// StartedSet has the hosts of HostSet, and then those that were stopped in their first task.
 	// It is 0 if there are none of the latter.
 	StartedSet int64
+	// HostSetDigest is the Digest of the names in HostSet. Only RunOutcomes sets it.
+	HostSetDigest string
 }
 
 // RunContent identifies the project content that a run used. All but Controller are digests.
