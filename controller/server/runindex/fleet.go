@@ -13,7 +13,6 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
@@ -237,7 +236,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	for _, finding := range f.Findings {
 		finding.Group, finding.content = group, finding.contentID()
 	}
-	f.revisions = &fleetRevisions{byJob: map[string]revision.History{}}
+	f.revisions = &fleetRevisions{}
 	f.trends = &trendCache{byPeriod: map[trendKey]*Trend{}}
 	if group == "" {
 		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))

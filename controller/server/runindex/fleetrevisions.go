@@ -3,25 +3,36 @@ package runindex
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"volant/controller/server/revision"
+	"volant/internal/panics"
 )
 
 // fleetRevisions caches the results of RevisionsIn for as long as their Fleet is cached.
 type fleetRevisions struct {
-	mu    sync.Mutex
-	byJob map[string]revision.History
+	byJob sync.Map // of *jobRevisions
+}
+
+// jobRevisions has the result for one job, once it has been read.
+type jobRevisions struct {
+	mu      sync.Mutex
+	history *revision.History
 }
 
 // RevisionsIn returns the Revisions and Events of PresentRevisions, with the revisions limited to
 // the hosts of the caller's fleet. The result is shared and must not be modified.
 func (h *History) RevisionsIn(ctx context.Context, f *Fleet, project, job string) (revision.History, error) {
 	name := project + "/" + job
-	f.revisions.mu.Lock()
-	defer f.revisions.mu.Unlock()
-	if history, ok := f.revisions.byJob[name]; ok {
-		return history, nil
+	value, _ := f.revisions.byJob.LoadOrStore(name, &jobRevisions{})
+	cached, _ := value.(*jobRevisions)
+	cached.mu.Lock()
+	defer cached.mu.Unlock()
+	if cached.history != nil {
+		return *cached.history, nil
 	}
 
 	history, err := h.PresentRevisions(ctx, project, job)
@@ -37,6 +48,26 @@ func (h *History) RevisionsIn(ctx context.Context, f *Fleet, project, job string
 		r.Hosts = slices.DeleteFunc(r.Hosts, excluded)
 		r.Incomplete = slices.DeleteFunc(r.Incomplete, excluded)
 	}
-	f.revisions.byJob[name] = revision.History{Revisions: history.Revisions, Events: history.Events}
-	return f.revisions.byJob[name], nil
+	cached.history = &revision.History{Revisions: history.Revisions, Events: history.Events}
+	return *cached.history, nil
+}
+
+// parallelJobs leaves one of the connections of SQLite to other readers.
+const parallelJobs = 3
+
+// LoadRevisions reads the results of RevisionsIn for some jobs side by side. Each takes time in
+// proportion to its hosts. The jobs are given as PROJECT/JOB.
+func (h *History) LoadRevisions(ctx context.Context, f *Fleet, jobs []string) error {
+	var work errgroup.Group
+	work.SetLimit(parallelJobs)
+	for _, name := range jobs {
+		project, job, _ := strings.Cut(name, "/")
+		work.Go(func() error {
+			return panics.Catch(func() error {
+				_, err := h.RevisionsIn(ctx, f, project, job)
+				return err
+			})
+		})
+	}
+	return work.Wait()
 }

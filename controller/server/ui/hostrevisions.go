@@ -36,13 +36,19 @@ func (p *views) filterByRevision(ctx context.Context, l *List, q *runindex.HostQ
 	if i := strings.LastIndex(chosen, "@"); i >= 0 && !slices.Contains(jobs, chosen[:i]) {
 		jobs = append(jobs, chosen[:i])
 	}
+	jobs = slices.DeleteFunc(jobs, func(name string) bool { // only the server's jobs have revisions
+		project, job, _ := strings.Cut(name, "/")
+		_, err := p.Services.Projects.VisibleJob(ctx, project, job)
+		return err != nil
+	})
+	if err := p.History.LoadRevisions(ctx, fleet, jobs); err != nil {
+		return err
+	}
+
 	options := []selectOption{{Label: "All revisions"}}
 	q.OnlyNamed = chosen != ""
 	for _, name := range jobs {
 		project, job, _ := strings.Cut(name, "/")
-		if _, err := p.Services.Projects.VisibleJob(ctx, project, job); err != nil {
-			continue // only the server's jobs have revisions
-		}
 		history, err := p.History.RevisionsIn(ctx, fleet, project, job)
 		if err != nil {
 			return err

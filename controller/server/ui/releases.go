@@ -59,6 +59,10 @@ func (p *fleetPages) fleetReleases(ctx context.Context, page *fleetPage, lines i
 		}
 	}
 
+	surelyFit := max(0, lines) / (releaseHeadingLines + shownRevisions)
+	if err := p.History.LoadRevisions(ctx, page.Fleet, firstOf(names, surelyFit).Shown); err != nil {
+		return nil, err
+	}
 	for i, name := range names {
 		if lines <= releaseHeadingLines || slices.Contains(names[:i], name) {
 			continue
