@@ -103,7 +103,7 @@ func (c *company) tasks(p pass) []sample.Task {
 	}
 }
 
-// run returns a run of a pass on some hosts. Like each run of a server, it lists the whole inventory.
+// run returns a run of a pass on some hosts. Like a real one, it lists the whole inventory.
 func (c *company) run(p pass, hosts []string, begun time.Time) sample.Run {
 	return sample.Run{
 		Begun: begun, Job: fleetProject + "/" + p.job, Playbook: p.job + ".yml", Inventory: datadir.Enrolled, Check: p.check, Limit: "@hosts",

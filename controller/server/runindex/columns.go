@@ -28,7 +28,7 @@ func Arrange(hosts []string, groups map[string][]string) []*Column {
 	return columns
 }
 
-// membersAmong replaces the members of groups with their positions, and leaves out those without one.
+// membersAmong returns the positions of the members of each group. Some members may have none.
 func membersAmong[Host comparable](groups map[string][]Host, positions map[Host]int) map[string][]int {
 	members := map[string][]int{}
 	for name, hosts := range groups {
