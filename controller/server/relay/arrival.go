@@ -40,6 +40,7 @@ type arrival struct {
 	admitted *admission
 	renamed  string              // see outbound.Welcome
 	former   *model.EnrolledHost // set if the host returns
+	repeated bool                // another connection of the agent has enrolled it
 }
 
 // enroll adds the host of an unknown agent, and returns its name. A refusal writes nothing, so
@@ -51,6 +52,15 @@ func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 	}
 	if err == nil && former == nil && !link.ByRuns() {
 		err = h.prepare(ctx, a, link)
+	}
+	if _, refused := errors.AsType[refusal](err); refused {
+		// An earlier connection of the agent may just have used up the link, or taken the name.
+		if known, lookupErr := h.DB.EnrolledHost(ctx, a.host.Agent); known != nil {
+			a.repeated = true
+			return known.Name, nil
+		} else if lookupErr != nil {
+			return "", lookupErr
+		}
 	}
 	if err != nil {
 		return "", err
@@ -138,6 +148,7 @@ func (a *arrival) store(ctx context.Context, tx *store.Tx) (string, error) {
 	if known, err := tx.EnrolledHost(ctx, a.host.Agent); err != nil {
 		return "", err
 	} else if known != nil { // by another connection
+		a.repeated = true
 		return known.Name, nil
 	}
 	link, former, err := a.link(ctx, tx.Reader)

@@ -99,6 +99,17 @@ func TestManyHostsClaimOneName(t *testing.T) {
 	}
 }
 
+// The agent has given up on its first connection, whose write ends after the second has begun.
+func TestAgentIsNotRefusedForUsingUpItsOwnLink(t *testing.T) {
+	s := newSite(t)
+	token := s.link(model.Enrollment{Hosts: 1})
+	second := &arrival{host: model.EnrolledHost{Name: "a", Agent: agentKey(1), Seen: time.Now()}, hello: outbound.Hello{Token: token}}
+	s.wantName(1, token, "a", "a")
+	if name, err := s.enroll(t.Context(), second); name != "a" || err != nil || !second.repeated {
+		t.Errorf("expected the name of the first enrollment, got %q, %v", name, err)
+	}
+}
+
 func TestEnrollmentWaitsWhileNamesAreUnknown(t *testing.T) {
 	s := newSite(t)
 	token, working := s.link(model.Enrollment{Hosts: 1}), s.Reserved

@@ -73,6 +73,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		return w, err
 	}
 	host := model.EnrolledHost{Agent: key, Seen: h.Now(), Address: from, Release: short(hello.Release), System: short(hello.System), User: hostName(hello.User)}
+	isNew := false
 	switch err = h.checkReturn(ctx, key, known); {
 	case err != nil:
 	case known != nil:
@@ -85,7 +86,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		host.Name = claimedName(hello.Name, from)
 		a := &arrival{host: host, hello: hello, numbers: &h.numbers}
 		w.Name, err = h.enroll(ctx, a)
-		w.Renamed = a.renamed
+		w.Renamed, isNew = a.renamed, !a.repeated
 		w.LinkUnused = a.former != nil && h.isOtherLink(ctx, hello.Token, a.former)
 	}
 	if refused, ok := errors.AsType[refusal](err); ok {
@@ -94,7 +95,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		}
 		return outbound.Welcome(refused), nil
 	}
-	if err == nil && known == nil {
+	if err == nil && isNew {
 		h.Log.Info("A host was enrolled", "host", w.Name, "from", from)
 		h.Changed()
 	}
