@@ -64,6 +64,7 @@ type slicedJob struct {
 	id          int64
 	lost, stays *Node
 	held, other *gate
+	heldRoute   *balancer
 	heldHosts   []string
 	heldRuns    []string
 }
@@ -72,7 +73,9 @@ func startSlicedJob(t *testing.T, options string) *slicedJob {
 	s := NewSite(t, 1, "  web: {playbook: web.yml, inventory: volant.enrolled, slice_size: 2}\n")
 	s.write(s.project, "web.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n  - ping: {data: '{{ inventory_hostname }}'}\n")
 	j := &slicedJob{Site: s, lost: s.Add(), stays: s.Add()}
-	j.held, j.other = j.lost.startAgents(j.stays), j.stays.startAgents(j.lost)
+	j.heldRoute = j.lost.newBalancer()
+	j.held = j.lost.startAgents(j.heldRoute.front.LocalAddr().String())
+	j.other = j.stays.startAgents(j.stays.relay)
 	j.other.open()
 	for _, n := range s.Nodes {
 		testwait.Until(t, "each server to know all agents", func() bool {
@@ -85,6 +88,11 @@ func startSlicedJob(t *testing.T, options string) *slicedJob {
 	var err error
 	j.id, err = j.stays.tryAsk("web", options)
 	s.must(err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the requests: %+v", s.requests("q.id > 0"))
+		}
+	})
 	var onLost []Request
 	testwait.Until(t, "two slices to finish, and two to be held", func() bool {
 		onLost = s.requests("q.part_of = $1 AND q.server = $2 AND q.run <> ''", j.id, j.lost.id)
@@ -95,14 +103,14 @@ func startSlicedJob(t *testing.T, options string) *slicedJob {
 	return j
 }
 
-// startAgents enrolls simulated hosts that connect to this server, or else to another.
-func (n *Node) startAgents(fallback *Node) *gate {
+// startAgents enrolls simulated hosts that connect to an address of this server.
+func (n *Node) startAgents(address string) *gate {
 	var call home.Call
 	n.must(json.Unmarshal([]byte(n.read(n.dir, fleet.CallFile)), &call))
 	link := n.command("volant", "agent", "enroll", "--server-dir", n.dir, "--max-hosts", fmt.Sprint(slicedHosts))
 	call.Token = regexp.MustCompile(`/enrol/([A-Z2-7]+)`).FindStringSubmatch(link)[1]
 	call.Controllers = []home.Called{{Key: call.Relay, Name: "unused"}} // simulated agents accept every controller
-	call.Addresses = []string{n.relay, fallback.relay}
+	call.Addresses = []string{address}
 
 	g := &gate{opened: make(chan struct{}), tasks: map[string]int{}}
 	g.open = sync.OnceFunc(func() { close(g.opened) })
@@ -221,13 +229,14 @@ func TestCutOffSliceIsNotRepeated(t *testing.T) {
 
 // TestCutOffCheckCountsOnce: the old runs finish, and their records arrive after the repetition.
 func TestCutOffCheckCountsOnce(t *testing.T) {
-	harness.SystemTier(t)
+	harness.ReleaseTier(t)
 	t.Parallel()
 	j := startSlicedJob(t, `{"check": true}`)
 	j.stays.Serve("drain") // the repetition would fence the old runs
 	j.lost.cut.Store(true)
 	testwait.Until(t, "the slices to be requested again", func() bool { return len(j.stageRequests(j.id, "%")) == 6 })
 	j.finishHeldRuns()
+	j.heldRoute.leadTo(j.stays)
 	j.stays.Serve("undrain")
 	j.ends("succeeded")
 	j.awaitHeldRecords()
@@ -243,6 +252,7 @@ func TestKilledCheckFinishesElsewhere(t *testing.T) {
 	t.Parallel()
 	j := startSlicedJob(t, `{"check": true}`)
 	j.lost.Kill(true)
+	j.heldRoute.leadTo(j.stays)
 	j.held.open()
 	j.ends("succeeded")
 	j.hasOneResultEach(2)
@@ -259,6 +269,7 @@ func TestKilledSliceIsResumed(t *testing.T) {
 			t.Parallel()
 			j := startSlicedJob(t, "{}")
 			j.lost.Kill(true)
+			j.heldRoute.leadTo(j.stays)
 			j.held.open()
 			j.awaitsLostServer()
 			release(j)
