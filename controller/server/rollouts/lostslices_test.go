@@ -21,7 +21,7 @@ func TestInterruptedSliceKeepsItsFinishedHosts(t *testing.T) {
 		"killed":       {nil, nil},
 	} {
 		r := &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: c.end, State: record.StateInterrupted}}
-		for interrupts := range 2 {
+		for interrupts := range int64(2) {
 			ended := pipeline.Ended{Outcome: pipeline.Failed}
 			addEarlyEnd(&ended, &model.Request{Interrupts: interrupts}, r, stage)
 			if !slices.Equal(ended.Completed, c.completed) || ended.Outcome != pipeline.Failed {
