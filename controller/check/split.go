@@ -70,7 +70,7 @@ func (s *scanner) hazardsOf(scan jobs.Scan) hazards {
 		}
 	}
 	return hazards{
-		serial:   "serial keeps the job in one slice; remove serial or slices",
+		serial:   "serial keeps slices from running side by side; remove serial to spread the job over servers",
 		runOnce:  "stops a slice if it would change something (with a plan, only as a handler); move it into a step without slices",
 		hostvars: true,
 	}

@@ -7,9 +7,16 @@ import (
 )
 
 // With two slices, h2 would be changed although the first batch has failed.
-func TestSerialHoldsAcrossASlicedJob(t *testing.T) {
+func TestSerialHoldsAcrossASlicedJob(t *testing.T) { testSerialHolds(t, "slices: 2") }
+
+func TestSerialHoldsAcrossSlicesBySize(t *testing.T) {
+	t.Parallel()
+	testSerialHolds(t, "slice_size: 1")
+}
+
+func testSerialHolds(t *testing.T, key string) {
 	s := newStagesSite(t, map[string]string{
-		"volant.yml": "jobs:\n  site: {inventory: hosts, playbook: site.yml, slices: 2}\n",
+		"volant.yml": "jobs:\n  site: {inventory: hosts, playbook: site.yml, " + key + "}\n",
 		"site.yml": `- hosts: all
   gather_facts: false
   serial: 1

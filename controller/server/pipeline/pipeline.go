@@ -54,7 +54,7 @@ func Current(p *model.Pipeline) int {
 		return -1
 	}
 	switch {
-	case p.Sequential && find(endedEarly) >= 0: // as serial ends a play, so that a bad change spreads no further
+	case p.Sequential && find(failed) >= 0: // the failure of its last batch would have ended the play
 		return -1
 	case p.Kind == model.PipelineSlices:
 		return find(open)

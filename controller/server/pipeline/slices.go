@@ -29,7 +29,7 @@ func (m *machine) failSlice(e Ended) {
 		return
 	}
 
-	last.EndedEarly = e.Outcome != HostsFailed || e.Aborted
+	last.EndedEarly = e.Outcome == Failed
 	last.Completed = len(e.Completed)
 	last.AwaitsServer = e.AwaitsServer
 }
@@ -43,11 +43,6 @@ func replacements(s model.Stage) (n int) {
 		n++
 	}
 	return n
-}
-
-// endedEarly reports whether a slice has failed without going through all its hosts.
-func endedEarly(s model.Stage) bool {
-	return failed(s) && (len(s.Attempts) == 0 || s.Attempts[len(s.Attempts)-1].EndedEarly)
 }
 
 func unfinished(s model.Stage) bool { return s.State != model.StageSucceeded }

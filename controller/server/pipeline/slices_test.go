@@ -167,13 +167,13 @@ func TestStoppedCheckIsNotRepeated(t *testing.T) {
 func TestSequentialSlices(t *testing.T) {
 	s := newSliced(t, false, true)
 	s.starts("a b")
-	s.on(Ended{Outcome: HostsFailed, Failed: []string{"a"}})
+	s.on(Ended{})
 	s.starts("c d")
 
 	s = newSliced(t, false, true)
 	s.starts("a b")
-	s.on(Ended{Outcome: HostsFailed, Failed: []string{"a", "b"}, Aborted: true})
-	s.is(model.PipelineFailed, "a b c d")
+	s.on(Ended{Outcome: HostsFailed, Failed: []string{"b"}})
+	s.is(model.PipelineFailed, "b c d")
 
 	s = newSliced(t, false, true)
 	s.starts("a b")

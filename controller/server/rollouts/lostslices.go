@@ -24,14 +24,13 @@ import (
 // changes hosts is not resumed until its own server has confirmed how the run ended, or an
 // administrator has evicted that server.
 
-// addEarlyEnd adds to the outcome of a slice whether its run has ended early, and which hosts an
-// interrupted run had finished.
+// addEarlyEnd adds to the outcome of a slice whether its run was interrupted, and which hosts it
+// had finished by then.
 func addEarlyEnd(ended *pipeline.Ended, q *model.Request, r *record.Report, s model.Stage) {
 	if s.Kind != model.StageSlice {
 		return
 	}
 	ended.RecordEnded = r.End != nil
-	ended.Aborted = r.Aborted || (r.End != nil && r.End.Aborted)
 	stopped := r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled
 	ended.Interrupted = stopped && q.Interrupts == 0
 
