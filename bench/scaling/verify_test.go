@@ -76,7 +76,8 @@ func (s *site) verifyCheck(c checkRun) {
 		Status, Message string
 		Stages          []struct {
 			Attempts []struct {
-				Request int64 `json:"request_id"`
+				Request  int64 `json:"request_id"`
+				Replaced bool
 			}
 		}
 	}
@@ -85,7 +86,7 @@ func (s *site) verifyCheck(c checkRun) {
 		s.t.Errorf("expected the check to succeed, got the status %s: %s", pipeline.Status, pipeline.Message)
 	}
 
-	// A run that lost its server does not count, even for the hosts that it had finished.
+	// A run that lost its server does not count, even if it finished while it was cut off.
 	completed, ranOn, attempts, lost, unreachable := map[string]int{}, map[string]string{}, 0, 0, 0
 	for _, stage := range pipeline.Stages {
 		for _, attempt := range stage.Attempts {
@@ -96,7 +97,7 @@ func (s *site) verifyCheck(c checkRun) {
 			}
 			s.call(fmt.Sprint("/requests/", attempt.Request), "", &request)
 			attempts++
-			if request.RunStatus != "succeeded" && request.RunStatus != "failed" {
+			if attempt.Replaced || request.Run == "" || request.RunStatus == "interrupted" {
 				lost++
 				continue
 			}
@@ -116,7 +117,7 @@ func (s *site) verifyCheck(c checkRun) {
 	if c.faulty == (attempts == len(pipeline.Stages)) {
 		s.t.Error("expected slices to be repeated if a server failed, and only then")
 	}
-	s.expectOnce("result in the runs that ended", completed)
+	s.expectOnce("result in the runs that were not lost", completed)
 
 	results := map[string]int{}
 	for _, host := range list[hostResult](s, fmt.Sprintf("/pipelines/%d/hosts", c.id)) {
