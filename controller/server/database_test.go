@@ -33,7 +33,12 @@ func TestSQLiteIsNotMigratedUnderAnOlderServer(t *testing.T) {
 		t.Errorf("expected a command to work beside a server with the same schema, got %v", err)
 	}
 
-	// This takes back the last migration.
+	// This takes back the migrations from 60 on.
+	storetest.Exec(t, db, `DROP INDEX callers_made; DROP INDEX callers_renewed;
+		ALTER TABLE callers DROP COLUMN relay; ALTER TABLE callers DROP COLUMN connected;
+		ALTER TABLE callers ADD COLUMN version BIGINT NOT NULL DEFAULT 0; CREATE INDEX callers_version ON callers (version);
+		DROP TABLE caller_changes; DROP TABLE caller_relays;
+		DROP INDEX host_jobs_out_of_sync; DROP INDEX host_jobs_events; DROP TABLE table_stamps`)
 	for _, index := range []string{"requests_parts", "runs_parts", "requests_work", "runs_work"} {
 		storetest.Exec(t, db, "DROP INDEX "+index)
 	}
