@@ -242,11 +242,29 @@ const baselineBatch = 200
 // baselines returns the baseline of each host that has one, by the host's id. With successful,
 // it leaves out runs that failed on other hosts.
 func (x *indexer) baselines(ctx context.Context, hosts []string, successful bool, undone undoneRuns) (map[int64]*store.IndexedRun, error) {
-	checks, err := x.tx.FinishedRunsBefore(ctx, x.run.ID, x.run.JobID, x.run.Inventory, true, baselineBatch)
-	if err != nil {
-		return nil, err
+	all := map[int64]*store.IndexedRun{}
+	// Each slice is a run, so a few rounds of a sliced check can fill a batch.
+	for before := x.run.ID; len(hosts) > 0; {
+		checks, err := x.tx.FinishedRunsBefore(ctx, before, x.run.JobID, x.run.Inventory, true, baselineBatch)
+		if err != nil {
+			return nil, err
+		}
+		found, err := x.lastRunsAmong(ctx, hosts, checks, successful, undone)
+		maps.Copy(all, found)
+		if err != nil || len(checks) < baselineBatch {
+			return all, err
+		}
+		before = checks[len(checks)-1].ID
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(name string) bool {
+			return all[x.hosts[name]] != nil || !x.hadBaseline(x.hosts[name])
+		})
 	}
-	return x.lastRunsAmong(ctx, hosts, checks, successful, undone)
+	return all, nil
+}
+
+// hadBaseline reports whether it is worth reading further back for the baseline of a host.
+func (x *indexer) hadBaseline(host int64) bool {
+	return slices.Contains([]model.HostStatus{model.HostInSync, model.HostDrifted, model.HostPending}, x.before[host].Found)
 }
 
 // lastRunsAmong is baselines among the real runs and some checks.
@@ -286,11 +304,8 @@ func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []stor
 		if len(applied) < baselineBatch {
 			break
 		}
-		// Only hosts that have had a baseline are worth reading further back.
 		before = applied[len(applied)-1].ID
-		maps.DeleteFunc(missing, func(host int64, _ bool) bool {
-			return !slices.Contains([]model.HostStatus{model.HostInSync, model.HostDrifted, model.HostPending}, x.before[host].Found)
-		})
+		maps.DeleteFunc(missing, func(host int64, _ bool) bool { return !x.hadBaseline(host) })
 	}
 	return found, err
 }
