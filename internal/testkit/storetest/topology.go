@@ -18,7 +18,7 @@ func (p *Postgres) Standby(t testing.TB) *Postgres {
 	t.Helper()
 	dir, err := os.MkdirTemp("/tmp", "volant-postgres-") //nolint:usetesting // nobody may not be able to enter TMPDIR
 	check(t, err)
-	s := &Postgres{bin: p.bin, dir: dir, Password: p.Password, Addr: freeport.Address(t).String()}
+	s := &Postgres{bin: p.bin, dir: dir, options: p.options, Password: p.Password, Addr: freeport.Address(t).String()}
 	check(t, s.removeAtExit())
 	t.Cleanup(func() { check(t, s.remove()) })
 	check(t, s.run("pg_basebackup", "-D", "data", "-h", p.dir, "-p", p.port(), "-U", "postgres", "--write-recovery-conf", "--checkpoint=fast", "--no-sync"))
