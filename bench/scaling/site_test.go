@@ -147,7 +147,8 @@ func (s *site) startPostgres() (url string) {
 	_, err = fmt.Sscan(pidFile, &s.postmaster)
 	must(s.t, err)
 
-	s.watcher, err = s.connect(url).BeginTx(context.WithoutCancel(s.t.Context()), nil)
+	// The extended protocol would keep a snapshot between queries, and with it all dead rows.
+	s.watcher, err = s.connect(url+"&default_query_exec_mode=simple_protocol").BeginTx(context.WithoutCancel(s.t.Context()), nil)
 	must(s.t, err)
 	s.t.Cleanup(func() { must(s.t, s.watcher.Rollback()) })
 	must(s.t, s.watcher.QueryRow("SELECT current_database()").Scan(&s.database))
