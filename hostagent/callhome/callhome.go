@@ -94,11 +94,12 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 		}
 		begun := time.Now()
 		conn, err := c.dial(ctx, s, tcp)
-		tcp = tcp || err != nil
+		// A busy server has answered over UDP, and TCP would cost it two handshakes instead of one.
+		tcp = err != nil && !session.Busy(err)
 		if err == nil {
 			tcp = conn.RemoteAddr() == session.TunnelAddr.String() // else UDP works again
 			err = c.hold(ctx, s, conn)
-		} else if s.Proxy != "" && ctx.Err() == nil {
+		} else if s.Proxy != "" && ctx.Err() == nil && !session.Busy(err) {
 			c.noteFailure(s, err)
 		}
 		if ctx.Err() != nil {

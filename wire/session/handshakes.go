@@ -22,7 +22,7 @@ const (
 
 // handshakes counts the unfinished handshakes and refuses too many.
 type handshakes struct {
-	manyBehindOne bool // one address may begin as many as all
+	admit func(netip.Addr) (done func(), ok bool) // if set, it replaces maxHalfOpen1
 
 	mu     sync.Mutex // guards what follows
 	half   int
@@ -37,6 +37,7 @@ type handshakes struct {
 type halfOpen struct {
 	d    *handshakes
 	addr netip.Addr
+	done func() // from admit, or nil
 	once sync.Once
 }
 
@@ -66,7 +67,13 @@ func (d *handshakes) begin(ctx context.Context, info *quic.ClientInfo) (context.
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.half >= maxHalfOpen || !d.manyBehindOne && d.from[h.addr] >= maxHalfOpen1 {
+	ok := d.half < maxHalfOpen
+	if d.admit == nil {
+		ok = ok && d.from[h.addr] < maxHalfOpen1
+	} else if ok {
+		h.done, ok = d.admit(h.addr)
+	}
+	if !ok {
 		d.refused++
 		return nil, errTooMany
 	}
@@ -82,6 +89,9 @@ func (d *handshakes) begin(ctx context.Context, info *quic.ClientInfo) (context.
 // over stops counting the handshake.
 func (h *halfOpen) over() {
 	h.once.Do(func() {
+		if h.done != nil {
+			h.done()
+		}
 		h.d.mu.Lock()
 		defer h.d.mu.Unlock()
 		h.d.half--

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -73,9 +74,17 @@ func (e *Endpoint) Addr() *net.UDPAddr {
 	return a
 }
 
-// ManyBehindOne is for a side that hundreds of hosts call from one address, that of their
-// network. It is called before Listen.
-func (e *Endpoint) ManyBehindOne() { e.handshakes.manyBehindOne = true }
+// AdmitWith replaces the limit on the handshakes of one address. admit is asked before each
+// handshake and must not block; done is called when that ends. Call AdmitWith before Listen.
+func (e *Endpoint) AdmitWith(admit func(netip.Addr) (done func(), ok bool)) {
+	e.handshakes.admit = admit
+}
+
+// Busy reports whether a dial failed because the other side had too many handshakes in progress.
+func Busy(err error) bool {
+	var tr *quic.TransportError
+	return errors.As(err, &tr) && tr.Remote && tr.ErrorCode == quic.ConnectionRefused
+}
 
 // KeepPacketsSmall turns path MTU discovery off for new connections. It costs each of them ten
 // packets, as many as a short run needs, and only pays for a side that sends large files. A connection

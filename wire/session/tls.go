@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -45,6 +46,11 @@ func (id *Identity) DialTLSOver(ctx context.Context, tcp net.Conn, address strin
 
 // SpeaksLinks reports whether the client of a connection with TLSConfig is a DialTLS.
 func SpeaksLinks(c *tls.Conn) bool { return c.ConnectionState().NegotiatedProtocol == alpn }
+
+// OffersLinks is SpeaksLinks before the handshake.
+func OffersLinks(hello *tls.ClientHelloInfo) bool {
+	return slices.Contains(hello.SupportedProtos, alpn)
+}
 
 // AcceptTLS accepts the connection inside c, whose handshake is done, and owns c.
 func (id *Identity) AcceptTLS(ctx context.Context, c *tls.Conn, allow func(ed25519.PublicKey) error) (Conn, error) {

@@ -19,6 +19,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -47,7 +48,10 @@ type Options struct {
 type Relay struct {
 	Options
 
-	greeted chan struct{} // has an element for each agent that has not identified itself yet
+	// HTTP clients have their own gate, so that a storm of agents does not keep peers out.
+	agentHandshakes, webHandshakes *gate
+	greetings                      *gate // agents that have not been answered yet
+
 	recheck chan struct{}
 	waiters sync.Map // of *waiter
 
@@ -79,9 +83,12 @@ func New(o Options) *Relay {
 	if o.Begun.IsZero() {
 		o.Begun = time.Now()
 	}
+	places := handshakesPerCore * max(2, runtime.GOMAXPROCS(0))
 	return &Relay{
-		Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1),
-		agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, returned: map[string]bool{}, peers: map[*peer]bool{},
+		Options: o, recheck: make(chan struct{}, 1),
+		agentHandshakes: newGate(places, handshakeLease), webHandshakes: newGate(places, handshakeLease),
+		greetings: newGate(maxNew, outbound.AnswerWithin),
+		agents:    map[string]*agent{}, awaited: map[string]chan struct{}{}, returned: map[string]bool{}, peers: map[*peer]bool{},
 		roster: roster{hosts: map[string]assignment{}, unchecked: map[string]bool{}},
 	}
 }
@@ -102,7 +109,7 @@ const (
 func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, local ...*net.UnixListener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	e := session.NewEndpoint(udp, r.Identity)
-	e.ManyBehindOne()
+	e.AdmitWith(r.admitAgent)
 	e.KeepPacketsSmall()
 	closeLocal := func() {
 		for _, l := range local {
@@ -166,22 +173,15 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, config *tls.Confi
 			continue
 		}
 		go panics.Log(r.Log, func() { // ends with the connection, which ctx ends
-			t := tls.Server(c, config)
-			shaking, cancel := context.WithTimeout(ctx, handshake)
-			defer cancel()
-			if err := t.HandshakeContext(shaking); err != nil {
+			t, conn, err := r.handshakeTCP(ctx, c, config)
+			switch {
+			case err != nil:
 				_ = c.Close()
-				return
-			}
-			if !session.SpeaksLinks(t) {
+			case conn == nil:
 				web.give(t)
-				return
+			default:
+				r.keep(ctx, conn, c.RemoteAddr().String()) // the tunnel inside has no address
 			}
-			conn, err := r.Identity.AcceptTLS(ctx, t, acceptAnyKey)
-			if err != nil {
-				return
-			}
-			r.keep(ctx, conn, c.RemoteAddr().String()) // the tunnel inside has no address
 		})
 	}
 }
@@ -189,14 +189,13 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, config *tls.Confi
 // keep serves an agent until its connection ends.
 func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 	key := conn.Peer()
-	select {
-	case r.greeted <- struct{}{}:
-	default:
+	leave, ok := r.greetings.enter(addressOf(from))
+	if !ok {
 		_ = conn.Close(session.CodeReconnect, "too many agents are connecting at once")
 		return
 	}
 	welcome, beats, err := r.greet(ctx, conn, from)
-	<-r.greeted
+	leave()
 	if err != nil || welcome.Refused != "" {
 		r.Log.Info("An agent was rejected", "from", from, "key", session.Fingerprint(key), "error", err, "reason", welcome.Refused)
 		time.AfterFunc(time.Second, func() { _ = conn.Close(session.CodeRefused, welcome.Refused) }) // it reads the reason first
