@@ -15,7 +15,7 @@ var (
 	fleetSize  = flag.Int("cluster.hosts", 0, "with how many hosts TestCluster measures")
 	phaseNames = flag.String("cluster.phases", "", "the phases that follow the enrollment: idle, check, kill and cut, with commas")
 	sliceSize  = flag.Int("cluster.slice", 0, "hosts in a slice, at both sizes; by default, a 30th of the hosts")
-	dials      = flag.Int("cluster.dials", 32, "the most handshakes that a process of the simulator has in progress; 0: no limit")
+	dials      = flag.Int("cluster.dials", 32, "the most agents of a simulator process that await the server's first answer; 0: no limit")
 	withTenth  = flag.Bool("cluster.tenth", true, "first measure a tenth of the hosts, and print ratios")
 	profileDir = flag.String("cluster.profile", "", "directory for the servers' Go profiles and logs, and the slowest statements")
 )
@@ -53,7 +53,7 @@ func TestCluster(t *testing.T) {
 	slice := cmp.Or(*sliceSize, *fleetSize/(10*serverCount)) // the smaller fleet has one for each server
 	fmt.Printf("%d servers with %d runs each, and slices of up to %d hosts.\n", serverCount, concurrentRuns, slice)
 	if *dials > 0 {
-		fmt.Printf("Each process of the simulator has at most %d handshakes in progress.\n", *dials)
+		fmt.Printf("In each process of the simulator, at most %d agents await the first answer of a server at a time.\n", *dials)
 	}
 	fmt.Printf(legend, allowedGrowth)
 

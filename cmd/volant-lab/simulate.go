@@ -41,7 +41,7 @@ type simulateCmd struct {
 	Recorded bool   `xor:"results" help:"Run each distinct module call once on this machine, as the host s00000, and vary its result for each agent."`
 	Call     string `help:"JSON file that describes a server to which the agents also connect." hidden:""`
 	Outbound bool   `help:"The agents accept no connections, and no inventory is written. Those that match a pattern in DIR/calling connect to the server of --call. Agent N uses only its address number N, modulo their count." hidden:""`
-	Dials    int    `help:"How many agents of each process may dial the server at a time. By default, all may." hidden:""`
+	Dials    int    `help:"How many agents of each process may await the first answer of the server at a time. By default, all may." hidden:""`
 	First    int    `help:"Index of the first agent, for a child process. It prints its hosts and exits when standard input closes." hidden:""`
 }
 

@@ -28,8 +28,8 @@ type Caller struct {
 	// Steady disables the inotify watch on the list of servers. The kernel allows a user only about 100
 	// instances, and a simulation has more agents than that.
 	Steady bool
-	// Dials, if set, has an element for each dial in progress, and its capacity limits them. Simulated
-	// agents share a processor, on which thousands of concurrent handshakes would all time out.
+	// Dials, if set, has an element for each call that awaits the server's answer, and its capacity
+	// limits them. Simulated agents share processors with the server, which their retries would starve.
 	Dials chan struct{}
 
 	orphans sync.WaitGroup // the links of lost connections, whose sub-tasks are still running
@@ -92,16 +92,21 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 		if !c.stayAway(ctx, s) {
 			return
 		}
+		answered, ok := c.awaitTurn(ctx)
+		if !ok {
+			return
+		}
 		begun := time.Now()
 		conn, err := c.dial(ctx, s, tcp)
 		// A busy server has answered over UDP, and TCP would cost it two handshakes instead of one.
 		tcp = err != nil && !session.Busy(err)
 		if err == nil {
 			tcp = conn.RemoteAddr() == session.TunnelAddr.String() // else UDP works again
-			err = c.hold(ctx, s, conn)
+			err = c.hold(ctx, s, conn, answered)
 		} else if s.Proxy != "" && ctx.Err() == nil && !session.Busy(err) {
 			c.noteFailure(s, err)
 		}
+		answered()
 		if ctx.Err() != nil {
 			return
 		}
@@ -115,6 +120,19 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// awaitTurn waits for room in Dials, unless ctx ends. release may be called more than once.
+func (c *Caller) awaitTurn(ctx context.Context) (release func(), ok bool) {
+	if c.Dials == nil {
+		return func() {}, true
+	}
+	select {
+	case c.Dials <- struct{}{}:
+		return sync.OnceFunc(func() { <-c.Dials }), true
+	case <-ctx.Done():
+		return nil, false
 	}
 }
 
@@ -134,8 +152,8 @@ func pause(try int, err error) time.Duration {
 // errUnknown says that the server knows neither the agent nor its token.
 var errUnknown = errors.New("the server does not know this host, and its enrollment token is used up or has expired")
 
-// hold serves what comes over a connection until it ends.
-func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
+// hold serves what comes over a connection until it ends. It calls answered after the greeting.
+func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn, answered func()) error {
 	defer conn.Close(session.CodeShutdown, "the agent is stopping") //nolint:errcheck // it may have ended
 	returning, leaving := home.Departure(c.Home, s.Relay)
 	if leaving { // since the dial began
@@ -147,6 +165,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	timeout := home.WaitFile.Load(c.Home, s.Relay)
 	hello.Wait = timeout > 0
 	welcome, beats, err := greet(ctx, conn, hello)
+	answered()
 	if err != nil {
 		return err
 	}

@@ -28,14 +28,6 @@ type proxied struct {
 // since a host may have one that is not needed for this server. Names are looked up each time, since addresses
 // change.
 func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn, error) {
-	if c.Dials != nil {
-		select {
-		case c.Dials <- struct{}{}:
-			defer func() { <-c.Dials }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
 	ctx, cancel := context.WithTimeout(ctx, dialWithin)
 	defer cancel()
 	type end struct {

@@ -42,7 +42,7 @@ type Options struct {
 	// Outbound, if set, makes agents that accept no connections. It returns the name of each and
 	// its server, in place of Call. They call that server only after Agent.SetCalling.
 	Outbound func(agent int) (name string, server home.Call)
-	Dials    int // how many agents may dial their server at a time; 0: all
+	Dials    int // how many agents may await their server's first answer at a time; 0: all
 	Log      *slog.Logger
 }
 
