@@ -170,8 +170,12 @@ func (h *History) RebuildStatuses(ctx context.Context, now time.Time) error {
 		return err
 	}
 
-	for job := range jobs { // one at a time, since other writers wait
-		if err := h.write(ctx, func(tx *store.Tx) error { return tx.RebuildStatuses(ctx, job, now) }); err != nil {
+	for id, job := range jobs { // one at a time and only if needed, since other writers wait
+		outdated, err := h.db.HasOutdatedStatuses(ctx, job)
+		if outdated && err == nil {
+			err = h.write(ctx, func(tx *store.Tx) error { return tx.RebuildStatuses(ctx, id, now) })
+		}
+		if err != nil {
 			return err
 		}
 	}

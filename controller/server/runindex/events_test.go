@@ -18,6 +18,14 @@ func (f *fixture) expectRebuiltStatusesEqual() {
 	const statuses = `SELECT coalesce(string_agg(line, '; ' ORDER BY line), '') FROM
 		(SELECT job || ' ' || host || ' ' || state || ' ' || reasons || ' ' || departed AS line FROM host_jobs) statuses`
 	stored := storetest.Value[string](f.t, f.db, statuses)
+	before, _ := f.Changes.Value()
+	if err := f.RebuildStatuses(context.WithoutCancel(f.t.Context()), time.Now()); err != nil {
+		f.t.Fatal(err)
+	}
+	if after, _ := f.Changes.Value(); after != before {
+		f.t.Error("expected no write while the statuses are current")
+	}
+
 	storetest.Exec(f.t, f.db, "UPDATE host_jobs SET state = 'erased', reasons = '', departed = FALSE")
 	if err := f.RebuildStatuses(context.WithoutCancel(f.t.Context()), time.Now()); err != nil {
 		f.t.Fatal(err)

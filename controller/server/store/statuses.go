@@ -299,6 +299,35 @@ func (tx *Tx) RebuildStatuses(ctx context.Context, job int64, now time.Time) err
 	return tx.ChangeFacts(ctx, FactsChange{Job: job, Hosts: hosts, At: now}, nil)
 }
 
+// HasOutdatedStatuses reports whether RebuildStatuses would change a row of a job. It takes no lock,
+// and decides once for all hosts with the same facts.
+func (r Reader) HasOutdatedStatuses(ctx context.Context, job IndexedJob) (outdated bool, _ error) {
+	project, name, _ := strings.Cut(job.Name, "/")
+	var d factsDecoder
+	err := r.each(ctx, func(rows *sql.Rows) (err error) {
+		var row factsRow
+		var body sql.NullString
+		if row.stored, row.Facts, err = d.scan(rows, &body); err != nil {
+			return err
+		}
+		var desired status.Desired
+		if body.Valid {
+			var c model.Convergence
+			if err := json.Unmarshal([]byte(body.String), &c); err != nil {
+				return err
+			}
+			desired = status.DesiredOf(c)
+		}
+
+		was := row.stored
+		err = row.decide(desired)
+		outdated = outdated || row.stored != was
+		return err
+	}, "SELECT DISTINCT "+factsColumns+`, c.body FROM host_jobs h JOIN hosts o ON o.id = h.host
+		LEFT JOIN convergences c ON c.project = $2 AND c.job = $3 AND c.host = o.name WHERE h.job = $1`, job.ID, project, name)
+	return outdated, err
+}
+
 // refreshDesired updates the statuses of the hosts whose state of convergence has changed.
 func (tx *Tx) refreshDesired(ctx context.Context) error {
 	for name, hosts := range tx.redesired {
