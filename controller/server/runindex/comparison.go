@@ -18,7 +18,7 @@ import (
 // PendingHosts returns the sorted hosts on which a check is the last run of its job, and has found pending changes.
 func (h *History) PendingHosts(ctx context.Context, check string) (hosts []string, _ error) {
 	results, rows, err := resultsOf(ctx, h.db.Reader, check)
-	names, namesErr := h.db.HostNames(ctx, "")
+	names, namesErr := h.db.HostNamesAmong(ctx, hostsOfResults(results))
 	for _, r := range results {
 		hasBoth := r.Found() == model.HostDrifted && slices.ContainsFunc(rows, func(row *findingRow) bool { return row.pending.has(int(r.Host)) })
 		if r.Found() == model.HostPending || hasBoth {

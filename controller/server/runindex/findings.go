@@ -319,7 +319,7 @@ func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (o
 	if err != nil {
 		return nil, nil, err
 	}
-	hosts, err := h.db.HostNames(ctx, "")
+	hosts, err := h.db.HostNamesAmong(ctx, hostsOfResults(s.results))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -327,6 +327,14 @@ func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (o
 	marks, err := h.db.Marks(ctx, now)
 	open, silenced = applyMarks(marks, findings)
 	return open, silenced, err
+}
+
+func hostsOfResults(results []store.HostJob) []int64 {
+	hosts := make([]int64, len(results))
+	for i := range results {
+		hosts[i] = results[i].Host
+	}
+	return hosts
 }
 
 func setOf(names []string) map[string]bool {

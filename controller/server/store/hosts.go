@@ -34,6 +34,11 @@ func (r Reader) HostNames(ctx context.Context, group string) (map[int64]string, 
 	return selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
 }
 
+// HostNamesAmong returns the names of at least the given hosts, by id.
+func (r Reader) HostNamesAmong(ctx context.Context, ids []int64) (map[int64]string, error) {
+	return selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts WHERE "+atLeast("id", ids))
+}
+
 // HostIDs returns those of some names that are of hosts, by id.
 func (r Reader) HostIDs(ctx context.Context, names []string) (map[int64]string, error) {
 	byID := map[int64]string{}
