@@ -60,7 +60,7 @@ func (rc *Service) unreleased(ctx context.Context, project string, j *jobs.Job) 
 		released.Content.Commit == rc.Projects.Commit(project) {
 		return u, nil
 	}
-	if u.RejectedBy, err = rc.RejectedBy(ctx, u.Name); err != nil || released == nil || !j.Converge.On {
+	if u.RejectedBy, err = rc.rejectedIn(ctx, project, j.Name, history); err != nil || released == nil || !j.Converge.On {
 		return u, err
 	}
 
