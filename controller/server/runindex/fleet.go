@@ -198,13 +198,10 @@ func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (er
 	if r.inSync, err = db.HostsInSync(ctx); err != nil {
 		return err
 	}
-	if r.hosts, err = db.HostNames(ctx, group); err != nil {
+	if r.hosts, r.groups, err = db.HostsWithGroups(ctx, group); err != nil {
 		return err
 	}
-	if r.withoutJobs, err = db.HostsWithoutJobs(ctx, r.hostsWithoutResults()); err != nil {
-		return err
-	}
-	r.groups, err = db.GroupMembers(ctx, slices.Collect(maps.Keys(r.hosts)))
+	r.withoutJobs, err = db.HostsWithoutJobs(ctx, r.hostsWithoutResults())
 	return err
 }
 

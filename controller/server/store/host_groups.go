@@ -3,7 +3,9 @@ package store
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"slices"
+	"strings"
 
 	"volant/controller/server/model"
 )
@@ -16,13 +18,76 @@ type Membership struct {
 
 // GroupNames returns the names of all host groups, sorted.
 func (r Reader) GroupNames(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT name FROM host_groups ORDER BY name")
+	all, err := selectAll(model.Unrestricted(ctx), r, scanValue[string], "SELECT DISTINCT name FROM host_groups ORDER BY name")
+	if err != nil {
+		return nil, err
+	}
+	if model.PermissionsFrom(ctx).SeesAll() {
+		return all, nil
+	}
+
+	// One visible member is enough, whereas DISTINCT would test the permissions on each.
+	var visible []string
+	for batch := range slices.Chunk(all, 100) {
+		args := make([]any, len(batch))
+		for i, name := range batch {
+			args[i] = name
+		}
+		var f filter
+		f.add("(CAST(? AS TEXT))"+strings.Repeat(", (CAST(? AS TEXT))", len(args)-1), args...)
+		shown, err := selectMap[string, bool](ctx, r, "SELECT column1, (SELECT 1 FROM host_groups m WHERE m.name = g.column1 LIMIT 1) IS NOT NULL"+
+			" FROM (VALUES "+f.conditions[0]+") g", f.args...)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range batch {
+			if shown[name] {
+				visible = append(visible, name)
+			}
+		}
+	}
+	return visible, nil
+}
+
+// HostsWithGroups returns HostNames, and the GroupMembers of those hosts.
+func (r Reader) HostsWithGroups(ctx context.Context, group string) (names map[int64]string, groups map[string][]int64, err error) {
+	if names, err = r.HostNames(ctx, group); err != nil {
+		return nil, nil, err
+	}
+	ids := slices.Collect(maps.Keys(names))
+	inventories, err := selectAll(ctx, r, scanValue[string], "SELECT DISTINCT inventory FROM inventory_owners")
+	if err != nil {
+		return nil, nil, err
+	}
+	if model.PermissionsFrom(ctx).SeesAll() || len(inventories) == 0 || len(inventories) > 1000 {
+		groups, err = r.GroupMembers(ctx, ids)
+		return names, groups, err
+	}
+
+	// A membership is visible if its host and its inventory are. Both have been read with the
+	// caller's permissions, and testing those again for each group of a host would take far longer.
+	var f filter
+	addIn(&f, "inventory || ''", inventories) // without its index, the rows are in the order of groups
+	f.add(atLeast("host", ids))
+	groups, err = r.groupMembers(model.Unrestricted(ctx), f)
+	for name, hosts := range groups {
+		if groups[name] = slices.DeleteFunc(hosts, func(host int64) bool { return names[host] == "" }); len(groups[name]) == 0 {
+			delete(groups, name)
+		}
+	}
+	return names, groups, err
 }
 
 // GroupMembers returns the sorted hosts of each group. It may leave out those that are not among
 // some hosts.
 func (r Reader) GroupMembers(ctx context.Context, among []int64) (map[string][]int64, error) {
-	groups, err := selectIDsBy[string](ctx, r, "SELECT name, "+joinedIDs("host")+" FROM host_groups WHERE "+atLeast("host", among)+" GROUP BY name")
+	var f filter
+	f.add(atLeast("host", among))
+	return r.groupMembers(ctx, f)
+}
+
+func (r Reader) groupMembers(ctx context.Context, f filter) (map[string][]int64, error) {
+	groups, err := selectIDsBy[string](ctx, r, "SELECT name, "+joinedIDs("host")+" FROM host_groups"+f.where()+" GROUP BY name", f.args...)
 	for name, hosts := range groups {
 		slices.Sort(hosts)
 		groups[name] = slices.Compact(hosts) // several inventories may have a host in the same group

@@ -132,8 +132,8 @@ func (c idsColumn) Scan(value any) error {
 }
 
 // selectIDsBy returns the rows of a query with a key and a column of joinedIDs.
-func selectIDsBy[K comparable](ctx context.Context, r Reader, query string) (map[K][]int64, error) {
-	return selectKeyed(ctx, r, func(rows *sql.Rows, key *K, ids *[]int64) error { return rows.Scan(key, idsColumn{ids}) }, query)
+func selectIDsBy[K comparable](ctx context.Context, r Reader, query string, args ...any) (map[K][]int64, error) {
+	return selectKeyed(ctx, r, func(rows *sql.Rows, key *K, ids *[]int64) error { return rows.Scan(key, idsColumn{ids}) }, query, args...)
 }
 
 // HostsLastSeen returns when each host last answered; the zero time means never. It leaves out
