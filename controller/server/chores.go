@@ -48,8 +48,8 @@ func (s *Server) chores() []chore {
 			return s.deleteOldRecords(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting the inputs of old runs", day, s.history.ForgetInputs},
-		{"deleting old requests", day, s.services.Requests.Forget},
-		{"deleting unused environments", day, s.services.Reconciler.PruneEnvironments},
+		{"deleting old requests", day, inTurn(s.services.Requests.Forget)},
+		{"deleting unused environments", day, inTurn(s.services.Reconciler.PruneEnvironments)},
 		{"deleting the statuses of unwatched jobs", time.Hour, s.services.Watch.ForgetWatches},
 		{"deleting unused updates", day, s.services.Updates.Forget},
 		{"deleting old submissions of forms", time.Hour, func(ctx context.Context, now time.Time) error {
