@@ -42,11 +42,11 @@ func (dq *Queue) link(ctx context.Context) error {
 }
 
 // supervise advances a running request. exited reports that its process is gone: the record says
-// so a little later, and the next run need not wait for that.
-func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, err error) {
-	p, err := dq.DB.RequestProgress(ctx, q.ID)
-	if p == nil || p.Run != q.Run { // another server has just linked it
-		return false, err
+// so a little later, and the next run need not wait for that. p was read after q, and is nil
+// if the request is no longer running.
+func (dq *Queue) supervise(ctx context.Context, q *model.Request, p *store.RequestRun) (exited bool, err error) {
+	if p == nil || p.Run != q.Run { // another server has just closed or linked it
+		return false, nil
 	}
 
 	own := dq.Cluster.Is(q.Server)

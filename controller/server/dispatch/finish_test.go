@@ -27,7 +27,9 @@ func TestRetryNeedsAnInterruptedProcess(t *testing.T) {
 		path := e.History.Records().Path(id)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600), e.History.Add(ana, id))
 		storetest.Exec(t, e.DB, "UPDATE requests SET run = $1", id)
-		_, err := e.Queue.supervise(ana, e.stateOf(t, q.ID))
+		progress, err := e.DB.ProgressOfRunning(ana)
+		must(t, err)
+		_, err = e.Queue.supervise(ana, e.stateOf(t, q.ID), progress[q.ID])
 		must(t, err)
 		e.Queue.awaitTasks()
 		if got := e.stateOf(t, q.ID); got.State.Open() || (got.Retry != 0) != retried || (got.Error == "") != retried {

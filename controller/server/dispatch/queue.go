@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"volant/controller/server/reconcile"
 	"volant/controller/server/requests"
 	"volant/controller/server/rollouts"
+	"volant/controller/server/store"
 )
 
 // Queue is safe for concurrent use.
@@ -68,6 +70,12 @@ func (dq *Queue) decide(ctx context.Context) (next time.Duration, failures error
 	if err != nil {
 		return 0, err
 	}
+	var progress map[int64]*store.RequestRun
+	if slices.ContainsFunc(open, func(q *model.Request) bool { return q.State == model.RequestRunning }) {
+		if progress, err = dq.DB.ProgressOfRunning(ctx); err != nil {
+			return 0, err
+		}
+	}
 
 	dq.Executor.Processes.Prune(open, func(p *executor.Process) bool { return p.Child == nil })
 	dq.Requests.Prune(open)
@@ -78,7 +86,7 @@ func (dq *Queue) decide(ctx context.Context) (next time.Duration, failures error
 	for _, q := range open {
 		var exited bool
 		err := core.ForRequest(q, func() (err error) {
-			exited, err = dq.advance(ctx, q)
+			exited, err = dq.advance(ctx, q, progress[q.ID])
 			return errors.Join(err, dq.advancePlan(ctx, q, open))
 		})
 		if core.StopsPass(ctx, err) {
@@ -115,13 +123,14 @@ func countsAsRunning(q *model.Request, exited bool) bool {
 	return holds.MayLockOut(q) || q.Options.PlanFor != 0
 }
 
-// advance does what is due for an open request, except to start or plan it. exited is as in supervise.
-func (dq *Queue) advance(ctx context.Context, q *model.Request) (exited bool, err error) {
+// advance does what is due for an open request, except to start or plan it. p and exited are as in
+// supervise.
+func (dq *Queue) advance(ctx context.Context, q *model.Request, p *store.RequestRun) (exited bool, err error) {
 	if q.Delegated {
 		return false, nil
 	}
 	if q.State == model.RequestRunning {
-		return dq.supervise(ctx, q)
+		return dq.supervise(ctx, q, p)
 	}
 
 	err = errors.Join(dq.cancelNeedlessRetry(ctx, q), dq.expire(ctx, q))

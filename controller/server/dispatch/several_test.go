@@ -67,7 +67,9 @@ func TestRetriesEndAfterThirdAttempt(t *testing.T) {
 		}
 		storetest.Exec(t, b.DB, "UPDATE requests SET lease = 0") // a lease that has expired
 		for e, seen := range map[*Services]*model.Request{a: a.stateOf(t, id), b: b.stateOf(t, id)} {
-			_, err := e.Queue.supervise(ana, seen)
+			progress, err := e.DB.ProgressOfRunning(ana)
+			must(t, err)
+			_, err = e.Queue.supervise(ana, seen, progress[id])
 			must(t, core.Ignore(err, store.ErrRequestChanged))
 			e.Queue.awaitTasks()
 		}

@@ -27,15 +27,29 @@ func (r Reader) UnlinkedRuns(ctx context.Context, after time.Time, slack time.Du
 		selectUnlinkedRuns, after.UnixMilli(), slack.Milliseconds())
 }
 
+const selectProgress = `SELECT id, run, coalesce((SELECT state FROM runs WHERE id = requests.run), ''), coalesce((SELECT unreachable FROM runs WHERE id = requests.run), 0),
+	coalesce((SELECT begun FROM runs WHERE id = requests.run), 0),
+	NOT EXISTS (SELECT 1 FROM servers s WHERE s.id = requests.server AND s.expired < requests.lease) FROM requests WHERE `
+
+func (r Reader) scanProgress(rows *sql.Rows, p *RequestRun) error {
+	err := rows.Scan(&p.Request, &p.Run, &p.RunState, &p.Unreachable, unixMillis{&p.RunStarted}, &p.Orphaned)
+	p.Orphaned = p.Orphaned && r.db.Shared()
+	return err
+}
+
 // RequestProgress returns the run of a request, or nil if there is no such request.
 func (r Reader) RequestProgress(ctx context.Context, id int64) (*RequestRun, error) {
-	return selectOne(ctx, r, func(rows *sql.Rows, p *RequestRun) error {
-		err := rows.Scan(&p.Request, &p.Run, &p.RunState, &p.Unreachable, unixMillis{&p.RunStarted}, &p.Orphaned)
-		p.Orphaned = p.Orphaned && r.db.Shared()
+	return selectOne(ctx, r, r.scanProgress, selectProgress+"id = $1", id)
+}
+
+// ProgressOfRunning is RequestProgress for all running requests, by ID.
+func (r Reader) ProgressOfRunning(ctx context.Context) (map[int64]*RequestRun, error) {
+	return selectKeyed(ctx, r, func(rows *sql.Rows, id *int64, p **RequestRun) error {
+		*p = &RequestRun{}
+		err := r.scanProgress(rows, *p)
+		*id = (*p).Request
 		return err
-	}, `SELECT id, run, coalesce((SELECT state FROM runs WHERE id = requests.run), ''), coalesce((SELECT unreachable FROM runs WHERE id = requests.run), 0),
-		coalesce((SELECT begun FROM runs WHERE id = requests.run), 0),
-		NOT EXISTS (SELECT 1 FROM servers s WHERE s.id = requests.server AND s.expired < requests.lease) FROM requests WHERE id = $1`, id)
+	}, selectProgress+requestIsOpen+" AND state = 'running'")
 }
 
 // JobHostCount returns the number of hosts that runs of PROJECT/JOB have had.
