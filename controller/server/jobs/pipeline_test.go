@@ -116,6 +116,7 @@ adhoc:
 		rollout("waves: 100%") + ", concurrent: true":    "concurrent cannot be combined",
 		rollout("waves: 100%") + ", plan: false":         "needs a plan",
 		"playbook: p.yml, rollout: true":                 "must be a mapping with waves",
+		"playbook: p.yml, slice_size: 2.5":               "must be a whole number",
 		"playbook: p.yml, slice_size: -1":                "must be from 1 to 100000",
 		"playbook: p.yml, slice_size: 5, slices: 2":      "cannot be combined with slices",
 		rollout("waves: 100%") + ", slice_size: 5":       "cannot be combined with rollout",

@@ -215,7 +215,7 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 }
 
 // kinds describes the type of value that a key takes.
-var kinds = map[reflect.Kind]string{reflect.String: "a string", reflect.Bool: "true or false", reflect.Int: "a number", reflect.Float64: "a number", reflect.Interface: "a value"}
+var kinds = map[reflect.Kind]string{reflect.String: "a string", reflect.Bool: "true or false", reflect.Int: "a whole number", reflect.Float64: "a number", reflect.Interface: "a value"}
 
 // keys gives each key of a mapping once.
 func (f *File) keys(n *yaml.Node, name string, do func(key, v *yaml.Node, full string)) {
