@@ -178,3 +178,33 @@ func TestSliceStoresOnlyItsOwnVariables(t *testing.T) {
 		t.Errorf("expected the digests of web1 and web2, got %s", stored)
 	}
 }
+
+func TestRemovedHostLeavesJobWhicheverServerHadItsLastRun(t *testing.T) {
+	f := newFixture(t)
+	// on writes a run of a server, and returns it as a slice.
+	on := func(server, limit string, hosts ...string) model.Stage {
+		q := &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: "site"}, State: model.RequestFinished, Requested: f.next}
+		if err := f.db.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }); err != nil {
+			t.Fatal(err)
+		}
+		id := f.run(sample.Run{
+			Job: slicedJob, Request: q.ID, Inventory: "/var/lib/" + server + "/enrolled.yml", Limit: limit, Hosts: hosts,
+			Tasks: []sample.Task{{Name: "Configure", On: func(string) sample.Outcome { return changed }}},
+		})
+		storetest.Exec(t, f.db, "UPDATE requests SET run = $1 WHERE id = $2", id, q.ID)
+		return model.Stage{Attempts: []model.Attempt{{Request: q.ID}}}
+	}
+
+	on("a", "", "web1", "web2", "web3")
+	p := &model.Pipeline{Stages: []model.Stage{on("b", "web1", "web1"), on("c", "web2", "web2")}}
+	f.expectStatus("before the slices have ended", slicedJob, "web3", model.HostInSync)
+	if err := f.db.Update(t.Context(), func(tx *store.Tx) error { return tx.SaveCompleteSlices(t.Context(), p) }); err != nil {
+		t.Fatal(err)
+	}
+	f.expectStatus("after the slices", slicedJob, "web1", model.HostInSync)
+	f.expectStatus("after the slices", slicedJob, "web2", model.HostInSync)
+	f.expectStatus("after the slices", slicedJob, "web3", "")
+
+	on("a", "", "web1")
+	f.expectStatus("after a run without slices", slicedJob, "web2", "")
+}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,8 +75,31 @@ func (tx *Tx) saveJobRun(ctx context.Context, r *IndexedRun) (int64, error) {
 // SaveCompleteRun records that a run covered all of a job's hosts in an inventory. Hosts that
 // it did not have are no longer part of the job.
 func (tx *Tx) SaveCompleteRun(ctx context.Context, job int64, inventory string, started time.Time) error {
-	return tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3) ON CONFLICT (job, inventory)
-		DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, job, inventory, started.UnixMilli())
+	names := []string{inventory}
+	if enrolledPath.MatchString(inventory) { // a removed host would stay if another server had its last run
+		used, err := selectAll(ctx, tx.Reader, scanValue[string], "SELECT DISTINCT inventory FROM host_jobs WHERE job = $1 AND inventory <> $2", job, inventory)
+		if err != nil {
+			return err
+		}
+		names = append(names, slices.DeleteFunc(used, func(other string) bool { return !sameInventory(inventory, other) })...)
+	}
+
+	slices.Sort(names) // two servers lock the rows in the same order
+	for _, name := range names {
+		err := tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3) ON CONFLICT (job, inventory)
+			DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, job, name, started.UnixMilli())
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sameInventory reports whether two runs had the same inventory. Each server has the file behind
+// volant.enrolled in its own data directory.
+func sameInventory(a, b string) bool {
+	const anywhere = "${1}/enrolled.yml"
+	return enrolledPath.ReplaceAllString(a, anywhere) == enrolledPath.ReplaceAllString(b, anywhere)
 }
 
 // AddJobTasks makes task names searchable. It does nothing if the job's last list had this digest.

@@ -2,9 +2,11 @@ package store
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -35,6 +37,19 @@ func (r Reader) OpenParts(ctx context.Context, request int64) (map[int64]bool, e
 		open[id] = true
 	}
 	return open, err
+}
+
+// PartServer is the server that has started a request.
+type PartServer struct {
+	ID   string
+	Name string // its ID if the server is no longer known
+}
+
+// ServersOfParts returns the servers of the started requests that are part of a request, by ID.
+func (r Reader) ServersOfParts(ctx context.Context, request int64) (map[int64]PartServer, error) {
+	return selectKeyed(ctx, r, func(rows *sql.Rows, id *int64, s *PartServer) error { return rows.Scan(id, &s.ID, &s.Name) },
+		`SELECT q.id, q.server, coalesce(s.name, q.server) FROM requests q LEFT JOIN servers s ON s.id = q.server
+		WHERE q.part_of = $1 AND q.part_of > 0 AND q.begun > 0`, request)
 }
 
 // SlicedUnderEarlierLease returns the IDs of the unfinished pipelines of which a server has started
@@ -79,9 +94,25 @@ func (tx *Tx) SaveCompleteSlices(ctx context.Context, p *model.Pipeline) error {
 	ids := requestsOf(p, func(a []model.Attempt) model.Attempt {
 		return a[max(0, slices.IndexFunc(a, func(attempt model.Attempt) bool { return !attempt.Replaced }))]
 	})
-	return tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) SELECT job, inventory, min(begun) FROM runs
-		WHERE job IS NOT NULL AND id IN (SELECT run FROM requests WHERE id IN `+ids+`) GROUP BY job, inventory HAVING count(*) = $1
-		ON CONFLICT (job, inventory) DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, len(p.Stages))
+	type sliceRun struct {
+		job       int64
+		inventory string
+		started   time.Time
+	}
+	runs, err := selectAll(ctx, tx.Reader, func(rows *sql.Rows, r *sliceRun) error {
+		return rows.Scan(&r.job, &r.inventory, unixMillis{&r.started})
+	},
+		"SELECT job, inventory, begun FROM runs WHERE job IS NOT NULL AND id IN (SELECT run FROM requests WHERE id IN "+ids+") ORDER BY begun")
+	if err != nil || len(runs) == 0 || len(runs) != len(p.Stages) {
+		return err
+	}
+
+	first := runs[0]
+	differs := func(r sliceRun) bool { return r.job != first.job || !sameInventory(r.inventory, first.inventory) }
+	if slices.ContainsFunc(runs, differs) {
+		return nil
+	}
+	return tx.SaveCompleteRun(ctx, first.job, first.inventory, first.started)
 }
 
 // SetPipelineSuccess makes a pipeline count for JobProgress.LastSuccess.
