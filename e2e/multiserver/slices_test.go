@@ -124,8 +124,14 @@ func (n *Node) startAgents(address string) *gate {
 type slicedResult struct {
 	Status, Message string
 	Actions         []string
-	ResumeHosts     []string       `json:"resume_hosts"`
-	Counts          map[string]int `json:"host_counts"`
+	Refusal         string `json:"resume_refusal"`
+	Stages          []struct {
+		Attempts []struct {
+			Server string `json:"server_name"`
+		}
+	}
+	ResumeHosts []string       `json:"resume_hosts"`
+	Counts      map[string]int `json:"host_counts"`
 }
 
 func (j *slicedJob) result() (r slicedResult) {
@@ -151,8 +157,11 @@ func (j *slicedJob) ends(status string) slicedResult {
 func (j *slicedJob) awaitsLostServer() {
 	j.t.Helper()
 	r := j.ends("failed")
-	if !slices.Equal(r.ResumeHosts, j.heldHosts) || !strings.Contains(r.Message, "A resume is needed for 4 hosts") {
+	if !slices.Equal(r.ResumeHosts, j.heldHosts) || !strings.Contains(r.Message, "The job has not succeeded on 4 hosts") {
 		j.t.Errorf("expected a resume to be needed for %q, got %+v", j.heldHosts, r)
+	}
+	if !strings.Contains(r.Refusal, "Resume is available once") || r.Stages[0].Attempts[0].Server == "" {
+		j.t.Errorf("expected what Resume waits for, and the servers of the slices, got %+v", r)
 	}
 	if err := j.resume(); err == nil || !strings.Contains(err.Error(), "may still be changing hosts") {
 		j.t.Fatalf("expected the resume to be refused, got %v", err)
@@ -274,6 +283,9 @@ func TestKilledSliceIsResumed(t *testing.T) {
 			j.awaitsLostServer()
 			release(j)
 			testwait.Until(t, "the resume to be offered", func() bool { return slices.Contains(j.result().Actions, "resume") })
+			if r := j.result(); r.Refusal != "" || strings.Contains(r.Message, "Resume is available once") {
+				t.Errorf("expected that Resume waits for nothing, got %+v", r)
+			}
 			if requests := j.stageRequests(j.id, "%"); len(requests) != 4 {
 				t.Errorf("expected no slice to be repeated by itself, got %+v", requests)
 			}

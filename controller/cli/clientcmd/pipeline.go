@@ -123,11 +123,14 @@ func (r *remote) showPipeline(ctx context.Context, id int64) error {
 			lines = append(lines, "  On "+record.Cell(hostrange.Join(s.Hosts)))
 		}
 		for _, a := range s.Attempts {
+			line := fmt.Sprint("  Request ", a.Request)
 			if a.Run != "" {
-				lines = append(lines, "  Run "+record.Cell(a.Run))
-			} else {
-				lines = append(lines, fmt.Sprint("  Request ", a.Request))
+				line = "  Run " + record.Cell(a.Run)
 			}
+			if a.Server != "" {
+				line += " on the server " + record.Cell(a.Server)
+			}
+			lines = append(lines, line)
 		}
 	}
 	if hosts := p.HostSummary(); hosts != "" {

@@ -51,6 +51,10 @@ type PipelineDetail struct {
 
 	ResumeHosts List[string] `json:"resume_hosts,omitempty" doc:"Of slices that have failed: the hosts on which resume would run the job"`
 
+	ResumeRefusal string `json:"resume_refusal,omitempty" doc:"Why slices that have failed cannot be resumed now"`
+
+	IncompleteChanged int `json:"incomplete_changed,omitempty" doc:"The number of hosts that host_counts has both as incomplete and as changed"`
+
 	Drained List[string] `json:"drained_hosts,omitempty" doc:"The hosts that its runs have left drained, and that still are"`
 
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
@@ -71,7 +75,7 @@ type PipelineStage struct {
 	Message    string                 `json:"message,omitempty"`
 	Job        string                 `json:"job,omitempty"`
 	Hosts      List[string]           `json:"hosts" doc:"Of a wave, a slice or their undo"`
-	Server     string                 `json:"server_id,omitempty" doc:"The server that the agents of a slice were connected to"`
+	Server     string                 `json:"server_id,omitempty" doc:"The server of the latest attempt of a slice. Until that starts, the one that its agents were connected to"`
 	Departed   List[string]           `json:"departed_hosts,omitempty" doc:"Those of hosts that have left since they got the revision"`
 	Release    int64                  `json:"release,omitempty" doc:"The request whose revision a rollback applies"`
 	Attempts   List[StageAttempt]     `json:"attempts" doc:"Resuming a failed stage adds one"`
@@ -93,6 +97,9 @@ type StageAttempt struct {
 	Request int64        `json:"request_id" doc:"If the stage's job is a pipeline, also the ID of that"`
 	Run     string       `json:"run_id,omitempty"`
 	Failed  List[string] `json:"failed_hosts" doc:"Including unreachable ones"`
+
+	Server     string `json:"server_id,omitempty" doc:"Of a slice, if servers share the database: the server that has started it"`
+	ServerName string `json:"server_name,omitempty"`
 
 	Replaced     bool   `json:"replaced,omitempty" doc:"The check was interrupted and repeated, so none of its results count"`
 	AwaitsServer string `json:"awaits_server_id,omitempty" doc:"The server that was lost during the run, and has yet to confirm how it ended"`
@@ -212,7 +219,9 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
 	out.Hosts.Changed = results.Changed
 	out.Drained = results.Drained
-	out.ResumeHosts = pipeline.ResumeHosts(p)
+	out.IncompleteChanged = results.Changed - results.Counts.Changed
+	out.ResumeHosts = results.ToResume
+	out.ResumeRefusal = results.ResumeRefusal
 	out.LeftAlone = pipeline.StoppedHosts(results.Stops)
 	out.NextCommands = pipeline.NextCommands(p, results.Stops)
 	if u := p.Undo; u != nil && !u.Rollback {
@@ -238,11 +247,16 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 			}
 			return g
 		})
+		server := s.Server
+		if n := len(s.Attempts); n > 0 {
+			server = cmp.Or(results.Servers[s.Attempts[n-1].Request].ID, server)
+		}
 		out.Stages = append(out.Stages, PipelineStage{
 			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.ShownState(), Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
-			Server: s.Server, Departed: s.Departed, Release: s.Release, Health: s.Health, Skipped: s.Skipped,
+			Server: server, Departed: s.Departed, Release: s.Release, Health: s.Health, Skipped: s.Skipped,
 			Attempts: each(s.Attempts, func(a model.Attempt) StageAttempt {
-				return StageAttempt{a.Request, a.Run, a.Failed, a.Replaced, a.AwaitsServer}
+				ranOn := results.Servers[a.Request]
+				return StageAttempt{a.Request, a.Run, a.Failed, ranOn.ID, ranOn.Name, a.Replaced, a.AwaitsServer}
 			}),
 			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished, Results: s.Results,
 		})

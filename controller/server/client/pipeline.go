@@ -38,6 +38,9 @@ type Pipeline struct {
 	UndoWarnings []string `json:"undo_warnings"`
 	Drained      []string `json:"drained_hosts"`
 
+	ResumeRefusal     string `json:"resume_refusal"`
+	IncompleteChanged int    `json:"incomplete_changed"` // Hosts has them as both
+
 	Undo         *PipelineUndo `json:"undo"` // while one awaits approval or runs
 	LeftAlone    []string      `json:"left_alone_hosts"`
 	NextCommands []string      `json:"next_commands"`
@@ -94,6 +97,7 @@ type Stage struct {
 		Request int64    `json:"request_id"`
 		Run     string   `json:"run_id"`
 		Failed  []string `json:"failed_hosts"`
+		Server  string   `json:"server_name"`
 	} `json:"attempts"`
 	Health []Result `json:"health"`
 	Gates  []Result `json:"gates"`
@@ -119,6 +123,9 @@ func (p *Pipeline) ShownStatus() string {
 // Summary describes the state of the pipeline in one line, which is safe for a terminal.
 func (p *Pipeline) Summary() string {
 	state := stateAndMessage(p.ShownStatus(), p.Message)
+	if p.ResumeRefusal != "" {
+		state += " " + p.ResumeRefusal
+	}
 	if p.Check {
 		state += " This is a check run."
 	}
@@ -140,7 +147,7 @@ func (s *Stage) Summary() string {
 	if isResumed := status == string(model.StageNotStarted) && len(s.Attempts) > 0; isResumed {
 		status = "not yet repeated"
 	}
-	if n := len(s.Attempts); status == string(model.StageSucceeded) && n > 0 && len(s.Attempts[n-1].Failed) > 0 {
+	if n := len(s.Attempts); status == string(model.StageSucceeded) && n > 0 && len(model.Without(s.Attempts[n-1].Failed, s.Departed)) > 0 {
 		status = "failures tolerated"
 	}
 	text = record.Cell(text + ": " + stateAndMessage(status, s.Message))
@@ -159,6 +166,7 @@ func (s *Stage) Summary() string {
 // HostSummary describes the combined results of the stages, or returns "" if there are none.
 func (p *Pipeline) HostSummary() string {
 	c := p.Hosts
+	c.Changed -= p.IncompleteChanged
 	if c.Hosts() == 0 {
 		return ""
 	}

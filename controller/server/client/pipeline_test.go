@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 )
 
@@ -37,5 +38,19 @@ func TestWaveWithFailedHostsIsNotCalledSucceeded(t *testing.T) {
 		if got := s.Summary(); got != want {
 			t.Errorf("%s: expected %q, got %q", attempts, want, got)
 		}
+	}
+}
+
+func TestSummariesOfLostSlices(t *testing.T) {
+	var p Pipeline
+	const text = `{"host_counts": {"changed": 4, "incomplete": 3}, "incomplete_changed": 3, "resume_refusal": "Not now."}`
+	if err := json.Unmarshal([]byte(text), &p); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := p.HostSummary(), "Hosts: 0 ok, 1 changed, 0 failed, 0 unreachable, 3 incomplete."; got != want {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+	if got := p.Summary(); !strings.HasSuffix(got, " Not now.") {
+		t.Errorf("expected the refusal, got %q", got)
 	}
 }

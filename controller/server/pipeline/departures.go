@@ -8,7 +8,8 @@ import (
 )
 
 // Departures has the sorted hosts that have departed, by the position of their stage. An entry
-// replaces what was known of its stage, so a host that it lacks is present.
+// replaces what was known of its stage, so a host that it lacks is present. That of a slice adds to
+// it, since later attempts no longer have the hosts that departed earlier.
 type Departures map[int][]string
 
 // Departed returns the sorted hosts that have departed from any stage.
@@ -35,7 +36,8 @@ func WithDepartures(p *model.Pipeline, d Departures) *model.Pipeline {
 }
 
 // noteDepartures stores departures. A failure that was observed on a host stays, whether or not the
-// host does. Hosts that are back are judged by the next gates.
+// host does. Hosts that are back are judged by the next gates. A slice has no gates and no Skip, so
+// it gives up failed hosts too: otherwise no resume could ever finish it.
 func (m *machine) noteDepartures(d Departures) {
 	if len(d) == 0 {
 		return
@@ -47,6 +49,10 @@ func (m *machine) noteDepartures(d Departures) {
 
 	for i, hosts := range d {
 		s := &m.Stages[i]
+		if s.Kind == model.StageSlice {
+			s.Departed = union(s.Departed, hosts)
+			continue
+		}
 		before := s.Departed
 		s.Departed = union(model.Without(within(Reached(&m.Pipeline, *s), hosts), union(failedTasks(s.Attempts), failedGate)))
 		if s.Kind == model.StageWave {

@@ -111,7 +111,8 @@ func (m *machine) slicesFailure() (text string) {
 		text = strings.TrimSpace(m.Stages[i].Name + " failed. " + m.Stages[i].Message)
 	}
 	hosts := unfinishedHosts(&m.Pipeline)
-	return strings.TrimSpace(text + " A resume is needed for " + plural.Count(len(hosts), "host") + ": " + model.HostList(hosts) + ".")
+	// The text is stored, so it gives no advice: a later run of the job can rule out a resume.
+	return strings.TrimSpace(text + " The job has not succeeded on " + plural.Count(len(hosts), "host") + ": " + model.HostList(hosts) + ".")
 }
 
 // CountingAttempts returns, for each host of a slice that a run has had, the position of the attempt
@@ -124,6 +125,9 @@ func CountingAttempts(s model.Stage) map[string]int {
 		}
 		before := s
 		before.Attempts = s.Attempts[:i]
+		if len(counting) == 0 { // hosts depart only before a repetition
+			before.Departed = nil
+		}
 		for _, host := range Hosts(before) {
 			counting[host] = i
 		}

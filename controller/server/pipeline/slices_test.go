@@ -72,7 +72,7 @@ func TestLostSliceIsNotRepeatedByItself(t *testing.T) {
 	s.on(lostSlice, Ended{Stage: 1, Outcome: HostsFailed, Failed: []string{"d"}})
 	s.starts("")
 	s.is(model.PipelineFailed, "a b d")
-	if want := "one failed. Lost. A resume is needed for 3 hosts: "; !strings.HasPrefix(s.Message, want) || AwaitedServer(s.Stages[0]) != "A" {
+	if want := "one failed. Lost. The job has not succeeded on 3 hosts: "; !strings.HasPrefix(s.Message, want) || AwaitedServer(s.Stages[0]) != "A" {
 		t.Errorf("expected %q and a wait for A, got %+v", want, s.Pipeline)
 	}
 }

@@ -205,7 +205,7 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 	case reopens && len(q.Options.SecretAnswers) > 0:
 		return model.Conflict("The values of secret prompts are deleted when a pipeline ends. Request the job again.")
 	case reopens:
-		return ro.refuseUnconfirmed(ctx, p)
+		return ro.refuseResume(ctx, p)
 	}
 	return nil
 }

@@ -198,6 +198,17 @@ func (ro *Service) findDepartures(ctx context.Context, q *model.Request, p *mode
 	return d, pr, err
 }
 
+// departuresFromSlice returns the unfinished hosts of a slice that have left the inventory.
+func (ro *Service) departuresFromSlice(ctx context.Context, q *model.Request, p *model.Pipeline, stage int) (pipeline.Departures, error) {
+	hosts := pipeline.Hosts(p.Stages[stage])
+	pr, err := ro.presenceAmong(ctx, q, hosts)
+	if err != nil {
+		return nil, err
+	}
+	gone := slices.DeleteFunc(hosts, func(host string) bool { return !pr.gone(host) })
+	return pipeline.Departures{stage: sortedSet(gone)}, nil
+}
+
 // findLateDepartures is findDepartures after hosts were lost that the listing earlier still had.
 func (ro *Service) findLateDepartures(ctx context.Context, q *model.Request, p *model.Pipeline, stage int, earlier *presence) (pipeline.Departures, error) {
 	if earlier.dynamic && !wait.Sleep(ctx, departureGrace) {

@@ -72,7 +72,9 @@ func (ro *Service) addLostServer(ctx context.Context, ended *pipeline.Ended, p *
 		return err
 	}
 	ended.AwaitsServer = q.Server
-	ended.Message = strings.TrimSpace(ended.Message + " " + unconfirmedText(cmp.Or(cluster.ByID(servers, q.Server).Name, q.Server)))
+	// The message outlasts an eviction, so refuseUnconfirmed says what Resume waits for.
+	name := cmp.Or(cluster.ByID(servers, q.Server).Name, q.Server)
+	ended.Message = strings.TrimSpace(fmt.Sprintf("%s The server %s has not confirmed how the run ended.", ended.Message, name))
 	return nil
 }
 

@@ -23,6 +23,13 @@ type PipelineResults struct {
 	// Stops have the hosts that its undo has left alone for a cause, and that no run has changed
 	// since.
 	Stops []pipeline.Stop
+	// ToResume is pipeline.ResumeHosts, unless a later run has ruled out a resume.
+	ToResume []string
+	// ResumeRefusal says why the slices of a failed pipeline cannot be resumed now, or is "".
+	ResumeRefusal string
+	// Servers has the server of each slice that has started, by request. It is empty unless
+	// servers share the database.
+	Servers map[int64]store.PartServer
 }
 
 // PipelineResults returns the results of the stages that have ended.
@@ -46,12 +53,22 @@ func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *P
 	if r.Stops, err = ro.presentStops(ctx, p); err != nil {
 		return nil, err
 	}
+	if err := ro.addResume(ctx, r, p); err != nil {
+		return nil, err
+	}
+	if p.Kind == model.PipelineSlices && ro.DB.Shared() {
+		if r.Servers, err = ro.DB.ServersOfParts(ctx, p.ID); err != nil {
+			return nil, err
+		}
+	}
 
 	for _, s := range p.Stages {
 		if s.Kind != model.StageWave && s.Kind != model.StageSlice {
 			continue
 		}
+		before := r.Counts
 		r.count(s)
+		r.countUnrecorded(s, before)
 		if err := r.countEarlierChanges(ctx, ro.DB.Reader, s); err != nil {
 			return nil, err
 		}
@@ -92,7 +109,11 @@ func (ro *Service) presentStops(ctx context.Context, p *model.Pipeline) (present
 
 // count adds the hosts of a stage. A later attempt replaces the results of the hosts that it repeats.
 func (r *PipelineResults) count(s model.Stage) {
-	last := true
+	// A slice whose failed hosts have all departed succeeds without another attempt.
+	n := len(s.Attempts)
+	failuresDeparted := s.Kind == model.StageSlice && s.State == model.StageSucceeded && n > 0 && len(s.Attempts[n-1].Failed) > 0
+
+	last := !failuresDeparted
 	for _, a := range slices.Backward(s.Attempts) {
 		run := r.Runs[a.Run]
 		if run == nil || a.Replaced {
@@ -111,6 +132,18 @@ func (r *PipelineResults) count(s model.Stage) {
 		}
 		last = false
 	}
+}
+
+// countUnrecorded counts as incomplete the hosts that the run of a slice has no result for because
+// it ended early, as SliceResults does. before is Counts without the slice.
+func (r *PipelineResults) countUnrecorded(s model.Stage, before model.SummaryCounts) {
+	if s.State != model.StageFailed || len(s.Attempts) == 0 || !s.Attempts[len(s.Attempts)-1].EndedEarly {
+		return
+	}
+	counted := r.Counts.Hosts() - before.Hosts()
+	succeeded := r.Counts.OK + r.Counts.Changed - before.OK - before.Changed
+	unfinished := len(pipeline.Hosts(s)) - (counted - succeeded)
+	r.Counts.Incomplete += max(0, min(unfinished, len(s.Hosts)-counted))
 }
 
 // countEarlierChanges counts a host as changed if only its failed attempt had changes.

@@ -20,11 +20,15 @@ import (
 // StartStage adds the request of the stage that is due.
 func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Pipeline, error) {
 	var departed pipeline.Departures
-	if s := p.Stages[i]; s.OfUndo || (s.Kind == model.StageWave && len(s.Attempts) > 0) {
-		var err error
-		if departed, _, err = ro.findDepartures(ctx, q, p, i); err != nil {
-			return nil, err
-		}
+	var err error
+	switch s := p.Stages[i]; {
+	case s.OfUndo, s.Kind == model.StageWave && len(s.Attempts) > 0:
+		departed, _, err = ro.findDepartures(ctx, q, p, i)
+	case s.Kind == model.StageSlice && len(s.Attempts) > 0:
+		departed, err = ro.departuresFromSlice(ctx, q, p, i)
+	}
+	if err != nil {
+		return nil, err
 	}
 	current := pipeline.WithDepartures(p, departed)
 	if s := current.Stages[i]; len(s.Departed) > 0 && len(pipeline.Hosts(s)) == 0 {

@@ -25,7 +25,6 @@ type pipelinePage struct {
 	Request  *model.Request
 	Plan     string // its summary, if that can be read
 	Hosts    pipeline.HostProgress
-	ToResume []string // see pipeline.ResumeHosts
 	Bar      template.HTML
 	Actions  workActions
 	Buttons  []pipelineButton // the other actions
@@ -68,6 +67,7 @@ type stageRow struct {
 	*model.Stage
 	Number int
 	Run    *model.Run // the latest; nil if there is none in the index
+	RanOn  string     // the name of the server of the latest attempt of a slice, or ""
 	URL    string     // selects the stage
 }
 
@@ -140,7 +140,6 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	}
 	page.ReleaseNote = p.noteOnRelease(ctx, q)
 	page.Hosts = hostProgress(page.Pipeline)
-	page.ToResume = pipeline.ResumeHosts(page.Pipeline)
 	page.Bar = bar(progressShares(page.Hosts)...)
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= page.Hosts.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts, q.Options.Check)
@@ -173,6 +172,9 @@ func (page *pipelinePage) addStages(zone *time.Location) {
 	l, rows := page.List, make([]stageRow, len(page.Stages))
 	for i := range page.Stages {
 		rows[i] = stageRow{Stage: &page.Stages[i], Number: i + 1, Run: page.Runs[page.Stages[i].LastRun()]}
+		if attempts := page.Stages[i].Attempts; len(attempts) > 0 {
+			rows[i].RanOn = page.Servers[attempts[len(attempts)-1].Request].Name
+		}
 	}
 	l.Size = shownStages
 	page.Rows = pageOf(l, rows, func(s stageRow) string { return s.Name + " " + strings.Join(s.Hosts, " ") })
@@ -216,6 +218,12 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 			page.Confirm = &b
 		}
 	}
+}
+
+// ShowsCounts reports whether the page has the results of slices. They divide the hosts that have
+// not succeeded into failed, unreachable and incomplete ones, so no other line calls those failed.
+func (page *pipelinePage) ShowsCounts() bool {
+	return page.Kind == model.PipelineSlices && page.Counts.Hosts() > 0
 }
 
 // StageNumber returns the stage that the pipeline is at.
