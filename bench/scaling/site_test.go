@@ -219,7 +219,8 @@ func (s *site) simulate() {
 	must(s.t, err)
 	s.write(s.agentsDir, "call.json", string(text))
 
-	cmd := exec.Command(program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory", "--dials="+strconv.Itoa(*dials),
+	// Real agents have their own processors, so they do not wait for those of the servers.
+	cmd := exec.Command("nice", "-n", "-5", program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory", "--dials="+strconv.Itoa(*dials),
 		"--agents", strconv.Itoa(s.hosts), "--dir", s.agentsDir, "--call", filepath.Join(s.agentsDir, "call.json"))
 	// The simulator has several processes. With a thread for each core, they would starve the servers.
 	cmd.Env = append(harness.ServerEnviron(s.t.TempDir()), "GOMAXPROCS=1")

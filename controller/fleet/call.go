@@ -138,9 +138,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 		return nil, err
 	}
 	c.udp = addr
-	if time.Since(start) > slowHandshake {
-		d.f.overload.note()
-	}
+	d.f.overload.handshakeEnded(start)
 	d.f.cfg.Metrics.RoundTrip(conn.RTT())
 	return c, nil
 }

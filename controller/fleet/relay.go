@@ -127,7 +127,8 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 	if !streams {
 		return f.tunnel(ctx, rw, agent, "")
 	}
-	defer f.countConnect("relay", time.Now(), &err)
+	start := time.Now()
+	defer f.countConnect("relay", start, &err)
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout+time.Duration(len(f.dials))*extraPerHandshake)
 	defer cancel()
 	link, err := f.id.DialStream(ctx, rw, agent)
@@ -139,8 +140,10 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 	}
 	if c, err = f.handshake(ctx, link, "", nil); err != nil {
 		_ = link.Close(session.CodeProtocol, err.Error())
+		return nil, err
 	}
-	return c, err
+	f.overload.handshakeEnded(start)
+	return c, nil
 }
 
 // socket is the run's connection to a local socket.
