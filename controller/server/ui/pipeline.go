@@ -140,7 +140,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	}
 	page.ReleaseNote = p.noteOnRelease(ctx, q)
 	page.Hosts = hostProgress(page.Pipeline)
-	page.Bar = bar(progressShares(page.Hosts)...)
+	page.Bar = bar(progressShares(page.Kind, page.Hosts)...)
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= page.Hosts.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts, q.Options.Check)
 	}

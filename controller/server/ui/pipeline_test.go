@@ -156,3 +156,17 @@ func TestFleetAndJobsShowTheSameStatus(t *testing.T) {
 		}
 	}
 }
+
+func TestHostsOfLostSliceAreIncompleteAndNotFailed(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	run := s.add(sample.Run{Begun: time.Now().Add(-time.Hour), Job: "infra/site", Hosts: []string{"a"}, Tasks: failOn("")})
+	lost := []string{"b", "c", "d"}
+	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineSlices, State: model.PipelineFailed, Stages: []model.Stage{
+		{Kind: model.StageSlice, State: model.StageSucceeded, Hosts: []string{"a"}, Attempts: []model.Attempt{{Run: run}}},
+		{Kind: model.StageSlice, State: model.StageFailed, Hosts: lost, Attempts: []model.Attempt{{Failed: lost, EndedEarly: true}}},
+	}})
+	s.expect("/pipelines/1", "1 of 4 hosts succeeded", ">3 incomplete<", "Hosts to resume")
+	if page := s.get("/pipelines/1", http.StatusOK); strings.Contains(page, "3 failed") {
+		t.Errorf("expected no failed hosts:\n%s", page)
+	}
+}

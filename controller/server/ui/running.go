@@ -69,7 +69,9 @@ func (a activity) Stage() *model.Stage {
 }
 
 // Bar draws the hosts of the pipeline.
-func (a activity) Bar() template.HTML { return bar(progressShares(hostProgress(a.Pipeline))...) }
+func (a activity) Bar() template.HTML {
+	return bar(progressShares(a.Pipeline.Kind, hostProgress(a.Pipeline))...)
+}
 
 // activities returns some pipelines, followed by the runs in progress that are not part of them.
 func (p *fleetPages) activities(ctx context.Context, pipelines []*model.Pipeline) (list []activity) {

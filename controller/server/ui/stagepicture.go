@@ -38,11 +38,15 @@ func hostProgress(p *model.Pipeline) pipeline.HostProgress {
 	return pipeline.ProgressOf(p)
 }
 
-func progressShares(n pipeline.HostProgress) []share {
+func progressShares(kind model.PipelineKind, n pipeline.HostProgress) []share {
+	failed := "failed"
+	if kind == model.PipelineSlices { // their results may call the same hosts incomplete or unreachable
+		failed = "not succeeded"
+	}
 	return []share{
 		{"ok", "succeeded", n.Succeeded},
 		{"waits", "in progress", n.Running},
-		{"failed", "failed", n.OnlyFailed()},
+		{"failed", failed, n.OnlyFailed()},
 		{"failed", "left alone", n.LeftAlone},
 		{"changed", "partly undone", n.PartlyUndone},
 		{"changed", "undone", n.Undone},
@@ -92,7 +96,7 @@ func (page *pipelinePage) card(index int, hosts pipeline.HostProgress) stageCard
 		card.Label = substatusLabels[model.PipelineNotUndone]
 	}
 
-	shares, total := progressShares(hosts), hosts.Total
+	shares, total := progressShares(page.Kind, hosts), hosts.Total
 	if run := page.Runs[card.LastRun()]; run != nil && page.Kind == model.PipelineSteps {
 		shares, total = runShares(run.Summary(), run.Check), run.Summary().Hosts()
 	}
