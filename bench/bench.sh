@@ -11,7 +11,8 @@
 #   selinux    the four public roles on two virtual machines, with and without SELinux (root; RUNS=n)
 #   profiles   converged runs on the lab profiles beside ansible-core (root; RUNS=n ONLY=names)
 #   links      connects, memory per link and reconnects with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
-#   sizing     memory and CPU of the controller and the pool with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
+#   sizing     memory and CPU of the controller and the pool with 30,000 simulated hosts
+#              (HOSTS="1000 10000" for other numbers)
 #   fleet      the controller's cost of converged checks on simulated hosts with recorded results (root; HOSTS="1000 10000" FORMS=names BEFORE=path/volant)
 #   growth     the cost per host of everyday patterns (root; HOSTS="400 4000" FORMS=names)
 #   changes    the cost per host of plans, diffs and undo previews (root; HOSTS="20 200")
@@ -19,14 +20,17 @@
 #   history    searches of records, their size, and large undos (root; ONLY=parts VOLANT_BIN=dir)
 #   plan       a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
 #   pages      pages of the server with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
-#   hosts      Fleet, Hosts and volant status with 100,000 hosts, on SQLite and PostgreSQL (HOSTS=n; DATA=dir keeps the filled database; ONLY=SQLite)
+#   hosts      Fleet, Hosts and volant status with 100,000 hosts, on SQLite and PostgreSQL
+#              (HOSTS=n; DATA=dir keeps the filled database; ONLY=SQLite)
 #   serve      2,000 scheduled runs an hour on 500 simulated hosts for T (5m), with the server killed every minute (SEED=n; SERVERS=n on PostgreSQL)
 #   watch      1,000 simulated hosts of a watched job drift at once while one floods: all are shown within 60 s, and no schedule is late (WATCHED=n)
 #   check      the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
 #   relay      1,000 and 10,000 simulated agents that call a server, which is killed and started again (AGENTS_CALLING=n for one number)
 #   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
-#   cluster    three servers on PostgreSQL with outbound agents: the cost per host of enrollment, idling and sliced checks, also with a server
-#              killed or cut off, at a size and a tenth of it (root; HOSTS=n PHASES=idle,check,kill,cut SLICE=n DIALS=n TENTH=0 PROFILE=dir VOLANT_BIN=dir)
+#   cluster    three servers on PostgreSQL with outbound agents: the cost per host of enrollment,
+#              idling and sliced checks, also with a server killed or cut off, at a size and a
+#              tenth of it (root; HOSTS=n PHASES=idle,check,kill,cut SLICE=n DIALS=n TENTH=0
+#              PROFILE=dir VOLANT_BIN=dir)
 #   latency    the latency targets of tests, and the idle cost of watching (root, an idle machine)
 #   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
 #   plugins    Python's start and plugins with a large argument, beside ansible-core (ONLY=regexp)

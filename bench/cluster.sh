@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# cluster.sh runs TestCluster of bench/scaling; bench.sh lists its variables. It has its own network,
-# mounts and process IDs, so the machine's network stays as it is and no process outlives it.
+# cluster.sh runs TestCluster of bench/scaling; bench.sh lists its variables. It has its own
+# network, mounts and process IDs, so the machine's network stays as it is and no process outlives
+# it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1-}" != --inside ]; then

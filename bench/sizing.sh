@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# sizing.sh [HOSTS...]: memory and CPU of the controller and the connection pool with that many simulated
-# hosts (default 30000), idle and in a run of one ping. cluster.sh measures servers and outbound agents.
-# It runs in a network namespace, where it may use nearly all ports. An agent takes one.
+# sizing.sh [HOSTS...]: memory and CPU of the controller and the connection pool with that many
+# simulated hosts (default 30000), idle and in a run of one ping. cluster.sh measures servers and
+# outbound agents. It runs in a network namespace, where it may use nearly all ports. An agent takes
+# one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 ports=64000

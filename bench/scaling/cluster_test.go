@@ -26,7 +26,8 @@ const (
 
 	emptyTime = 10 * time.Second
 	idleTime  = 30 * time.Second
-	// statisticsLag is how long PostgreSQL may keep the last counts of an idle connection to itself.
+	// statisticsLag is how long PostgreSQL may keep the last counts of an idle connection to
+	// itself.
 	statisticsLag = 11 * time.Second
 	// healthCheckDelay is how long the load balancer takes to notice that a server has failed.
 	healthCheckDelay = 5 * time.Second

@@ -222,7 +222,8 @@ func (s *site) simulate() {
 	// Real agents have their own processors, so they do not wait for those of the servers.
 	cmd := exec.Command("nice", "-n", "-5", program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory", "--dials="+strconv.Itoa(*dials),
 		"--agents", strconv.Itoa(s.hosts), "--dir", s.agentsDir, "--call", filepath.Join(s.agentsDir, "call.json"))
-	// The simulator has several processes. With a thread for each core, they would starve the servers.
+	// The simulator has several processes. With a thread for each core, they would starve the
+	// servers.
 	cmd.Env = append(harness.ServerEnviron(s.t.TempDir()), "GOMAXPROCS=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID} // its children end with it
 	cmd.Stderr = os.Stderr

@@ -31,7 +31,8 @@ func TestFirstLinkWaitsForTheServer(t *testing.T) {
 	})
 }
 
-// TestSlowRelayIsAnOverload: hosts whose handshakes time out behind a busy relay get another attempt.
+// TestSlowRelayIsAnOverload: hosts whose handshakes time out behind a busy relay get another
+// attempt.
 func TestSlowRelayIsAnOverload(t *testing.T) {
 	for _, delay := range []time.Duration{0, slowHandshake + time.Second} {
 		synctest.Test(t, func(t *testing.T) {

@@ -71,7 +71,8 @@ func (s *Server) chores() []chore {
 	return append(chores, chore{"refreshing LDAP users", refresh, s.access.RefreshLDAP})
 }
 
-// afterChanges skips a chore that depends only on the database, until a table that it has read changes.
+// afterChanges skips a chore that depends only on the database, until a table that it has read
+// changes.
 func (s *Server) afterChanges(do choreFunc) choreFunc {
 	var done memo.Value[struct{}]
 	return func(ctx context.Context, now time.Time) error {

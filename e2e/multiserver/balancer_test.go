@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// balancer passes the UDP packets of agents on to the relay of one server, until it is given another.
+// balancer passes the UDP packets of agents on to the relay of one server, until it is given
+// another.
 type balancer struct {
 	front  net.PacketConn
 	target atomic.Pointer[net.UDPAddr]
@@ -29,7 +30,8 @@ func (b *balancer) leadTo(n *Node) {
 	b.target.Store(address)
 }
 
-// serve gives each agent its own socket toward the servers. Agents repeat the packets that it loses.
+// serve gives each agent its own socket toward the servers. Agents repeat the packets that it
+// loses.
 func (b *balancer) serve() {
 	backs := map[string]net.PacketConn{}
 	buf := make([]byte, 64<<10)

@@ -22,7 +22,8 @@ import (
 // slicedHosts is the number of agents that each of two servers has. They make two slices.
 const slicedHosts = 4
 
-// gate is the runner of simulated hosts. It counts the tasks of each, and holds them until it opens.
+// gate is the runner of simulated hosts. It counts the tasks of each, and holds them until it
+// opens.
 type gate struct {
 	sim.Ping
 	opened chan struct{}

@@ -29,7 +29,8 @@ type Caller struct {
 	// instances, and a simulation has more agents than that.
 	Steady bool
 	// Dials, if set, has an element for each call that awaits the server's answer, and its capacity
-	// limits them. Simulated agents share processors with the server, which their retries would starve.
+	// limits them. Simulated agents share processors with the server, which their retries would
+	// starve.
 	Dials chan struct{}
 
 	orphans sync.WaitGroup // the links of lost connections, whose sub-tasks are still running

@@ -140,7 +140,8 @@ func parserOf(directive byte) (string, bool) {
 	return strings.Join(names, "|"), names != nil
 }
 
-// expandLocaleFormats replaces %c, %x and %X by the locale's formats, in directives that strptime has.
+// expandLocaleFormats replaces %c, %x and %X by the locale's formats, in directives that strptime
+// has.
 func expandLocaleFormats(layout string) string {
 	if !strings.Contains(layout, "%c") && !strings.Contains(layout, "%x") && !strings.Contains(layout, "%X") {
 		return layout

@@ -131,8 +131,8 @@ type Decision struct {
 	Offline []string
 	// Relist has the other jobs whose listings a host waits for.
 	Relist []string
-	// Next is when the decision may change by itself, or zero. It is not repeated before that unless
-	// its state or its facts change, so every rule that compares with Facts.Now must set it.
+	// Next is when the decision may change by itself, or zero. It is not repeated before that
+	// unless its state or its facts change, so every rule that compares with Facts.Now must set it.
 	Next time.Time
 }
 

@@ -16,8 +16,8 @@ import (
 )
 
 // Every server reads the whole queue and makes the same choice: a run goes to the server with the fewest
-// active hosts, and a slice to the server of its agents. If they disagree, the claim in the database
-// decides.
+// active hosts, and a slice to the server of its agents. If they disagree, the claim in the
+// database decides.
 
 // yieldFor is how long a request is left to a server with less load. That one may have died, or
 // lack the project.
@@ -118,8 +118,9 @@ func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
 	return dq.startHere(ctx, r, q)
 }
 
-// agentServer returns the server that the agents of a slice were connected to, with its runs in this
-// round. It returns the zero value for other requests, and if that server starts no runs of the job.
+// agentServer returns the server that the agents of a slice were connected to, with its runs in
+// this round. It returns the zero value for other requests, and if that server starts no runs of
+// the job.
 func (dq *Queue) agentServer(r *round, q *model.Request) model.Server {
 	if q.Options.Parent == nil {
 		return model.Server{}

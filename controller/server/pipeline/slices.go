@@ -47,7 +47,8 @@ func replacements(s model.Stage) (n int) {
 
 func unfinished(s model.Stage) bool { return s.State != model.StageSucceeded }
 
-// AwaitedServer returns the ID of the server that has yet to confirm how a failed slice ended, or "".
+// AwaitedServer returns the ID of the server that has yet to confirm how a failed slice ended, or
+// "".
 func AwaitedServer(s model.Stage) string {
 	if !failed(s) || len(s.Attempts) == 0 {
 		return ""
@@ -115,8 +116,8 @@ func (m *machine) slicesFailure() (text string) {
 	return strings.TrimSpace(text + " The job has not succeeded on " + plural.Count(len(hosts), "host") + ": " + model.HostList(hosts) + ".")
 }
 
-// CountingAttempts returns, for each host of a slice that a run has had, the position of the attempt
-// whose result counts: the last one that had the host.
+// CountingAttempts returns, for each host of a slice that a run has had, the position of the
+// attempt whose result counts: the last one that had the host.
 func CountingAttempts(s model.Stage) map[string]int {
 	counting := make(map[string]int, len(s.Hosts))
 	for i, a := range s.Attempts {

@@ -388,7 +388,8 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	return state, f, errors.Join(historyErr, enrolledErr, failedErr, leftErr, holdsErr, pauseErr)
 }
 
-// enrolledHosts returns the hosts that volant.enrolled has in a job: all, or those among some names.
+// enrolledHosts returns the hosts that volant.enrolled has in a job: all, or those among some
+// names.
 func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job, names []string) (map[string]model.EnrolledHost, error) {
 	if !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 		return nil, nil

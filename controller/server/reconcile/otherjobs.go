@@ -141,7 +141,8 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		return nil
 	}
 
-	// The runs of any job change the same tables, so the state decides, and reuse adds only its rest.
+	// The runs of any job change the same tables, so the state decides, and reuse adds only its
+	// rest.
 	_, err := reuse(ctx, rc, &m.parts.assessment, restPerRow, func(ctx context.Context) (struct{}, error) {
 		memo.Repeat(ctx)
 		return struct{}{}, rc.assess(ctx, project, j, s, state)

@@ -83,7 +83,8 @@ func unconfirmedText(server string) string {
 		"Resume is available once the server %s is back, or an administrator has turned it off and evicted it.", server)
 }
 
-// refuseUnconfirmed fails if Resume would repeat a slice that awaits its server, also within a step.
+// refuseUnconfirmed fails if Resume would repeat a slice that awaits its server, also within a
+// step.
 func (ro *Service) refuseUnconfirmed(ctx context.Context, p *model.Pipeline) error {
 	ctx = model.Unrestricted(ctx) // a step that the user may not view holds Resume back too
 	for _, s := range p.Stages {

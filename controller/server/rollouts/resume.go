@@ -9,7 +9,8 @@ import (
 	"volant/controller/server/pipeline"
 )
 
-// refuseResume fails with a model.ConflictError if the slices of a failed pipeline must not run again.
+// refuseResume fails with a model.ConflictError if the slices of a failed pipeline must not run
+// again.
 func (ro *Service) refuseResume(ctx context.Context, p *model.Pipeline) error {
 	if err := ro.refuseOvertaken(ctx, p); err != nil { // first, since no waiting lifts it
 		return err

@@ -376,7 +376,8 @@ func (f *Fleet) setLastSeen(ctx context.Context, db store.Reader) error {
 	return err
 }
 
-// JobsWithStates returns copies of the first n jobs, with States. Each takes a byte per host of the fleet.
+// JobsWithStates returns copies of the first n jobs, with States. Each takes a byte per host of the
+// fleet.
 func (f *Fleet) JobsWithStates(n int) []*JobLine {
 	lines := []*JobLine{}
 	for _, j := range f.Jobs[:min(n, len(f.Jobs))] {

@@ -51,8 +51,8 @@ func (r Reader) EnrolledHost(ctx context.Context, agent ed25519.PublicKey) (*mod
 // enrolledHostsOf returns the hosts of some agents, whose keys are encoded.
 func (r Reader) enrolledHostsOf(ctx context.Context, keys []string) (hosts []model.EnrolledHost, _ error) {
 	if r.db.pg != nil && len(keys) > 0 {
-		// LIMIT forces a lookup for each key. PostgreSQL would otherwise choose to read a small table
-		// whole, and keep that plan while a fleet enrolls.
+		// LIMIT forces a lookup for each key. PostgreSQL would otherwise choose to read a small
+		// table whole, and keep that plan while a fleet enrolls.
 		return selectAll(ctx, r, scanEnrolledHost, selectEnrolledColumns+` FROM unnest(string_to_array($1, ' ')) wanted,
 			LATERAL (SELECT * FROM callers WHERE agent = wanted LIMIT 1) callers`, strings.Join(keys, " "))
 	}

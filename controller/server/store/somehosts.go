@@ -56,8 +56,9 @@ func (r Reader) EnrolledHostsNamed(ctx context.Context, names []string) (all []m
 	return all, nil
 }
 
-// EnrolledHostsUnseenSince returns the sorted names of the enrolled hosts that were last seen before
-// a time. It does not depend on the caller's permissions: show only names that the caller may view.
+// EnrolledHostsUnseenSince returns the sorted names of the enrolled hosts that were last seen
+// before a time. It does not depend on the caller's permissions: show only names that the caller
+// may view.
 func (r Reader) EnrolledHostsUnseenSince(ctx context.Context, at time.Time) ([]string, error) {
 	if at.IsZero() {
 		return nil, nil

@@ -299,8 +299,8 @@ func (tx *Tx) RebuildStatuses(ctx context.Context, job int64, now time.Time) err
 	return tx.ChangeFacts(ctx, FactsChange{Job: job, Hosts: hosts, At: now}, nil)
 }
 
-// HasOutdatedStatuses reports whether RebuildStatuses would change a row of a job. It takes no lock,
-// and decides once for all hosts with the same facts.
+// HasOutdatedStatuses reports whether RebuildStatuses would change a row of a job. It takes no
+// lock, and decides once for all hosts with the same facts.
 func (r Reader) HasOutdatedStatuses(ctx context.Context, job IndexedJob) (outdated bool, _ error) {
 	project, name, _ := strings.Cut(job.Name, "/")
 	var d factsDecoder

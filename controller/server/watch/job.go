@@ -32,8 +32,8 @@ type job struct {
 	hosts map[string]*host
 	known memo.Value[map[string]int64] // as from store.Reader.LastRequests
 
-	// active has the hosts that a pass looks at: those that have changed, or wait for a check or for
-	// a time. Whatever changes a host adds it, and storeStatuses removes it once it is idle.
+	// active has the hosts that a pass looks at: those that have changed, or wait for a check or
+	// for a time. Whatever changes a host adds it, and storeStatuses removes it once it is idle.
 	active map[string]*host
 	// shared is what the statuses of the other hosts were derived from, besides the hosts.
 	shared sharedStatus

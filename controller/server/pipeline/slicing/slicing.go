@@ -10,8 +10,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// MaxSlices bounds the hosts of a job, divided by its slice size. Each slice is a process that loads
-// the whole inventory.
+// MaxSlices bounds the hosts of a job, divided by its slice size. Each slice is a process that
+// loads the whole inventory.
 const MaxSlices = 1000
 
 // Rule has the keys slices and slice_size of a job. Exactly one is set.
@@ -37,8 +37,8 @@ func Divide(hosts []string, servers map[string]string, rule Rule) ([]model.Stage
 			len(hosts), rule.Size, needed, MaxSlices, (len(hosts)+MaxSlices-1)/MaxSlices)
 	}
 
-	// A slice for each server could exceed Count. Nor may the places of agents split a job that fits
-	// into one slice, since its run_once tasks would then stop it.
+	// A slice for each server could exceed Count. Nor may the places of agents split a job that
+	// fits into one slice, since its run_once tasks would then stop it.
 	groups := groupByServer(hosts, servers)
 	if rule.Count > 0 || needed == 1 {
 		groups = [][]string{slices.Concat(groups...)}
