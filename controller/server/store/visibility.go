@@ -48,6 +48,7 @@ func (r restricting) restrict(ctx context.Context, query string) string {
 	if len(views) == 0 {
 		return query
 	}
+	noteRead(ctx, strings.Join(views, " "), 0) // other tables decide what is visible
 	if rest, ok := strings.CutPrefix(strings.TrimSpace(query), "WITH "); ok {
 		query = ", " + rest
 	}
