@@ -224,7 +224,7 @@ func (r *revisionReader) rejectIfUndone(ctx context.Context, e *revision.Event) 
 	}
 	undone := state == model.PipelineUndone
 	if state == model.PipelinePartlyUndone {
-		p, err := r.db.Pipeline(ctx, e.Request)
+		p, err := r.db.PipelineOutline(ctx, e.Request)
 		if p == nil {
 			return err
 		}
@@ -255,7 +255,7 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 	finished := (q.State == model.RequestFinished && q.Error == "") || q.Cause == model.CauseUpgradesKept
 	planOnly := o.Plan != nil && (q.Pipeline != "" || q.Run == o.Plan.Run) // it has no run of its own
 	if q.Pipeline != "" && !finished {
-		p, err := r.db.Pipeline(ctx, q.ID)
+		p, err := r.db.PipelineOutline(ctx, q.ID)
 		if p == nil {
 			return e, err
 		}

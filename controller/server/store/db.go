@@ -6,6 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"volant/controller/server/model"
 )
 
 // ErrUnavailable says that PostgreSQL does not answer. The store reconnects by itself.
@@ -24,6 +28,8 @@ type DB struct {
 	topics  topics
 	health  health
 	marker  marker
+
+	outlines *lru.Cache[string, []model.Stage] // see PipelineOutline
 }
 
 // Close closes the database.

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"volant/controller/server/model"
 )
 
@@ -24,6 +26,45 @@ func (r Reader) Pipeline(ctx context.Context, id int64) (*model.Pipeline, error)
 		return p, err
 	}
 	return p, r.hideSteps(ctx, p)
+}
+
+// maxOutlines bounds the cache of PipelineOutline.
+const maxOutlines = 1000
+
+// newOutlines returns a cache of stages without hosts, by the digest of their pipeline's body.
+func newOutlines() *lru.Cache[string, []model.Stage] {
+	cache, _ := lru.New[string, []model.Stage](maxOutlines) // the size is positive
+	return cache
+}
+
+// PipelineOutline is Pipeline, except that the stages may lack their Hosts and must not be modified.
+// It reads them once for each Version, since a change of a stage also changes that.
+func (r Reader) PipelineOutline(ctx context.Context, id int64) (*model.Pipeline, error) {
+	body, err := selectValue[string](ctx, r, "SELECT body FROM pipelines WHERE id = $1", id)
+	if body == "" || err != nil {
+		return nil, err
+	}
+	p := &model.Pipeline{}
+	_, mayRollBack := r.q.(locking)
+	isDamaged := json.Unmarshal([]byte(body), p) != nil // Pipeline reports it
+	dependsOnCaller := p.Kind == model.PipelineSteps
+	if mayRollBack || isDamaged || dependsOnCaller {
+		return r.Pipeline(ctx, id)
+	}
+
+	key := Digest(body) // a restore repeats IDs and versions
+	if stages, ok := r.db.outlines.Get(key); ok {
+		p.Stages = stages
+		return p, nil
+	}
+	if p.Stages, err = r.stages(ctx, id); err != nil {
+		return p, err
+	}
+	for i := range p.Stages {
+		p.Stages[i].Hosts = nil
+	}
+	r.db.outlines.Add(key, p.Stages)
+	return p, nil
 }
 
 func (r Reader) stages(ctx context.Context, pipeline int64) ([]model.Stage, error) {

@@ -60,6 +60,7 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	d := &DB{pg: p, version: version, read: p.pool(postgresReaders, readOnlySettings)}
 	// With one connection each, a frozen server has few transactions that wait for a lock.
 	d.write, d.enrolling, d.indexing = p.pool(1, ""), p.pool(1, ""), p.pool(1, "")
+	d.outlines = newOutlines()
 	d.Reader = Reader{restricting{d.read, ""}, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))

@@ -68,7 +68,7 @@ func (r Reader) worstSlices(ctx context.Context, byJob map[string]*model.Run) er
 		if last == nil || p.Kind != model.PipelineSlices {
 			continue
 		}
-		if p, err = r.Pipeline(ctx, p.ID); p == nil {
+		if p, err = r.PipelineOutline(ctx, p.ID); p == nil {
 			return err
 		}
 		runs, err := r.SliceRuns(ctx, p)

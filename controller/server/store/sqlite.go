@@ -54,6 +54,7 @@ func openAt(ctx context.Context, path string, version int64) (*DB, error) {
 	}
 	d.read.SetMaxOpenConns(readers)
 	d.read.SetMaxIdleConns(readers) // a new connection has to read the schema
+	d.outlines = newOutlines()
 	d.Reader = Reader{restricting{d.read, "main."}, d}
 	if d.version, err = migrateSQLite(ctx, d.write, version); err != nil {
 		if damage := verify(ctx, path, "quick_check"); FaultOf(damage) == Damaged { // the migration's error may hide it
