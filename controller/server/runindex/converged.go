@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -44,6 +45,7 @@ func (h *History) Convergences(ctx context.Context, project, job, host string) (
 		rows, err = h.withUnselected(ctx, rows, project, job, host)
 	}
 	advise := h.Advise.Load()
+	memo.Check(ctx, func(context.Context) bool { return h.Advise.Load() == advise })
 	if err != nil || advise == nil {
 		return rows, err
 	}
@@ -56,7 +58,8 @@ func (h *History) Convergences(ctx context.Context, project, job, host string) (
 		}
 		key := [2]string{c.FullName(), c.Why}
 		if _, known := advice[key]; !known {
-			if advice[key], err = (*advise)(ctx, c.FullName(), c.Why); err != nil {
+			read := func(ctx context.Context) (string, error) { return (*advise)(ctx, key[0], key[1]) }
+			if advice[key], err = memo.Depend(ctx, read); err != nil {
 				return nil, err
 			}
 		}

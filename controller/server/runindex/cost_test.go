@@ -5,6 +5,7 @@ import (
 
 	"volant/controller/server/runindex"
 	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 // allocationsByHosts returns the allocations of a call in a fleet of 20 hosts and in one of 200.
@@ -51,6 +52,7 @@ func TestPageOfHostsDoesNotReadTheOthers(t *testing.T) {
 func TestFleetMakesFewAllocationsForEachHost(t *testing.T) {
 	few, many := allocationsByHosts(t, func(f *fixture) func() {
 		return func() {
+			storetest.Exec(t, f.db, "UPDATE jobs SET at = at + 1")
 			f.Changes.Add()
 			f.ExpireFleet()
 			if fleet, err := f.Fleet(t.Context(), ""); err != nil || fleet.Failed != 1 {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"volant/controller/record"
+	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -120,6 +121,11 @@ type fleetCache struct {
 	made, until time.Time
 	reminder    time.Time // the until at which readers of a stale result hear of a change
 	byGroup     *simplelru.LRU[fleetKey, *Fleet]
+
+	// History.Changes also counts what does not affect a fleet, such as a queued request. So these
+	// outlast byGroup, until the tables that they were read from change.
+	loaded    *simplelru.LRU[fleetKey, *memo.Value[*Fleet]]
+	revisions sync.Map // of *memo.Value[revision.History], by PROJECT/JOB
 }
 
 type fleetKey struct{ permissions, group string }
@@ -163,13 +169,46 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	if f, ok := c.byGroup.Get(key); ok {
 		return f, nil
 	}
-	f, err := h.loadFleet(ctx, group)
+	f, err := h.currentFleet(ctx, key)
 	if err == nil {
 		c.byGroup.Add(key, f)
 	}
 	c.until = time.Now().Add(staleFor(time.Since(started)))
 	return f, err
 }
+
+// currentFleet returns a fleet that reflects every change so far. The caller holds h.fleet.mu.
+func (h *History) currentFleet(ctx context.Context, key fleetKey) (*Fleet, error) {
+	c := &h.fleet
+	if c.loaded == nil {
+		c.loaded, _ = simplelru.NewLRU[fleetKey, *memo.Value[*Fleet]](maxCachedGroups, nil) // the size is positive
+	}
+	value, known := c.loaded.Get(key)
+	if !known {
+		value = &memo.Value[*Fleet]{}
+	}
+	loaded, err := value.Get(ctx, h.memoSource(), func(ctx context.Context) (*Fleet, error) {
+		if known { // the others are likely to be outdated too, so free their memory
+			c.loaded.Purge()
+			c.revisions.Clear()
+		}
+		return h.loadFleet(ctx, key.group)
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.loaded.Add(key, value)
+
+	f := *loaded.Value // these parts depend on other tables, or on the time
+	f.revisions = &fleetRevisions{}
+	f.trends = &trendCache{byPeriod: map[trendKey]*Trend{}}
+	if key.group == "" {
+		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
+	}
+	return &f, err
+}
+
+func (h *History) memoSource() memo.Source { return memo.Source{DB: h.db, Now: time.Now} }
 
 // staleFor returns how long a result outlasts changes of the index.
 func staleFor(computation time.Duration) time.Duration {
@@ -214,12 +253,16 @@ func (r *fleetRows) hostsWithoutResults() []int64 {
 	return slices.Collect(maps.Keys(rest))
 }
 
+// loadFleet must declare to package memo whatever it reads from outside the database.
 func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	var rows fleetRows
 	if err := h.db.View(ctx, func(db store.Reader) error { return rows.read(ctx, db, group) }); err != nil {
 		return nil, err
 	}
-	if err := rows.dropJobs(ctx, h.db.Reader, h.projects.removedJobs(rows.jobs)); err != nil {
+	jobs := rows.jobs
+	removed := h.projects.removedJobs(jobs)
+	memo.Check(ctx, func(context.Context) bool { return maps.Equal(removed, h.projects.removedJobs(jobs)) })
+	if err := rows.dropJobs(ctx, h.db.Reader, removed); err != nil {
 		return nil, err
 	}
 	convergences, err := h.Convergences(ctx, "", "", "")
@@ -233,12 +276,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	for _, finding := range f.Findings {
 		finding.Group, finding.content = group, finding.contentID()
 	}
-	f.revisions = &fleetRevisions{}
-	f.trends = &trendCache{byPeriod: map[trendKey]*Trend{}}
-	if group == "" {
-		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
-	}
-	return f, err
+	return f, nil
 }
 
 // cell is the status of a job on a host.

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"volant/controller/server/memo"
+	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/internal/panics"
 )
@@ -35,7 +37,7 @@ func (h *History) RevisionsIn(ctx context.Context, f *Fleet, project, job string
 		return *cached.history, nil
 	}
 
-	history, err := h.PresentRevisions(ctx, project, job)
+	history, err := h.sharedRevisions(ctx, project, job)
 	if err != nil {
 		return history, err
 	}
@@ -44,12 +46,30 @@ func (h *History) RevisionsIn(ctx context.Context, f *Fleet, project, job string
 		included[f.listed[c>>8].name] = true
 	}
 	excluded := func(host string) bool { return !included[host] }
-	for _, r := range history.Revisions {
-		r.Hosts = slices.DeleteFunc(r.Hosts, excluded)
-		r.Incomplete = slices.DeleteFunc(r.Incomplete, excluded)
+	cached.history = &revision.History{Events: history.Events}
+	for _, shared := range history.Revisions {
+		r := *shared
+		r.Hosts = slices.DeleteFunc(slices.Clone(r.Hosts), excluded)
+		r.Incomplete = slices.DeleteFunc(slices.Clone(r.Incomplete), excluded)
+		cached.history.Revisions = append(cached.history.Revisions, &r)
 	}
-	cached.history = &revision.History{Revisions: history.Revisions, Events: history.Events}
 	return *cached.history, nil
+}
+
+// sharedRevisions returns the Revisions and Events of PresentRevisions. They are the same for all
+// who may view the job, and must not be modified.
+func (h *History) sharedRevisions(ctx context.Context, project, job string) (revision.History, error) {
+	if !model.PermissionsFrom(ctx).May(model.RightView, project, job) {
+		return revision.History{}, nil
+	}
+	stored, _ := h.fleet.revisions.LoadOrStore(project+"/"+job, &memo.Value[revision.History]{})
+	value, _ := stored.(*memo.Value[revision.History])
+	read := func(ctx context.Context) (revision.History, error) {
+		history, err := h.PresentRevisions(ctx, project, job)
+		return revision.History{Revisions: history.Revisions, Events: history.Events}, err
+	}
+	result, err := value.Get(model.Unrestricted(ctx), h.memoSource(), read)
+	return result.Value, err
 }
 
 // parallelJobs leaves one of the connections of SQLite to other readers.
