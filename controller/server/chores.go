@@ -39,6 +39,7 @@ func (s *Server) chores() []chore {
 
 	chores := []chore{
 		{"recording daily host status", time.Hour, s.history.NoteDay},
+		{"preloading the fleet", 3 * time.Second, s.history.PreloadFleets},
 		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
 		{"deriving the history of hosts", time.Hour, s.history.BackfillStatusChanges},
 		{"deriving the statuses of hosts", day, inTurn(s.history.RebuildStatuses)},

@@ -126,6 +126,8 @@ type fleetCache struct {
 	// outlast byGroup, until the tables that they were read from change.
 	loaded    *simplelru.LRU[fleetKey, *memo.Value[*Fleet]]
 	revisions sync.Map // of *memo.Value[revision.History], by PROJECT/JOB
+
+	slow slowFleets
 }
 
 type fleetKey struct{ permissions, group string }
@@ -187,6 +189,7 @@ func (h *History) currentFleet(ctx context.Context, key fleetKey) (*Fleet, error
 	if !known {
 		value = &memo.Value[*Fleet]{}
 	}
+	started := time.Now()
 	loaded, err := value.Get(ctx, h.memoSource(), func(ctx context.Context) (*Fleet, error) {
 		if known { // the others are likely to be outdated too, so free their memory
 			c.loaded.Purge()
@@ -198,6 +201,9 @@ func (h *History) currentFleet(ctx context.Context, key fleetKey) (*Fleet, error
 		return nil, err
 	}
 	c.loaded.Add(key, value)
+	if !loaded.Reused && time.Since(started) > slowLoad {
+		c.slow.add(key, model.PermissionsFrom(ctx))
+	}
 
 	f := *loaded.Value // these parts depend on other tables, or on the time
 	f.revisions = &fleetRevisions{}
