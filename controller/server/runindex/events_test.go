@@ -18,11 +18,12 @@ func (f *fixture) expectRebuiltStatusesEqual() {
 	const statuses = `SELECT coalesce(string_agg(line, '; ' ORDER BY line), '') FROM
 		(SELECT job || ' ' || host || ' ' || state || ' ' || reasons || ' ' || departed AS line FROM host_jobs) statuses`
 	stored := storetest.Value[string](f.t, f.db, statuses)
-	before, _ := f.Changes.Value()
-	if err := f.RebuildStatuses(context.WithoutCancel(f.t.Context()), time.Now()); err != nil {
-		f.t.Fatal(err)
-	}
-	if after, _ := f.Changes.Value(); after != before {
+	wrote := f.Changes.Adds(func() {
+		if err := f.RebuildStatuses(context.WithoutCancel(f.t.Context()), time.Now()); err != nil {
+			f.t.Fatal(err)
+		}
+	})
+	if wrote {
 		f.t.Error("expected no write while the statuses are current")
 	}
 
