@@ -15,6 +15,8 @@ const (
 	slowLoad = 500 * time.Millisecond
 	// maxSlowFleets bounds the work after a change.
 	maxSlowFleets = 8
+	// maxPreloadRest bounds the rest, since a busy machine also makes a load slow.
+	maxPreloadRest = time.Minute
 	// preloadedJobs is the number of jobs whose revisions the pages show without a filter.
 	preloadedJobs = 25
 )
@@ -49,8 +51,8 @@ func (s *slowFleets) all() []slowFleet {
 }
 
 // PreloadFleets loads the slow fleets and their revisions once changes have stopped for the time
-// between two calls, so that the next reader does not wait. It then rests, and thus takes at most
-// about a tenth of a CPU. Calls must not overlap.
+// between two calls, so that the next reader does not wait. It then rests in proportion to the time
+// that this took. Calls must not overlap.
 func (h *History) PreloadFleets(ctx context.Context, now time.Time) error {
 	s := &h.fleet.slow
 	if version, _ := h.Changes.Value(); version != s.seen {
@@ -68,8 +70,9 @@ func (h *History) PreloadFleets(ctx context.Context, now time.Time) error {
 	for _, f := range slices.Backward(fleets) { // so that loading them keeps their order
 		failures = errors.Join(failures, h.preload(model.WithPermissions(ctx, f.viewer), f.group))
 	}
+	took := time.Since(started)
 	s.preloaded = failures == nil
-	s.restUntil = now.Add(staleFactor * time.Since(started))
+	s.restUntil = now.Add(took + min(staleFactor*took, maxPreloadRest))
 	return failures
 }
 
