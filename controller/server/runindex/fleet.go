@@ -39,6 +39,8 @@ type Fleet struct {
 	members   membership
 	trends    *trendCache
 	revisions *fleetRevisions
+
+	groupNames *memo.Value[[]string] // see History.GroupNames
 }
 
 // fleetHost is a host of a Fleet.
@@ -88,6 +90,17 @@ func (h *History) Fleet(ctx context.Context, group string) (*Fleet, error) {
 	f.Findings, f.Silenced = applyMarks(marks, f.Findings)
 	f.Dormant = f.dormantSilences(marks, group)
 	return &f, err
+}
+
+// GroupNames is store.Reader.GroupNames, cached with the caller's fleet of a group. It returns all
+// groups that the caller may view.
+func (h *History) GroupNames(ctx context.Context, group string) ([]string, error) {
+	f, err := h.cachedFleet(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	names, err := f.groupNames.Get(ctx, h.memoSource(), h.db.GroupNames)
+	return slices.Clone(names.Value), err
 }
 
 // Open counts the hosts that have findings that are not silenced, by status.
@@ -276,6 +289,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 		return nil, err
 	}
 	f := summarize(&rows, newMembership(convergences, &rows, group == ""))
+	f.groupNames = &memo.Value[[]string]{}
 	if err := f.setLastSeen(ctx, h.db.Reader); err != nil {
 		return nil, err
 	}

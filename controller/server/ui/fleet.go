@@ -126,7 +126,7 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if err = p.addHistory(ctx, page, period, readerZone(r)); err == nil {
-		page.Groups, err = p.History.Index.GroupNames(ctx)
+		page.Groups, err = p.History.GroupNames(ctx, group)
 	}
 	if err == nil {
 		page.Changes, page.MoreChanges, err = p.History.Index.RecentChanges(ctx, time.Now().Add(-24*time.Hour), group, shownChanges)

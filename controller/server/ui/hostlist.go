@@ -48,7 +48,7 @@ func (p *views) hostsQuery(ctx context.Context, l *List, groups []string) (runin
 func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
-	groups, groupsErr := p.History.Index.GroupNames(ctx)
+	groups, groupsErr := p.History.GroupNames(ctx, "")
 	l := newList(r, "", "Filter by name")
 	q, err := p.hostsQuery(ctx, l, groups)
 	if err = cmp.Or(err, listError(l)); err != nil {
