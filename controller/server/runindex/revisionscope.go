@@ -31,7 +31,7 @@ func (h *History) RevisionsAmong(ctx context.Context, project, job string, hosts
 	if err != nil {
 		return revision.History{}, err
 	}
-	return h.revisionsOf(ctx, project, job, revisionScope{limited: true, names: setOf(hosts), ids: amongHosts(ids)})
+	return h.revisionsOf(ctx, project, job, revisionScope{limited: true, names: setOf(hosts), byID: ids, ids: amongHosts(ids)})
 }
 
 // RevisionVerdicts is RevisionsOn without any host: the released revision and the rejected ones.
