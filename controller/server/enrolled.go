@@ -82,7 +82,8 @@ func (s *Server) keepInventories(ctx context.Context, outdated <-chan struct{}) 
 		}
 		rest, err := s.updateInventories(ctx)
 		s.logInventoryError(ctx, err)
-		if retry = nil; err != nil {
+		retry = nil
+		if err != nil {
 			retry = time.After(retryInventories)
 		}
 		wait.Sleep(ctx, rest)

@@ -14,7 +14,8 @@ func TestDecisionStaysTheSameUntilNext(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		j := newJob(t)
 		for step := range 30 {
-			switch host := fmt.Sprint("w", random.IntN(4)); random.IntN(7) {
+			host := fmt.Sprint("w", random.IntN(4))
+			switch random.IntN(7) {
 			case 0:
 				j.enroll(host)
 			case 1:

@@ -95,7 +95,8 @@ func ParseHosts(lines *bufio.Scanner) (hosts []string, err error) {
 		}
 	}
 	slices.Sort(hosts)
-	if hosts = slices.Compact(hosts); lists == 0 || left != 0 {
+	hosts = slices.Compact(hosts)
+	if lists == 0 || left != 0 {
 		return nil, model.Errorf("The list is incomplete.")
 	}
 	return hosts, lines.Err()

@@ -169,13 +169,13 @@ func TestRowsReadForEachChangeDoNotGrowWithTheirNumber(t *testing.T) {
 				if _, err := c.get(); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(arrival)
+				time.Sleep(arrival) // until the next host arrives
 			}
 
 			if limit := size * int(1+arrival/restPerRow); rows < size || rows > limit {
 				t.Errorf("expected %d to %d rows to be read for %d changes, got %d", size, limit, size, rows)
 			}
-			time.Sleep(time.Duration(size) * restPerRow)
+			time.Sleep(time.Duration(size) * restPerRow) // until the last rest is over
 			if r, err := c.get(); r.Rest != 0 || err != nil {
 				t.Errorf("expected the rest to end, got %+v and %v", r, err)
 			}

@@ -54,7 +54,8 @@ func (ro *Service) Pass(ctx context.Context) (next time.Duration, failures error
 		return true
 	})
 
-	if failures = ro.confirmFormerSlices(ctx); len(ro.former.pipelines) > 0 {
+	failures = ro.confirmFormerSlices(ctx)
+	if len(ro.former.pipelines) > 0 {
 		next = time.Second // the exit of a process that this server has not adopted wakes no loop
 	}
 
