@@ -215,7 +215,7 @@ func (s *site) simulate() {
 	}
 	text, err := json.Marshal(call)
 	must(s.t, err)
-	s.agentsDir, err = os.MkdirTemp("/run", "agents") //nolint:usetesting // hosts do not share a disk with the database
+	s.agentsDir, err = os.MkdirTemp("/run", "agents") // hosts do not share a disk with the database
 	must(s.t, err)
 	s.write(s.agentsDir, "call.json", string(text))
 

@@ -37,8 +37,8 @@ func newOutlines() *lru.Cache[string, []model.Stage] {
 	return cache
 }
 
-// PipelineOutline is Pipeline, except that the stages may lack their Hosts and must not be modified.
-// It reads them once for each Version, since a change of a stage also changes that.
+// PipelineOutline is Pipeline, except that the stages may lack their Hosts and must not be
+// modified. It reads them once for each Version, since a change of a stage also changes that.
 func (r Reader) PipelineOutline(ctx context.Context, id int64) (*model.Pipeline, error) {
 	body, err := selectValue[string](ctx, r, "SELECT body FROM pipelines WHERE id = $1", id)
 	if body == "" || err != nil {
