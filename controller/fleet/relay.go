@@ -76,7 +76,7 @@ const relayWithin = 45 * time.Second
 // relayError says why the relay does not lead to an agent.
 type relayError struct {
 	err        error
-	serverGone bool // it may be restarting
+	serverGone bool // it may be restarting, or the agent may be moving to another
 }
 
 // restartWithin is how long a host's first link waits for a server that restarts.
@@ -112,7 +112,8 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 	}
 	if err != nil {
 		s.Reset()
-		return nil, &relayError{err, errors.Is(err, session.ErrLost)}
+		// A stream is reset when its agent loses the connection, as when it changes servers.
+		return nil, &relayError{err, errors.Is(err, session.ErrLost) || errors.Is(err, session.ErrReset)}
 	}
 	return c, nil
 }
