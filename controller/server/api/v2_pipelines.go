@@ -51,7 +51,7 @@ type PipelineDetail struct {
 
 	ResumeHosts List[string] `json:"resume_hosts,omitempty" doc:"Of slices that have failed: the hosts on which resume would run the job"`
 
-	ResumeRefusal string `json:"resume_refusal,omitempty" doc:"Why slices that have failed cannot be resumed now"`
+	ResumeRefusal string `json:"resume_refusal,omitempty" doc:"Why steps or slices that have failed cannot be resumed now"`
 
 	IncompleteChanged int `json:"incomplete_changed,omitempty" doc:"The number of hosts that host_counts has both as incomplete and as changed"`
 

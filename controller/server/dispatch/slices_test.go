@@ -106,6 +106,34 @@ func TestResumeLeavesOutHostsThatHaveLeft(t *testing.T) {
 	})
 }
 
+func TestSlicesWhoseHostsHaveAllLeftStayFailed(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		s := newSliced(t)
+		id := s.run(model.Options{}, "web1:failed web3:failed", "web2:failed web4:failed")
+		s.plays["site.yml"] = "web5"
+		must(t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
+		s.is(id, model.PipelineFailed, "These hosts have left: web1, web2, web3, web4.")
+		s.wait(time.Minute)
+		s.refuses(s.ana, id, model.PipelineResume, "no host is left")
+	})
+}
+
+func TestSlicesThatNeverStartedDoNotOverwriteLaterRun(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		s := newSliced(t)
+		s.plays["site.yml"] = ""
+		id := s.run(model.Options{})
+		if r := s.results(s.is(id, model.PipelineFailed, "match no host")); r.ResumeRefusal != "" {
+			t.Errorf("expected no refusal, got %q", r.ResumeRefusal)
+		}
+		s.plays["site.yml"] = "web1"
+		s.run(model.Options{}, "web1")
+		s.refuses(s.ana, id, model.PipelineResume, "would overwrite a later run")
+	})
+}
+
 func TestSliceWithoutRecordCountsAsIncomplete(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
