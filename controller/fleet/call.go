@@ -138,7 +138,9 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 		return nil, err
 	}
 	c.udp = addr
-	d.f.overload.handshakeEnded(start)
+	if time.Since(start) > slowHandshake {
+		d.f.overload.note()
+	}
 	d.f.cfg.Metrics.RoundTrip(conn.RTT())
 	return c, nil
 }

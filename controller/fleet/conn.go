@@ -85,11 +85,16 @@ type slot struct {
 	pulled bool
 }
 
-// handshake performs the handshake on a new connection. The link is up only when the agent's first
-// frame has arrived. An attempt to replace a link stops if suspected reports false.
+// handshake is greet for an agent that may be dead.
 func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection string, suspected func() bool) (*conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, helloTimeout, errors.New("the agent does not respond"))
 	defer cancel()
+	return f.greet(ctx, quic, sshConnection, suspected)
+}
+
+// greet exchanges the first frames on a new connection. The link is up only when the agent's has
+// arrived. An attempt to replace a link stops if suspected reports false.
+func (f *Fleet) greet(ctx context.Context, quic session.Conn, sshConnection string, suspected func() bool) (*conn, error) {
 	stop := context.AfterFunc(ctx, func() { _ = quic.Close(session.CodeProtocol, "no Hello") })
 	defer stop()
 	s, err := quic.AcceptStream(ctx)

@@ -46,14 +46,6 @@ func (o *overload) late() bool {
 
 func (o *overload) note() { o.noticed.Store(new(time.Now())) }
 
-// handshakeEnded notes a successful handshake. If that was slow, others may have timed out for the
-// same reason, such as a busy relay.
-func (o *overload) handshakeEnded(begun time.Time) {
-	if time.Since(begun) > slowHandshake {
-		o.note()
-	}
-}
-
 // since reports whether there was an overload after t.
 func (o *overload) since(t time.Time) bool {
 	late := o.late() // first: watch notes a delay before it ends it

@@ -69,8 +69,8 @@ func (d *dialer) anyWay(ctx context.Context, p *pin) (*conn, error) {
 	}, relayed)
 }
 
-// relayWithin bounds the wait for the relay, whose agents may still be reconnecting after it has
-// started.
+// relayWithin bounds each wait for the relay. It is longer than the relay takes to notice a dead
+// agent, and than it waits for agents to reconnect after it has started.
 const relayWithin = 45 * time.Second
 
 // relayError says why the relay does not lead to an agent.
@@ -128,9 +128,10 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 	if !streams {
 		return f.tunnel(ctx, rw, agent, "")
 	}
-	start := time.Now()
-	defer f.countConnect("relay", start, &err)
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout+time.Duration(len(f.dials))*extraPerHandshake)
+	defer f.countConnect("relay", time.Now(), &err)
+	// The relay has the agent's connection, and ends the stream if that dies. A shorter timeout
+	// would report hosts as unreachable whenever the server is busy.
+	ctx, cancel := context.WithTimeoutCause(ctx, relayWithin, errSilent)
 	defer cancel()
 	link, err := f.id.DialStream(ctx, rw, agent)
 	if err != nil {
@@ -139,12 +140,10 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 		}
 		return nil, err
 	}
-	if c, err = f.handshake(ctx, link, "", nil); err != nil {
+	if c, err = f.greet(ctx, link, "", nil); err != nil {
 		_ = link.Close(session.CodeProtocol, err.Error())
-		return nil, err
 	}
-	f.overload.handshakeEnded(start)
-	return c, nil
+	return c, err
 }
 
 // socket is the run's connection to a local socket.

@@ -31,10 +31,9 @@ func TestFirstLinkWaitsForTheServer(t *testing.T) {
 	})
 }
 
-// TestSlowRelayIsAnOverload: hosts whose handshakes time out behind a busy relay get another
-// attempt.
-func TestSlowRelayIsAnOverload(t *testing.T) {
-	for _, delay := range []time.Duration{0, slowHandshake + time.Second} {
+// TestLinkWaitsForABusyRelay: a host is not unreachable because its server is slow.
+func TestLinkWaitsForABusyRelay(t *testing.T) {
+	for delay, wantLink := range map[time.Duration]bool{0: true, 20 * time.Second: true, 30 * time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
 			public, key, _ := ed25519.GenerateKey(nil)
 			agent, err := session.NewIdentity(key)
@@ -54,17 +53,15 @@ func TestSlowRelayIsAnOverload(t *testing.T) {
 				if err != nil {
 					return
 				}
+				time.Sleep(delay) // and still is
 				if s, err := link.OpenStream(t.Context()); err == nil {
 					_ = frame.NewWriter(s).Send(&wire.Hello{Version: wire.Version, MinVersion: wire.MinVersion}) // overRelay reports a failure
 				}
 			}()
-			begun := time.Now().Add(-time.Nanosecond)
-			if _, err := f.overRelay(t.Context(), ours, public, true); err != nil {
-				t.Fatal(err)
+			if _, err := f.overRelay(t.Context(), ours, public, true); (err == nil) != wantLink {
+				t.Errorf("with two delays of %s, the error is %v", delay, err)
 			}
-			if got := f.overload.since(begun); got != (delay > 0) {
-				t.Errorf("after a handshake of %s, the overload is %v", delay, got)
-			}
+			time.Sleep(delay) // the agent ends
 		})
 	}
 }
