@@ -35,3 +35,6 @@ func (tx *Tx) AtCommit(do func(context.Context) error) { tx.atCommit(do) }
 func (tx *Tx) LatestCommit(ctx context.Context) (int64, error) {
 	return selectValue[int64](ctx, tx.Reader, "SELECT max(id) FROM commits")
 }
+
+// UnlockedWriters is how many transactions of UpdateUnlocked PostgreSQL runs at a time.
+const UnlockedWriters = unlockedWriters

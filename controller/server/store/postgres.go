@@ -24,7 +24,7 @@ const (
 	statementTimeout = 30 * time.Second
 
 	postgresReaders = 8
-	unlockedWriters = 4
+	unlockedWriters = 3
 )
 
 // postgres is what only this engine needs.
@@ -32,6 +32,7 @@ type postgres struct {
 	hosts    []*pgx.ConnConfig
 	primary  atomic.Pointer[pgx.ConnConfig] // the one of hosts that is in use
 	unlocked *sql.DB
+	leases   *sql.DB // see DB.updateLease
 	sockets  sockets
 	outage   atomic.Pointer[outage] // nil: it answers
 	writing  atomic.Int32           // the transactions in progress
@@ -56,7 +57,7 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", databaseName(p.primary.Load()), err), conn.Close(ctx))
 	}
-	p.unlocked = p.pool(unlockedWriters, "")
+	p.unlocked, p.leases = p.pool(unlockedWriters, ""), p.pool(1, "")
 	d := &DB{pg: p, version: version, read: p.pool(postgresReaders, readOnlySettings)}
 	// With one connection each, a frozen server has few transactions that wait for a lock.
 	d.write, d.enrolling, d.indexing = p.pool(1, ""), p.pool(1, ""), p.pool(1, "")
@@ -87,5 +88,5 @@ func (p *postgres) unbounded() *sql.DB {
 func (p *postgres) close() error {
 	p.stop()
 	p.running.Wait()
-	return p.unlocked.Close()
+	return errors.Join(p.unlocked.Close(), p.leases.Close())
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
@@ -128,5 +129,36 @@ func TestPasswordInNoError(t *testing.T) {
 		if _, err := store.Connect(t.Context(), bad, ""); err == nil || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", bad, err)
 		}
+	}
+}
+
+func TestLeaseIsRenewedWhileUploadsWait(t *testing.T) {
+	t.Parallel()
+	db := storetest.Connect(t, storetest.MigratedURL(t))
+	server := model.Server{ID: "a", Release: "0.6.0"}
+	must(t, db.Update(t.Context(), func(tx *store.Tx) (err error) {
+		server.Lease, err = tx.RegisterServer(t.Context(), server)
+		return err
+	}))
+
+	var uploads sync.WaitGroup
+	defer uploads.Wait()
+	started, proceed := make(chan struct{}), make(chan struct{})
+	defer close(proceed)
+	for range store.UnlockedWriters {
+		uploads.Go(func() {
+			_ = db.UpdateUnlocked(t.Context(), func(*store.Tx) error { // PostgreSQL may end it as idle
+				started <- struct{}{}
+				<-proceed
+				return nil
+			})
+		})
+		receive(t, started)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
+	defer cancel()
+	if held, err := db.RenewServerLease(ctx, server); !held || err != nil {
+		t.Errorf("expected the lease to be renewed, got %v and %v", held, err)
 	}
 }

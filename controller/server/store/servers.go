@@ -63,7 +63,7 @@ func (tx *Tx) RegisterServer(ctx context.Context, s model.Server) (lease int64, 
 // A server that was frozen or cut off looks as if it had stopped, so another release may have
 // migrated or joined meanwhile. It has then lost its lease.
 func (d *DB) RenewServerLease(ctx context.Context, s model.Server) (bool, error) {
-	return d.updateServer(ctx, "UPDATE servers SET seen = "+postgresNow+` WHERE id = $1 AND lease = $3 AND location = $4 AND expired < lease
+	return d.updateLease(ctx, "UPDATE servers SET seen = "+postgresNow+` WHERE id = $1 AND lease = $3 AND location = $4 AND expired < lease
 		AND NOT EXISTS (SELECT 1 FROM goose_db_version WHERE version_id > $5)
 		AND NOT EXISTS (SELECT 1 FROM servers o WHERE `+hasOtherRelease+" AND "+mayBeRunning+")",
 		s.ID, s.Release, s.Lease, s.Place, d.version)
@@ -72,11 +72,13 @@ func (d *DB) RenewServerLease(ctx context.Context, s model.Server) (bool, error)
 // ExpireServerLease expires a lease unless a heartbeat came after s was read, and reports
 // whether it did. It does not wait for other writers.
 func (d *DB) ExpireServerLease(ctx context.Context, s model.Server) (bool, error) {
-	return d.updateServer(ctx, "UPDATE servers SET expired = lease WHERE id = $1 AND seen = $2 AND expired < lease", s.ID, s.Seen.UnixMilli())
+	return d.updateLease(ctx, "UPDATE servers SET expired = lease WHERE id = $1 AND seen = $2 AND expired < lease", s.ID, s.Seen.UnixMilli())
 }
 
-func (d *DB) updateServer(ctx context.Context, statement string, args ...any) (changed bool, err error) {
-	err = d.UpdateUnlocked(ctx, func(tx *Tx) (err error) {
+// updateLease runs a statement on a connection that nothing else uses. Uploads that wait for the
+// rows of their records could otherwise take all connections, and the server would lose its runs.
+func (d *DB) updateLease(ctx context.Context, statement string, args ...any) (changed bool, err error) {
+	err = d.transact(ctx, d.pg.leases, func(tx *Tx) (err error) {
 		changed, err = tx.modifies(ctx, statement, args...)
 		return err
 	})
