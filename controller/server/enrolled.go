@@ -24,7 +24,7 @@ import (
 const (
 	// restPerHost makes the pause between writes in the background grow as their cost does. They
 	// then take the same small share of a server's time at any size. Runs do not wait for them.
-	restPerHost  = time.Millisecond
+	restPerHost  = 4 * time.Millisecond
 	shortestRest = 100 * time.Millisecond
 	// retryInventories is the pause after a write in the background has failed.
 	retryInventories = time.Minute
