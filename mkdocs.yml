@@ -31,37 +31,40 @@ nav:
       - install.md
       - tutorial.md
       - concepts.md
-      - moving-from-ansible.md
-      - tools.md
-      - moving-from-awx.md
+      - upgrade.md
       - troubleshooting.md
   - Guides:
-      - Command line:
+      - Make your playbooks faster:
+          - moving-from-ansible.md
+          - hosts.md
+          - production.md
+      - Change production safely:
           - plans.md
           - undo.md
           - lockout.md
-          - patching.md
-          - lock.md
-          - hosts.md
-          - production.md
-          - upgrade.md
-      - Jobs:
+      - Run a fleet:
+          - server.md
           - jobs.md
           - projects.md
-          - approvals.md
-          - rollouts.md
           - drift.md
+          - rollouts.md
+      - Work with other tools:
+          - tools.md
+          - lock.md
+          - metrics.md
+          - api.md
+          - moving-from-awx.md
+      - Do more with jobs:
+          - approvals.md
+          - patching.md
+          - outbound-agents.md
           - converge.md
           - alerts.md
-          - api.md
-      - Server:
-          - server.md
+      - Operate the server:
           - access.md
-          - outbound-agents.md
+          - recovery.md
           - database.md
           - kubernetes.md
-          - recovery.md
-          - metrics.md
   - Reference:
       - General:
           - reference/commands.md
