@@ -12,4 +12,4 @@ def program():
         path = os.path.join(sysconfig.get_path("scripts", *([scheme] if scheme else [])), "volant")
         if os.path.isfile(path):
             return path
-    raise FileNotFoundError("the volant program is missing from pip's scripts directory; reinstall the package")
+    raise FileNotFoundError("the volant program is missing from pip's scripts directory; reinstall its wheel file")
