@@ -226,3 +226,12 @@ func TestSubstitutesReplaceDepartedCanaries(t *testing.T) {
 	r.Stages[0].Substitutes = []string{"web2", "web3"}
 	r.run("web1", Ended{}).pass("", Departures{0: {"web1"}}).run("web2", Ended{}).pass("web2", nil).run("balancer db web3", Ended{})
 }
+
+func TestRolloutThatFailsOnEveryHostReleasesNothing(t *testing.T) {
+	r := newRollout(t, "a", "b")
+	r.Gated, r.Converges, r.MaxFailures = false, false, 5
+	for _, host := range []string{"a", "b"} {
+		r.run(host, Ended{Outcome: HostsFailed, Failed: []string{host}, TaskFailed: []string{host}})
+	}
+	r.is(model.PipelineFailed, "has not succeeded on any host")
+}

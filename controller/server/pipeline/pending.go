@@ -59,8 +59,7 @@ func (m *machine) replaceWave(empty int) {
 const replacement = ", replacement"
 
 // provedNothing reports whether a pipeline was to change hosts, and has succeeded on none that
-// stayed. That requires converge, a departure, or a gate that has had no host to check: otherwise
-// max_failures decides.
+// stayed. With a generous max_failures, it would otherwise release a change that fails everywhere.
 func (m *machine) provedNothing() bool {
 	var all, applied []string
 	for _, s := range m.Stages {
@@ -68,7 +67,5 @@ func (m *machine) provedNothing() bool {
 			all, applied = append(all, s.Hosts...), append(applied, Applied(&m.Pipeline, s)...)
 		}
 	}
-	hostsComeAndGo := m.Converges || len(Departed(&m.Pipeline)) > 0
-	hasUnchecked := slices.ContainsFunc(m.Stages, func(s model.Stage) bool { return slices.ContainsFunc(s.Gates, isUnchecked) })
-	return (hostsComeAndGo || hasUnchecked) && model.HasManagedHost(all) && !model.HasManagedHost(applied)
+	return model.HasManagedHost(all) && !model.HasManagedHost(applied)
 }
