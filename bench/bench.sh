@@ -21,7 +21,7 @@
 #   plan       a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
 #   pages      pages of the server with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
 #   hosts      Fleet, Hosts and volant status with 100,000 hosts, on SQLite and PostgreSQL
-#              (HOSTS=n; DATA=dir keeps the filled database; ONLY=SQLite)
+#              (HOSTS=n; DATA=dir keeps the filled database; ONLY=SQLite REQUESTS=regexp)
 #   serve      2,000 scheduled runs an hour on 500 simulated hosts for T (5m), with the server killed every minute (SEED=n; SERVERS=n on PostgreSQL)
 #   watch      1,000 simulated hosts of a watched job drift at once while one floods: all are shown within 60 s, and no schedule is late (WATCHED=n)
 #   check      the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
@@ -110,7 +110,7 @@ pages)
   ;;
 hosts)
   prepare native
-  VOLANT_BIN=$PWD/bin go test ./bench/pages -run "TestLargeFleet/${ONLY-}" -count=1 -timeout 60m -v -measure -hosts "${HOSTS:-100000}" -data "${DATA:+$(realpath -m "$DATA")}"
+  VOLANT_BIN=$PWD/bin go test ./bench/pages -run "TestLargeFleet/${ONLY-}" -count=1 -timeout 60m -v -measure -hosts "${HOSTS:-100000}" -requests "${REQUESTS-}" -data "${DATA:+$(realpath -m "$DATA")}"
   ;;
 serve)
   prepare build

@@ -2,6 +2,7 @@ package pages_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +23,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/e2e/harness"
 	"volant/internal/freeport"
@@ -32,6 +36,7 @@ import (
 var (
 	fleetSize = flag.Int("hosts", 100_000, "hosts of the large fleet")
 	keptData  = flag.String("data", "", "a directory that keeps the filled database for later measurements")
+	only      = flag.String("requests", "", "a regular expression for the names of the requests to time")
 )
 
 // probe is something whose answer is timed.
@@ -41,9 +46,9 @@ type probe struct {
 	has        string // a text that shows that the answer is complete
 }
 
-// scenes returns lists of probes. The first of each list meets a server that has just started, or
+// allScenes returns lists of probes. The first of each list meets a server that has just started, or
 // has just indexed a run. The others follow it, as when a user goes from page to page.
-func scenes(c *company) [][]probe {
+func allScenes(c *company) [][]probe {
 	all, web := strconv.Itoa(len(c.hosts)), c.groups["web"][0]
 	return [][]probe{
 		{
@@ -73,6 +78,17 @@ func scenes(c *company) [][]probe {
 			{"/metrics, logged in", "ana", "/metrics", web},
 		},
 	}
+}
+
+// scenes returns the probes that the flag selects.
+func scenes(c *company) (selected [][]probe) {
+	pattern := regexp.MustCompile(*only)
+	for _, scene := range allScenes(c) {
+		if scene = slices.DeleteFunc(scene, func(p probe) bool { return !pattern.MatchString(p.name) }); len(scene) > 0 {
+			selected = append(selected, scene)
+		}
+	}
+	return selected
 }
 
 // TestLargeFleet prints how long the first answers take with many hosts in the database.
@@ -269,18 +285,29 @@ func (s *fleetSite) awaitIdle() {
 // staleResults is the longest time for which a server answers from results that precede a run.
 const staleResults = 5 * time.Second
 
-// check adds the run of a slice, in which another host has drifted. It returns once the server can
-// no longer answer from earlier results.
-func (s *fleetSite) check(round int) {
+// slowest asks until the server can no longer answer from earlier results. Any of these answers may
+// be the one that waits for the changes.
+func (s *fleetSite) slowest(p probe) (most timing) {
+	for until, last := time.Now().Add(staleResults), false; !last; {
+		last = time.Now().After(until)
+		most = slices.MaxFunc([]timing{most, s.ask(p)}, func(a, b timing) int { return cmp.Compare(a.wall, b.wall) })
+	}
+	return most
+}
+
+// addRun adds the run of a slice, which changes another host in each round, and waits until it is
+// indexed. Unless it is a check, it gives its hosts a new revision.
+func (s *fleetSite) addRun(round int, check bool) {
 	hosts := s.hosts[:min(sliceSize, len(s.hosts))]
-	run := s.run(pass{job: "base", check: true}, hosts, time.Now())
+	run := s.run(pass{job: "base", check: check}, hosts, time.Now())
+	run.ID = fmt.Sprintf("%s-%08x", run.Begun.UTC().Format("20060102-150405"), round)
+	run.Request = s.addRequest(run, model.Content{Directory: fmt.Sprint("c0de", round)})
 	run.Tasks = append(run.Tasks, sample.Task{Name: "base : Add users", On: func(host string) sample.Outcome {
 		if host == hosts[round] {
 			return sample.Outcome{Is: record.Changed, Message: "carol would be added"}
 		}
 		return sample.Outcome{}
 	}})
-	written := time.Now()
 	id, err := sample.Write(filepath.Join(s.dir, datadir.Records), run)
 	must(s.t, err)
 	testwait.Within(s.t, 5*time.Minute, "the run to be indexed", func() bool {
@@ -292,13 +319,38 @@ func (s *fleetSite) check(round int) {
 		must(s.t, s.users["ana"].Call(s.server.URL+"/api/v2/hosts/"+hosts[round], "", &host))
 		return strings.Contains(fmt.Sprint(host.Jobs), id)
 	})
-	time.Sleep(time.Until(written.Add(staleResults))) // the last result is older than the record
+}
+
+// addRequest stores the finished request of a run beside the server.
+func (s *fleetSite) addRequest(run sample.Run, content model.Content) int64 {
+	db := s.postgres
+	if db == nil {
+		var err error
+		db, err = store.Open(s.t.Context(), filepath.Join(s.dir, datadir.Database))
+		must(s.t, err)
+		defer func() { must(s.t, db.Close()) }()
+	}
+	spec := model.RunSpec{
+		Project: fleetProject, Job: "base", Content: content, Requester: model.Trigger(model.BySchedule),
+		Definition: &model.Definition{Playbooks: []string{run.Playbook}, Inventories: []string{"volant.enrolled"}},
+		Options:    model.Options{Check: run.Check, Hosts: run.Hosts},
+	}
+	return (&filler{t: s.t, db: db}).addRequest(spec, run.Begun, run.ID).ID
+}
+
+// afterRun times a scene after a run.
+func (s *fleetSite) afterRun(scene []probe, round int, check bool, timings map[probe]timing) {
+	s.addRun(round, check)
+	timings[scene[0]] = s.slowest(scene[0])
+	for _, p := range scene[1:] {
+		timings[p] = s.ask(p)
+	}
 }
 
 func (s *fleetSite) measure() {
 	s.addUsers()
 	all := scenes(s.company)
-	afterStart, afterRun, again := map[probe]timing{}, map[probe]timing{}, map[probe]timing{}
+	afterStart, afterCheck, afterChange, again := map[probe]timing{}, map[probe]timing{}, map[probe]timing{}, map[probe]timing{}
 	var start time.Duration
 	for _, scene := range all {
 		start = max(start, s.restart())
@@ -307,23 +359,26 @@ func (s *fleetSite) measure() {
 		}
 	}
 
+	for _, p := range slices.Concat(all...) { // as on a server that has been in use
+		s.ask(p)
+	}
 	s.awaitIdle()
 	var memory int64
 	for round, scene := range all {
-		s.check(round)
+		s.afterRun(scene, 2*round, true, afterCheck)
+		s.afterRun(scene, 2*round+1, false, afterChange)
 		for _, p := range scene {
-			afterRun[p] = s.ask(p)
 			again[p] = s.ask(p)
 			memory = max(memory, s.server.Memory())
 		}
 	}
 
 	s.t.Logf("%d hosts; seconds (CPU seconds of the server and the database); wanted: 1 s", len(s.hosts))
-	s.t.Logf("%-30s %13s  %13s  %13s", "", "after a start", "after a run", "again")
+	s.t.Logf("%-30s %13s  %13s  %14s  %13s", "", "after a start", "after a check", "after a change", "again")
 	for _, scene := range all {
 		indent := ""
 		for _, p := range scene {
-			s.t.Logf("%-30s %s  %s  %s", indent+p.name, afterStart[p], afterRun[p], again[p])
+			s.t.Logf("%-30s %s  %s   %s  %s", indent+p.name, afterStart[p], afterCheck[p], afterChange[p], again[p])
 			indent = "  "
 		}
 	}
