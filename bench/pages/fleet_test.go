@@ -46,8 +46,8 @@ type probe struct {
 	has        string // a text that shows that the answer is complete
 }
 
-// allScenes returns lists of probes. The first of each list meets a server that has just started, or
-// has just indexed a run. The others follow it, as when a user goes from page to page.
+// allScenes returns lists of probes. The first of each list meets a server that has just started,
+// or has just indexed a run. The others follow it, as when a user goes from page to page.
 func allScenes(c *company) [][]probe {
 	all, web := strconv.Itoa(len(c.hosts)), c.groups["web"][0]
 	return [][]probe{

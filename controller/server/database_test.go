@@ -38,7 +38,7 @@ func TestSQLiteIsNotMigratedUnderAnOlderServer(t *testing.T) {
 		ALTER TABLE callers DROP COLUMN relay; ALTER TABLE callers DROP COLUMN connected;
 		ALTER TABLE callers ADD COLUMN version BIGINT NOT NULL DEFAULT 0; CREATE INDEX callers_version ON callers (version);
 		DROP TABLE caller_changes; DROP TABLE caller_relays;
-		DROP INDEX host_jobs_out_of_sync; DROP INDEX host_jobs_events; DROP TABLE table_stamps`)
+		DROP INDEX host_jobs_out_of_sync; DROP INDEX host_jobs_events; DROP TABLE table_stamps; DROP TABLE host_changes`)
 	for _, index := range []string{"requests_parts", "runs_parts", "requests_work", "runs_work"} {
 		storetest.Exec(t, db, "DROP INDEX "+index)
 	}

@@ -138,6 +138,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.auditPolicy(ctx)
+	if err := s.history.LoadFleet(ctx, ""); err != nil { // before joining, since nothing renews the lease yet
+		o.Log.Warn("Loading the status of hosts failed", "error", err)
+	}
 	if err := s.isolate(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

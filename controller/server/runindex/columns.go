@@ -24,17 +24,21 @@ func Arrange(hosts []string, groups map[string][]string) []*Column {
 	for i, host := range hosts {
 		positions[host] = i
 	}
-	columns, _ := arrange(hosts, membersAmong(groups, positions))
+	position := func(host string) (int, bool) {
+		i, has := positions[host]
+		return i, has
+	}
+	columns, _ := arrange(hosts, membersAmong(groups, position))
 	return columns
 }
 
 // membersAmong returns the positions of the members of each group. Some members may have none.
-func membersAmong[Host comparable](groups map[string][]Host, positions map[Host]int) map[string][]int {
+func membersAmong[Host any](groups map[string][]Host, position func(Host) (int, bool)) map[string][]int {
 	members := map[string][]int{}
 	for name, hosts := range groups {
-		var own []int
+		own := make([]int, 0, len(hosts))
 		for _, host := range hosts {
-			if i, has := positions[host]; has {
+			if i, has := position(host); has {
 				own = append(own, i)
 			}
 		}

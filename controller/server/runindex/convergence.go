@@ -37,6 +37,7 @@ type membership struct {
 	rows          []model.Convergence // of the fleet's hosts, and the stops
 	awaited       []cell              // the hosts that lack a release, and have no status in its job
 	departedHosts map[int64]bool      // from any job
+	unindexed     []namedHost         // those that no run has had
 }
 
 // newMembership relates the states of convergence to a fleet. With all, it adds the hosts that no
@@ -58,7 +59,6 @@ func newMembership(rows []model.Convergence, fleet *fleetRows, all bool) members
 		stored[cellKey{c.job, c.host}] = true
 	}
 
-	var unindexed int64
 	for _, c := range rows {
 		key := cellKey{jobIDs[c.FullName()], hostIDs[c.Host]}
 		if key.host == 0 && c.Host != "" && !all {
@@ -77,8 +77,8 @@ func newMembership(rows []model.Convergence, fleet *fleetRows, all bool) members
 		}
 
 		if key.host == 0 {
-			unindexed++
-			key.host = -unindexed
+			key.host = -int64(len(m.unindexed) + 1)
+			m.unindexed = append(m.unindexed, namedHost{key.host, c.Host})
 			hostIDs[c.Host], fleet.hosts[key.host] = key.host, c.Host
 		}
 		m.awaited = append(m.awaited, cell{key.job, key.host, result.Status})

@@ -105,7 +105,7 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 			open = append(open, named{hosts[r.Host], &results[i]})
 		}
 	}
-	slices.SortFunc(open, func(a, b named) int { return CompareNames(a.host, b.host) })
+	slices.SortFunc(open, func(a, b named) int { return cmp.Or(CompareNames(a.host, b.host), cmp.Compare(a.Job, b.Job)) })
 	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
 	for _, r := range open {
 		reasons := slices.DeleteFunc(slices.Clone(r.Reasons), followsFromDesired)
@@ -337,10 +337,10 @@ func hostsOfResults(results []store.HostJob) []int64 {
 	return hosts
 }
 
-func setOf(names []string) map[string]bool {
-	set := make(map[string]bool, len(names))
-	for _, name := range names {
-		set[name] = true
+func setOf[T comparable](members []T) map[T]bool {
+	set := make(map[T]bool, len(members))
+	for _, member := range members {
+		set[member] = true
 	}
 	return set
 }

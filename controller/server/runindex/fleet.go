@@ -40,7 +40,7 @@ type Fleet struct {
 	trends    *trendCache
 	revisions *fleetRevisions
 
-	groupNames *memo.Value[[]string] // see History.GroupNames
+	groupNames []string // see History.GroupNames
 }
 
 // fleetHost is a host of a Fleet.
@@ -99,8 +99,7 @@ func (h *History) GroupNames(ctx context.Context, group string) ([]string, error
 	if err != nil {
 		return nil, err
 	}
-	names, err := f.groupNames.Get(ctx, h.memoSource(), h.db.GroupNames)
-	return slices.Clone(names.Value), err
+	return slices.Clone(f.groupNames), nil
 }
 
 // Open counts the hosts that have findings that are not silenced, by status.
@@ -137,8 +136,11 @@ type fleetCache struct {
 
 	// History.Changes also counts what does not affect a fleet, such as a queued request. So these
 	// outlast byGroup, until the tables that they were read from change.
-	loaded    *simplelru.LRU[fleetKey, *memo.Value[*Fleet]]
-	revisions sync.Map // of *memo.Value[revision.History], by PROJECT/JOB
+	loaded *simplelru.LRU[fleetKey, *memo.Value[*Fleet]]
+
+	// These are brought up to date, and not read anew.
+	rows      *simplelru.LRU[string, *hostRows] // by permissions
+	revisions sync.Map                          // of *shownRevisions, by PROJECT/JOB
 
 	slow slowFleets
 }
@@ -154,6 +156,8 @@ const (
 	// sharedFleetAge bounds the age of a result when another server's notification is lost.
 	sharedFleetAge  = 30 * time.Second
 	maxCachedGroups = 1000
+	// maxViewers bounds the copies of all hosts. Users with the same rights share one.
+	maxViewers = 16
 )
 
 // ExpireFleet makes the next results reflect every change of the index so far. Otherwise they may
@@ -197,6 +201,7 @@ func (h *History) currentFleet(ctx context.Context, key fleetKey) (*Fleet, error
 	c := &h.fleet
 	if c.loaded == nil {
 		c.loaded, _ = simplelru.NewLRU[fleetKey, *memo.Value[*Fleet]](maxCachedGroups, nil) // the size is positive
+		c.rows, _ = simplelru.NewLRU[string, *hostRows](maxViewers, nil)                    // the size is positive
 	}
 	value, known := c.loaded.Get(key)
 	if !known {
@@ -206,9 +211,8 @@ func (h *History) currentFleet(ctx context.Context, key fleetKey) (*Fleet, error
 	loaded, err := value.Get(ctx, h.memoSource(), func(ctx context.Context) (*Fleet, error) {
 		if known { // the others are likely to be outdated too, so free their memory
 			c.loaded.Purge()
-			c.revisions.Clear()
 		}
-		return h.loadFleet(ctx, key.group)
+		return h.loadFleet(ctx, key)
 	})
 	if err != nil {
 		return nil, err
@@ -234,29 +238,28 @@ func staleFor(computation time.Duration) time.Duration {
 	return min(staleFactor*computation, maxStale)
 }
 
-// fleetRows are the rows that a run replaces together. If they were read at different times, a host
-// could be missing from both results and inSync, or be in both.
+// fleetRows are the rows of one fleet.
 type fleetRows struct {
 	snapshot
 	inSync      map[int64][]int64
 	hosts       map[int64]string
+	byName      []namedHost // those of hosts that the index has
 	withoutJobs []int64
-	groups      map[string][]int64
+	groups      map[string][]int64 // also of other hosts
 
 	ofRemovedJobs []int64 // hosts
 }
 
-func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (err error) {
-	if r.results, r.findings, err = resultsWithFindings(ctx, db, store.HostJobQuery{OutOfSync: true}); err != nil {
-		return err
+// read takes the hosts of a group, and adds what explains their results.
+func (r *fleetRows) read(ctx context.Context, db store.Reader, all *hostRows, group string) (err error) {
+	r.results, r.jobs, r.inSync = all.results, all.jobs, maps.Clone(all.inSync)
+	r.byName, r.groups = all.hostsOf(group), all.groups
+	r.hosts = make(map[int64]string, len(r.byName))
+	for _, host := range r.byName {
+		r.hosts[host.id] = host.name
 	}
-	if r.jobs, err = db.IndexedJobs(ctx, 0); err != nil {
-		return err
-	}
-	if r.inSync, err = db.HostsInSync(ctx); err != nil {
-		return err
-	}
-	if r.hosts, r.groups, err = db.HostsWithGroups(ctx, group); err != nil {
+
+	if r.findings, err = db.FindingsBehind(ctx, r.results); err != nil {
 		return err
 	}
 	r.withoutJobs, err = db.HostsWithoutJobs(ctx, r.hostsWithoutResults())
@@ -264,20 +267,39 @@ func (r *fleetRows) read(ctx context.Context, db store.Reader, group string) (er
 }
 
 // hostsWithoutResults returns the hosts that have no stored status.
-func (r *fleetRows) hostsWithoutResults() []int64 {
-	rest := maps.Clone(r.hosts)
+func (r *fleetRows) hostsWithoutResults() (hosts []int64) {
+	positions, hasResult := positionsOf(r.byName), make([]bool, len(r.byName))
 	for c := range r.cells {
-		delete(rest, c.host)
+		if i, has := positions.of(c.host); has {
+			hasResult[i] = true
+		}
 	}
-	return slices.Collect(maps.Keys(rest))
+	for i, host := range r.byName {
+		if !hasResult[i] {
+			hosts = append(hosts, host.id)
+		}
+	}
+	return hosts
 }
 
 // loadFleet must declare to package memo whatever it reads from outside the database.
-func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
+func (h *History) loadFleet(ctx context.Context, key fleetKey) (*Fleet, error) {
+	all, known := h.fleet.rows.Get(key.permissions)
+	if !known {
+		all = &hostRows{}
+	}
 	var rows fleetRows
-	if err := h.db.View(ctx, func(db store.Reader) error { return rows.read(ctx, db, group) }); err != nil {
+	err := h.db.View(ctx, func(db store.Reader) (err error) {
+		if all, err = all.next(ctx, db); err != nil {
+			return err
+		}
+		return rows.read(ctx, db, all, key.group)
+	})
+	if err != nil {
 		return nil, err
 	}
+	h.fleet.rows.Add(key.permissions, all)
+
 	jobs := rows.jobs
 	removed := h.projects.removedJobs(jobs)
 	memo.Check(ctx, func(context.Context) bool { return maps.Equal(removed, h.projects.removedJobs(jobs)) })
@@ -288,13 +310,13 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := summarize(&rows, newMembership(convergences, &rows, group == ""))
-	f.groupNames = &memo.Value[[]string]{}
+	f := summarize(&rows, newMembership(convergences, &rows, key.group == ""))
+	f.groupNames = slices.Sorted(maps.Keys(rows.groups))
 	if err := f.setLastSeen(ctx, h.db.Reader); err != nil {
 		return nil, err
 	}
 	for _, finding := range f.Findings {
-		finding.Group, finding.content = group, finding.contentID()
+		finding.Group, finding.content = key.group, finding.contentID()
 	}
 	return f, nil
 }
@@ -330,18 +352,15 @@ func summarize(rows *fleetRows, m membership) *Fleet {
 	s := rows.snapshot
 	f := &Fleet{hosts: rows.hosts, listed: make([]fleetHost, 0, len(rows.hosts)), outOfSync: s, members: m}
 	f.Findings, f.Omitted = collect(s.results, s.findings, rows.hosts, s.jobs, fleetScope)
-	for id, name := range rows.hosts {
-		f.listed = append(f.listed, fleetHost{id: id, name: name})
+	byName := mergeHosts(rows.byName, slices.SortedFunc(slices.Values(m.unindexed), compareHosts))
+	for _, host := range byName {
+		f.listed = append(f.listed, fleetHost{id: host.id, name: host.name})
 	}
-	slices.SortFunc(f.listed, func(a, b fleetHost) int { return CompareNames(a.name, b.name) })
-	positions := make(map[int64]int, len(f.listed))
-	for i, host := range f.listed {
-		positions[host.id] = i
-	}
+	positions := positionsOf(byName)
 
 	setDefault := func(hosts []int64, status model.HostStatus) {
 		for _, host := range hosts {
-			if i, has := positions[host]; has && !m.departedHosts[host] {
+			if i, has := positions.of(host); has && !m.departedHosts[host] {
 				f.listed[i].status = cmp.Or(f.listed[i].status, status)
 			}
 		}
@@ -356,14 +375,14 @@ func summarize(rows *fleetRows, m membership) *Fleet {
 
 // addCells gives each host the worst of its statuses. It adds a line for each job, those with the
 // most hosts out of sync first.
-func (f *Fleet) addCells(rows *fleetRows, positions map[int64]int) {
+func (f *Fleet) addCells(rows *fleetRows, positions positions) {
 	type jobCells struct {
 		counts model.States
 		cells  []packedCell
 	}
 	byJob := map[int64]*jobCells{}
 	add := func(c cell) bool {
-		i, has := positions[c.host]
+		i, has := positions.of(c.host)
 		if !has {
 			return true
 		}
@@ -399,17 +418,17 @@ func (f *Fleet) addCells(rows *fleetRows, positions map[int64]int) {
 
 // addColumns counts and arranges the hosts that have a status.
 func (f *Fleet) addColumns(groups map[string][]int64) {
-	names, positions := make([]string, 0, len(f.listed)), make(map[int64]int, len(f.listed))
+	names, counted := make([]string, 0, len(f.listed)), make([]namedHost, 0, len(f.listed))
 	for _, host := range f.listed {
 		if host.status != "" {
-			positions[host.id], names = len(names), append(names, host.name)
+			names, counted = append(names, host.name), append(counted, namedHost{host.id, host.name})
 			f.Hosts++
 			*f.Of(host.status)++
 		}
 	}
 
 	var places []int
-	f.Columns, places = arrange(names, membersAmong(groups, positions))
+	f.Columns, places = arrange(names, membersAmong(groups, positionsOf(counted).of))
 	for i := range f.listed {
 		if host := &f.listed[i]; host.status != "" {
 			host.place, places = places[0], places[1:]

@@ -27,8 +27,7 @@ type slowFleets struct {
 	list []slowFleet // the latest first; it is replaced, not modified
 
 	// Only PreloadFleets uses these.
-	seen      uint64 // History.Changes at its last call
-	preloaded bool   // since then
+	seen      uint64 // History.Changes before its last success
 	restUntil time.Time
 }
 
@@ -50,40 +49,47 @@ func (s *slowFleets) all() []slowFleet {
 	return s.list
 }
 
-// PreloadFleets loads the slow fleets and their revisions once changes have stopped for the time
-// between two calls, so that the next reader does not wait. It then rests in proportion to the time
+// PreloadFleets brings the slow fleets and their revisions up to date. Changes would otherwise
+// collect until the next reader has to wait for all hosts. It then rests in proportion to the time
 // that this took. Calls must not overlap.
 func (h *History) PreloadFleets(ctx context.Context, now time.Time) error {
 	s := &h.fleet.slow
-	if version, _ := h.Changes.Value(); version != s.seen {
-		s.seen, s.preloaded = version, false
-		return nil
-	}
+	version, _ := h.Changes.Value()
 	fleets := s.all()
-	if s.preloaded || len(fleets) == 0 || now.Before(s.restUntil) {
+	if version == s.seen || len(fleets) == 0 || now.Before(s.restUntil) {
 		return nil
 	}
 
 	started := time.Now()
-	h.ExpireFleet()
 	var failures error
 	for _, f := range slices.Backward(fleets) { // so that loading them keeps their order
-		failures = errors.Join(failures, h.preload(model.WithPermissions(ctx, f.viewer), f.group))
+		failures = errors.Join(failures, h.LoadFleet(model.WithPermissions(ctx, f.viewer), f.group))
 	}
 	took := time.Since(started)
-	s.preloaded = failures == nil
 	s.restUntil = now.Add(took + min(staleFactor*took, maxPreloadRest))
+	if failures == nil {
+		s.seen = version
+	}
 	return failures
 }
 
-func (h *History) preload(ctx context.Context, group string) error {
-	f, err := h.cachedFleet(ctx, group)
-	if err != nil || h.projects.Own == nil {
+// LoadFleet reads the caller's fleet of a group and its revisions, so that the next reader needs
+// only what has changed since.
+func (h *History) LoadFleet(ctx context.Context, group string) error {
+	h.fleet.mu.Lock()
+	f, err := h.currentFleet(ctx, fleetKey{model.PermissionsFrom(ctx).Key(), group})
+	h.fleet.mu.Unlock()
+	if err != nil {
 		return err
+	}
+
+	ofServer := map[string]bool{} // only those have revisions
+	for _, j := range f.outOfSync.jobs {
+		ofServer[j.Name] = string(j.Owner) == j.Name
 	}
 	var jobs []string
 	for _, j := range f.Jobs[:min(len(f.Jobs), preloadedJobs)] {
-		if h.projects.Own(j.Name) { // only the server's jobs have revisions
+		if ofServer[j.Name] {
 			jobs = append(jobs, j.Name)
 		}
 	}

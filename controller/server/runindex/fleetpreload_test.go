@@ -9,7 +9,7 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-func TestSlowFleetIsPreloadedOnceChangesStop(t *testing.T) {
+func TestSlowFleetIsPreloadedAfterChanges(t *testing.T) {
 	dir := t.TempDir()
 	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
@@ -22,19 +22,17 @@ func TestSlowFleetIsPreloadedOnceChangesStop(t *testing.T) {
 	now := time.Now()
 	expect := func(when string, want bool) {
 		t.Helper()
-		h.fleet.byGroup = nil
+		h.fleet.loaded = nil
 		if err := h.PreloadFleets(t.Context(), now); err != nil {
 			t.Fatal(err)
 		}
-		if loaded := h.fleet.byGroup != nil; loaded != want {
+		if loaded := h.fleet.loaded != nil; loaded != want {
 			t.Errorf("%s: expected a load: %t, got %t", when, want, loaded)
 		}
 	}
 	h.Changes.Add()
-	expect("right after a change", false)
-	expect("after a pause", true)
+	expect("after a change", true)
 	h.Changes.Add()
-	expect("after another change", false)
 	expect("during the rest", false)
 	now = now.Add(time.Hour)
 	expect("after the rest", true)

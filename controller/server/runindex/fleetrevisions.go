@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"volant/controller/server/memo"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/internal/panics"
@@ -62,14 +61,9 @@ func (h *History) sharedRevisions(ctx context.Context, project, job string) (rev
 	if !model.PermissionsFrom(ctx).May(model.RightView, project, job) {
 		return revision.History{}, nil
 	}
-	stored, _ := h.fleet.revisions.LoadOrStore(project+"/"+job, &memo.Value[revision.History]{})
-	value, _ := stored.(*memo.Value[revision.History])
-	read := func(ctx context.Context) (revision.History, error) {
-		history, err := h.PresentRevisions(ctx, project, job)
-		return revision.History{Revisions: history.Revisions, Events: history.Events}, err
-	}
-	result, err := value.Get(model.Unrestricted(ctx), h.memoSource(), read)
-	return result.Value, err
+	stored, _ := h.fleet.revisions.LoadOrStore(project+"/"+job, &shownRevisions{})
+	shown, _ := stored.(*shownRevisions)
+	return shown.get(model.Unrestricted(ctx), h, project, job)
 }
 
 // parallelJobs leaves one of the connections of SQLite to other readers.

@@ -95,6 +95,7 @@ func markedJobs(p *model.Permissions, key model.FindingKey, fleet *Fleet) (jobs 
 			jobs = append(jobs, j.Name)
 		}
 	}
+	slices.Sort(jobs)
 	return jobs
 }
 

@@ -486,8 +486,11 @@ func (r *revisionReader) notReversed(ctx context.Context, run *store.IndexedRun)
 }
 
 // addHosts adds the hosts on which no later run has fully replaced a run. A plan counts for those
-// that need no change.
+// that need no change. Whatever it reads must be in revisionBasis.
 func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *store.IndexedRun, isPlan bool) error {
+	if err := r.scope.basis.addRun(ctx, r.db, e.Request, run, isPlan); err != nil {
+		return err
+	}
 	if r.settledSets[run.HostSet] || r.scope.isEmpty() {
 		return nil
 	}

@@ -62,6 +62,7 @@ func (c *revisionCache) readWithout(
 	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, rebuiltErr, err); err != nil {
 		return revision.History{}, nil, err
 	}
+	s.basis.setEvents(r, stored.Events, events, rebuilt, former)
 	c.keep(name, requests)
 	if !s.limited {
 		c.sets.Store(name, r.usedSets)
@@ -116,14 +117,28 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 		return history, err
 	}
 
+	hidden, err := h.hiddenHosts(ctx, project, job)
+	showHosts(history, hidden)
+	return history, err
+}
+
+// hiddenHosts returns the hosts that PresentRevisions leaves out.
+func (h *History) hiddenHosts(ctx context.Context, project, job string) (map[string]bool, error) {
 	rows, err := h.db.Convergences(ctx, project, job, "")
 	if err == nil {
 		rows, err = h.withUnselected(ctx, rows, project, job, "")
 	}
-	omitted := map[string]bool{}
+	hidden := map[string]bool{}
 	for _, c := range rows {
-		omitted[c.Host] = c.State == model.ConvergenceDeparted || c.Cause == model.ReasonRestored
+		if c.State == model.ConvergenceDeparted || c.Cause == model.ReasonRestored {
+			hidden[c.Host] = true
+		}
 	}
+	return hidden, err
+}
+
+// showHosts gives the revisions of a history the hosts of PresentRevisions.
+func showHosts(history revision.History, hidden map[string]bool) {
 	for host := range history.Earlier {
 		for _, r := range history.EarlierRejected(host) {
 			r.Hosts = append(r.Hosts, host)
@@ -131,14 +146,13 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 		}
 	}
 
-	isOmitted := func(host string) bool { return omitted[host] }
+	isHidden := func(host string) bool { return hidden[host] }
 	for _, r := range history.Revisions {
-		r.Hosts = slices.DeleteFunc(r.Hosts, isOmitted)
-		r.Incomplete = slices.DeleteFunc(r.Incomplete, isOmitted)
+		r.Hosts = slices.DeleteFunc(r.Hosts, isHidden)
+		r.Incomplete = slices.DeleteFunc(r.Incomplete, isHidden)
 		slices.Sort(r.Hosts)
 		slices.Sort(r.Incomplete)
 	}
-	return history, err
 }
 
 // FailedHosts returns the hosts on which a task of a run has failed.

@@ -56,6 +56,8 @@ type revisionScope struct {
 	names map[string]bool
 	byID  map[int64]string
 	ids   store.Among
+
+	basis *revisionBasis // if it is set, the reading fills it
 }
 
 // scopeOfHosts returns the scope of some hosts, which are given by their ids.

@@ -110,6 +110,8 @@ func (s severity) worse(other severity) severity {
 // count returns a point for each interval of a period.
 func (p *replay) count(period Period) (points []TrendPoint) {
 	now, peak := make([]severity, len(p.wanted)), make([]severity, len(p.wanted))
+	var affected []int // the hosts that have had a status, which are few in most fleets
+	isAffected := make([]bool, len(p.wanted))
 	update := func(host int) {
 		now[host] = severity{}
 		for _, r := range p.results[host] {
@@ -118,17 +120,19 @@ func (p *replay) count(period Period) (points []TrendPoint) {
 			}
 		}
 		peak[host] = peak[host].worse(now[host])
+		if !isAffected[host] && now[host] != (severity{}) {
+			isAffected[host], affected = true, append(affected, host)
+		}
 	}
 	closeInterval := func() {
 		var counts model.States
 		var worst severity
-		for _, s := range peak[p.first:] {
-			*counts.Of(model.HostStatuses[s.level])++
-			worst = worst.worse(s)
+		for _, host := range affected {
+			*counts.Of(model.HostStatuses[peak[host].level])++
+			worst, peak[host] = worst.worse(peak[host]), now[host]
 		}
 		start := p.start.Add(time.Duration(len(points)) * period.Step)
 		points = append(points, TrendPoint{start, counts.Drifted, counts.Failed, counts.Unreachable, worst.run})
-		copy(peak, now)
 	}
 	p.rewind()
 	for host := range p.wanted {

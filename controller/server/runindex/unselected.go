@@ -27,16 +27,23 @@ func (h *History) RevisionsWithFormerHosts(ctx context.Context, project, job str
 
 // read is readWithout for the hosts that have left the job.
 func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job string, s revisionScope) (_ revision.History, changed *revision.Journal, _ error) {
-	former, formerErr := s.formerHosts(ctx, db, project+"/"+job)
-	left, err := db.UnselectedHosts(ctx, project, job)
-	if err := cmp.Or(formerErr, err); err != nil {
+	former, err := s.formerHosts(ctx, db, project+"/"+job)
+	if err == nil {
+		err = keepUnselected(ctx, db, project, job, former)
+	}
+	if err != nil {
 		return revision.History{}, nil, err
 	}
+	return c.readWithout(ctx, db, project, job, s, former)
+}
 
+// keepUnselected deletes the hosts that a rollback has left behind from the former ones of a job.
+func keepUnselected(ctx context.Context, db store.Reader, project, job string, former map[string]bool) error {
+	left, err := db.UnselectedHosts(ctx, project, job)
 	for _, l := range left {
 		delete(former, l.Host)
 	}
-	return c.readWithout(ctx, db, project, job, s, former)
+	return err
 }
 
 // showDeparted gives the state departed to the hosts that a job has configured and no longer

@@ -115,7 +115,7 @@ func (tx *Tx) BindIdentity(ctx context.Context, identity string, agent ed25519.P
 // AddEnrolledHost stores a host, which enrolled at h.Seen. Its variables are not stored: they are
 // those that its agent had with the link before, or else those of the link.
 func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
-	if err := tx.execute(ctx, "UPDATE departures SET agent = '', until = $1 WHERE name = $2 AND agent <> ''", h.Seen.UnixMilli(), h.Name); err != nil {
+	if err := tx.executeOnHosts(ctx, "UPDATE departures SET agent = '', until = $1 WHERE name = $2 AND agent <> '' RETURNING host", h.Seen.UnixMilli(), h.Name); err != nil {
 		return err
 	}
 	if err := tx.execute(ctx, "DELETE FROM left_hosts WHERE agent = $1 OR name = $2", agentKey(h.Agent), h.Name); err != nil {

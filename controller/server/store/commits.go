@@ -137,7 +137,7 @@ func (tx *Tx) atCommit(do func(context.Context) error) {
 	tx.beforeCommit = append(tx.beforeCommit, do)
 }
 
-// finish takes the commit lock, and calls the functions of atCommit.
+// finish takes the commit lock, calls the functions of atCommit, and logs the changed hosts.
 func (tx *Tx) finish(ctx context.Context) error {
 	if err := tx.lock(ctx, commitLock); err != nil {
 		return err
@@ -148,14 +148,14 @@ func (tx *Tx) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return tx.logChangedHosts(ctx)
 }
 
 // commit commits the transaction, with a row in commits if its loss would count. The commit lock
 // keeps those rows in order. Otherwise a standby could have a server's mark, and lack one of its
 // later commits that has a lower ID.
 func (tx *Tx) commit(ctx context.Context) error {
-	if (!tx.changed && !tx.audited && len(tx.beforeCommit) == 0) || tx.db.version < firstCommitsVersion {
+	if (!tx.changed && !tx.audited && len(tx.beforeCommit) == 0 && !tx.hasChangedHosts()) || tx.db.version < firstCommitsVersion {
 		if err := tx.stampTables(ctx); err != nil {
 			return err
 		}

@@ -76,11 +76,12 @@ func (tx *Tx) ExpireHost(ctx context.Context, name string, now, until time.Time)
 	if err := tx.noteHostChange(ctx, "name = ?", name); err != nil {
 		return err
 	}
-	return tx.executeAll(ctx, []string{
-		`UPDATE departures SET (agent, enrolment, host_groups, project, job_names, ephemeral) =
-			(SELECT agent, enrolment, host_groups, project, job_names, ephemeral FROM callers WHERE name = $1) WHERE name = $1`,
-		"DELETE FROM callers WHERE name = $1",
-	}, name)
+	err := tx.executeOnHosts(ctx, `UPDATE departures SET (agent, enrolment, host_groups, project, job_names, ephemeral) =
+		(SELECT agent, enrolment, host_groups, project, job_names, ephemeral FROM callers WHERE name = $1) WHERE name = $1 RETURNING host`, name)
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, "DELETE FROM callers WHERE name = $1", name)
 }
 
 // RetireHost frees a name for a rebuilt host. It removes the enrolled host, if there is one. Its
@@ -93,7 +94,10 @@ func (tx *Tx) RetireHost(ctx context.Context, name string, now time.Time) error 
 		return err
 	}
 	const forget = " SET facts = '', system = '', kernel = '', packages = '' WHERE "
-	return tx.executeAll(ctx, []string{"UPDATE hosts" + forget + "name = $1", "UPDATE host_owners" + forget + "host = (SELECT id FROM hosts WHERE name = $1)"}, name)
+	if err := tx.executeOnDetails(ctx, "UPDATE hosts"+forget+"name = $1", name); err != nil {
+		return err
+	}
+	return tx.executeOnDetails(ctx, "UPDATE host_owners"+forget+"host = (SELECT id FROM hosts WHERE name = $1)", name)
 }
 
 func (tx *Tx) addDeparture(ctx context.Context, name string, now, until time.Time) error {
@@ -106,8 +110,12 @@ func (tx *Tx) addDeparture(ctx context.Context, name string, now, until time.Tim
 	if err != nil {
 		return err
 	}
-	return tx.execute(ctx, `INSERT INTO departures (name, host, until) VALUES ($1, coalesce((SELECT id FROM hosts WHERE name = $1), 0), $2)
-		ON CONFLICT (name) DO UPDATE SET host = excluded.host, until = excluded.until`, name, until.UnixMilli())
+	// After the index was rebuilt, the row may have the ID of another host.
+	if err := tx.executeOnHosts(ctx, "UPDATE departures SET host = host WHERE name = $1 RETURNING host", name); err != nil {
+		return err
+	}
+	return tx.executeOnHosts(ctx, `INSERT INTO departures (name, host, until) VALUES ($1, coalesce((SELECT id FROM hosts WHERE name = $1), 0), $2)
+		ON CONFLICT (name) DO UPDATE SET host = excluded.host, until = excluded.until RETURNING host`, name, until.UnixMilli())
 }
 
 const (

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"maps"
 	"slices"
 	"strings"
 
@@ -49,26 +48,30 @@ func (r Reader) GroupNames(ctx context.Context) ([]string, error) {
 	return visible, nil
 }
 
-// HostsWithGroups returns HostNames, and the GroupMembers of those hosts.
-func (r Reader) HostsWithGroups(ctx context.Context, group string) (names map[int64]string, groups map[string][]int64, err error) {
-	if names, err = r.HostNames(ctx, group); err != nil {
+// VisibleInventories returns the sorted IDs of the inventories whose groups the caller may view.
+func (r Reader) VisibleInventories(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT inventory FROM inventory_owners ORDER BY inventory")
+}
+
+// HostsWithGroups returns the names of some hosts by id, and the GroupMembers of those.
+func (r Reader) HostsWithGroups(ctx context.Context, among Among) (names map[int64]string, groups map[string][]int64, err error) {
+	if names, err = selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts WHERE "+among.has("id")); err != nil {
 		return nil, nil, err
 	}
-	ids := slices.Collect(maps.Keys(names))
-	inventories, err := selectAll(ctx, r, scanValue[string], "SELECT DISTINCT inventory FROM inventory_owners")
+	inventories, err := r.VisibleInventories(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	var f filter
+	f.add(among.has("host"))
 	if model.PermissionsFrom(ctx).SeesAll() || len(inventories) == 0 || len(inventories) > 1000 {
-		groups, err = r.GroupMembers(ctx, ids)
+		groups, err = r.groupMembers(ctx, f)
 		return names, groups, err
 	}
 
 	// A membership is visible if its host and its inventory are. Both have been read with the
 	// caller's permissions, and testing those again for each group of a host would take far longer.
-	var f filter
 	addIn(&f, "inventory || ''", inventories) // without its index, the rows are in the order of groups
-	f.add(atLeast("host", ids))
 	groups, err = r.groupMembers(model.Unrestricted(ctx), f)
 	for name, hosts := range groups {
 		if groups[name] = slices.DeleteFunc(hosts, func(host int64) bool { return names[host] == "" }); len(groups[name]) == 0 {
@@ -111,12 +114,10 @@ func (tx *Tx) ReplaceInventory(ctx context.Context, id, digest string, hosts []i
 		return err
 	}
 	list := idList(hosts)
-	err := tx.executeAll(ctx, []string{
-		"UPDATE hosts SET inventory = '' WHERE inventory = $1 AND id NOT IN " + list,
-		"UPDATE hosts SET inventory = $1 WHERE inventory <> $1 AND id IN " + list,
-	}, id)
-	if err != nil {
-		return err
+	for _, change := range []string{"'' WHERE inventory = $1 AND id NOT IN ", "$1 WHERE inventory <> $1 AND id IN "} {
+		if err := tx.executeOnDetails(ctx, "UPDATE hosts SET inventory = "+change+list, id); err != nil {
+			return err
+		}
 	}
 
 	unwanted, err := selectKeyed(ctx, tx.Reader, func(rows *sql.Rows, m *Membership, stored *bool) error {
@@ -140,13 +141,14 @@ func (tx *Tx) ReplaceInventory(ctx context.Context, id, digest string, hosts []i
 	}
 
 	for group, members := range removed {
-		if err := tx.execute(ctx, "DELETE FROM host_groups WHERE name = $1 AND inventory = $2 AND host IN "+idList(members), group, id); err != nil {
+		err := tx.executeOnHosts(ctx, "DELETE FROM host_groups WHERE name = $1 AND inventory = $2 AND host IN "+idList(members)+" RETURNING host", group, id)
+		if err != nil {
 			return err
 		}
 	}
 	for group, members := range added {
-		err := tx.execute(ctx, `INSERT INTO host_groups (name, inventory, host) SELECT CAST($1 AS TEXT), CAST($2 AS TEXT), id FROM hosts
-			WHERE id IN `+idList(members)+" ON CONFLICT DO NOTHING", group, id)
+		err := tx.executeOnHosts(ctx, `INSERT INTO host_groups (name, inventory, host) SELECT CAST($1 AS TEXT), CAST($2 AS TEXT), id FROM hosts
+			WHERE id IN `+idList(members)+" ON CONFLICT DO NOTHING RETURNING host", group, id)
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,9 @@ const (
 	currentResult = "(h.at >= coalesce(i.whole, 0) AND h.at >= coalesce(d.until, 0))"
 	// countedResult is also false if convergence has seen the host leave.
 	countedResult = "(" + currentResult + " AND NOT h.departed)"
+	// outOfSyncInJob is for a query about all hosts of one job. Without a range of states, SQLite
+	// prefers the primary key to host_jobs_out_of_sync, and reads the hosts that are in sync too.
+	outOfSyncInJob = "h.state <> 'ok' AND h.state > ''"
 
 	factsColumns = "h.run, h.last, h.events, h.inventory, h.at, coalesce(h.finding, 0), h.applied, h.found, h.state, h.reasons, h.departed, h.rebuilt"
 )
@@ -122,12 +125,12 @@ func (r Reader) HostResultsAmong(ctx context.Context, job int64, among Among) (m
 
 // HostsAwaitingCheck is HostResults for the hosts with a reason that has model.Reason.Check.
 func (r Reader) HostsAwaitingCheck(ctx context.Context, job int64) (map[string]HostResult, error) {
-	return r.hostResults(ctx, job, ` AND h.state <> 'ok' AND h.reasons LIKE '%"check":true%'`)
+	return r.hostResults(ctx, job, " AND "+outOfSyncInJob+` AND h.reasons LIKE '%"check":true%'`)
 }
 
 // HostsAfterUndo is HostResults for the hosts that no run or check has completed since an undo.
 func (r Reader) HostsAfterUndo(ctx context.Context, job int64) (map[string]HostResult, error) {
-	results, err := r.hostResults(ctx, job, " AND h.state <> 'ok'")
+	results, err := r.hostResults(ctx, job, " AND "+outOfSyncInJob)
 	maps.DeleteFunc(results, func(_ string, h HostResult) bool {
 		return h.Facts.Last.Kind != status.UndoVisit && !h.Facts.Has(model.ReasonUndone) && !h.Facts.Has(model.ReasonUndoReverted)
 	})
@@ -170,7 +173,9 @@ type HostJobQuery struct {
 // that are Removed.
 func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error) {
 	var f filter
-	if q.OutOfSync {
+	if q.OutOfSync && q.Among == nil {
+		f.add(outOfSyncInJob)
+	} else if q.OutOfSync {
 		f.add("h.state <> 'ok'")
 	}
 	if q.Job != 0 {
@@ -196,8 +201,9 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 }
 
 // HostsInSync returns the hosts on which each job is in sync, by the job's id.
-func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
-	return selectIDsBy[int64](ctx, r, "SELECT h.job, "+joinedIDs("h.host")+hostJobsWithInventories+" WHERE h.state = 'ok' AND "+currentResult+" GROUP BY h.job")
+func (r Reader) HostsInSync(ctx context.Context, among Among) (map[int64][]int64, error) {
+	return selectIDsBy[int64](ctx, r, "SELECT h.job, "+joinedIDs("h.host")+hostJobsWithInventories+
+		" WHERE h.state = 'ok' AND "+currentResult+" AND "+among.has("h.host")+" GROUP BY h.job")
 }
 
 func (r Reader) hostsByJob(ctx context.Context, query string, args ...any) (map[int64][]int64, error) {

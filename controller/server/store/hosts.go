@@ -251,24 +251,27 @@ func (tx *Tx) addHosts(ctx context.Context, names []string, ids map[string]int64
 		return nil
 	}
 
-	added, err := selectMap[string, int64](ctx, tx.Reader,
-		"INSERT INTO hosts (first_seen, last_seen, name) VALUES "+strings.Join(rows, ", ")+" RETURNING name, id", args...)
-	for name, id := range added {
-		ids[name] = id
-		if tx.hosts != nil { // no other transaction can see the row yet
-			tx.hosts[id] = true
+	return tx.onHosts(func() (hosts []int, _ error) {
+		added, err := selectMap[string, int64](ctx, tx.Reader,
+			"INSERT INTO hosts (first_seen, last_seen, name) VALUES "+strings.Join(rows, ", ")+" RETURNING name, id", args...)
+		for name, id := range added {
+			ids[name], hosts = id, append(hosts, int(id))
+			if tx.hosts != nil { // no other transaction can see the row yet
+				tx.hosts[id] = true
+			}
 		}
-	}
-	return err
+		return hosts, err
+	})
 }
 
 // SetHostsSeen records that the hosts of a run answered, with some exceptions.
 func (tx *Tx) SetHostsSeen(ctx context.Context, r *IndexedRun, except []int64, at time.Time) error {
 	answered := " IN (SELECT host FROM set_hosts WHERE host_set = $2 AND host NOT IN " + idList(except) + ")"
-	if err := tx.execute(ctx, "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id"+answered, at.UnixMilli(), r.HostSet); err != nil {
+	if err := tx.executeOnDetails(ctx, "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id"+answered, at.UnixMilli(), r.HostSet); err != nil {
 		return err
 	}
-	return tx.execute(ctx, "UPDATE host_owners SET last_seen = $1 WHERE last_seen < $1 AND host"+answered+" AND owner = $3", at.UnixMilli(), r.HostSet, string(r.Owner))
+	return tx.executeOnDetails(ctx, "UPDATE host_owners SET last_seen = $1 WHERE last_seen < $1 AND host"+answered+" AND owner = $3",
+		at.UnixMilli(), r.HostSet, string(r.Owner))
 }
 
 // SetHostFacts records a host's latest facts.
@@ -286,8 +289,8 @@ func (tx *Tx) updateHost(ctx context.Context, owner model.Owner, host, set strin
 	all, own := filter{args: slices.Clip(args)}, filter{args: slices.Clip(args)}
 	all.add("name = ?", host)
 	own.add("host = (SELECT id FROM hosts WHERE name = ?) AND owner = ?", host, string(owner))
-	if err := tx.execute(ctx, "UPDATE hosts SET "+set+all.where(), all.args...); err != nil {
+	if err := tx.executeOnDetails(ctx, "UPDATE hosts SET "+set+all.where(), all.args...); err != nil {
 		return err
 	}
-	return tx.execute(ctx, "UPDATE host_owners SET "+set+own.where(), own.args...)
+	return tx.executeOnDetails(ctx, "UPDATE host_owners SET "+set+own.where(), own.args...)
 }

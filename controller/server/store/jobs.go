@@ -86,13 +86,22 @@ func (tx *Tx) SaveCompleteRun(ctx context.Context, job int64, inventory string, 
 
 	slices.Sort(names) // two servers lock the rows in the same order
 	for _, name := range names {
-		err := tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3) ON CONFLICT (job, inventory)
-			DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, job, name, started.UnixMilli())
-		if err != nil {
+		if err := tx.onHosts(func() ([]int, error) { return tx.endResultsBefore(ctx, job, name, started) }); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// endResultsBefore makes the results of a job in an inventory count only from a time on. It returns
+// the hosts with earlier ones.
+func (tx *Tx) endResultsBefore(ctx context.Context, job int64, inventory string, at time.Time) ([]int, error) {
+	moved, err := tx.modifies(ctx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3) ON CONFLICT (job, inventory)
+		DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, job, inventory, at.UnixMilli())
+	if !moved || err != nil {
+		return nil, err
+	}
+	return selectAll(ctx, tx.Reader, scanValue[int], "SELECT host FROM host_jobs WHERE job = $1 AND inventory = $2 AND at < $3", job, inventory, at.UnixMilli())
 }
 
 // sameInventory reports whether two runs had the same inventory. Each server has the file behind

@@ -33,15 +33,19 @@ func (r Reader) MachinesOfLaterRuns(ctx context.Context, job int64, run string, 
 
 // SetMachine records the first machine ID that a job sees on a host.
 func (tx *Tx) SetMachine(ctx context.Context, job, host int64, machine string) error {
-	return tx.execute(ctx, "UPDATE host_jobs SET machine = $1 WHERE job = $2 AND host = $3", machine, job, host)
+	return tx.executeOnDetails(ctx, "UPDATE host_jobs SET machine = $1 WHERE job = $2 AND host = $3", machine, job, host)
 }
 
 // ReplaceMachine records that a host was rebuilt, for all jobs that knew the old machine, and
 // returns those. Another job may have the same name for another host. The caller must call
 // ChangeFacts.
-func (tx *Tx) ReplaceMachine(ctx context.Context, host int64, old, machine string, at time.Time) (jobs []int64, _ error) {
-	return selectAll(ctx, tx.Reader, scanValue[int64], "UPDATE host_jobs SET machine = $1, rebuilt = $2 WHERE host = $3 AND machine = $4 RETURNING job",
-		machine, at.UnixMilli(), host, old)
+func (tx *Tx) ReplaceMachine(ctx context.Context, host int64, old, machine string, at time.Time) (jobs []int64, err error) {
+	err = tx.onHosts(func() ([]int, error) {
+		jobs, err = selectAll(ctx, tx.Reader, scanValue[int64], "UPDATE host_jobs SET machine = $1, rebuilt = $2 WHERE host = $3 AND machine = $4 RETURNING job",
+			machine, at.UnixMilli(), host, old)
+		return []int{int(host)}, err
+	})
+	return jobs, err
 }
 
 // otherJobsOnHost selects the results of other jobs than $1 on the host $2 that are older than $3.

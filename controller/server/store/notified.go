@@ -51,8 +51,9 @@ func (r Reader) UnevaluatedRequests(ctx context.Context, limit int) ([]RequestRe
 		o.Request = &model.Request{}
 		return rows.Scan(&o.ID, &o.RunState, &o.RunError, unixMillis{&o.Finished}, &o.Hosts, &o.Failed, &o.Unreachable, &o.Drifted, &o.Unknown)
 	}, `SELECT q.id, coalesce(r.state, ''), coalesce(r.error, ''), r.ended, coalesce(r.ok + r.changed + r.failed + r.unreachable, 0),
-		coalesce(r.failed, 0), coalesce(r.unreachable, 0), (SELECT count(*) FROM host_jobs h WHERE h.job = r.job AND h.run = r.id AND h.state = 'drifted'),
-		(SELECT count(*) FROM host_jobs h WHERE h.job = r.job AND h.run = r.id AND h.state = 'unknown')
+		coalesce(r.failed, 0), coalesce(r.unreachable, 0),
+		(SELECT count(*) FROM host_jobs h WHERE h.job = r.job AND h.run = r.id AND `+outOfSyncInJob+` AND h.state = 'drifted'),
+		(SELECT count(*) FROM host_jobs h WHERE h.job = r.job AND h.run = r.id AND `+outOfSyncInJob+` AND h.state = 'unknown')
 		FROM requests q LEFT JOIN runs r ON r.id = q.run
 		WHERE NOT q.judged AND q.state IN ('over', 'broken') AND coalesce(r.state, '') <> 'running' ORDER BY q.begun, q.id LIMIT $1`, limit)
 	for i := 0; i < len(list) && err == nil; i++ {

@@ -16,9 +16,9 @@ func (tx *Tx) JobOwner(ctx context.Context, job string) (model.Owner, error) {
 
 // AddHostOwners makes the hosts of a run visible to its owner.
 func (tx *Tx) AddHostOwners(ctx context.Context, r *IndexedRun) error {
-	return tx.execute(ctx, `INSERT INTO host_owners (host, owner, first_seen, selected)
+	return tx.executeOnHosts(ctx, `INSERT INTO host_owners (host, owner, first_seen, selected)
 		SELECT host, CAST($1 AS TEXT), CAST($2 AS BIGINT), true FROM set_hosts WHERE host_set = $3
-		ON CONFLICT (host, owner) DO UPDATE SET selected = true WHERE NOT host_owners.selected`,
+		ON CONFLICT (host, owner) DO UPDATE SET selected = true WHERE NOT host_owners.selected RETURNING host`,
 		string(r.Owner), r.Started.UnixMilli(), cmp.Or(r.StartedSet, r.HostSet))
 }
 
@@ -28,13 +28,14 @@ func (tx *Tx) SetInventoryOwner(ctx context.Context, id, digest string, owner mo
 	err := tx.execute(ctx, `INSERT INTO inventory_owners (inventory, owner, digest) VALUES ($1, $2, $3)
 		ON CONFLICT (inventory, owner) DO UPDATE SET digest = excluded.digest`, id, string(owner), digest)
 	if err == nil {
-		err = tx.execute(ctx, "UPDATE host_owners SET inventory = '' WHERE inventory = $1 AND host NOT IN "+idList(hosts), id)
+		err = tx.executeOnDetails(ctx, "UPDATE host_owners SET inventory = '' WHERE inventory = $1 AND host NOT IN "+idList(hosts), id)
 	}
 	if err != nil {
 		return err
 	}
-	return tx.execute(ctx, `INSERT INTO host_owners (host, owner, first_seen, inventory) SELECT id, CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT) FROM hosts
-		WHERE id IN `+idList(hosts)+" ON CONFLICT (host, owner) DO UPDATE SET inventory = excluded.inventory WHERE host_owners.inventory <> excluded.inventory",
+	return tx.executeOnHosts(ctx, `INSERT INTO host_owners (host, owner, first_seen, inventory)
+		SELECT id, CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT) FROM hosts WHERE id IN `+idList(hosts)+`
+		ON CONFLICT (host, owner) DO UPDATE SET inventory = excluded.inventory WHERE host_owners.inventory <> excluded.inventory RETURNING host`,
 		string(owner), at.UnixMilli(), id)
 }
 

@@ -148,7 +148,14 @@ func (r Reader) FormerHostsAmong(ctx context.Context, job string, among Among) (
 	return selectMap[string, bool](ctx, r, formerHosts+" AND "+among.has("h.host"), job)
 }
 
-const formerHosts = "SELECT o.name, TRUE" + hostJobsWithInventories + ` JOIN hosts o ON o.id = h.host
+// FormerHostsByID returns the names of FormerHostsAmong by their ids.
+func (r Reader) FormerHostsByID(ctx context.Context, job string, among Among) (map[int64]string, error) {
+	return selectMap[int64, string](ctx, r, "SELECT o.id, o.name"+fromFormerHosts+" AND "+among.has("h.host"), job)
+}
+
+const formerHosts = "SELECT o.name, TRUE" + fromFormerHosts
+
+const fromFormerHosts = hostJobsWithInventories + ` JOIN hosts o ON o.id = h.host
 	WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND NOT ` + currentResult
 
 // DifferingChecks returns the requests of the checks that are the last run of a job on a host, and would change it.
@@ -194,12 +201,17 @@ func (r Reader) JobReversals(ctx context.Context, job string) ([]model.Reversal,
 // ChangedHosts returns the ids of a run's hosts by their places, and the Members of its findings
 // that are changes. Both are empty if there are none.
 func (r Reader) ChangedHosts(ctx context.Context, run string) (hosts map[int]int, members []string, err error) {
-	members, err = selectAll(ctx, r, scanValue[string], "SELECT DISTINCT members FROM findings WHERE run = $1 AND state = 'changed'", run)
+	members, err = r.ChangedMembers(ctx, run)
 	if len(members) == 0 || err != nil {
 		return nil, nil, err
 	}
 	hosts, err = hostsByPlace(ctx, r, run)
 	return hosts, members, err
+}
+
+// ChangedMembers returns the Members of a run's findings that are changes.
+func (r Reader) ChangedMembers(ctx context.Context, run string) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT members FROM findings WHERE run = $1 AND state = 'changed' ORDER BY members", run)
 }
 
 // HasFindings reports whether a run has findings. They expire before the run does.

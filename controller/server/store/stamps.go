@@ -25,8 +25,12 @@ func isStamped(table string) bool {
 
 // noteWrite records that a statement has changed rows. It ignores a query that only reads.
 func (tx *Tx) noteWrite(statement string) {
-	if table := writtenTable(statement); table != "" && isStamped(table) && !slices.Contains(tx.written, table) {
+	table := writtenTable(statement)
+	if table != "" && isStamped(table) && !slices.Contains(tx.written, table) {
 		tx.written = append(tx.written, table)
+	}
+	if slices.Contains(hostTables, table) {
+		tx.changedHosts.all = true
 	}
 }
 

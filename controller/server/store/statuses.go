@@ -209,13 +209,14 @@ func (tx *Tx) writeFacts(ctx context.Context, c FactsChange, writes map[storedFa
 		if c.Run != nil && s.run == c.Run.ID && !c.Run.Undo {
 			since = c.Run.Started
 		}
-		err := tx.execute(ctx, `INSERT INTO host_jobs (job, host, since, at, finding, applied, run, last, events, inventory, found, state, reasons, departed)
+		err := tx.executeOnHosts(ctx, `INSERT INTO host_jobs (job, host, since, at, finding, applied, run, last, events, inventory, found, state, reasons, departed)
 			SELECT CAST($1 AS BIGINT), id, CAST($2 AS BIGINT), CAST($3 AS BIGINT), CAST($4 AS BIGINT), CAST($5 AS BIGINT), CAST($6 AS TEXT), CAST($7 AS TEXT),
 			CAST($8 AS TEXT), CAST($9 AS TEXT), CAST($10 AS TEXT), CAST($11 AS TEXT), CAST($12 AS TEXT), CAST($13 AS BOOLEAN) FROM hosts WHERE id IN `+idList(hosts)+`
 			ON CONFLICT (job, host) DO UPDATE SET since = CASE WHEN host_jobs.state = excluded.state THEN host_jobs.since ELSE excluded.since END,
 			changed_by = CASE WHEN host_jobs.run = excluded.run THEN host_jobs.changed_by ELSE '' END,
 			at = excluded.at, finding = excluded.finding, applied = excluded.applied, run = excluded.run, last = excluded.last, events = excluded.events,
-			inventory = excluded.inventory, found = excluded.found, state = excluded.state, reasons = excluded.reasons, departed = excluded.departed`,
+			inventory = excluded.inventory, found = excluded.found, state = excluded.state, reasons = excluded.reasons, departed = excluded.departed
+			RETURNING host`,
 			c.Job, since.UnixMilli(), s.at, nullID(s.finding), s.applied, s.run, s.last, s.events, s.inventory, string(s.found), string(s.state), s.reasons, s.departed)
 		if err != nil {
 			return err
@@ -243,9 +244,18 @@ func (tx *Tx) AdvanceSettledHosts(ctx context.Context, r *IndexedRun, v status.V
 	if err != nil {
 		return err
 	}
-	return tx.execute(ctx, `UPDATE host_jobs SET at = $1, run = $2, inventory = $3, last = $4, applied = CASE WHEN $5 THEN $1 ELSE applied END
-		WHERE job = $6 AND run < $2 AND state = 'ok' AND events = '' AND host IN (SELECT host FROM set_hosts WHERE host_set = $7) AND host NOT IN `+idList(except),
-		r.Started.UnixMilli(), r.ID, r.Inventory, string(last), v.Kind == status.ApplyVisit, r.JobID, r.HostSet)
+	advance := `UPDATE host_jobs SET at = $1, run = $2, inventory = $3, last = $4, applied = CASE WHEN $5 THEN $1 ELSE applied END
+		WHERE job = $6 AND run < $2 AND state = 'ok' AND events = '' AND host IN (SELECT host FROM set_hosts WHERE host_set = $7) AND host NOT IN ` + idList(except)
+	args := []any{r.Started.UnixMilli(), r.ID, r.Inventory, string(last), v.Kind == status.ApplyVisit, r.JobID, r.HostSet}
+
+	// Only these rows can become current, or stop being so. Any departure counts, because an
+	// enrollment may be changing its time.
+	const mayJoinOrLeave = ` AND (inventory <> $3 OR at > $1 OR host IN (SELECT host FROM departures)
+		OR at < coalesce((SELECT whole FROM job_inventories WHERE job = $6 AND inventory = $3), 0))`
+	if err := tx.executeOnHosts(ctx, advance+mayJoinOrLeave+" RETURNING host", args...); err != nil {
+		return err
+	}
+	return tx.executeOnDetails(ctx, advance, args...)
 }
 
 // ChangeFactsOf is ChangeFacts for those of some named hosts that are a job's own.

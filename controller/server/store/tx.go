@@ -31,6 +31,8 @@ type Tx struct {
 	// redesired has, by PROJECT/JOB, the hosts whose state of convergence has changed.
 	redesired map[string][]string
 	written   []string // the tables that it has changed; see stamps.go
+
+	changedHosts changedHosts // see host_changes.go
 }
 
 // Update calls do in a transaction, which is committed if do returns nil. It holds the main lock,

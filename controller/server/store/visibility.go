@@ -94,7 +94,7 @@ func (v view) of(table string) string {
 		where = "job = '' OR job IN (SELECT name" + from("jobs") + ")"
 	case "host_groups":
 		where = "inventory IN (SELECT inventory" + from("inventory_owners") + ") AND EXISTS (SELECT 1" + ownHosts("t.host") + ")"
-	case "days", "told", "removed_callers", "caller_changes": // they mix all projects
+	case "days", "told", "removed_callers", "caller_changes", "host_changes": // they mix all projects
 		where = "false"
 	case "hosts":
 		return hostsView(v.schema, ownHosts("t.id"))

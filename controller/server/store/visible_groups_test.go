@@ -37,7 +37,7 @@ func TestGroupsNeedAVisibleHostAndInventory(t *testing.T) {
 		"map[]":                                  {},
 	} {
 		ctx := model.WithPermissions(t.Context(), p)
-		_, groups, err := db.HostsWithGroups(ctx, "")
+		_, groups, err := db.HostsWithGroups(ctx, nil)
 		must(t, err)
 		if got := fmt.Sprint(groups); got != want {
 			t.Errorf("expected the groups %s for %+v, got %s", want, p, got)
