@@ -10,7 +10,7 @@ import (
 // installByName matches a command that fetches the Python package "volant" from an index.
 var installByName = regexp.MustCompile(`(?m)(?:\b(?:pip3?|pipx|uv|uv tool) (?:install|download|add|run)|\buvx)(?: -\S+)* ["']?volant(?:[^\w/-]|$)`)
 
-// TestNothingInstallsVolantFromPyPI protects users from the unrelated project that has this name on PyPI.
+// TestNothingInstallsVolantFromPyPI protects users from an unrelated project of that name.
 func TestNothingInstallsVolantFromPyPI(t *testing.T) {
 	for command, want := range map[string]bool{
 		"pip install volant":             true,
