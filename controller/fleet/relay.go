@@ -113,6 +113,9 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 	if err != nil {
 		s.Reset()
 		// A stream is reset when its agent loses the connection, as when it changes servers.
+		if errors.Is(err, session.ErrReset) {
+			err = fmt.Errorf("the connection between the server and the agent has ended: %w", err)
+		}
 		return nil, &relayError{err, errors.Is(err, session.ErrLost) || errors.Is(err, session.ErrReset)}
 	}
 	return c, nil
