@@ -250,7 +250,7 @@ func (tx *Tx) AdvanceSettledHosts(ctx context.Context, r *IndexedRun, v status.V
 
 	// Only these rows can become current, or stop being so. Any departure counts, because an
 	// enrollment may be changing its time.
-	const mayJoinOrLeave = ` AND (inventory <> $3 OR at > $1 OR host IN (SELECT host FROM departures)
+	const mayJoinOrLeave = ` AND (inventory <> $3 OR at > $1 OR EXISTS (SELECT 1 FROM departures d WHERE d.host = host_jobs.host)
 		OR at < coalesce((SELECT whole FROM job_inventories WHERE job = $6 AND inventory = $3), 0))`
 	if err := tx.executeOnHosts(ctx, advance+mayJoinOrLeave+" RETURNING host", args...); err != nil {
 		return err
