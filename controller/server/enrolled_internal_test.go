@@ -93,8 +93,8 @@ func TestCommandSeesCommittedEnrollmentChanges(t *testing.T) {
 		}))
 		rest, err := s.updateInventories(ctx)
 		must(err)
-		if perSecond := float64(size) / rest.Seconds(); perSecond != 1000 {
-			t.Errorf("with %d hosts: expected 1000 hosts to be written in a second, got %v", size, perSecond)
+		if perSecond := float64(size) / rest.Seconds(); perSecond != 250 {
+			t.Errorf("with %d hosts: expected 250 hosts to be written in a second, got %v", size, perSecond)
 		}
 	}
 }
