@@ -241,6 +241,10 @@ type Attempt struct {
 
 	PartlyUndone []string `json:"partly_undone,omitempty" doc:"Failed hosts that an undo has partly undone"`
 
+	// AwaitsServer is the ID of the server that was lost during the run, until that server has
+	// confirmed how the run ended. Meanwhile the run may go on, and may finish hosts of Failed.
+	AwaitsServer string `json:"awaits_server,omitempty"`
+
 	// The remaining fields are only for slices.
 
 	// EndedEarly says that the run has not gone through all its hosts.
@@ -250,9 +254,6 @@ type Attempt struct {
 	// Replaced says that the check was interrupted, and that the next attempt has all its hosts.
 	// None of its results count, even if they arrive later.
 	Replaced bool `json:"replaced,omitempty"`
-	// AwaitsServer is the ID of the server that was lost during the run, until that server has
-	// confirmed how the run ended. Meanwhile the run may go on, and may finish hosts of Failed.
-	AwaitsServer string `json:"awaits_server,omitempty"`
 }
 
 // Initiator names who has caused a request. An automatic undo has only the rights of its Requester.

@@ -47,7 +47,8 @@ func (e Prepared) apply(m *machine) bool {
 	return true
 }
 
-// Started says that the request of the stage that is due has been added.
+// Started says that the request of the stage that is due has been added, or that the pipeline of
+// its last attempt continues.
 type Started struct {
 	Stage    int
 	Request  int64
@@ -60,6 +61,9 @@ func (e Started) apply(m *machine) bool {
 	}
 	m.noteDepartures(e.Departed)
 	s := &m.Stages[e.Stage]
+	if n := len(s.Attempts); s.Kind == model.StageStep && n > 0 && s.Attempts[n-1].Request == e.Request {
+		s.Attempts = s.Attempts[:n-1]
+	}
 	s.State, s.Started, s.Attempts = model.StageRunning, m.now, append(slices.Clip(s.Attempts), model.Attempt{Request: e.Request})
 	return true
 }
@@ -101,8 +105,7 @@ type Ended struct {
 	Health    model.StageHealth // of this run alone
 	Completed []string          // with Failed: the sorted hosts that a repetition leaves out
 
-	// These matter only for a slice.
-	Interrupted  bool   // the run or its server has died; no user or limit has stopped it
+	Interrupted  bool   // the run of a slice or its server has died; no user or limit has stopped it
 	RecordEnded  bool   // the record has the end of the run
 	AwaitsServer string // as in model.Attempt
 }
@@ -184,6 +187,7 @@ func (m *machine) closeAttempt(e Ended) {
 	last := &s.Attempts[n]
 	last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun
 	last.PartlyUndone = e.PartlyUndone
+	last.AwaitsServer = e.AwaitsServer
 	last.Lost = union(model.Without(e.Failed, union(e.TaskFailed, e.Due, failedTasks(s.Attempts[:n]))))
 }
 

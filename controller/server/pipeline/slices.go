@@ -31,7 +31,6 @@ func (m *machine) failSlice(e Ended) {
 
 	last.EndedEarly = e.Outcome == Failed
 	last.Completed = len(e.Completed)
-	last.AwaitsServer = e.AwaitsServer
 }
 
 // replacements counts the replaced attempts that directly precede the last one of a slice.
@@ -46,42 +45,6 @@ func replacements(s model.Stage) (n int) {
 }
 
 func unfinished(s model.Stage) bool { return s.State != model.StageSucceeded }
-
-// AwaitedServer returns the ID of the server that has yet to confirm how a failed slice ended, or
-// "".
-func AwaitedServer(s model.Stage) string {
-	if !failed(s) || len(s.Attempts) == 0 {
-		return ""
-	}
-	return s.Attempts[len(s.Attempts)-1].AwaitsServer
-}
-
-// Confirmed replaces the outcome of a slice that has an AwaitedServer, once its run is known to be
-// over. It starts nothing in a pipeline that has failed.
-type Confirmed struct{ Ended }
-
-func (e Confirmed) apply(m *machine) bool {
-	hasFailed := m.State == model.PipelineFailed
-	if !hasFailed && !m.State.Open() {
-		return false
-	}
-	if e.Stage < 0 || e.Stage >= len(m.Stages) || AwaitedServer(m.Stages[e.Stage]) == "" {
-		return false
-	}
-
-	s := &m.Stages[e.Stage]
-	last := len(s.Attempts) - 1
-	s.Attempts = append(slices.Clip(s.Attempts[:last]), model.Attempt{Request: s.Attempts[last].Request})
-	s.State = model.StageRunning
-	e.Ended.apply(m)
-
-	if hasFailed {
-		finished := m.Finished // a run of the job that has started since then is still the later one
-		m.finish()
-		m.Finished = finished
-	}
-	return true
-}
 
 // ResumeHosts returns the sorted hosts on which Resume would run a sliced job that has failed.
 func ResumeHosts(p *model.Pipeline) []string {

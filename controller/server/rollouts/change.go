@@ -44,42 +44,54 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 			return nil, err
 		}
 
-		var ok bool
-		if next, ok = pipeline.Next(p, event, ro.Now()); !ok {
-			return nil, store.ErrRequestChanged
-		}
-		if err := ro.StorePipeline(ctx, tx, p, next); err != nil {
-			return nil, err
-		}
-		if err := releaseGateHold(ctx, tx, p, next, ro.Now()); err != nil {
-			return nil, err
-		}
-		if _, byUser := event.(pipeline.Action); !byUser && next.State != p.State {
-			if err := auth.Audit(ctx, tx, "pipeline changed", q.FullName(), pipelineDetail(next, string(next.State)+". "+next.Message)); err != nil {
-				return nil, err
-			}
-		}
-
-		switch _, confirms := event.(pipeline.Confirmed); {
-		case p.State.Open() && !next.State.Open():
-			return closeRequest(ctx, tx, q, next)
-		case !p.State.Open() && confirms: // it stays closed, with another outcome
-			if _, err := requests.Transition(ctx, tx, q, queue.Reopen, func(r *model.Request) { r.Delegated = true }); err != nil {
-				return nil, err
-			}
-			return closeRequest(ctx, tx, q, next)
-		case !p.State.Open():
-			return reopen(ctx, tx, q)
-		case p.Canceling == "" && next.Canceling != "":
-			return q, cancelStages(ctx, tx, next)
-		}
-		return q, nil
+		var after *model.Request
+		next, after, err = ro.changeIn(ctx, tx, q, p, event)
+		return after, err
 	})
 
 	if err == nil && p.State.Open() && !next.State.Open() {
 		ro.releaseHosts(ctx, q, next)
 	}
 	return next, err
+}
+
+// changeIn is change within a transaction. It also returns the new value of q.
+func (ro *Service) changeIn(ctx context.Context, tx *store.Tx, q *model.Request, p *model.Pipeline, event pipeline.Event) (*model.Pipeline, *model.Request, error) {
+	next, ok := pipeline.Next(p, event, ro.Now())
+	if !ok {
+		return nil, nil, store.ErrRequestChanged
+	}
+	if err := ro.StorePipeline(ctx, tx, p, next); err != nil {
+		return nil, nil, err
+	}
+	if err := releaseGateHold(ctx, tx, p, next, ro.Now()); err != nil {
+		return nil, nil, err
+	}
+	if _, byUser := event.(pipeline.Action); !byUser && next.State != p.State {
+		if err := auth.Audit(ctx, tx, "pipeline changed", q.FullName(), pipelineDetail(next, string(next.State)+". "+next.Message)); err != nil {
+			return nil, nil, err
+		}
+	}
+	after, err := updateRequests(ctx, tx, q, p, next, event)
+	return next, after, err
+}
+
+// updateRequests keeps the requests of a pipeline in step with its change from p to next.
+func updateRequests(ctx context.Context, tx *store.Tx, q *model.Request, p, next *model.Pipeline, event pipeline.Event) (*model.Request, error) {
+	switch _, confirms := event.(pipeline.Confirmed); {
+	case p.State.Open() && !next.State.Open():
+		return closeRequest(ctx, tx, q, next)
+	case p.State == model.PipelineFailed && confirms: // it stays closed, with another outcome
+		if _, err := requests.Transition(ctx, tx, q, queue.Reopen, func(r *model.Request) { r.Delegated = true }); err != nil {
+			return nil, err
+		}
+		return closeRequest(ctx, tx, q, next)
+	case !p.State.Open() && !confirms:
+		return reopen(ctx, tx, q)
+	case p.Canceling == "" && next.Canceling != "":
+		return q, cancelStages(ctx, tx, next)
+	}
+	return q, nil
 }
 
 // closeRequest gives the request of a pipeline that has ended its outcome.

@@ -30,7 +30,7 @@ type Service struct {
 	Reachable func(context.Context, *model.Request) ([]string, error)
 	Inventory func(context.Context, *model.Request) (hosts []string, static bool, _ error)
 	driven    core.Local[driven]
-	former    formerSlices // belongs to the goroutine of Pass
+	former    formerStages // belongs to the goroutine of Pass
 }
 
 // driven is what this server knows about an open pipeline.
@@ -54,8 +54,8 @@ func (ro *Service) Pass(ctx context.Context) (next time.Duration, failures error
 		return true
 	})
 
-	failures = ro.confirmFormerSlices(ctx)
-	if len(ro.former.pipelines) > 0 {
+	failures = ro.confirmFormerStages(ctx)
+	if len(ro.former.pipelines)+len(ro.former.corrected) > 0 {
 		next = time.Second // the exit of a process that this server has not adopted wakes no loop
 	}
 

@@ -38,7 +38,11 @@ func appliedWaves(p *model.Pipeline) (runs, hosts []string) {
 // gate, or nil. An automatic undo adds its own holds, and a rollback needs none.
 func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipeline, event pipeline.Event) (func(*store.Tx) error, error) {
 	_, evaluated := event.(pipeline.Evaluated)
-	if ended, _ := event.(pipeline.Ended); !evaluated && len(ended.Health.Unhealthy) == 0 {
+	ended, _ := event.(pipeline.Ended)
+	if confirmed, ok := event.(pipeline.Confirmed); ok {
+		ended = confirmed.Ended
+	}
+	if !evaluated && len(ended.Health.Unhealthy) == 0 {
 		return nil, nil
 	}
 

@@ -25,7 +25,7 @@ type PipelineResults struct {
 	Stops []pipeline.Stop
 	// ToResume is pipeline.ResumeHosts, unless a later run has ruled out a resume.
 	ToResume []string
-	// ResumeRefusal says why a failed pipeline cannot be resumed now, or is "".
+	// ResumeRefusal says why a failed or halted pipeline cannot be resumed now, or is "".
 	ResumeRefusal string
 	// Servers has the server of each slice that has started, by request. It is empty unless
 	// servers share the database.

@@ -25,11 +25,14 @@ func (ro *Service) refuseResume(ctx context.Context, p *model.Pipeline) error {
 }
 
 // addResume adds what Resume would repeat in a failed pipeline, or why it is refused.
-func (ro *Service) addResume(ctx context.Context, r *PipelineResults, p *model.Pipeline) error {
-	if p.State != model.PipelineFailed || p.Kind == model.PipelineRollout {
+func (ro *Service) addResume(ctx context.Context, r *PipelineResults, p *model.Pipeline) (err error) {
+	switch {
+	case pipeline.HaltedAtWave(p):
+	case p.State == model.PipelineFailed && p.Kind != model.PipelineRollout:
+		err = ro.refuseOutdated(ctx, p)
+	default:
 		return nil
 	}
-	err := ro.refuseOutdated(ctx, p)
 	if err == nil {
 		r.ToResume = pipeline.ResumeHosts(p)
 		err = ro.refuseUnconfirmed(ctx, p)
@@ -182,18 +185,19 @@ func (ro *Service) laterRunOf(ctx context.Context, p *model.Pipeline, job string
 }
 
 // laterRequest returns the request that a user knows a run by, such as that of its pipeline. It
-// returns 0 if the run is earlier than p or a part of it.
+// returns 0 if the run is earlier than p, or belongs to p or to an older request.
 func (ro *Service) laterRequest(ctx context.Context, p *model.Pipeline, history revision.History, run revision.Applied) (int64, error) {
 	// Convergence and repairs bring nothing newer than the release that they repeat.
 	isRepeated := func(r revision.Release) bool { return run.Repeats && r.Revision.ID == run.Revision }
 	if i := slices.IndexFunc(history.Releases, isRepeated); i >= 0 {
 		run.Request, run.Started = history.Releases[i].Request, history.Releases[i].Started
 	}
-	// Times decide, because a request with a lower ID may have waited for its approval.
+	// p has already replaced such a run on purpose if it has waited for its approval.
 	if !run.Started.After(p.Started) {
 		return 0, nil
 	}
-	for id := run.Request; id != p.ID; {
+	// An older request stays older when it is resumed, or v1 would keep v2 from its hosts.
+	for id := run.Request; id > p.ID; {
 		q, err := ro.DB.Request(ctx, id)
 		if q == nil || q.Options.Parent == nil {
 			return id, err

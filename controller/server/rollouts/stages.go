@@ -19,6 +19,10 @@ import (
 
 // StartStage adds the request of the stage that is due.
 func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Pipeline, error) {
+	if next, err := ro.continueStep(ctx, q, p, i); next != nil || err != nil {
+		return next, err
+	}
+
 	var departed pipeline.Departures
 	var err error
 	switch s := p.Stages[i]; {

@@ -3,6 +3,7 @@ package rollouts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"volant/controller/record"
@@ -10,6 +11,7 @@ import (
 	"volant/controller/server/pipeline"
 	"volant/controller/server/queue"
 	"volant/controller/server/runspec"
+	"volant/controller/server/store"
 )
 
 // StepRequest returns the request for a step or for on_failure, which is not stored yet. It may
@@ -59,6 +61,34 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 	sealed, sealErr := ro.Requests.Seal(s, secrets)
 	q.Sealed = sealed
 	return q, cmp.Or(err, sealErr)
+}
+
+// continueStep starts a resumed step by resuming the slices or steps of its last attempt. It returns
+// nil if the step needs a new request.
+func (ro *Service) continueStep(ctx context.Context, parent *model.Request, pl *model.Pipeline, stage int) (*model.Pipeline, error) {
+	s := pl.Stages[stage]
+	if s.Kind != model.StageStep || len(s.Attempts) == 0 {
+		return nil, nil
+	}
+	q, inner, err := ro.requestAndPipeline(ctx, s.Attempts[len(s.Attempts)-1].Request)
+	if inner == nil || !pipeline.Continuable(inner) {
+		return nil, err
+	}
+
+	next, err := ro.change(ctx, parent, pl, func(tx *store.Tx) (_ pipeline.Event, err error) {
+		switch {
+		case inner.State == model.PipelineSucceeded: // a lost server has confirmed it since
+		case len(q.Options.SecretAnswers) > 0:
+			err = errSecretsDeleted
+		default:
+			_, _, err = ro.changeIn(ctx, tx, q, inner, pipeline.Action{Action: model.PipelineResume, User: pl.LastAction.User})
+		}
+		return pipeline.Started{Stage: stage, Request: q.ID}, err
+	})
+	if errors.As(err, new(model.ConflictError)) {
+		return ro.StoreEvent(ctx, parent, pl, pipeline.Ended{Stage: stage, Outcome: pipeline.NotRun, Message: err.Error()})
+	}
+	return next, err
 }
 
 // precedingApprover returns the user whose approval directly before a step can also count for the

@@ -52,12 +52,12 @@ func (r Reader) ServersOfParts(ctx context.Context, request int64) (map[int64]Pa
 		WHERE q.part_of = $1 AND q.part_of > 0 AND q.begun > 0`, request)
 }
 
-// SlicedUnderEarlierLease returns the IDs of the unfinished pipelines of which a server has started
-// a slice before it got a lease.
-func (r Reader) SlicedUnderEarlierLease(ctx context.Context, server string, lease int64) ([]int64, error) {
-	return selectAll(ctx, r, scanValue[int64], `SELECT p.id FROM pipelines p WHERE p.kind = $1 AND p.state NOT IN ($2, $3)
-		AND EXISTS (SELECT 1 FROM requests q WHERE q.part_of = p.id AND q.part_of > 0 AND q.server = $4 AND q.lease > 0 AND q.lease < $5) ORDER BY p.id`,
-		string(model.PipelineSlices), string(model.PipelineSucceeded), string(model.PipelineCanceled), server, lease)
+// PipelinesUnderEarlierLease returns the IDs of the pipelines that have not succeeded, and of which
+// a server has started a stage before it got a lease.
+func (r Reader) PipelinesUnderEarlierLease(ctx context.Context, server string, lease int64) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], `SELECT p.id FROM pipelines p WHERE p.state <> $1
+		AND EXISTS (SELECT 1 FROM requests q WHERE q.part_of = p.id AND q.part_of > 0 AND q.server = $2 AND q.lease > 0 AND q.lease < $3) ORDER BY p.id`,
+		string(model.PipelineSucceeded), server, lease)
 }
 
 // worstSlices replaces each run that is a slice of its job's latest pipeline with the slice that stands for all.
