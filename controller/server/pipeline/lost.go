@@ -74,7 +74,6 @@ func Continuable(p *model.Pipeline) bool {
 	if p.Kind == model.PipelineRollout {
 		return false
 	}
-	return p.State == model.PipelineSucceeded || p.State == model.PipelineFailed && slices.ContainsFunc(p.Stages, func(s model.Stage) bool {
-		return failed(s) || unfinished(s) && s.Kind != model.StageOnFailure
-	})
+	isLeft := func(s model.Stage) bool { return failed(s) || (unfinished(s) && s.Kind != model.StageOnFailure) }
+	return p.State == model.PipelineSucceeded || (p.State == model.PipelineFailed && slices.ContainsFunc(p.Stages, isLeft))
 }

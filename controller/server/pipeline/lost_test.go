@@ -26,7 +26,8 @@ func (s *sliced) rests(state model.PipelineState, message string) {
 
 func (s *sliced) resumesAt(stage int) {
 	s.t.Helper()
-	if s.on(resumeSlices); Due(s.Pipeline) != stage {
+	s.on(resumeSlices)
+	if Due(s.Pipeline) != stage {
 		s.t.Errorf("expected stage %d to be due, got %+v", stage, s.Pipeline)
 	}
 }

@@ -63,8 +63,8 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 	return q, cmp.Or(err, sealErr)
 }
 
-// continueStep starts a resumed step by resuming the slices or steps of its last attempt. It returns
-// nil if the step needs a new request.
+// continueStep starts a resumed step by resuming the slices or steps of its last attempt. It
+// returns nil if the step needs a new request.
 func (ro *Service) continueStep(ctx context.Context, parent *model.Request, pl *model.Pipeline, stage int) (*model.Pipeline, error) {
 	s := pl.Stages[stage]
 	if s.Kind != model.StageStep || len(s.Attempts) == 0 {
