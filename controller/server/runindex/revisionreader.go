@@ -21,6 +21,7 @@ type revisionReader struct {
 	reversed map[string]map[string]string // results of undos, by run and host
 	undos    map[string][]string          // the runs of those undos, by the run that they reverse
 	rejected map[string]bool              // the runs whose stored events reject their revision
+	released map[int64]bool               // the requests whose stored events release it
 	// setsInScope is sets with only the hosts of a run; see namesInScope.
 	setsInScope map[int64]map[int]string
 	// settled has the hosts that a later run without tags has completed, and settledSets the sets
@@ -39,12 +40,15 @@ func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []rev
 	r := &revisionReader{
 		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{}, undos: map[string][]string{},
 		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{}, repeats: map[string][]string{},
-		rejected: map[string]bool{}, setsInScope: map[int64]map[int]string{}, usedSets: namedSets{},
+		rejected: map[string]bool{}, released: map[int64]bool{}, setsInScope: map[int64]map[int]string{}, usedSets: namedSets{},
 	}
 	revisionOf := map[string]string{} // by run
 	for _, e := range stored {
 		revisionOf[e.Run] = e.Revision
 		r.rejected[e.Run] = e.Verdict == revision.Rejected
+		if e.Verdict == revision.Released && !e.Unfinished {
+			r.released[e.Request] = true
+		}
 	}
 	for _, q := range requests {
 		revisionOf[q.Run] = q.revision
@@ -264,8 +268,14 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 				e.RolledBack = p.RolledBack()
 				e.Verdict = revision.Rejected
 				e.Gate = revision.FailedGate(p)
+				return e, nil
 			}
-			return e, nil
+			if !whole {
+				return e, nil
+			}
+			if finished, err = r.slicesRelease(ctx, q, p); !finished {
+				return e, err
+			}
 		}
 	}
 	if whole && finished && (q.Pipeline != "" || planOnly) {
@@ -365,65 +375,6 @@ func (r *revisionReader) hostless(ctx context.Context, run *store.IndexedRun) (b
 	}
 	names, err := r.namesOf(ctx, run)
 	return !model.HasManagedHost(slices.Collect(maps.Values(names))), err
-}
-
-// verdict returns what a run on all hosts of its job says about its revision.
-func (r *revisionReader) verdict(ctx context.Context, run *store.IndexedRun, s model.RunSpec, finished bool) (revision.Status, error) {
-	if undone, err := r.undoneAsAWhole(ctx, run); undone || err != nil {
-		return revision.Rejected, err
-	}
-
-	counts, all := map[byte]int{}, 0
-	for _, outcome := range run.Outcomes.All {
-		counts[outcome]++
-		all++
-	}
-	down, err := r.countDown(ctx, run, s, counts)
-	if err != nil {
-		return "", err
-	}
-	bad := counts[record.Failed] + counts[record.Unreachable] - down
-	tolerated := bad <= s.Rules.StopAboveHosts || 100*float64(bad) <= s.Rules.StopAbovePercent*float64(all-down)
-	partlyFailed := run.State == record.StateSomeFailed || run.State == record.StateSomeUnreachable
-	succeeded := run.State == record.StateOK || run.State == record.StateChanged
-	if finished && (succeeded || (partlyFailed && bad+down > 0 && tolerated)) {
-		return revision.Released, nil
-	}
-	return "", nil
-}
-
-// countDown counts the unreachable hosts of a run that say nothing about its revision. Otherwise
-// one host that stays down would leave the job without releases to roll back to. counts has the
-// hosts by outcome.
-func (r *revisionReader) countDown(ctx context.Context, run *store.IndexedRun, s model.RunSpec, counts map[byte]int) (int, error) {
-	// A rollback that has missed a host is unfinished, unless the host gets it on its return.
-	if s.LeavesHostsPending() || s.Options.Rollback != nil || counts[record.Unreachable] == 0 {
-		return run.Offline, nil
-	}
-
-	stopped := stoppedPlaces(run)
-	lost, lostErr := changedBefore(ctx, r.db, run, record.Unreachable) // the change may be the cause
-	names, err := r.namesOf(ctx, run)
-	if err := errors.Join(lostErr, err); err != nil {
-		return 0, err
-	}
-	down := 0
-	var completed []string
-	for place, outcome := range run.Outcomes.All {
-		switch {
-		case outcome == record.Failed, lost[place]:
-		case outcome == record.Unreachable:
-			down++
-		case stopped[place]: // the unreachable host has ended the play for the others
-			return 0, nil
-		default:
-			completed = append(completed, names[place])
-		}
-	}
-	if !model.HasManagedHost(completed) {
-		return 0, nil
-	}
-	return down, nil
 }
 
 // undoneAsAWhole reports whether a run was reversed on all hosts that it changed, or a user has
