@@ -1,6 +1,7 @@
 package playbookcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,7 @@ func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Re
 func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) error {
 	p.printStatus("Pipeline: %s/pipelines/%d", c.URL, id)
 	printed, shown := map[int]string{}, map[int64]bool{}
+	codes := map[int]int{}                   // of the latest run, by stage
 	update := func(stage int, text string) { // 0 is the pipeline itself
 		if printed[stage] != text {
 			printed[stage] = text
@@ -66,11 +68,13 @@ func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) e
 			for _, a := range s.Attempts {
 				if !shown[a.Request] {
 					shown[a.Request], outdated = true, true
+					exit := &cli.Exit{}
 					if err := p.showRequest(ctx, c, &client.Request{ID: a.Request}); errors.Is(err, errHalted) {
 						return err
-					} else if err != nil && !errors.As(err, new(*cli.Exit)) {
+					} else if err != nil && !errors.As(err, &exit) {
 						p.printStatus("%s", err) // the pipeline decides what follows
 					}
+					codes[s.Number] = exit.Code
 				}
 			}
 		}
@@ -84,7 +88,7 @@ func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) e
 				delete(printed, 0)
 			}
 		default:
-			return p.endPipeline(pipeline)
+			return p.endPipeline(pipeline, codes)
 		}
 	}
 }
@@ -104,7 +108,7 @@ func (p *runner) fetchPipeline(ctx context.Context, c *client.Client, id int64) 
 	}
 }
 
-func (p *runner) endPipeline(pipeline *client.Pipeline) error {
+func (p *runner) endPipeline(pipeline *client.Pipeline, codes map[int]int) error {
 	if hosts := pipeline.HostSummary(); hosts != "" {
 		p.printStatus("%s", hosts)
 	}
@@ -117,7 +121,19 @@ func (p *runner) endPipeline(pipeline *client.Pipeline) error {
 		return errHalted
 	}
 	if pipeline.Status != model.PipelineSucceeded {
-		return &cli.Exit{Code: codeUnsuccessful}
+		return &cli.Exit{Code: failureCode(pipeline, codes)}
 	}
 	return nil
+}
+
+// failureCode returns the exit code of a pipeline that has not succeeded. Slices stand for one run,
+// in which an unreachable host outranks a failed one, so they have the highest code of their runs.
+func failureCode(pipeline *client.Pipeline, codes map[int]int) int {
+	code := 0
+	for _, s := range pipeline.Stages {
+		if s.Kind == string(model.StageSlice) && s.Status != string(model.StageSucceeded) {
+			code = max(code, codes[s.Number])
+		}
+	}
+	return cmp.Or(code, codeUnsuccessful)
 }
