@@ -214,10 +214,8 @@ func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage, zone *time.
 	whole := slices.DeleteFunc(slices.Clone(recent), func(run *model.Run) bool { // these are for single hosts
 		return slices.Contains([]model.RequesterKind{model.ByWatch, model.ByRemediation, model.ByAlert, model.ByConverge}, model.RequesterKind(run.User))
 	})
-	for _, run := range whole[:min(len(whole), 10)] {
-		if len(page.Job.Launch.Inventories) == 0 { // else the number depends on the choice
-			page.Hosts = max(page.Hosts, run.Hosts())
-		}
+	if err == nil && len(page.Job.Launch.Inventories) == 0 { // else the number depends on the choice
+		page.Hosts, err = p.mostHosts(ctx, whole[:min(len(whole), 10)])
 	}
 	p.Services.Projects.DescribeRuns(ctx, page.Runs...)
 	page.Commit = commitOf(ctx, p.Services.Projects, page.Project, p.Services.Projects.Commit(page.Project))
