@@ -21,7 +21,7 @@ linters:
     depguard:
       rules:
         exec:
-          files: ["!**/hostagent/**", "!**/bootstrap/**", "!**/controller/inventory/**", "!**/controller/lang/template/**", "!**/internal/locale/**", "!**/controller/lang/vars/**", "!**/controller/lang/vault/**", "!**/controller/union/**", "!**/controller/lock/**", "!**/controller/plugins/**", "!**/controller/run/**", "!**/controller/cli/**", "!**/controller/record/recording/**", "!**/controller/server/executor/**", "!**/controller/server/projects/**", "!**/controller/server/osuser/**", "!**/controller/server/secrets/**", "!**/internal/pyshim/**", "!**/internal/testkit/**", "!**/internal/rules/**", "!**/cmd/**", "!**/e2e/**", "!$test"]
+          files: ["!**/hostagent/**", "!**/bootstrap/**", "!**/controller/project/inventory/**", "!**/controller/project/lang/template/**", "!**/internal/locale/**", "!**/controller/project/lang/vars/**", "!**/controller/project/lang/vault/**", "!**/controller/project/union/**", "!**/controller/project/lock/**", "!**/controller/project/plugins/**", "!**/controller/engine/run/**", "!**/controller/cli/**", "!**/controller/report/record/recording/**", "!**/controller/server/work/executor/**", "!**/controller/server/setup/projects/**", "!**/controller/server/storage/osuser/**", "!**/controller/server/storage/secrets/**", "!**/internal/pyshim/**", "!**/internal/testkit/**", "!**/internal/rules/**", "!**/cmd/**", "!**/e2e/**", "!$test"]
           deny:
             - pkg: os/exec
               desc: only the packages that this rule exempts in .golangci.yml start processes

@@ -102,7 +102,7 @@ fuzz: ## every fuzz target, for T each (make fuzz T=10m)
 	@scripts/fuzz.sh $(T)
 
 golden: ## regenerate the golden files; review the diff
-	$(GO) test ./controller/lang/compile -update
+	$(GO) test ./controller/project/lang/compile -update
 	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd e2e/cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update
 
 cost-baseline: system-needs native ## count allocations, system calls, round trips and processes again for e2e/cost (root); review the diff

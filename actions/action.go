@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 	"volant/stage"

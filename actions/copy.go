@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py"
 	"volant/internal/py/value"
 	"volant/stage"

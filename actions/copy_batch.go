@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/procs"
 	"volant/internal/py"
 	"volant/internal/py/value"

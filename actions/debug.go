@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/big"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )

@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/value"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/value"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sort"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"

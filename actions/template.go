@@ -11,7 +11,7 @@ import (
 	"os"
 	"path"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/value"
 )
 

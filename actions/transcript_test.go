@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/tools/txtar"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 	"volant/stage"

@@ -149,7 +149,7 @@ latency)
   ;;
 templates)
   prepare reference
-  VOLANT_ANSIBLE_CORE=$reference go test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
+  VOLANT_ANSIBLE_CORE=$reference go test ./controller/project/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
   ;;
 survey)
   [ -n "${VOLANT_BIN-}" ] || prepare native

@@ -367,7 +367,7 @@ var situations = []situation{
 	{group: "connection", name: "UDP blocked in either direction", outcome: "connects to the agent through SSH, and remembers that route", elsewhere: "e2e/link TestWays"},
 	{group: "connection", name: "`chroot` (without `/proc`), `systemd-nspawn`", outcome: "temporary agent, started with these programs", elsewhere: "e2e/ssh TestPipeTargets"},
 	{group: "connection", name: "`kubectl`, `incus`, `lxd`, `buildah`, `podman`", outcome: "temporary agent, started with these programs", elsewhere: "make check NAME=connections"},
-	{group: "connection", name: "`docker`", outcome: "uses its command-line client", elsewhere: "controller/strategy TestPipes"},
+	{group: "connection", name: "`docker`", outcome: "uses its command-line client", elsewhere: "controller/engine/strategy TestPipes"},
 	{group: "other", name: "ten inventory names for one machine", outcome: "one agent runs the tasks of all names", elsewhere: "e2e/ssh TestAliases"},
 	{group: "other", name: "Ctrl-C at a prompt, while connecting or during the upload", outcome: "exits immediately with code 99, restores the terminal and leaves nothing on the host", elsewhere: "e2e/ssh TestInterruptedBootstrap"},
 	{group: "other", name: "host's clock wrong by decades", outcome: "agent installed, tasks run once", elsewhere: "make check NAME=chaos"},

@@ -31,7 +31,7 @@ GO
 sed -i '0,/^import (/s//import (\n\t"syscall"/' "$dir/time.go"
 # A controller that notes, in the file CHAOS_SYNCED, how much of a run's journal is
 # on the disk: what is behind it a power cut may take.
-writer=$PWD/controller/resume/journal/writer.go
+writer=$PWD/controller/engine/resume/journal/writer.go
 sed -e 's/platform\.SyncData(w\.f)/notedSync(w.f)/' "$writer" > "$dir/writer.go"
 sed -i '0,/^import (/s//import (\n\t"path\/filepath"/' "$dir/writer.go"
 grep -q 'notedSync(w.f)' "$dir/writer.go"

@@ -92,7 +92,7 @@ arguments)
   ;;
 templates)
   prepare reference
-  isolated_test "$core" "${go_test[@]}" -timeout 0 -run TestGenerated ./controller/lang/template/difftest \
+  isolated_test "$core" "${go_test[@]}" -timeout 0 -run TestGenerated ./controller/project/lang/template/difftest \
     -difftest.seed "$seed" -difftest.count "${RUNS:-100000}"
   ;;
 diff)

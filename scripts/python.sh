@@ -3,7 +3,7 @@
 # it as other users too. Then come PATH, pyenv, Debian's packages and, if micromamba is installed, conda-forge.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-read -ra versions < <(grep '^var pythons' "$root/controller/compat/compat.go" | grep -oE '"[0-9. ]+"' | tr -d '"' | sed -n "$((${1#2.} - 15))p")
+read -ra versions < <(grep '^var pythons' "$root/controller/project/compat/compat.go" | grep -oE '"[0-9. ]+"' | tr -d '"' | sed -n "$((${1#2.} - 15))p")
 conda=$root/.cache/python${versions[0]}
 
 find_python() {

@@ -21,11 +21,11 @@ export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
 # The longest first, here and below, so that no package runs alone at the end.
-concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/undo
-  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
-  ./controller/server/{cluster,live,reconcile,relay}
-  ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,watch/...}
-  ./controller/server/{watch,remediation})
+concurrent=(./controller/server/work/dispatch ./controller/change/plan ./hostagent/undo
+  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{engine/{ahead,strategy},link/{fleet,pool},project/lang/trust}
+  ./controller/server/{cluster,work/live,status/reconcile,relay}
+  ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,engine/watch/...}
+  ./controller/server/status/{watch,remediation})
 
 # first_try NAME ARGUMENT...: runs go test and saves the results. Many tests wait for timeouts, so
 # more packages run at once than there are processors.
@@ -75,9 +75,9 @@ portable() {
   # The tag changes most packages, and compiling them takes longer than these tests.
   local -x GOFLAGS="$GOFLAGS '-gcflags=volant/...=-N -l -dwarf=false'"
   go build -tags release,portable -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "$bin/" ./cmd/volant || return
-  go test -vet=off -tags portable -run TestPortableLists ./controller/run || return
+  go test -vet=off -tags portable -run TestPortableLists ./controller/engine/run || return
   ln -sf "$VOLANT_BIN/volant-lab" "$bin/"
-  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resume/journal
+  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/engine/resume/journal
 }
 
 # race does not instrument SQLite's translated C code, whose memory is outside Go's heap, or Argon2,
@@ -180,10 +180,10 @@ suite() {
   promises) VOLANT_SYSTEMD_LAB=1 without_skips promises "promises scripts/skips.txt scripts/promises.txt" -parallel 4 ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
-    VOLANT_TEST_POSTGRES=1 GOGC=400 go_test postgres ./controller/server{/dispatch,,/auth} \
+    VOLANT_TEST_POSTGRES=1 GOGC=400 go_test postgres ./controller/server{/work/dispatch,,/auth} \
       $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
-  store) VOLANT_TEST_POSTGRES=1 GOGC=400 go_test store ./controller/server/{store,cluster} ;;
+  store) VOLANT_TEST_POSTGRES=1 GOGC=400 go_test store ./controller/server/{storage/store,cluster} ;;
   portable) portable ;;
   race) race ;;
   # One package at a time: the dead mount of one test would block the tests of others.

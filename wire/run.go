@@ -118,7 +118,7 @@ type Python struct {
 	Extra       Hash   `cbor:"2,keyasint"`           // manifest of the module's own file and what else it imports
 	FQN         string `cbor:"3,keyasint"`           // dotted name it runs under, such as ansible.modules.apt
 	File        string `cbor:"4,keyasint"`           // the module file's path within Extra; "" without an ansible-core: only a native module can run
-	Style       uint8  `cbor:"5,keyasint"`           // how it is run: the Style numbers of controller/union
+	Style       uint8  `cbor:"5,keyasint"`           // how it is run: the Style numbers of controller/project/union
 	Shebang     string `cbor:"6,keyasint,omitempty"` // the module's first line without "#!"
 	Core        string `cbor:"7,keyasint,omitempty"` // ansible-core's version, such as 2.19.12
 	Interpreter string `cbor:"8,keyasint,omitempty"` // a path, or auto, auto_silent, ... as configured

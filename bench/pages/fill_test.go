@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
-	"volant/controller/server/datadir"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
-	"volant/controller/server/store"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 )
 

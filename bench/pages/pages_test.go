@@ -20,7 +20,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/browser"
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/internal/testkit/storetest"

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/record"
-	_ "volant/controller/server/store" // has the engine
+	"volant/controller/report/record"
+	_ "volant/controller/server/storage/store" // has the engine
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/secrets"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
 )

@@ -26,7 +26,7 @@ def operations(openapi: str) -> set[str]:
 
 def pages() -> set[str]:
     server = HERE.parent.parent / "controller/server"
-    files = [f for f in (*server.glob("*.go"), *server.glob("ui/*.go")) if not f.name.endswith("_test.go")]
+    files = [f for f in (*server.glob("*.go"), *server.glob("web/ui/*.go")) if not f.name.endswith("_test.go")]
     return {route for f in files for route in re.findall(r'\.Handle(?:Func)?\("([A-Z]+ /[^"]*)"', f.read_text())}
 
 

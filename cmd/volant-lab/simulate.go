@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/home"
 	"volant/hostagent/modules/runner"
 	"volant/hostagent/sim"

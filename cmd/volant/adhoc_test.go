@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lang/template/difftest"
+	"volant/controller/project/lang/template/difftest"
 )
 
 // TestAdhocMessages: what an ad hoc run says of its files, of a name, of its

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 func TestRunsAliases(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/callbacks"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/usererr"
+	"volant/controller/project/usererr"
+	"volant/controller/report/callbacks"
+	"volant/controller/report/events"
 )
 
 // TestCallbacksWithoutCore: without ansible-core, a callback in Python is named, one that is

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/check"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/inspect/check"
 )
 
 func TestCheck(t *testing.T) {

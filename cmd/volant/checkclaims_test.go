@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lang/vault"
+	"volant/controller/project/lang/vault"
 )
 
 func TestCheckRejectsAnEmptyPath(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"volant/controller/check"
-	"volant/controller/check/findings"
+	"volant/controller/inspect/check"
+	"volant/controller/inspect/check/findings"
 )
 
 func TestCheckWarnsAboutEachMistakeAndNothingElse(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"volant/controller/check"
+	"volant/controller/inspect/check"
 )
 
 // missingImports has one problem for each playbook, in the line with the comment.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"volant/controller/cli"
-	"volant/controller/lang/template/difftest"
+	"volant/controller/project/lang/template/difftest"
 )
 
 // refused is a command line that ansible-core refuses, and what it says.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/callbacks"
-	"volant/controller/lang/playbook"
-	"volant/controller/lang/template"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/project/lang/template"
+	"volant/controller/report/callbacks"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/unchanged"
 )

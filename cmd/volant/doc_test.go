@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/doccmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 // runDoc is `volant doc` with an environment; it gives what is said on standard

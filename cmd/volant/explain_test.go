@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lang/vault"
+	"volant/controller/project/lang/vault"
 )
 
 // explainCase is a command line, and texts that its output has in this order. ! marks one that it lacks.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/explain"
+	"volant/controller/inspect/explain"
 	"volant/internal/testkit/testneed"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 
-	"volant/controller/lease"
+	"volant/controller/link/lease"
 )
 
 // inheritedLease is the lease that a server has granted this run; nil for none. It calls stop

@@ -38,7 +38,7 @@ import (
 	"volant/controller/cli/setupcmd"
 	"volant/controller/cli/undocmd"
 	"volant/controller/cli/vaultcmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/internal/heap"
 	"volant/internal/jobenv"
 	"volant/internal/keyfile"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/check"
+	"volant/controller/inspect/check"
 	"volant/internal/suggest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"volant/controller/cli"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/controller/server/model"
 	"volant/internal/py/argparse"
 	"volant/wire"

@@ -9,8 +9,8 @@ import (
 	"os"
 
 	"volant/controller/cli"
-	"volant/controller/pool"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/pool"
 	"volant/internal/heap"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"volant/controller/cli/pullcmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/hostagent/facts"
 )
 

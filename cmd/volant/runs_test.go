@@ -12,8 +12,8 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
-	"volant/controller/record"
-	"volant/controller/resume/journal"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/report/record"
 )
 
 // TestRuns: runs are told apart by what they did and with which options; variables

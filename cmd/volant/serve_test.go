@@ -13,7 +13,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/servecmd"
-	"volant/controller/server/datadir"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/filelock"
 	"volant/internal/testkit/sample"
 )

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/controller/server/datadir"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/testkit/sample"
 )
 

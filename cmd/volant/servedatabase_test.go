@@ -12,12 +12,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/secrets"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )

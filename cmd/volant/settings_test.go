@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/config"
+	"volant/controller/project/config"
 )
 
 func TestSettingsDocument(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/config"
+	"volant/controller/project/config"
 )
 
 const settingsHeader = "| key | default | example | meaning |\n| --- | --- | --- | --- |\n"

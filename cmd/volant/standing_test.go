@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/config"
+	"volant/controller/project/config"
 )
 
 // readable are settings that nothing acts on and that are looked at all the

@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/helpcmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 func TestMeant(t *testing.T) {

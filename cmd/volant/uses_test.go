@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 // TestNamedBeforeConnecting: plugins of kinds that do not run are refused before

@@ -14,12 +14,12 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/setupcmd"
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 )
 
-// TestVersionsDocument keeps the manual's tables equal to controller/compat.
+// TestVersionsDocument keeps the manual's tables equal to controller/project/compat.
 func TestVersionsDocument(t *testing.T) {
-	f, err := parser.ParseFile(token.NewFileSet(), "../../controller/compat/switches.go", nil, parser.ParseComments)
+	f, err := parser.ParseFile(token.NewFileSet(), "../../controller/project/compat/switches.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@ package change
 import (
 	"slices"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

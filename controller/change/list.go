@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 
@@ -166,7 +166,7 @@ func TestLoginIsInTheFileAfterWait(t *testing.T) {
 }
 
 func TestEarlierReleaseHasNoChanges(t *testing.T) {
-	list, err := List("../record/testdata/20261224-150600-0001" + record.Suffix)
+	list, err := List("../report/record/testdata/20261224-150600-0001" + record.Suffix)
 	if err != nil || list.Tracked || len(list.Hosts) > 0 {
 		t.Errorf("List = %+v, %v; want a run that is not tracked", list, err)
 	}

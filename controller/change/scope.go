@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"volant/controller/config"
-	"volant/controller/record"
+	"volant/controller/project/config"
+	"volant/controller/report/record"
 	"volant/internal/shorten"
 	"volant/metrics"
 	"volant/wire"

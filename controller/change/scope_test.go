@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/config"
-	"volant/controller/record"
+	"volant/controller/project/config"
+	"volant/controller/report/record"
 	"volant/internal/masking"
 	"volant/wire"
 )

@@ -7,8 +7,8 @@ import (
 
 	"filippo.io/age"
 
-	"volant/controller/config"
-	"volant/controller/usererr"
+	"volant/controller/project/config"
+	"volant/controller/project/usererr"
 	"volant/internal/py/value"
 	"volant/internal/timespan"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/usererr"
 )
 
 // Guarded runs a command and turns a panic of its goroutine into an error.

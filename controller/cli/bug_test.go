@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/usererr"
 )
 
 func TestPanicIsOneLine(t *testing.T) {

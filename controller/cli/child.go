@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"time"
 
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 // childExitTimeout is how long an interrupted command may take to exit.

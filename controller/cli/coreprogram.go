@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/union"
+	"volant/controller/project/union"
 	"volant/internal/capped"
 )
 

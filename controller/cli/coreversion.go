@@ -7,9 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"volant/controller/compat"
-	"volant/controller/config"
-	"volant/controller/union"
+	"volant/controller/project/compat"
+	"volant/controller/project/config"
+	"volant/controller/project/union"
 	"volant/internal/py/value"
 )
 

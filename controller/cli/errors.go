@@ -3,8 +3,8 @@ package cli
 import (
 	"fmt"
 
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/usererr"
 	"volant/internal/py/value"
 )
 

@@ -3,7 +3,7 @@ package cli
 import (
 	"strings"
 
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 )
 
 // IsSegment reports whether a name, once escaped, selects one item of a collection.

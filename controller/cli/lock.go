@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/compat"
-	"volant/controller/lock"
+	"volant/controller/project/compat"
+	"volant/controller/project/lock"
 	"volant/internal/py/value"
 )
 

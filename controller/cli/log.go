@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/events"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/events"
 	"volant/internal/atomicfile"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 	"volant/internal/atomicfile"
 	"volant/internal/source"
 )

@@ -3,8 +3,8 @@ package cli
 import (
 	"time"
 
-	"volant/controller/reach"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/reach"
 )
 
 type (

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/term"
 
-	"volant/controller/config"
-	"volant/controller/events"
-	"volant/controller/record"
+	"volant/controller/project/config"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/atomicfile"
 )
 

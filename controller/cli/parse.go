@@ -11,7 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/controller/inventory"
+	"volant/controller/project/inventory"
 	"volant/internal/py/argparse"
 )
 

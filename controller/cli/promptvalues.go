@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"volant/controller/lang/vault"
-	"volant/controller/server/client"
-	"volant/controller/server/jobs"
+	"volant/controller/project/lang/vault"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/web/client"
 	"volant/internal/py/value"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/internal/py/argparse"
 	"volant/internal/suggest"
 )

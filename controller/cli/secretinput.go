@@ -8,8 +8,8 @@ import (
 	"os"
 	"os/exec"
 
-	"volant/controller/lang/yaml"
-	"volant/controller/usererr"
+	"volant/controller/project/lang/yaml"
+	"volant/controller/project/usererr"
 	"volant/internal/py/value"
 	"volant/internal/source"
 )

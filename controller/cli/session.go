@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/callbacks"
-	"volant/controller/compat"
-	"volant/controller/config"
-	"volant/controller/events"
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/compat"
+	"volant/controller/project/config"
+	"volant/controller/project/usererr"
+	"volant/controller/report/callbacks"
+	"volant/controller/report/events"
 	"volant/internal/procs"
 )
 

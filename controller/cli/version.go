@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"volant/controller/config"
-	"volant/controller/union"
+	"volant/controller/project/config"
+	"volant/controller/project/union"
 	"volant/wire"
 )
 

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/store"
 	"volant/internal/freeport"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
-	"volant/controller/server/store"
+	"volant/controller/server/status/revision"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 )
 

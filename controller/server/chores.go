@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/memo"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/memo"
+	"volant/controller/server/storage/store"
 	"volant/internal/panics"
 	"volant/internal/wait"
 )

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // TestCloseUnlocks expects Close to free the data directory while a copy of the lock's descriptor

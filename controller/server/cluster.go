@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"volant/controller/server/cluster"
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/secrets"
 )
 
 // Sealer returns the sealer for the values that the server of a data directory shares with other servers.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/importer"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/importer"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/testwait"
 )
 

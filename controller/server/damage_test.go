@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server"
-	"volant/controller/server/datadir"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )

@@ -7,11 +7,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"volant/controller/server/backup"
-	"volant/controller/server/datadir"
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/secrets"
+	"volant/controller/server/storage/store"
 )
 
 // OpenDatabase opens the database that the settings name, or else the file in the data

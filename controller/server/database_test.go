@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"volant/controller/server"
-	"volant/controller/server/datadir"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 	"volant/internal/filelock"
 	"volant/internal/testkit/storetest"
 )

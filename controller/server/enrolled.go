@@ -12,12 +12,12 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/fleet"
-	"volant/controller/server/datadir"
+	"volant/controller/link/fleet"
 	"volant/controller/server/model"
-	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/storage/store"
 	"volant/internal/wait"
 )
 

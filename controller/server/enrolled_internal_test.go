@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/datadir"
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 )
 

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/testwait"
 	"volant/stage/disktest"

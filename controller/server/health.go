@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/damage"
 	"volant/controller/server/model"
-	"volant/controller/server/scheduler"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/damage"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/scheduler"
 	"volant/metrics"
 )
 

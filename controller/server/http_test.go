@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // TestOnlyProxyForwardsHost: only a configured proxy may set the host name of a request.

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/memo"
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
-	"volant/controller/server/updates"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/status/updates"
+	"volant/controller/server/storage/memo"
 	"volant/metrics"
 )
 

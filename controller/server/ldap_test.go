@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/ldaptest"
 	"volant/internal/testkit/testwait"
 )

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // Listen opens the configured port. Without TLS, the address must be a loopback address, unless the settings

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/docsite"
+	"volant/controller/server/web/docsite"
 )
 
 // writeManual writes a site with one page into dir, and returns dir.

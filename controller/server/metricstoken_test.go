@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 )
 

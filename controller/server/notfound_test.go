@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )

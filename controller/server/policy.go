@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // policy returns the teams and grants of the settings, with the projects that have had access.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/storetest"
 )
 

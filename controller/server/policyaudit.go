@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/datadir"
 	"volant/controller/server/model"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/atomicfile"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/pipeline"
-	"volant/controller/server/queue"
+	"volant/controller/server/work/pipeline"
+	"volant/controller/server/work/queue"
 	"volant/metrics"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"volant/controller/server"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
 )

@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"volant/controller/record"
-	"volant/controller/server/backup"
-	"volant/controller/server/datadir"
-	"volant/controller/server/runindex"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 )
 
 // Reindex rebuilds the index of the records while no server runs. All other data stays. A damaged

@@ -10,15 +10,15 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/controller/server/auth"
-	"volant/controller/server/backup"
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/notify"
-	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/work/notify"
 	"volant/internal/panics"
 )
 

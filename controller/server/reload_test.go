@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/testwait"
 )

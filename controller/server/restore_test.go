@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/controller/server/datadir"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/datadir"
 )
 
 func TestServerNoticesADatabaseThatWasPutBack(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"volant/controller/record"
-	"volant/controller/server/store"
+	"volant/controller/report/record"
+	"volant/controller/server/storage/store"
 )
 
 // deleteOldRecords deletes what no server of the database keeps. A server that is added without

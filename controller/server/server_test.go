@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"volant/controller/server"
-	"volant/controller/server/backup"
-	"volant/controller/server/datadir"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"

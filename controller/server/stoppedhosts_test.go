@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/requests"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/requests"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/testwait"
 )

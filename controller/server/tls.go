@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/fileid"
 	"volant/internal/lazyregexp"
 	"volant/internal/source"

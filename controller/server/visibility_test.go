@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/datadir"
 	"volant/controller/server/model"
-	"volant/controller/server/remediation"
-	"volant/controller/server/store"
+	"volant/controller/server/status/remediation"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"

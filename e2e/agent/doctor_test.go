@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/doctor"
+	"volant/controller/inspect/doctor"
 	"volant/e2e/harness"
 	"volant/internal/jobenv"
 )

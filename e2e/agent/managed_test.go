@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/watch/listen"
+	"volant/controller/engine/watch/listen"
 	"volant/e2e/harness"
 	"volant/internal/jobenv"
 	"volant/internal/testkit/testwait"

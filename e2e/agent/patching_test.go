@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/ask"
+	"volant/controller/inspect/ask"
 	"volant/e2e/harness"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/testwait"
 	"volant/internal/thousands"

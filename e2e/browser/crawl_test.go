@@ -20,7 +20,7 @@ import (
 // routesOf returns the patterns of the pages for a method, from their source.
 func routesOf(t *testing.T, method string) (routes []string) {
 	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(harness.Root(t), "controller", "server", "ui", "*.go")) // the pattern is valid
+	files, _ := filepath.Glob(filepath.Join(harness.Root(t), "controller", "server", "web", "ui", "*.go")) // the pattern is valid
 	route := regexp.MustCompile(`\.Handle(?:Func)?\("` + method + ` ([^"]*)"`)
 	for _, file := range files {
 		source, err := os.ReadFile(file)

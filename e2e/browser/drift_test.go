@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/testneed"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/server"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/e2e/harness/inprocess"
 	"volant/internal/freeport"

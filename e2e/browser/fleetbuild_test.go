@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/api"
-	"volant/controller/server/client"
+	"volant/controller/server/web/api"
+	"volant/controller/server/web/client"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/testwait"

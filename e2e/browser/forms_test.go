@@ -14,10 +14,10 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/remediation"
-	"volant/controller/server/store"
+	"volant/controller/server/status/remediation"
+	"volant/controller/server/storage/store"
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
 )

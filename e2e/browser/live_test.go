@@ -6,8 +6,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/record"
-	"volant/controller/server/settings"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
-	"volant/controller/server/settings"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
 )

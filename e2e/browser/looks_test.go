@@ -16,9 +16,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
 	"volant/wire"

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/status/revision"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/sample"
 )
 

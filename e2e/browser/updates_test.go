@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/testwait"
 )

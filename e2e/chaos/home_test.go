@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/controller/server/model"
 	callers "volant/controller/server/relay"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/hostagent/daemon"
 	"volant/hostagent/home"
 	"volant/internal/freeport"

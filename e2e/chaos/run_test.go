@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/internal/py/value"
 	"volant/internal/testkit/testwait"
 	"volant/stage"

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/sim"
 	"volant/internal/py/value"

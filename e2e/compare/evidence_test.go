@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/compare"
+	"volant/controller/inspect/compare"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testneed"
 )

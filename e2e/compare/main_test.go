@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/compare"
+	"volant/controller/inspect/compare"
 	"volant/e2e/harness"
 )
 

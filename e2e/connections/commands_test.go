@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/config"
+	"volant/controller/project/config"
 )
 
 // pluginPrograms has the program of each plugin.

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/lang/template/difftest"
+	"volant/controller/project/lang/template/difftest"
 	"volant/internal/lazyregexp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/jobs"
+	"volant/controller/server/setup/jobs"
 	"volant/e2e/harness"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/watch/listen"
+	"volant/controller/engine/watch/listen"
 	"volant/internal/testkit/testwait"
 	"volant/wire"
 )

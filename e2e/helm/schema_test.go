@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // The schema refuses unknown keys, so a new key of server.yml could not be set without this test.

@@ -170,7 +170,7 @@ func TestLicenseListMatchesTheModules(t *testing.T) {
 func TestProgramsContainNoVendoredFiles(t *testing.T) {
 	const files = `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.Dir}}/{{.}} {{end}}{{range .EmbedFiles}}{{$.Dir}}/{{.}} {{end}}{{end}}`
 	paths := strings.Fields(harness.Must(t, nil, "go", "list", "-deps", "-f", files, "volant/cmd/volant", "volant/cmd/volant-agent"))
-	if !slices.Contains(paths, filepath.Join(harness.Root(t), "controller/server/ui/static/volant.js")) {
+	if !slices.Contains(paths, filepath.Join(harness.Root(t), "controller/server/web/ui/static/volant.js")) {
 		t.Fatal("expected the embedded files in the output of go list")
 	}
 	sources := []string{".go", ".py", ".sh", ".sql", ".html", ".css", ".js", ".svg"}

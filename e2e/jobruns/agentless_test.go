@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/secrets"
 	"volant/internal/testkit/testneed"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/freeport"
 	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/backup"
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/secrets"
 	"volant/e2e/harness"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/project/yamlfile"
 	"volant/controller/server/model"
-	"volant/controller/server/settings"
-	"volant/controller/server/yamlfile"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/gittest"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"volant/controller/server/relay"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/freeport"
 	"volant/internal/keyfile"
 	"volant/internal/testkit/testwait"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/testwait"
 )

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/testwait"
 )
 

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

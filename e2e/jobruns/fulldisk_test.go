@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 	"volant/stage/disktest"

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"volant/controller/server"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/e2e/harness/inprocess"
 	"volant/internal/testkit/storetest"

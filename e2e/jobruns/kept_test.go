@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/record"
-	"volant/controller/server/settings"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/gittest"
 )
 

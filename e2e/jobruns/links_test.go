@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"volant/controller/server/relay"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/keyfile"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // TestWebhookReportsFailures: a webhook is notified when a job fails and when it recovers, but not when it is

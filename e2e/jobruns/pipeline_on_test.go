@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

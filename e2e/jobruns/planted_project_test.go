@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lang/vault"
+	"volant/controller/project/lang/vault"
 	"volant/e2e/harness"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/api"
+	"volant/controller/server/web/api"
 	"volant/e2e/harness"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // needsCore skips a test without ansible-core.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 )

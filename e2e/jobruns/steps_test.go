@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/notify"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/work/notify"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 func TestHostIsUnknownIfItsFirstTaskIsCanceled(t *testing.T) {

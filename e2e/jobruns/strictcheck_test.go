@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // Each task that must not run for real would create a file in OUT.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/sim"
 )
 

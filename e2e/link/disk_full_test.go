@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/stage/disktest"
 	"volant/wire"
 )

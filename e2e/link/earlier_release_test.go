@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/home"
 	"volant/internal/freeport"
 )

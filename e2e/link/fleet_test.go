@@ -12,7 +12,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/sim"
 	"volant/internal/py/value"
 	"volant/wire"

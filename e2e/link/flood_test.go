@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/sim"
 	"volant/internal/testkit/testwait"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/internal/compress"
 	"volant/wire"
 	"volant/wire/frame"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 )
 
 // TestTwoControllers work on one agent at once, each with its own session.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/inflight"
+	"volant/controller/link/inflight"
 	"volant/hostagent/sim"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/daemon"
 	"volant/hostagent/sim"
 	"volant/hostagent/subtask"

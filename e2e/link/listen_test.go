@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
-	"volant/controller/watch/listen"
+	"volant/controller/engine/watch/listen"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/sim"
 	"volant/wire"

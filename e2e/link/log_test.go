@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/internal/testkit/testwait"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/sim"
 	"volant/wire"
 	"volant/wire/frame"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
-	"volant/controller/pool"
+	"volant/controller/link/fleet"
+	"volant/controller/link/pool"
 	"volant/hostagent/dedup"
 	"volant/hostagent/sim"
 	"volant/internal/testkit/testwait"

@@ -15,7 +15,7 @@ import (
 
 	"volant/bootstrap/enrol"
 	"volant/cmd/agentmain"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/subtask"
 	"volant/internal/testkit/leaktest"
 )

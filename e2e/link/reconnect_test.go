@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/hostagent/sim"
 	"volant/internal/testkit/testwait"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 )
 
 // changingHost makes a fleet of one host whose .bashrc changes right after each of the first

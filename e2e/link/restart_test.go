@@ -16,7 +16,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/stage"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 	"volant/stage"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lock"
+	"volant/controller/project/lock"
 	"volant/e2e/harness"
 	"volant/internal/testkit/galaxytest"
 	"volant/internal/testkit/gittest"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/compare"
+	"volant/controller/inspect/compare"
 	"volant/e2e/harness"
 )
 

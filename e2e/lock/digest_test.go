@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/lock"
+	"volant/controller/project/lock"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // schedules can be removed from a job without changing its command, which would end queued requests.

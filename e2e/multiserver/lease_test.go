@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/lease"
+	"volant/controller/link/lease"
 	"volant/controller/server/model"
 	"volant/internal/testkit/testwait"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/lock"
+	"volant/controller/project/lock"
 	"volant/e2e/harness"
 	"volant/internal/testkit/galaxytest"
 	"volant/internal/testkit/gittest"

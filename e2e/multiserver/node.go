@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testkit/testwait"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/controller/server/relay"
 	"volant/e2e/harness"
 	"volant/internal/keyfile"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/hostagent/sim"

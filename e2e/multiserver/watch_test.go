@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/datadir"
+	"volant/controller/server/storage/datadir"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )

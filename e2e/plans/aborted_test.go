@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // A rollout must not take the hosts that a failure kept from running for applied.

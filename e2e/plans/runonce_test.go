@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/executor"
+	"volant/controller/server/work/executor"
 	"volant/e2e/harness"
 	"volant/internal/jobenv"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 )

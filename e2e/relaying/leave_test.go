@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/callhome"
 	"volant/hostagent/home"

@@ -20,7 +20,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/relay"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/hostagent/callhome"
 	"volant/hostagent/home"
 	"volant/internal/freeport"

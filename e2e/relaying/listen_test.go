@@ -4,8 +4,8 @@ import (
 	"crypto/ed25519"
 	"testing"
 
-	"volant/controller/fleet"
-	"volant/controller/watch/listen"
+	"volant/controller/engine/watch/listen"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/hostagent/sim"

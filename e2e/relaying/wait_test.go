@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/internal/testkit/testwait"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/client"
 	"volant/controller/server/model"
+	"volant/controller/server/web/client"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 )

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/client"
 	"volant/controller/server/model"
+	"volant/controller/server/web/client"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/promtest"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/core"
 	"volant/controller/server/model"
+	"volant/controller/server/work/core"
 )
 
 // action is something that a user, a host or the clock does. do reports whether it was possible.

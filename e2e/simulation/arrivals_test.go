@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/server/converge"
-	"volant/controller/server/core"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/status/converge"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/core"
 )
 
 // In a history with converge, all hosts are enrolled. The first one stays; the others go offline,

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
-	"volant/controller/server/runindex"
+	"volant/controller/server/status/revision"
+	"volant/controller/server/status/runindex"
 )
 
 // compare checks the data of the pages against the model.

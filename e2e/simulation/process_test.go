@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/osuser"
+	"volant/controller/server/storage/osuser"
 	"volant/internal/testkit/sample"
 )
 

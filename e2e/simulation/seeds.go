@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/testkit/sample"
 )
 

@@ -8,17 +8,17 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
-	"volant/controller/server/core"
-	"volant/controller/server/datadir"
-	"volant/controller/server/dispatch"
-	"volant/controller/server/live"
-	"volant/controller/server/projects"
-	"volant/controller/server/runindex"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/core"
+	"volant/controller/server/work/dispatch"
+	"volant/controller/server/work/live"
 )
 
 // NoPID is the ID of simulated processes. It is above the kernel's limit, so that no real process

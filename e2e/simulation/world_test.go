@@ -16,10 +16,10 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/pipeline/promgate"
-	"volant/controller/server/runindex"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/pipeline/promgate"
 	"volant/internal/testkit/storetest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // The handler logs its start and its end, which alternate only if no two hosts run it at once.

@@ -3,7 +3,7 @@ package undo
 import (
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/wire"
 )

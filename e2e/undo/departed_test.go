@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestDepartedAndOfflineHostsStopNoBatch(t *testing.T) {

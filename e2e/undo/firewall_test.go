@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 )
 

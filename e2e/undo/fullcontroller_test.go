@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/stage/disktest"
 )

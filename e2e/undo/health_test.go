@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 const wrongUsers = "- copy: {dest: /etc/ssh/sshd_config.d/users.conf, content: \"AllowUsers admin\\n\"}\n- service: {name: ssh, state: reloaded}\n"

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 const mixedPlay = `

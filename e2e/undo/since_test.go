@@ -1,7 +1,7 @@
 package undo
 
 import (
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/wire"
 )

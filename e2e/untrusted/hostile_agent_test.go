@@ -15,7 +15,7 @@ import (
 
 	"lukechampine.com/blake3"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/e2e/harness"
 	"volant/e2e/hostile"
 	"volant/internal/py/value"

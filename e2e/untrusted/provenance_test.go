@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"volant/actions"
-	"volant/controller/lang/template"
+	"volant/controller/project/lang/template"
 	"volant/e2e/hostile"
 	"volant/internal/py/value"
 )

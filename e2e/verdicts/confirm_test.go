@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lang/yaml"
+	"volant/controller/project/lang/yaml"
 	"volant/e2e/generated"
 	"volant/e2e/harness"
 	"volant/internal/py/value"

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"volant/controller/lang/yaml"
+	"volant/controller/project/lang/yaml"
 	"volant/internal/py/value"
 )
 

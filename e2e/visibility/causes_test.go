@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/testkit/testneed"
 )
 

@@ -60,7 +60,7 @@ func (s *site) pageRoutes() (all []route) {
 		form.Set(name, fmt.Sprint(value))
 	}
 	root := filepath.Join(harness.Root(s.t), "controller/server")
-	pages, _ := filepath.Glob(root + "/ui/*.go") // the patterns are valid
+	pages, _ := filepath.Glob(root + "/web/ui/*.go") // the patterns are valid
 	own, _ := filepath.Glob(root + "/*.go")
 	registration := regexp.MustCompile(`\.Handle(?:Func)?\((?:"([A-Z]+) (/[^"]*)",|"/",|(.*))`)
 	for _, file := range slices.Concat(pages, own) {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/lock"
+	"volant/controller/project/lock"
 	"volant/e2e/harness"
 	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testprogram"

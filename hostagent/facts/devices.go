@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/value"
 )
 

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/capped"
 	"volant/internal/fileio"
 	"volant/internal/procs"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
 )

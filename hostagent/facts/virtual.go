@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/proc"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"

@@ -3,7 +3,7 @@ package modules
 import (
 	"testing"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/value"
 )
 

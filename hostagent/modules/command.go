@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"

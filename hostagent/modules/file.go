@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
 	"volant/hostagent/undo/resource"

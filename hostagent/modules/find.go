@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
 	"volant/internal/filemode"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )

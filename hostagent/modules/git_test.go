@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testkit/testneed"

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"

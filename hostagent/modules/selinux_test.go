@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/selinux"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/facts"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"

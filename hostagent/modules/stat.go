@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
 	"volant/internal/py/value"

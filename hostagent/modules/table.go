@@ -8,7 +8,7 @@
 package modules
 
 import (
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/fleetquery"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/packages"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testkit/testneed"

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/python"
 	"volant/hostagent/undo/resource"

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/selinux"
 	"volant/hostagent/undo/resource"

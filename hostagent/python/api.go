@@ -11,7 +11,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// Style numbers are those of controller/union, as they travel in a Task.
+// Style numbers are those of controller/project/union, as they travel in a Task.
 const (
 	StylePython   = 1
 	StyleJSONArgs = 2

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/proc"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"

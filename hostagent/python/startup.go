@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
 	"volant/internal/atomicfile"

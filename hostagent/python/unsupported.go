@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/proc"
 	"volant/internal/py/value"
 )

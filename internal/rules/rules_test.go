@@ -29,10 +29,10 @@ var may = map[string]string{
 	// Helpers for tests build the controller's own values.
 	"internal/testkit": "controller wire", // records contain types of wire
 	// A run has the agent of this machine in its own process.
-	"controller/run": "stage wire metrics actions bootstrap hostagent",
-	"cmd":            "stage wire metrics actions bootstrap controller hostagent",
-	"e2e":            "stage wire metrics actions bootstrap controller hostagent cmd",
-	"bench":          "stage wire metrics actions bootstrap controller hostagent cmd e2e",
+	"controller/engine/run": "stage wire metrics actions bootstrap hostagent",
+	"cmd":                   "stage wire metrics actions bootstrap controller hostagent",
+	"e2e":                   "stage wire metrics actions bootstrap controller hostagent cmd",
+	"bench":                 "stage wire metrics actions bootstrap controller hostagent cmd e2e",
 }
 
 // mayInside lists, for packages whose top-level folder has layers, the packages of that
@@ -53,11 +53,11 @@ var mayInside = map[string]string{
 // only lists packages that few may import: a task does not know its strategy, nor the
 // journal that may wrap it.
 var only = map[string]string{
-	"controller/cli":      "cmd/volant controller/cli",
-	"controller/run":      "cmd/volant controller/cli controller/callbacks controller/change/undo controller/check controller/explain controller/meter controller/record/recording",
-	"controller/strategy": "controller/run",
-	"controller/resume":   "controller/run controller/strategy",
-	"controller/task":     "controller/run controller/strategy controller/resume",
+	"controller/cli":             "cmd/volant controller/cli",
+	"controller/engine/run":      "cmd/volant controller/cli controller/report/callbacks controller/change/undo controller/inspect/check controller/inspect/explain controller/report/meter controller/report/record/recording",
+	"controller/engine/strategy": "controller/engine/run",
+	"controller/engine/resume":   "controller/engine/run controller/engine/strategy",
+	"controller/engine/task":     "controller/engine/run controller/engine/strategy controller/engine/resume",
 }
 
 func top(path string) string {
@@ -101,10 +101,10 @@ func TestImports(t *testing.T) {
 			if rest, same := strings.CutPrefix(imp, "volant/"+from+"/"); same && layered && !strings.Contains(" "+inside+" ", " "+rest+" ") {
 				t.Errorf("%s imports %s: of %s it may import only [%s]", fields[0], imp, from, inside)
 			}
-			if fields[0] == "volant/controller/compat" && strings.HasPrefix(imp, "volant/") {
+			if fields[0] == "volant/controller/project/compat" && strings.HasPrefix(imp, "volant/") {
 				t.Errorf("%s imports %s, want none of our packages, since all of them may import it", fields[0], imp)
 			}
-			if !strings.HasPrefix(imp, "volant/") || to == from || to == "internal" || name == "controller/compat" {
+			if !strings.HasPrefix(imp, "volant/") || to == from || to == "internal" || name == "controller/project/compat" {
 				continue
 			}
 			if !strings.Contains(" "+allowed+" ", " "+to+" ") {
@@ -169,7 +169,7 @@ func TestPackageTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// A row names one package or several: | `controller/lang/yaml`, `vault` | ...
+		// A row names one package or several: | `controller/project/lang/yaml`, `vault` | ...
 		rows := strings.Join(regexp.MustCompile("(?m)^\\| `"+top+"/[^|]*\\|").FindAllString(string(doc), -1), "")
 		for _, d := range dirs {
 			if d.IsDir() && !strings.Contains(rows, "`"+top+"/"+d.Name()+"`") && !strings.Contains(rows, "`"+d.Name()+"`") {
@@ -223,7 +223,7 @@ func TestTaskPath(t *testing.T) {
 // into one.
 func TestSurroundings(t *testing.T) {
 	out, err := exec.Command("git", "grep", "-nE", `\b(os\.(Getwd|UserHomeDir|Chdir|Exit|Stdin|Stdout)|unix\.Umask|syscall\.Umask)\b`,
-		"--", "controller", "actions", ":!*_test.go", ":!controller/lang/template/difftest").CombinedOutput()
+		"--", "controller", "actions", ":!*_test.go", ":!controller/project/lang/template/difftest").CombinedOutput()
 	if err == nil {
 		t.Errorf("of the process:\n%s", out)
 	}
@@ -255,12 +255,12 @@ func eachSource(t *testing.T, check func(path string, f *ast.File), dirs ...stri
 func TestOnlyStoreHasSQL(t *testing.T) {
 	driver := regexp.MustCompile(`^"(database/sql|github.com/jackc/|github.com/pressly/|modernc.org/sqlite)`)
 	eachSource(t, func(path string, f *ast.File) {
-		if strings.HasPrefix(path, "controller/server/store/") {
+		if strings.HasPrefix(path, "controller/server/storage/store/") {
 			return
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
 			if text, ok := n.(*ast.BasicLit); ok && (sqlText.MatchString(text.Value) || driver.MatchString(text.Value)) {
-				t.Errorf("%s contains %.60s, want SQL and its drivers only in controller/server/store", path, text.Value)
+				t.Errorf("%s contains %.60s, want SQL and its drivers only in controller/server/storage/store", path, text.Value)
 			}
 			return true
 		})
@@ -269,7 +269,7 @@ func TestOnlyStoreHasSQL(t *testing.T) {
 
 func TestModelAndQueueDoNoIO(t *testing.T) {
 	pure := strings.Fields(`bytes cmp context crypto/ed25519 crypto/sha256 encoding/hex encoding/json errors fmt iter maps math regexp slices sort strconv strings
-		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model volant/controller/server/revision`)
+		time time/tzdata unicode unicode/utf8 volant/controller/report/record volant/controller/server/model volant/controller/server/status/revision`)
 	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|context\.(After|With[CDT])|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
 	plainTypes := []string{"record.State", "record.Counts"}
 	eachSource(t, func(path string, f *ast.File) {
@@ -286,7 +286,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server/model", "controller/server/queue", "controller/server/remediation", "controller/server/converge", "controller/server/revision",
+	}, "controller/server/model", "controller/server/work/queue", "controller/server/status/remediation", "controller/server/status/converge", "controller/server/status/revision",
 		"controller/server/status")
 }
 

@@ -19,7 +19,7 @@ func TestEverySwitchIsUsed(t *testing.T) {
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.ValueSpec:
-				if path == "controller/compat/switches.go" {
+				if path == "controller/project/compat/switches.go" {
 					switches = append(switches, n.Names[0].Name)
 				}
 			case *ast.SelectorExpr:
@@ -27,7 +27,7 @@ func TestEverySwitchIsUsed(t *testing.T) {
 					used[n.Sel.Name] = true
 				}
 			case *ast.Ident:
-				if filepath.Dir(path) == "controller/compat" && filepath.Base(path) != "switches.go" {
+				if filepath.Dir(path) == "controller/project/compat" && filepath.Base(path) != "switches.go" {
 					used[n.Name] = true
 				}
 			}
@@ -35,7 +35,7 @@ func TestEverySwitchIsUsed(t *testing.T) {
 		})
 	}, productDirs...)
 	if len(switches) == 0 {
-		t.Error("want switches in controller/compat/switches.go")
+		t.Error("want switches in controller/project/compat/switches.go")
 	}
 	for _, name := range switches {
 		if !used[name] {
@@ -52,7 +52,7 @@ var comparing = regexp.MustCompile(`(?i)^of$|prefix|contains|compare|newer|older
 
 func TestOnlyCompatComparesVersions(t *testing.T) {
 	eachSource(t, func(path string, f *ast.File) {
-		if strings.HasPrefix(path, "controller/compat/") {
+		if strings.HasPrefix(path, "controller/project/compat/") {
 			return
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
@@ -78,7 +78,7 @@ func TestOnlyCompatComparesVersions(t *testing.T) {
 			for _, operand := range operands {
 				lit, ok := operand.(*ast.BasicLit)
 				if ok && (coreVersion.MatchString(lit.Value) || lit.Kind == token.INT && (name == "Has" || name == "Switch")) {
-					t.Errorf("%s compares with the version %s; want a named switch of controller/compat", path, lit.Value)
+					t.Errorf("%s compares with the version %s; want a named switch of controller/project/compat", path, lit.Value)
 				}
 			}
 			return true

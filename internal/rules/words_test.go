@@ -110,7 +110,7 @@ func userText(path, content string) string {
 // userFiles are the files with user-facing text, other than Go.
 var userFiles = []string{
 	"README.md", "CHANGELOG.md", "SECURITY.md", "docs/*.md", "docs/reference/*.md", "contrib/*.*", "scripts/demo.sh", "scripts/needs.sh", "scripts/dist/*.sh",
-	"bootstrap/*.sh", "controller/plugins/*.py", "controller/server/relay/*.sh", "controller/server/ui/templates/*", "controller/server/ui/static/*.js",
+	"bootstrap/*.sh", "controller/project/plugins/*.py", "controller/server/relay/*.sh", "controller/server/web/ui/templates/*", "controller/server/web/ui/static/*.js",
 	"hostagent/python/*.py", "internal/*/*.sh", "contrib/helm/volant/*.*", "contrib/helm/volant/*/*",
 }
 

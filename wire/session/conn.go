@@ -1,7 +1,7 @@
 // Package session makes authenticated connections between a controller and an agent: QUIC
 // with TLS 1.3, self-signed certificates pinned to Ed25519 keys on both sides, and an
 // in-memory pipe with the same interface for the local session. docs/develop/protocol.md specifies
-// the messages; hostagent/daemon and controller/fleet exchange them.
+// the messages; hostagent/daemon and controller/link/fleet exchange them.
 package session
 
 import (

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
-	"volant/controller/record"
-	"volant/controller/resume/journal"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -19,9 +19,9 @@ import (
 	"filippo.io/age"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
-	"volant/controller/record"
-	"volant/controller/resume/journal"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/internal/wait"
 	"volant/wire"
 )

@@ -13,8 +13,8 @@ import (
 	"filippo.io/age"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
-	"volant/controller/record"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/fleet"
-	"volant/controller/record"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )

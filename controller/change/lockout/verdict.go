@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/fleet"
-	"volant/controller/record"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/internal/pathgroup"
 	"volant/internal/py/shlex"
 	"volant/internal/shorten"

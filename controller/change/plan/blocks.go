@@ -4,7 +4,7 @@ import (
 	"iter"
 	"maps"
 
-	"volant/controller/lang/compile"
+	"volant/controller/project/lang/compile"
 )
 
 // blockState is what a plan knows of a block with rescue or always, once one of its tasks may fail at apply.

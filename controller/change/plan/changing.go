@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/change/plan/redact"
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 )
 
 // Changing returns the hosts that the plan would or may change in a play, and those that it would

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/lang/compile"
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/compile"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/py/value"
 )
 

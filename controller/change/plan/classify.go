@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/events"
 	"volant/internal/py/value"
 )
 

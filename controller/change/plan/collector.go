@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"volant/controller/change/plan/redact"
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
-	"volant/controller/record"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 )
 
 // Collector makes a plan of a check run. It is the run's Hook and one of its callbacks.

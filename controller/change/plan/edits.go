@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/events"
+	"volant/controller/report/events"
 	"volant/internal/py/value"
 )
 

@@ -11,7 +11,7 @@ import (
 	"io"
 	"os"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/transaction"
 )
 

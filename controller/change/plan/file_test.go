@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 const fixture = "testdata/plan-1"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/jobenv"
 	"volant/internal/py/value"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/events"
-	"volant/controller/record"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/py/shlex"
 	"volant/stage"
 )

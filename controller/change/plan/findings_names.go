@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/events"
 	"volant/internal/lazyregexp"
 	"volant/stage"
 )

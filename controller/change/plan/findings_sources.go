@@ -7,7 +7,7 @@ import (
 	"path"
 	"strings"
 
-	"volant/controller/events"
+	"volant/controller/report/events"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"

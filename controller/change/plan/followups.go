@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // FollowUps is the part of a plan about the work that follows changes: handlers, and tasks whose

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 )
 
 // Hold decides which items of a run the plan allows to change a host. Package task enforces that.

@@ -12,9 +12,9 @@ import (
 
 	"lukechampine.com/blake3"
 
-	"volant/controller/events"
-	"volant/controller/inventory"
-	"volant/controller/record"
+	"volant/controller/project/inventory"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/lazyregexp"
 	"volant/internal/transaction"
 )

@@ -11,9 +11,9 @@ import (
 	"lukechampine.com/blake3"
 
 	"volant/controller/change/plan/redact"
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
-	"volant/controller/secrecy"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/project/secrecy"
+	"volant/controller/report/events"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/crypto/argon2"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // Key makes the digests of a plan. It depends on the plan's salt and the vault passwords, and on

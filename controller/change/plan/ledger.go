@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // Ledger tracks the follow-up work of changes until it is done, so that it survives a failed apply.

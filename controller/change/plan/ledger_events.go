@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // Start notes that a task starts.

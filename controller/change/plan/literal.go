@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"volant/controller/change/plan/redact"
-	"volant/controller/lang/playbook"
-	"volant/controller/lang/yaml"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/project/lang/yaml"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

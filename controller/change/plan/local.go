@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/py/value"
 )
 

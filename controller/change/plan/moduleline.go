@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/lazyregexp"
 )
 

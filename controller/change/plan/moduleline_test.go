@@ -3,7 +3,7 @@ package plan
 import (
 	"testing"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/py/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"volant/controller/events"
+	"volant/controller/report/events"
 	"volant/internal/py/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/py/value"
 )
 

@@ -1,6 +1,6 @@
 package plan
 
-import "volant/controller/record"
+import "volant/controller/report/record"
 
 // Plan is what a check run found, and what a later run is held to.
 type Plan struct {

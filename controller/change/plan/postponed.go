@@ -1,6 +1,6 @@
 package plan
 
-import "volant/controller/lang/compile"
+import "volant/controller/project/lang/compile"
 
 // Apply may skip a flush_handlers task that the plan runs. Its handlers are then postponed to the
 // next flush, where their variables may have other values, so the plan evaluates them there too.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/lang/playbook"
-	"volant/controller/record"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/record"
 	"volant/internal/plural"
 	"volant/internal/py/value"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/plural"
 	"volant/internal/shorten"
 )

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/lazyregexp"
 	"volant/internal/plural"
 )

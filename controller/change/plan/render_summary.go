@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/plural"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/hostrange"
 )
 

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"volant/actions"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/plural"
 )
 

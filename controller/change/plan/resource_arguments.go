@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/lang/playbook"
-	"volant/controller/record"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/record"
 )
 
 // maxInline is the length up to which arguments follow the name of a resource on its line.

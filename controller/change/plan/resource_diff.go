@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/lazyregexp"
 )
 

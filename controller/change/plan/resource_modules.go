@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/lang/playbook"
-	"volant/controller/record"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/record"
 )
 
 // form says how the entries of a module read as resources.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/events"
+	"volant/controller/report/events"
 	"volant/internal/py/value"
 )
 

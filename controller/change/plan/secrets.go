@@ -2,9 +2,9 @@ package plan
 
 import (
 	"volant/controller/change/plan/redact"
-	"volant/controller/lang/playbook"
-	"volant/controller/lang/template"
-	"volant/controller/secrecy"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/project/lang/template"
+	"volant/controller/project/secrecy"
 	"volant/internal/py/value"
 )
 

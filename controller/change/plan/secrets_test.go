@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
-	"volant/controller/record"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 )
 

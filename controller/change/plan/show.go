@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"volant/controller/change/plan/redact"
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
-	"volant/controller/record"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"volant/controller/lang/compile"
+	"volant/controller/project/lang/compile"
 )
 
 // A task with run_once runs on the first host that reaches it. If the plan cannot tell which one

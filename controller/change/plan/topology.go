@@ -3,8 +3,8 @@ package plan
 import (
 	"slices"
 
-	"volant/controller/inventory"
-	"volant/controller/record"
+	"volant/controller/project/inventory"
+	"volant/controller/report/record"
 )
 
 // Topology is what the waves of a rollout need to know of the inventory. As a part of the plan, it

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/lang/compile"
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/compile"
+	"volant/controller/project/lang/playbook"
 	"volant/internal/py/value"
 )
 

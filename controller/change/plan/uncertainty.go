@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/events"
-	"volant/controller/lang/playbook"
-	"volant/controller/lang/template"
+	"volant/controller/project/lang/playbook"
+	"volant/controller/project/lang/template"
+	"volant/controller/report/events"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

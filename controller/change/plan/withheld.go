@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
 )
 
 // Withheld is why an entry leaves content out. Plans store the values.

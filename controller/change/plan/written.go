@@ -3,7 +3,7 @@ package plan
 import (
 	"strings"
 
-	"volant/controller/lang/playbook"
+	"volant/controller/project/lang/playbook"
 )
 
 // WrittenCommandOnlyReads reports whether the text of a task alone shows that it is a command that

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

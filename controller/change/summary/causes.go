@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"path"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

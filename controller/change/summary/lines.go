@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/pathgroup"
 	"volant/internal/py/value"
 	"volant/wire"

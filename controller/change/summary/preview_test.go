@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -3,7 +3,7 @@ package summary
 import (
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"volant/controller/change"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"volant/actions"
 	"volant/controller/change"
-	"volant/controller/events"
-	"volant/controller/inventory"
-	"volant/controller/reach"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/reach"
+	"volant/controller/project/inventory"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -3,7 +3,7 @@ package undo
 import (
 	"slices"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

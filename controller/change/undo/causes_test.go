@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"volant/controller/change"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

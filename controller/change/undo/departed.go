@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"volant/controller/inventory"
-	"volant/controller/record"
+	"volant/controller/project/inventory"
+	"volant/controller/report/record"
 )
 
 // findDeparted notes the hosts that have departed. It follows selectHosts. An inventory that could

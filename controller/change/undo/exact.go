@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"volant/actions"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

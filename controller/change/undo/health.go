@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"volant/controller/change/summary"
-	"volant/controller/health"
-	"volant/controller/record"
+	"volant/controller/engine/health"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

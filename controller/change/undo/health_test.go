@@ -3,7 +3,7 @@ package undo
 import (
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestSharesInventory(t *testing.T) {

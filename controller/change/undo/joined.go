@@ -1,6 +1,6 @@
 package undo
 
-import "volant/controller/events"
+import "volant/controller/report/events"
 
 // joinedRuns passes on the events of several runs as those of one, with a single recap.
 type joinedRuns struct {

@@ -10,8 +10,8 @@ import (
 
 	"volant/actions"
 	"volant/controller/change"
-	"volant/controller/reach"
-	"volant/controller/record"
+	"volant/controller/link/reach"
+	"volant/controller/report/record"
 	"volant/internal/atomicfile"
 )
 

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // maxOthers bounds the records that InEffect reads.

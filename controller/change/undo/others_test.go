@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

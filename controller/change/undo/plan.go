@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"volant/controller/change"
-	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"volant/actions"
-	"volant/controller/reach"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/reach"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 	"volant/wire/multistore"
 )

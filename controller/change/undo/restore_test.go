@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/change"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

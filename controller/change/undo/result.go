@@ -7,7 +7,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/change"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"volant/controller/change/lockout"
-	"volant/controller/events"
-	"volant/controller/record"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"volant/actions"
-	"volant/controller/events"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"volant/controller/change/summary"
-	"volant/controller/events"
-	"volant/controller/health"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/health"
+	"volant/controller/engine/run"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestTasksOfAKilledRun(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"sync"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/transaction"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/transaction"
 )
 

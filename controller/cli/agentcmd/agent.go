@@ -10,8 +10,8 @@ import (
 	"sort"
 
 	"volant/controller/cli"
-	"volant/controller/fleet"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/fleet"
 	"volant/internal/plural"
 	"volant/internal/throttle"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/internal/py/value"
 	"volant/stage"
 	"volant/wire"

@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"volant/controller/cli"
-	"volant/controller/doctor"
-	"volant/controller/reach"
-	"volant/controller/run"
-	"volant/controller/union"
+	"volant/controller/engine/run"
+	"volant/controller/inspect/doctor"
+	"volant/controller/link/reach"
+	"volant/controller/project/union"
 	"volant/internal/throttle"
 	"volant/wire"
 )

@@ -14,13 +14,13 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/servecmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/controller/server"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
 	"volant/controller/server/relay"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
 	"volant/internal/plural"
 	"volant/wire/session"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 )
 
 func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {

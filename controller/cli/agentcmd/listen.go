@@ -8,9 +8,9 @@ import (
 
 	"volant/bootstrap/enrol"
 	"volant/controller/cli"
-	"volant/controller/fleet"
-	"volant/controller/run"
-	"volant/controller/watch/listen"
+	"volant/controller/engine/run"
+	"volant/controller/engine/watch/listen"
+	"volant/controller/link/fleet"
 	"volant/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"volant/controller/fleet"
-	"volant/controller/record"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

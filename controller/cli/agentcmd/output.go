@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/doctor"
+	"volant/controller/inspect/doctor"
 	"volant/internal/agenthome"
 	"volant/wire"
 	"volant/wire/session"

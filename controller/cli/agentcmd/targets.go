@@ -9,12 +9,12 @@ import (
 	"sort"
 
 	"volant/controller/cli"
-	"volant/controller/fleet"
-	"volant/controller/inventory"
-	"volant/controller/lang/template"
-	"volant/controller/lang/vars"
-	"volant/controller/reach"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/fleet"
+	"volant/controller/link/reach"
+	"volant/controller/project/inventory"
+	"volant/controller/project/lang/template"
+	"volant/controller/project/lang/vars"
 )
 
 // selection is the hosts that a command line selects.

@@ -11,8 +11,8 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/cli"
-	"volant/controller/fleet"
-	"volant/controller/record"
+	"volant/controller/link/fleet"
+	"volant/controller/report/record"
 	"volant/internal/agenthome"
 	"volant/internal/py/shlex"
 	"volant/wire"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"volant/bootstrap"
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/internal/plural"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
-	"volant/controller/fleet"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/fleet"
 	"volant/internal/py/shlex"
 	"volant/stage"
 	"volant/wire"

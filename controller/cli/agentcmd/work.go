@@ -9,8 +9,8 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/cli"
-	"volant/controller/fleet"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/link/fleet"
 	"volant/wire"
 )
 

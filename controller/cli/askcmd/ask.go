@@ -8,11 +8,11 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"volant/controller/ask"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/inspect/ask"
+	"volant/controller/project/usererr"
+	"volant/controller/report/events"
 	"volant/internal/plural"
 	"volant/internal/py/value"
 )

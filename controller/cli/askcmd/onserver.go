@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/ask"
 	"volant/controller/cli"
+	"volant/controller/inspect/ask"
 )
 
 // serverTimeout is longer than the minute for which a server waits for its hosts.

@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"volant/controller/cli"
-	"volant/controller/lock"
+	"volant/controller/project/lock"
 	"volant/internal/atomicfile"
 	"volant/metrics"
 )

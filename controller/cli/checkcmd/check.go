@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/check"
 	"volant/controller/cli"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/inspect/check"
 	"volant/internal/plural"
 )
 

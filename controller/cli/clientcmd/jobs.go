@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 )
 
 // job is the part of the API's job that the commands show.

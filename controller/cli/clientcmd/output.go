@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/hostrange"
 	"volant/internal/shorten"
 )

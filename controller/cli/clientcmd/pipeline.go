@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/client"
+	"volant/controller/report/record"
+	"volant/controller/server/web/client"
 	"volant/internal/hostrange"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 )
 
 // RequestOptions are those of a rerun and of a remediation.

@@ -9,7 +9,7 @@ import (
 	"net/url"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 )
 
 // serverOptions are those of every command that calls a server.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // request is the part of the API's request that the commands interpret.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
 	"volant/controller/server/model"
+	"volant/controller/server/web/client"
 )
 
 // ServerRuns is a command line of volant runs with --on.

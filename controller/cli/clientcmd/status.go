@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 	"volant/internal/manual"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/internal/manual"
 )

@@ -13,7 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/plural"
 )
 

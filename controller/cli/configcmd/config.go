@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/cli"
-	"volant/controller/compat"
-	"volant/controller/config"
-	"volant/controller/events"
-	"volant/controller/lang/yaml"
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/compat"
+	"volant/controller/project/config"
+	"volant/controller/project/lang/yaml"
+	"volant/controller/project/usererr"
+	"volant/controller/report/events"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/config"
+	"volant/controller/project/config"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

@@ -3,8 +3,8 @@ package configcmd
 import (
 	"strings"
 
-	"volant/controller/config"
-	"volant/controller/lang/yaml"
+	"volant/controller/project/config"
+	"volant/controller/project/lang/yaml"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/compat"
-	"volant/controller/config"
+	"volant/controller/project/compat"
+	"volant/controller/project/config"
 )
 
 // serverKey is a setting of a galaxy server.

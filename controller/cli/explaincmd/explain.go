@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"volant/controller/cli"
-	"volant/controller/explain"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/inspect/explain"
 )
 
 // explainOptions are the options of `volant explain`.

@@ -14,7 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"volant/controller/cli"
-	"volant/controller/server/docsite"
+	"volant/controller/server/web/docsite"
 	"volant/internal/manual"
 )
 

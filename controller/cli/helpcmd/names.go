@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/client"
+	"volant/controller/report/record"
+	"volant/controller/server/web/client"
 	"volant/internal/lazyregexp"
 	"volant/internal/manual"
 )

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"volant/controller/cli"
-	"volant/controller/inventory"
-	"volant/controller/lang/vars"
-	"volant/controller/lang/yaml"
+	"volant/controller/project/inventory"
+	"volant/controller/project/lang/vars"
+	"volant/controller/project/lang/yaml"
 	"volant/internal/atomicfile"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/pytoml"

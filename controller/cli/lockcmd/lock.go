@@ -11,8 +11,8 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/setupcmd"
-	"volant/controller/compat"
-	"volant/controller/lock"
+	"volant/controller/project/compat"
+	"volant/controller/project/lock"
 	"volant/internal/atomicfile"
 	"volant/internal/manual"
 	"volant/internal/plural"

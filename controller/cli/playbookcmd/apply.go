@@ -8,9 +8,9 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/record/recording"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
+	"volant/controller/report/record/recording"
 	"volant/internal/manual"
 	"volant/internal/py/argparse"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/record/recording"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record/recording"
 )
 
 // consoleOptions are those of ansible-console.

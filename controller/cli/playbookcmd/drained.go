@@ -3,8 +3,8 @@ package playbookcmd
 import (
 	"path/filepath"
 
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 )
 

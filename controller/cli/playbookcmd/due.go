@@ -10,8 +10,8 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/change/undo"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 )
 
 // readDue reads the file that record.DueVariable names.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/stage/disktest"
 )
 

@@ -7,9 +7,9 @@ import (
 	"io"
 	"os"
 
-	"volant/controller/events"
-	"volant/controller/lang/compile"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/project/lang/compile"
+	"volant/controller/report/events"
 	"volant/internal/jobenv"
 	"volant/internal/py/value"
 )

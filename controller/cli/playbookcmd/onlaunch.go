@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"volant/controller/cli"
-	"volant/controller/server/client"
-	"volant/controller/server/jobs"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/web/client"
 )
 
 // maxLaunchVerbosity is the highest verbosity that a server accepts.

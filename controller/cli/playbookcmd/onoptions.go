@@ -10,9 +10,9 @@ import (
 	"unicode/utf8"
 
 	"volant/controller/cli"
-	"volant/controller/inventory"
-	"volant/controller/server/client"
-	"volant/controller/server/jobs"
+	"volant/controller/project/inventory"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/web/client"
 )
 
 // withOn are the options that each command accepts with --on. All others are refused. --verbose and

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/client"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
+	"volant/controller/server/web/client"
 )
 
 const (

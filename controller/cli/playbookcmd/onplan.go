@@ -10,9 +10,9 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/client"
-	"volant/controller/usererr"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
+	"volant/controller/server/web/client"
 )
 
 // planOnServer has a server plan a job. It returns a plan also if hosts have failed.

@@ -10,10 +10,10 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
-	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/server/client"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
+	"volant/controller/server/web/client"
 )
 
 // onServer has a server run what launch returns, and shows the run as if it were local: the same

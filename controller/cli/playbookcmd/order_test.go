@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"volant/controller/reads"
+	"volant/controller/project/reads"
 )
 
 func TestRunRecordsTheOrderOfGroupsUnlessItCannotMatter(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/change/versions"
-	"volant/controller/events"
-	"volant/controller/health"
-	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/union"
+	"volant/controller/engine/health"
+	"volant/controller/engine/run"
+	"volant/controller/project/union"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 	"volant/internal/plural"
 )

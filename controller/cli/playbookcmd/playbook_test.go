@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"volant/controller/cli"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 // TestFilesAreNotedForRunsThatAreKept: only a run that can be resumed needs to

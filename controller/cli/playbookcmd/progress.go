@@ -11,9 +11,9 @@ import (
 	"golang.org/x/term"
 
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/grouped"
-	"volant/controller/record"
+	"volant/controller/report/events"
+	"volant/controller/report/grouped"
+	"volant/controller/report/record"
 	"volant/internal/hostrange"
 	"volant/internal/masking"
 	"volant/internal/thousands"

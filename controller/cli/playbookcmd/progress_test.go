@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/events"
+	"volant/controller/report/events"
 )
 
 func TestFixedProgressKeepsUnusualHostNames(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 )
 

@@ -12,10 +12,10 @@ import (
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
-	"volant/controller/record"
-	"volant/controller/record/recording"
-	"volant/controller/resume/journal"
-	"volant/controller/usererr"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
+	"volant/controller/report/record/recording"
 	"volant/internal/plural"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 )
 
 // TestRunsThatNeverBeganAreOver: a run that ended before any host did anything cannot be resumed.

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/callbacks"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/grouped"
-	"volant/controller/meter"
-	"volant/controller/meter/profile"
-	"volant/controller/record"
-	"volant/controller/record/recording"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/callbacks"
+	"volant/controller/report/events"
+	"volant/controller/report/grouped"
+	"volant/controller/report/meter"
+	"volant/controller/report/meter/profile"
+	"volant/controller/report/record"
+	"volant/controller/report/record/recording"
 	"volant/internal/stopwatch"
 )
 

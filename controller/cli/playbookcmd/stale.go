@@ -8,16 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/callbacks"
 	"volant/controller/change/plan"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/health"
-	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/union"
-	"volant/controller/usererr"
+	"volant/controller/engine/health"
+	"volant/controller/engine/run"
+	"volant/controller/project/union"
+	"volant/controller/project/usererr"
+	"volant/controller/report/callbacks"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 )
 

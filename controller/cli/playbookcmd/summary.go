@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/callbacks"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/grouped"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/callbacks"
+	"volant/controller/report/events"
+	"volant/controller/report/grouped"
 )
 
 // stdoutCallback returns the name of a playbook run's callback for standard output.

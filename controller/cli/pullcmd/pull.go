@@ -19,8 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/usererr"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
 	"volant/internal/lfs"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"

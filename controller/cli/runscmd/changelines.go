@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/change"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/pathgroup"
 	"volant/wire"
 )

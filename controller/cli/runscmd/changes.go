@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/change"
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/usererr"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
 	"volant/internal/plural"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/resume/journal"
-	"volant/controller/usererr"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/project/usererr"
 )
 
 // LocalTime formats a time of a journal, in nanoseconds since the epoch.

@@ -13,10 +13,10 @@ import (
 
 	"volant/controller/change/summary"
 	"volant/controller/cli"
-	"volant/controller/compat"
-	"volant/controller/record"
-	"volant/controller/resume/journal"
-	"volant/controller/usererr"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/project/compat"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestDurationKeepsTensOfSeconds(t *testing.T) {

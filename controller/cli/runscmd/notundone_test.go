@@ -3,7 +3,7 @@ package runscmd
 import (
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestUndoThatReversedNothingIsNotPartlyUndone(t *testing.T) {

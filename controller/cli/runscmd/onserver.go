@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/clientcmd"
-	"volant/controller/server/client"
+	"volant/controller/server/web/client"
 )
 
 // serverOptions are those that only the runs of a server take.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/grouped"
-	"volant/controller/record"
+	"volant/controller/report/events"
+	"volant/controller/report/grouped"
+	"volant/controller/report/record"
 )
 
 // Playback prints a run from the lines of its record.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/usererr"
+	"volant/controller/engine/run"
+	"volant/controller/project/usererr"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/atomicfile"
 )
 

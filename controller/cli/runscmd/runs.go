@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/resume/journal"
+	"volant/controller/engine/resume/journal"
+	"volant/controller/report/record"
 	"volant/internal/suggest"
 )
 

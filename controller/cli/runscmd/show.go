@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/usererr"
+	"volant/controller/project/usererr"
+	"volant/controller/report/record"
 )
 
 // findRecord finds a recorded run by name.

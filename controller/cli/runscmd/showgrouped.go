@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/hostrange"
 )
 

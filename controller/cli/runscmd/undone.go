@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/change/summary"
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // undoCommand is record.Run.Command of volant undo.

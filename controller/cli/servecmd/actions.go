@@ -14,12 +14,12 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/controller/server"
-	"volant/controller/server/backup"
-	"volant/controller/server/datadir"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/atomicfile"
 	"volant/internal/source"
 )

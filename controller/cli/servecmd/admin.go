@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/server/auth"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 )
 
 // admitAdministrator prints a link that grants administrator access. The server may be running.

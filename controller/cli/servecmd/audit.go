@@ -8,12 +8,12 @@ import (
 	"fmt"
 
 	"volant/controller/cli"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/controller/server/auth"
-	"volant/controller/server/datadir"
 	"volant/controller/server/model"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 )
 
 // asCaller names the user of this machine in the entries of the audit log.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/jobs"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/jobs"
 )
 
 // healthReport describes the playbooks of verify, drain and undrain that cannot be loaded. That is

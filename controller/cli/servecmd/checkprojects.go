@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"volant/controller/server/jobs"
-	"volant/controller/server/osuser"
-	"volant/controller/server/projects"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/osuser"
 	"volant/internal/lfs"
 )
 

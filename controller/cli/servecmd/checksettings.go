@@ -13,12 +13,12 @@ import (
 	"slices"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/server/datadir"
-	"volant/controller/server/jobs"
-	"volant/controller/server/projects"
-	"volant/controller/server/settings"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/lfs"
 )
 

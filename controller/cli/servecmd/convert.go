@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/run"
-	"volant/controller/server/importer"
-	"volant/controller/server/settings"
+	"volant/controller/engine/run"
+	"volant/controller/server/setup/importer"
+	"volant/controller/server/setup/settings"
 	"volant/internal/plural"
 )
 

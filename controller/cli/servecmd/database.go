@@ -12,10 +12,10 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/server"
-	"volant/controller/server/backup"
-	"volant/controller/server/datadir"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 )
 
 // ServerDatabase opens the database of a server that has run before. flag is the option that

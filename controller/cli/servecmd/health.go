@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/datadir"
-	"volant/controller/server/settings"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/datadir"
 	"volant/internal/atomicfile"
 	"volant/internal/filelock"
 )

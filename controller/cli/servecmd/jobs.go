@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"volant/controller/cli"
-	"volant/controller/run"
-	"volant/controller/server/jobs"
+	"volant/controller/engine/run"
+	"volant/controller/server/setup/jobs"
 	"volant/internal/plural"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/server/jobs"
+	"volant/controller/report/record"
+	"volant/controller/server/setup/jobs"
 	"volant/internal/jobenv"
 )
 

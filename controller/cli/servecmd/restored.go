@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/server/auth"
-	"volant/controller/server/backup"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/backup"
 )
 
 // afterRestore says what to do once the database has gone back in time.

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"os"
 
-	"volant/controller/check"
 	"volant/controller/cli"
-	"volant/controller/run"
-	"volant/controller/server/jobs"
+	"volant/controller/engine/run"
+	"volant/controller/inspect/check"
+	"volant/controller/server/setup/jobs"
 )
 
 // scanMain scans a job for the server, which runs it as the project's user in the project's

@@ -13,9 +13,9 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/run"
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
+	"volant/controller/engine/run"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/secrets"
 	"volant/internal/source"
 	"volant/internal/suggest"
 )

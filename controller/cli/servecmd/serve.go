@@ -14,14 +14,14 @@ import (
 	"syscall"
 
 	"volant/controller/cli"
-	"volant/controller/run"
+	"volant/controller/engine/run"
 	"volant/controller/server"
-	"volant/controller/server/damage"
-	"volant/controller/server/datadir"
-	"volant/controller/server/docsite"
-	"volant/controller/server/osuser"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/damage"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/web/docsite"
 )
 
 // serveActions implement the actions of Command.

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/controller/server"
 	"volant/controller/server/cluster"
-	"volant/controller/server/datadir"
 	"volant/controller/server/model"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/store"
 	"volant/wire/session"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/lock"
-	"volant/controller/union"
+	"volant/controller/project/lock"
+	"volant/controller/project/union"
 	"volant/internal/plural"
 )
 

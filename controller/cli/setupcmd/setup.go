@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/compat"
-	"volant/controller/run"
-	"volant/controller/union"
+	"volant/controller/engine/run"
+	"volant/controller/project/compat"
+	"volant/controller/project/union"
 	"volant/internal/lazyregexp"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/cli"
-	"volant/controller/run"
-	"volant/controller/union"
+	"volant/controller/engine/run"
+	"volant/controller/project/union"
 )
 
 func TestAdviseNamesTheCoreThatRunsUse(t *testing.T) {

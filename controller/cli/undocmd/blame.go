@@ -12,8 +12,8 @@ import (
 
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

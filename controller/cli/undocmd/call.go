@@ -9,9 +9,9 @@ import (
 	"volant/controller/change"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/meter"
-	"volant/controller/record/recording"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/meter"
+	"volant/controller/report/record/recording"
 	"volant/internal/jobenv"
 	"volant/wire"
 )

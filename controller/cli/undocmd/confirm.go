@@ -13,9 +13,9 @@ import (
 	"volant/controller/change/summary"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/events"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/lazyregexp"
 	"volant/internal/plural"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -10,9 +10,9 @@ import (
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/cli/setupcmd"
-	"volant/controller/health"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/health"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 )
 

@@ -3,7 +3,7 @@ package undocmd
 import (
 	"testing"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestLeftoversOfUnexaminedHost(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"volant/controller/change/plan/redact"
-	"volant/controller/events"
-	"volant/controller/record"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/inventory"
-	"volant/controller/record"
-	"volant/controller/server/client"
+	"volant/controller/project/inventory"
+	"volant/controller/report/record"
+	"volant/controller/server/web/client"
 	"volant/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 	"volant/internal/atomicfile"
 	"volant/internal/py/argparse"
 )

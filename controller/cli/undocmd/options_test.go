@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/playbookcmd"
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 func TestRecordedOptionsAreInherited(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"volant/controller/change/summary"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"volant/controller/change/summary"
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // repetition is how a user repeats an undo with other options.

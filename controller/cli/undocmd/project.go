@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/record"
-	"volant/controller/run"
+	"volant/controller/engine/run"
+	"volant/controller/report/record"
 )
 
 func records(j *cli.Session) record.Dir { return record.Dir(filepath.Join(j.StateDir(), "records")) }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"volant/controller/change/undo"
-	"volant/controller/record"
-	"volant/controller/server/client"
+	"volant/controller/report/record"
+	"volant/controller/server/web/client"
 	"volant/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"volant/controller/change/summary"
 	"volant/controller/cli"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/py/shlex"
 )
 

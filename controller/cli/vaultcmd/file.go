@@ -18,9 +18,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/cli"
-	"volant/controller/compat"
-	"volant/controller/lang/vault"
-	"volant/controller/usererr"
+	"volant/controller/project/compat"
+	"volant/controller/project/lang/vault"
+	"volant/controller/project/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
 )

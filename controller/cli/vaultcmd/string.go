@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"volant/controller/run"
+	"volant/controller/engine/run"
 
 	"golang.org/x/term"
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/compat"
-	"volant/controller/config"
-	"volant/controller/events"
-	"volant/controller/lang/vault"
-	"volant/controller/usererr"
+	"volant/controller/project/compat"
+	"volant/controller/project/config"
+	"volant/controller/project/lang/vault"
+	"volant/controller/project/usererr"
+	"volant/controller/report/events"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
 )

@@ -16,7 +16,7 @@ import (
 
 	"volant/controller/server/auth/directory"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // Options are what the settings of the server say about logins.

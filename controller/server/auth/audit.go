@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/shorten"
 )
 

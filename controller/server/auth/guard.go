@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/damage"
 	"volant/controller/server/model"
+	"volant/controller/server/storage/damage"
 )
 
 // open lists the paths that need no login, including those below them. /metrics does its own authorization.

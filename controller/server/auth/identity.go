@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // claims are those of the ID token, followed by those of the userinfo endpoint if it was asked.

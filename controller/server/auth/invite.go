@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // Lifetimes of links.

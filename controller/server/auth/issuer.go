@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // An account belongs to a subject at an issuer. A new issuer may be the same provider at another

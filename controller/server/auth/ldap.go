@@ -12,7 +12,7 @@ import (
 
 	"volant/controller/server/auth/directory"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // errBadCredentials does not reveal whether the name or the password is wrong.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/api"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/web/api"
 	"volant/internal/testkit/testprogram"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 const (

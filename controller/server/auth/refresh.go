@@ -16,7 +16,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // A provider does not tell the server that it has removed a user, so the server asks it with the

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // A restore brings back the users and tokens that were removed since the backup. One of them may

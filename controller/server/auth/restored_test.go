@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/backup"
 	"volant/controller/server/model"
+	"volant/controller/server/storage/backup"
 )
 
 func TestRestoredUsersAndTokensAwaitConfirmation(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // This file has what differs when several servers share the database.

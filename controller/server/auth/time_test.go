@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 )
 

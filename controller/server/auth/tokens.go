@@ -15,9 +15,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // Tokens look like volant_ABC...: 130 random bits and their checksum, which lets secret scanners recognize

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // ErrNoUser is returned for a name that no user has.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/internal/testkit/sample"

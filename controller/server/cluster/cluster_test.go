@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/controller/server/model"
-	"volant/controller/server/osuser"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 )
 

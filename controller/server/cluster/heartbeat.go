@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/lease"
+	"volant/controller/link/lease"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/panics"
 	"volant/wire"
 )

@@ -14,10 +14,10 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/fleet"
+	"volant/controller/link/fleet"
 	"volant/controller/server/model"
-	"volant/controller/server/osuser"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/storage/store"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
 	"volant/internal/source"

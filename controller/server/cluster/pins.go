@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/fleet"
-	"volant/controller/server/osuser"
-	"volant/controller/server/store"
+	"volant/controller/link/fleet"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/storage/store"
 )
 
 const (

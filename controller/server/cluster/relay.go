@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/keyfile"
 )
 

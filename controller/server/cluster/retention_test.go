@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/record"
-	"volant/controller/server/store"
+	"volant/controller/report/record"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/aead"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // States are all values of Server.State.

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/atomicfile"
 )
 

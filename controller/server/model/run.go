@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // Run is a recorded run as lists show it.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/internal/panics"
 	"volant/internal/platform"
 	"volant/internal/wait"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/wire/outbound"
 )
 

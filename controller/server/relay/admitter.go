@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/executor"
 	"volant/wire/outbound"
 )
 

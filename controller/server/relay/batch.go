@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/panics"
 	"volant/wire/outbound"
 )

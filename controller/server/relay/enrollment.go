@@ -15,7 +15,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/lazyregexp"
 )
 

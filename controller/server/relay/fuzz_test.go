@@ -18,7 +18,7 @@ import (
 	"time"
 	"unicode"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 	"volant/wire/session"

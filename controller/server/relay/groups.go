@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // groupCache has the groups of enrolled hosts and links.

@@ -13,8 +13,8 @@ import (
 	"unicode"
 
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/storage/store"
 	"volant/internal/shorten"
 	"volant/wire/outbound"
 )

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/runspec"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/runspec"
 )
 
 const maxJobs = 50 // of a host

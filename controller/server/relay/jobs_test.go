@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 )

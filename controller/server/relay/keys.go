@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/settings"
+	"volant/controller/server/setup/settings"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )

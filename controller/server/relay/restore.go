@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // awaitRestore postpones an enrollment with a link from before a restore, until the releases of

@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 func TestLinksFromBeforeARestoreWaitForTheirJobs(t *testing.T) {

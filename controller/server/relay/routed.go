@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/fleet"
-	"volant/controller/server/store"
+	"volant/controller/link/fleet"
+	"volant/controller/server/storage/store"
 )
 
 // LeftTopic is notified when an agent that a run has installed leaves. See NameLeftAgents.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 	"volant/wire/session"

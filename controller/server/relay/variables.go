@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/auth"
-	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
-	"volant/controller/server/runspec"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/jobs"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/runspec"
 )
 
 // Limits of the variables of a host. Every run reads those of all hosts.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/config"
-	"volant/controller/inventory"
+	"volant/controller/project/config"
+	"volant/controller/project/inventory"
 	"volant/controller/server/model"
 	"volant/internal/py/value"
 	"volant/internal/testkit/storetest"

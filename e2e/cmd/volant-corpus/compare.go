@@ -11,9 +11,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"volant/controller/compat"
-	"volant/controller/lang/vault"
-	"volant/controller/usererr"
+	"volant/controller/project/compat"
+	"volant/controller/project/lang/vault"
+	"volant/controller/project/usererr"
 	"volant/internal/py/value"
 )
 

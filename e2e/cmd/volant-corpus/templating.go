@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"volant/controller/server"
-	"volant/controller/server/datadir"
+	"volant/controller/server/storage/datadir"
 	"volant/e2e/harness"
 	"volant/internal/testkit/storetest"
 )

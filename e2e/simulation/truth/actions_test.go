@@ -10,14 +10,14 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/server/core"
-	"volant/controller/server/datadir"
 	"volant/controller/server/model"
-	"volant/controller/server/requests"
-	"volant/controller/server/runindex"
-	"volant/controller/server/secrets"
-	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/setup/settings"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/datadir"
+	"volant/controller/server/storage/secrets"
+	"volant/controller/server/storage/store"
+	"volant/controller/server/work/core"
+	"volant/controller/server/work/requests"
 )
 
 // commit gives jobs a new version.

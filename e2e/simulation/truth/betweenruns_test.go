@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/internal/testkit/sample"
 	"volant/wire"

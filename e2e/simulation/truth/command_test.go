@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/internal/jobenv"
 )
 

@@ -3,8 +3,8 @@ package truth
 import (
 	"time"
 
-	"volant/controller/server/converge"
 	"volant/controller/server/model"
+	"volant/controller/server/status/converge"
 )
 
 // killUndo expects no In sync after a killed undo, since a real one may have restored files.

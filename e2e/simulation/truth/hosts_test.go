@@ -12,8 +12,8 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/relay"
-	"volant/controller/server/runindex"
-	"volant/controller/server/store"
+	"volant/controller/server/status/runindex"
+	"volant/controller/server/storage/store"
 )
 
 // machine is what answers under the name of a host.

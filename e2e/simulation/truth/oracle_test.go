@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/runindex"
+	"volant/controller/server/status/runindex"
 )
 
 // facts follow from the actions of a history, and from what its user is told about her own

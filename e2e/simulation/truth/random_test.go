@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/requests"
+	"volant/controller/server/work/requests"
 	"volant/e2e/simulation"
 )
 

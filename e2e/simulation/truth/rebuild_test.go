@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // requireSameAfterRebuild fails the test unless the stored statuses follow from the stored facts.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/requests"
+	"volant/controller/server/work/requests"
 	"volant/e2e/simulation"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/secrets"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/secrets"
+	"volant/controller/server/storage/store"
 )
 
 var sharedSecret = rules{enrolled: true, follow: followAll, onFailure: "halt", shared: true}

@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/hostagent/modules/sandbox"

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
 	"volant/hostagent/python"

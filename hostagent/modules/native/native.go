@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/python"
 	"volant/internal/argspec"
 	"volant/internal/py/value"

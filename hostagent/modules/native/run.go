@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"

@@ -3,7 +3,7 @@ package native
 import (
 	"slices"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/internal/masking"
 	"volant/internal/py/value"

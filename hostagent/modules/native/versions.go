@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"

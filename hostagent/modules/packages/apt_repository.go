@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/value"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"

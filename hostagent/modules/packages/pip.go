@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/unchanged"

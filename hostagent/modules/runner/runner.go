@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/native"

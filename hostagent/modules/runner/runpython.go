@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/shlex"

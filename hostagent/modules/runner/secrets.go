@@ -1,7 +1,7 @@
 package runner
 
 import (
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 	"volant/wire"

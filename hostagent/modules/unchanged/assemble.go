@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"volant/controller/compat"
+	"volant/controller/project/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
 	"volant/internal/py"

@@ -4,7 +4,7 @@
 // fails, so all may be read ahead, and none is of use without its Python module.
 //
 // A module does not know the version of its collection. It answers only where all the versions in
-// controller/union/natives.go agree.
+// controller/project/union/natives.go agree.
 package unchanged
 
 import (

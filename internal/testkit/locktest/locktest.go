@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lock"
+	"volant/controller/project/lock"
 )
 
 // Write writes a volant.lock that has only a release of ansible-core, and returns its digest.

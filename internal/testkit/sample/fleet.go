@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // fleet are the groups of a company's hosts.

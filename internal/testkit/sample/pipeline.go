@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // Rollout returns a rollout that has halted in wave number at, where its gate failed. Each wave has size hosts.

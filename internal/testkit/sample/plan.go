@@ -2,7 +2,7 @@ package sample
 
 import (
 	"volant/controller/change/plan"
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // Plan returns the Lines of a run that made a plan, and the plan's digest.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/events"
-	"volant/controller/record"
+	"volant/controller/report/events"
+	"volant/controller/report/record"
 	"volant/internal/filelock"
 	"volant/internal/py/value"
 )

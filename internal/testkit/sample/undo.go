@@ -1,7 +1,7 @@
 package sample
 
 import (
-	"volant/controller/record"
+	"volant/controller/report/record"
 	"volant/wire"
 )
 

@@ -3,7 +3,7 @@ package sample
 import (
 	"time"
 
-	"volant/controller/record"
+	"volant/controller/report/record"
 )
 
 // HostUpdates is what a host says about its updates. Its answers are known unless Unknown is set.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // CacheReads makes the SQLite database at path answer a repeated query from memory until the next

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // shared is one server for all tests of the process. It ends with the process.

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"sync"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // Reads has the queries that were made outside transactions with its context.

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"testing"
 
-	"volant/controller/server/store"
+	"volant/controller/server/storage/store"
 )
 
 // Exec runs a statement that writes. It fails the test on an error.

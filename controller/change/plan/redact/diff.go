@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
 	"volant/internal/lazyregexp"
 	"volant/internal/masking"
 )

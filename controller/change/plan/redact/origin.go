@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"volant/controller/lang/template"
-	"volant/controller/secrecy"
+	"volant/controller/project/lang/template"
+	"volant/controller/project/secrecy"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
 	"volant/internal/lazyregexp"
 )
 

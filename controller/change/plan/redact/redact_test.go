@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/events"
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
+	"volant/controller/report/events"
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"

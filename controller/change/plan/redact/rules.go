@@ -3,7 +3,7 @@ package redact
 import (
 	"strings"
 
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
 	"volant/internal/lazyregexp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"volant/controller/secrecy"
+	"volant/controller/project/secrecy"
 	"volant/internal/py/value"
 )
 

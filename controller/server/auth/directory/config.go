@@ -21,8 +21,8 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
+	"volant/controller/project/yamlfile"
 	"volant/controller/server/model"
-	"volant/controller/server/yamlfile"
 	"volant/internal/lazyregexp"
 	"volant/internal/source"
 )

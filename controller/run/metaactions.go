@@ -1,6 +1,0 @@
-package run
-
-import "volant/controller/strategy"
-
-// MetaActions returns the names that the meta module accepts in a run.
-func MetaActions() []string { return strategy.MetaActions() }

@@ -1,0 +1,143 @@
+package dispatch
+
+import (
+	"encoding/json"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/report/record"
+	"volant/controller/server/model"
+	"volant/controller/server/storage/osuser"
+	"volant/controller/server/work/requests"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
+)
+
+func TestRunsInheritDueHandlers(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now, _ := inGit(t, "converge: true")
+
+		byUser := model.Options{}
+		withTags := model.Options{Tags: []string{"app"}}
+		automatic := model.Options{Converge: &model.ConvergenceRun{Release: 1}}
+
+		// ends runs the job on web1. The record has no due line if handler is "-".
+		ends := func(o model.Options, outcome byte, handler string) *model.Request {
+			q := ask(ana, t, e, model.Options{})
+			*now = now.Add(time.Minute)
+			run := sample.Run{Begun: *now, Job: q.FullName(), Request: q.ID, Hosts: []string{"web1"}, Tasks: []sample.Task{
+				{Name: "Write", On: func(string) sample.Outcome { return sample.Outcome{Is: outcome} }},
+			}}
+			if handler != "-" {
+				run.Lines = []record.Line{&record.Due{Hosts: run.Hosts, FollowUps: []record.FollowUp{{Handlers: strings.Fields(handler)}}}}
+			}
+			q.Options.Converge = o.Converge
+			q.Options.Tags = o.Tags
+			spec, encodeErr := json.Marshal(q.RunSpec)
+			id, err := sample.Write(string(e.History.Records()), run)
+			must(t, encodeErr, err, e.History.Add(t.Context(), id))
+			storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over', run = $1, begun = $2, spec = $3 WHERE id = $4", id, now.UnixMilli(), string(spec), q.ID)
+			return q
+		}
+		expect := func(when string, s model.RunSpec, want string) {
+			t.Helper()
+			files, due := &osuser.Files{}, map[string]*record.Due{}
+			must(t, e.Executor.PassDue(t.Context(), s, &exec.Cmd{}, files))
+			if len(files.Texts) != 1 {
+				t.Fatalf("%s: expected the run to track its handlers", when)
+			}
+			must(t, json.Unmarshal([]byte(files.Texts[0]), &due))
+			var got []string
+			for _, state := range due {
+				for _, f := range state.FollowUps {
+					got = append(got, f.Handlers...)
+				}
+			}
+			slices.Sort(got)
+			if strings.Join(got, " ") != want {
+				t.Errorf("%s: expected the due handlers %q, got %q", when, want, got)
+			}
+		}
+
+		release := ends(byUser, record.Failed, "reload")
+		retry, otherHost, planning := requests.ConvergenceSpec(release), requests.ConvergenceSpec(release), release.RunSpec
+		retry.Options.Hosts = []string{"web1"}
+		otherHost.Options.Hosts = []string{"web2"}
+		planning.Options.PlanFor = release.ID
+		expect("after a failed release", retry, "reload")
+		expect("on another host", otherHost, "")
+		expect("in a user's run", release.RunSpec, "reload")
+
+		ends(automatic, record.Failed, "restart")
+		expect("after a retry that has left another handler", retry, "restart")
+		expect("in a plan", planning, "restart")
+		ends(automatic, record.Unreachable, "-")
+		ends(withTags, record.Failed, "flush")
+		expect("after runs that inherited nothing", retry, "flush restart")
+		ends(withTags, record.OK, "")
+		expect("after a success that inherited nothing", retry, "flush restart")
+		ends(byUser, record.Failed, "flush restart")
+		expect("after a user's run that inherited them", retry, "flush restart")
+
+		plain := release.RunSpec
+		plain.Definition = &model.Definition{}
+		plain.Options.Hosts = []string{"web*"}
+		expect("in a job without converge", plain, "flush restart")
+		scheduled := plain
+		scheduled.Requester = model.Trigger(model.BySchedule)
+		expect("in a scheduled run without converge", scheduled, "")
+		scheduled.Definition = release.Definition
+		expect("in a scheduled run with converge", scheduled, "flush restart")
+		plain.Options.Tags = withTags.Tags
+		expect("in a run with tags", plain, "")
+
+		ends(byUser, record.OK, "")
+		expect("after a success", retry, "")
+		ends(byUser, record.Failed, "")
+		expect("after a success and a failure", retry, "")
+
+		ends(automatic, record.OK, "")
+		ends(automatic, record.Unreachable, "reload")
+		expect("after the host was lost", retry, "reload")
+		storetest.Exec(t, e.DB, "UPDATE host_jobs SET rebuilt = $1", now.Add(time.Second).UnixMilli())
+		expect("on a rebuilt machine", retry, "")
+	})
+}
+
+func TestScheduledRunLeavesAHostWithADueHandlerFailed(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now, _ := inGit(t, "diff: true")
+		statusAfter := func(kind model.RequesterKind, outcome byte, lines ...record.Line) model.HostStatus {
+			q := ask(ana, t, e, model.Options{})
+			q.Requester.Kind = kind
+			*now = now.Add(time.Minute)
+			id, err := sample.Write(string(e.History.Records()), sample.Run{
+				Begun: *now, Job: q.FullName(), Request: q.ID, Hosts: []string{"web1"}, Lines: lines,
+				Tasks: []sample.Task{{Name: "Write", On: func(string) sample.Outcome { return sample.Outcome{Is: outcome} }}},
+			})
+			storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over', run = $1, begun = $2, spec = $3 WHERE id = $4", id, now.UnixMilli(), q.Encode(), q.ID)
+			must(t, err, e.History.Add(t.Context(), id))
+
+			page, err := e.History.Host(model.Unrestricted(t.Context()), "web1")
+			must(t, err)
+			return page.Jobs[0].State
+		}
+
+		statusAfter(model.BySchedule, record.Failed, &record.Due{Hosts: []string{"web1"}, FollowUps: []record.FollowUp{{Handlers: []string{"reload"}}}})
+		for _, outcome := range []byte{record.OK, record.Changed} {
+			if got := statusAfter(model.BySchedule, outcome); got != model.HostFailed {
+				t.Errorf("expected Failed after a scheduled run with the outcome %c, got %s", outcome, got)
+			}
+		}
+		for _, kind := range []model.RequesterKind{model.ByUser, model.BySchedule} {
+			if got := statusAfter(kind, record.OK); got != model.HostInSync {
+				t.Errorf("expected In sync once a user has run the job, got %s after a run by %s", got, kind.Noun())
+			}
+		}
+	})
+}
