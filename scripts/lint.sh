@@ -33,6 +33,9 @@ fi
 for commit in $go_since $python_since $style_since; do
   git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "lint: this clone lacks commit $commit: run git fetch --unshallow" >&2; exit 1; }
 done
+go_since=$(scripts/baseline.sh $go_since)
+python_since=$(scripts/baseline.sh $python_since)
+style_since=$(scripts/baseline.sh $style_since)
 failed=()
 check() {
   local start=$SECONDS
@@ -44,7 +47,7 @@ formatted() { files '*.go' | xargs -0 gofmt -l | awk '{ print $0 ": not formatte
 shell() { files '*.sh' .ci/run ':!*/testdata/*' | xargs -0 shellcheck --severity=warning; }
 # new_python COMMAND...: runs it on the added Python files that $except does not match. A renamed file is not new.
 new_python() {
-  { git diff -z --name-only --find-renames --diff-filter=A $python_since -- '*.py'; git ls-files -z --others --exclude-standard '*.py'; } |
+  { git diff -z --name-only --find-renames --diff-filter=A "$python_since" -- '*.py'; git ls-files -z --others --exclude-standard '*.py'; } |
     { grep -zvE "${except:-^$}" || true; } | xargs -0 -r "$tools/python/bin/$1" "${@:2}"
 }
 
@@ -52,10 +55,10 @@ check gofmt formatted
 check shellcheck shell
 check actionlint "$tools/actionlint"
 check site scripts/site.sh check
-check style go run ./internal/rules/style $style_since
+check style go run ./internal/rules/style "$style_since"
 check ruff new_python ruff check --quiet
 except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
-check golangci-lint env GOGC=300 "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
+check golangci-lint env GOGC=300 "$tools/golangci-lint" run --allow-serial-runners --new-from-rev="$go_since"
 if [ ${#failed[@]} -gt 0 ]; then
   echo "lint: failed: ${failed[*]}" >&2
   exit 1

@@ -16,7 +16,11 @@ func TestHeadersAssignOnlyWhatTheyTest(t *testing.T) {
 	if exec.Command("git", "cat-file", "-e", "4848190^{commit}").Run() != nil {
 		t.Skip("this clone lacks commit 4848190: run git fetch --unshallow")
 	}
-	added, err := exec.Command("git", "diff", "--name-only", "--find-renames", "-l0", "--diff-filter=A", "4848190", "--", "*.go", ":!*/testdata/*").Output()
+	baseline, err := exec.Command("scripts/baseline.sh", "4848190").Output()
+	if err != nil {
+		t.Fatalf("reading the files of commit 4848190: %v", err)
+	}
+	added, err := exec.Command("git", "diff", "--name-only", "--find-renames", "-l0", "--diff-filter=A", strings.TrimSpace(string(baseline)), "--", "*.go", ":!*/testdata/*").Output()
 	if err != nil || len(added) == 0 {
 		t.Fatalf("expected the files that were added after commit 4848190: %v", err)
 	}

@@ -2,9 +2,9 @@
 // for the hosts that need them.
 //
 // A run of a job with the key updates asks its hosts after its last task (package
-// controller/engine/updatecheck), and runindex stores one row for each job and host. A [Fleet] combines
-// the rows that a caller may view. A host is up to date only if a recent answer says so for all
-// four questions.
+// controller/engine/updatecheck), and runindex stores one row for each job and host. A [Fleet]
+// combines the rows that a caller may view. A host is up to date only if a recent answer says so
+// for all four questions.
 package updates
 
 import (
