@@ -136,6 +136,8 @@ nav:
       - project/SECURITY.md
       - Design:
           - develop/architecture.md
+          - develop/tour.md
+          - develop/dependencies.md
           - develop/server.md
           - develop/protocol.md
           - develop/record-format.md

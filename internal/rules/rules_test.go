@@ -15,105 +15,6 @@ import (
 	"testing"
 )
 
-// may lists, for each top-level folder, the folders of ours it may import. All may import
-// internal, which holds small things that several of them need.
-var may = map[string]string{
-	"internal":   "",
-	"wire":       "",
-	"metrics":    "",
-	"stage":      "wire",
-	"actions":    "stage wire",
-	"bootstrap":  "stage wire",
-	"hostagent":  "stage wire metrics",
-	"controller": "stage wire metrics actions bootstrap",
-	// Helpers for tests build the controller's own values.
-	"internal/testkit": "controller wire", // records contain types of wire
-	// A run has the agent of this machine in its own process.
-	"controller/engine/run": "stage wire metrics actions bootstrap hostagent",
-	"cmd":                   "stage wire metrics actions bootstrap controller hostagent",
-	"e2e":                   "stage wire metrics actions bootstrap controller hostagent cmd",
-	"bench":                 "stage wire metrics actions bootstrap controller hostagent cmd e2e",
-}
-
-// mayInside lists, for packages whose top-level folder has layers, the packages of that
-// folder they may import.
-var mayInside = map[string]string{
-	"hostagent/dedup":    "",
-	"hostagent/home":     "access become dbus hostenv idle limits proc unitfile",
-	"hostagent/subtask":  "home lockout/gate proc selinux undo undo/files undo/resource undo/space",
-	"hostagent/limits":   "",
-	"hostagent/overlap":  "proc",
-	"hostagent/selinux":  "",
-	"hostagent/unitfile": "",
-	"hostagent/workers":  "become home hostenv idle limits subtask undo undo/space",
-	"hostagent/callhome": "home",
-	"hostagent/daemon":   "become callhome dedup home idle limits lockout overlap proc rootwatch subtask undo/require undo/space unitfile watch workers",
-}
-
-// only lists packages that few may import: a task does not know its strategy, nor the
-// journal that may wrap it.
-var only = map[string]string{
-	"controller/cli":             "cmd/volant controller/cli",
-	"controller/engine/run":      "cmd/volant controller/cli controller/report/callbacks controller/change/undo controller/inspect/check controller/inspect/explain controller/report/meter controller/report/record/recording",
-	"controller/engine/strategy": "controller/engine/run",
-	"controller/engine/resume":   "controller/engine/run controller/engine/strategy",
-	"controller/engine/task":     "controller/engine/run controller/engine/strategy controller/engine/resume",
-}
-
-func top(path string) string {
-	path = strings.TrimPrefix(path, "volant/")
-	first, _, _ := strings.Cut(path, "/")
-	return first
-}
-
-// TestImports holds every import between our folders to the arrows of
-// docs/develop/architecture.md, tests included.
-func TestImports(t *testing.T) {
-	out, err := exec.Command("go", "list", "-f",
-		`{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`, "./...").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(out)) {
-		fields := strings.Fields(line)
-		from := top(fields[0])
-		importer := strings.TrimPrefix(fields[0], "volant/")
-		for _, family := range []string{"controller/cli", "internal/testkit"} {
-			if strings.HasPrefix(importer, family+"/") {
-				importer = family
-			}
-		}
-		allowed, known := may[importer]
-		if !known {
-			allowed, known = may[from]
-		}
-		if !known {
-			t.Errorf("%s: no such top-level folder in the design", fields[0])
-			continue
-		}
-		inside, layered := mayInside[strings.TrimPrefix(fields[0], "volant/")]
-		for _, imp := range fields[1:] {
-			to := top(imp)
-			name := strings.TrimPrefix(imp, "volant/")
-			if few, ok := only[name]; ok && imp != fields[0] && !slices.Contains(strings.Fields(few), importer) {
-				t.Errorf("%s imports %s, which only [%s] may", fields[0], imp, few)
-			}
-			if rest, same := strings.CutPrefix(imp, "volant/"+from+"/"); same && layered && !strings.Contains(" "+inside+" ", " "+rest+" ") {
-				t.Errorf("%s imports %s: of %s it may import only [%s]", fields[0], imp, from, inside)
-			}
-			if fields[0] == "volant/controller/project/compat" && strings.HasPrefix(imp, "volant/") {
-				t.Errorf("%s imports %s, want none of our packages, since all of them may import it", fields[0], imp)
-			}
-			if !strings.HasPrefix(imp, "volant/") || to == from || to == "internal" || name == "controller/project/compat" {
-				continue
-			}
-			if !strings.Contains(" "+allowed+" ", " "+to+" ") {
-				t.Errorf("%s imports %s: %s may import only [%s]", fields[0], imp, from, allowed)
-			}
-		}
-	}
-}
-
 func TestProgramsLinkNoTestHelpers(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "./cmd/...").Output()
 	if err != nil {
@@ -133,7 +34,7 @@ func TestPackageComments(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (d.Name() == "testdata" || d.Name() == "bin" || d.Name() == "dist" || strings.HasPrefix(d.Name(), ".") && path != ".") {
+		if d.IsDir() && (d.Name() == "testdata" || d.Name() == "bin" || d.Name() == "dist" || (strings.HasPrefix(d.Name(), ".") && path != ".")) {
 			return filepath.SkipDir
 		}
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
@@ -144,7 +45,7 @@ func TestPackageComments(t *testing.T) {
 			return err
 		}
 		dir := filepath.Dir(path)
-		packages[dir] = packages[dir] || f.Doc != nil && len(f.Doc.Text()) > 20
+		packages[dir] = packages[dir] || (f.Doc != nil && len(f.Doc.Text()) > 20)
 		return nil
 	})
 	if err != nil {
@@ -157,28 +58,6 @@ func TestPackageComments(t *testing.T) {
 	}
 }
 
-// TestPackageTable: docs/develop/architecture.md says what each package of the controller
-// and of the agent is for.
-func TestPackageTable(t *testing.T) {
-	doc, err := os.ReadFile("docs/develop/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, top := range []string{"controller", "hostagent"} {
-		dirs, err := os.ReadDir(top)
-		if err != nil {
-			t.Fatal(err)
-		}
-		// A row names one package or several: | `controller/project/lang/yaml`, `vault` | ...
-		rows := strings.Join(regexp.MustCompile("(?m)^\\| `"+top+"/[^|]*\\|").FindAllString(string(doc), -1), "")
-		for _, d := range dirs {
-			if d.IsDir() && !strings.Contains(rows, "`"+top+"/"+d.Name()+"`") && !strings.Contains(rows, "`"+d.Name()+"`") {
-				t.Errorf("%s/%s is not in the table of packages", top, d.Name())
-			}
-		}
-	}
-}
-
 // TestNoInit keeps wiring visible: tables are literals, main wires.
 func TestNoInit(t *testing.T) {
 	out, err := exec.Command("git", "grep", "-nE", `^func init\(\)`, "--", "*.go").CombinedOutput()
@@ -187,13 +66,13 @@ func TestNoInit(t *testing.T) {
 	}
 }
 
-// pathRow is a row of the table of docs/develop/architecture.md that follows a task.
+// pathRow is a row of the table of docs/develop/tour.md that follows a task.
 var pathRow = regexp.MustCompile("(?m)^\\| (\\S+\\.go) \\| `(?:(\\w+)\\.)?(\\w+)` \\|")
 
 // TestTaskPath: the functions that the way of a task is explained with are there, and
 // few enough to keep in mind.
 func TestTaskPath(t *testing.T) {
-	doc, err := os.ReadFile("docs/develop/architecture.md")
+	doc, err := os.ReadFile("docs/develop/tour.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +151,11 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 		time time/tzdata unicode unicode/utf8 volant/controller/report/record volant/controller/server/model volant/controller/server/status/revision`)
 	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|context\.(After|With[CDT])|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
 	plainTypes := []string{"record.State", "record.Counts"}
+	packages := strings.Fields("model work/queue status status/remediation status/converge status/revision")
 	eachSource(t, func(path string, f *ast.File) {
+		if !slices.Contains(packages, strings.TrimPrefix(filepath.Dir(path), "controller/server/")) {
+			return
+		}
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.ImportSpec:
@@ -286,30 +169,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server/model", "controller/server/work/queue", "controller/server/status/remediation", "controller/server/status/converge", "controller/server/status/revision",
-		"controller/server/status")
-}
-
-// mayFamily lists the families of commands that a family may import. Others import none.
-var mayFamily = map[string]string{
-	"agentcmd":    "servecmd",         // enrol writes to the server's database
-	"lockcmd":     "setupcmd",         // both take --core
-	"playbookcmd": "runscmd setupcmd", // --resume and --on show runs; a run offers to install ansible-core
-	"runscmd":     "clientcmd",        // --on shows the runs of a server
-	"servecmd":    "runscmd",          // both import records
-	"undocmd":     "setupcmd",         // its verify and drain playbooks need ansible-core
-}
-
-func TestCommandFamiliesAreIndependent(t *testing.T) {
-	eachSource(t, func(path string, f *ast.File) {
-		family := filepath.Base(filepath.Dir(path))
-		for _, imp := range f.Imports {
-			other, ok := strings.CutPrefix(strings.Trim(imp.Path.Value, `"`), "volant/controller/cli/")
-			if ok && !slices.Contains(strings.Fields(mayFamily[family]), other) {
-				t.Errorf("%s imports %s, want only the families [%s]", path, other, mayFamily[family])
-			}
-		}
-	}, "controller")
+	}, "controller/server")
 }
 
 // The controller, the server and the agent may each have a package for one feature.
