@@ -16,7 +16,6 @@ import (
 	"volant/hostagent/dbus"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/services"
-	"volant/internal/attribution"
 	"volant/internal/py/value"
 )
 
@@ -38,7 +37,7 @@ type change struct {
 }
 
 const (
-	// before is how long before a change the session may have begun in which it was made.
+	// sessionBefore is how long before a change the session may have begun in which it was made.
 	sessionBefore = 12 * time.Hour
 	// nearBy is how long before a change a command may have run and still be its cause.
 	nearBy = 10 * time.Minute
@@ -55,7 +54,7 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	at, took := changedAt(a.Kind, a.Name, c.Zone())
-	item := attribution.Item{Kind: a.Kind, Name: a.Name}
+	item := changedItem{kind: a.Kind, name: a.Name}
 	var found *change
 	if a.Kind == "file" {
 		found = findAuditEvent(logEnd("/var/log/audit/audit.log"), a.Name)
@@ -72,7 +71,7 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	if found == nil {
 		found = &change{at: at}
 	}
-	out := value.DictOf("changed", false, "who", found.who, "command", item.Shown(found.command, found.dir), "guess", found.guess)
+	out := value.DictOf("changed", false, "who", found.who, "command", item.shown(found.command, found.dir), "guess", found.guess)
 	if !found.at.IsZero() {
 		out.Set("at", found.at.Unix())
 	}

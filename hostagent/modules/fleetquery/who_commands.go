@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"volant/hostagent/modules/native"
-	"volant/internal/attribution"
 )
 
 // loggedCommand is a command or a login that was found in the host's logs.
@@ -96,7 +95,7 @@ func parseLogMessage(message string, at time.Time) (loggedCommand, bool) {
 		_, rest, _ = strings.Cut(rest, " for ")
 		name, from, _ := strings.Cut(rest, " from ")
 		from, _, _ = strings.Cut(from, " ")
-		return loggedCommand{at: at, who: name, line: attribution.LoginPrefix + from, session: true, root: name == "root"}, name != ""
+		return loggedCommand{at: at, who: name, line: loginPrefix + from, session: true, root: name == "root"}, name != ""
 	}
 	name, rest, ok := strings.Cut(strings.TrimSpace(message), " : ")
 	fields, line, command := strings.Cut(rest, "COMMAND=")
@@ -142,14 +141,14 @@ var shells = map[string]bool{"-i": true, "-s": true, "su": true, "bash": true, "
 
 // findCommand finds the command that changed an item: the last that names it and started
 // at most took before, else one that ran at about that time, else who was logged in as root.
-func findCommand(list []loggedCommand, item attribution.Item, at time.Time, took time.Duration) *change {
+func findCommand(list []loggedCommand, item changedItem, at time.Time, took time.Duration) *change {
 	var named, near, open *change
 	for _, r := range slices.Backward(list) {
 		program, args, _ := strings.Cut(strings.TrimPrefix(r.line, "sudo "), " ")
 		if reads(program, args) {
 			continue
 		}
-		one, names := &change{who: r.who, command: r.line, dir: r.dir, at: r.at}, !r.session && item.NamedBy(r.line, r.dir)
+		one, names := &change{who: r.who, command: r.line, dir: r.dir, at: r.at}, !r.session && item.namedBy(r.line, r.dir)
 		if names && named == nil && (at.IsZero() || at.Sub(r.at) <= took || editors[program]) {
 			return one
 		}
@@ -160,7 +159,7 @@ func findCommand(list []loggedCommand, item attribution.Item, at time.Time, took
 		switch recent := !r.session && at.Sub(r.at) < nearBy; {
 		case recent && names:
 			named = cmp.Or(named, one)
-		case (fileTools[program] || editors[program]) && !namesParent(args, r.dir, item.Name): // it changed something else
+		case (fileTools[program] || editors[program]) && !namesParent(args, r.dir, item.name): // it changed something else
 		case recent:
 			near = cmp.Or(near, one)
 		case r.root || !r.session && shells[program]:
@@ -178,7 +177,7 @@ var fileTools = map[string]bool{
 
 // namesParent reports whether the arguments of a command name a directory above a file.
 func namesParent(args, dir, file string) bool {
-	return slices.ContainsFunc(attribution.Words(args), func(word string) bool {
-		return strings.HasPrefix(file, strings.TrimSuffix(attribution.Resolve(word, dir), "/")+"/")
+	return slices.ContainsFunc(commandWords(args), func(word string) bool {
+		return strings.HasPrefix(file, strings.TrimSuffix(resolvePath(word, dir), "/")+"/")
 	})
 }

@@ -3,8 +3,6 @@ package fleetquery
 import (
 	"testing"
 	"time"
-
-	"volant/internal/attribution"
 )
 
 func TestFindCommandPicksTheLikelyCause(t *testing.T) {
@@ -47,9 +45,9 @@ func TestFindCommandPicksTheLikelyCause(t *testing.T) {
 		{"logged in", []loggedCommand{login}, "/etc/motd", "root ssh from 10.0.0.5", true},
 		{"nobody", nil, "/etc/motd", "", false},
 	} {
-		item := attribution.Item{Kind: "file", Name: c.what}
+		item := changedItem{kind: "file", name: c.what}
 		if c.what[0] != '/' {
-			item.Kind = "unit"
+			item.kind = "unit"
 		}
 		got := findCommand(c.list, item, at, instant)
 		if got == nil {

@@ -1,11 +1,11 @@
-package attribution
+package fleetquery
 
 import "testing"
 
 func TestOnlyACommandThatNamesTheItemIsShown(t *testing.T) {
-	file, unit := Item{"file", "/etc/app/app.conf"}, Item{"unit", "nginx.service"}
+	file, unit := changedItem{"file", "/etc/app/app.conf"}, changedItem{"unit", "nginx.service"}
 	for _, c := range []struct {
-		item      Item
+		item      changedItem
 		line, dir string
 		shown     bool
 	}{
@@ -13,7 +13,7 @@ func TestOnlyACommandThatNamesTheItemIsShown(t *testing.T) {
 		{file, `sudo sh -c 'echo x >/etc//app/app.conf'`, "", true},
 		{file, "sudo vim ../app/app.conf", "/etc/ssh", true},
 		{file, "ssh from 10.0.0.5", "", true},
-		{Item{"file", "/etc/a b"}, "sudo vim '/etc/a b'", "", true},
+		{changedItem{"file", "/etc/a b"}, "sudo vim '/etc/a b'", "", true},
 		{file, "sudo sed -i s/a/b/ /srv/shop/app.conf", "/etc/app", false},
 		{file, "sudo vim /srv/shop/etc/app/app.conf /etc/app/app.conf.old", "", false},
 		{file, "sudo vim app.conf", "/srv/shop", false},
@@ -23,12 +23,12 @@ func TestOnlyACommandThatNamesTheItemIsShown(t *testing.T) {
 		{unit, "sudo systemctl stop nginx", "", true},
 		{unit, "sudo chown nginx /srv/shop", "", false},
 		{unit, "sudo systemctl stop shop-nginx", "", false},
-		{Item{"package", "jq"}, "/usr/bin/apt-get install jq=1.7", "", true},
-		{Item{"package", "jq"}, "apt install shop-tools", "", false},
-		{Item{"name", "deploy"}, "sudo usermod -s /bin/sh deploy", "", true},
-		{Item{"name", "deploy"}, "sudo psql -U deploy shop", "", false},
+		{changedItem{"package", "jq"}, "/usr/bin/apt-get install jq=1.7", "", true},
+		{changedItem{"package", "jq"}, "apt install shop-tools", "", false},
+		{changedItem{"name", "deploy"}, "sudo usermod -s /bin/sh deploy", "", true},
+		{changedItem{"name", "deploy"}, "sudo psql -U deploy shop", "", false},
 	} {
-		if got := c.item.Shown(c.line, c.dir) != ""; got != c.shown {
+		if got := c.item.shown(c.line, c.dir) != ""; got != c.shown {
 			t.Errorf("%q in %q for %v: expected shown to be %v", c.line, c.dir, c.item, c.shown)
 		}
 	}
