@@ -2,11 +2,9 @@ package change
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"volant/controller/report/record"
-	"volant/wire"
 )
 
 // maxSilenced bounds the tasks that wait for one host. One is enough to make the host mixed.
@@ -82,10 +80,5 @@ func (t *Tracker) recordSilenced(tasks []silencedTask) {
 
 // onlyReloadsUnits reports whether a task only reloaded systemd's units, as converged runs do too.
 func onlyReloadsUnits(l *record.Changes) bool {
-	if len(l.Changes) != 1 {
-		return false
-	}
-
-	c := l.Changes[0]
-	return c.Kind == wire.ChangeReload && strings.TrimPrefix(c.Name, "user/") == "systemd"
+	return len(l.Changes) == 1 && record.ReloadsUnits(l.Changes[0])
 }

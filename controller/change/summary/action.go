@@ -95,7 +95,7 @@ func Noun(it wire.UndoItem) string {
 	switch {
 	case repeats && it.Status == wire.UndoFailed:
 		return string(kind) + " of"
-	case reloadsUnits(it.Change):
+	case record.ReloadsUnits(it.Change):
 		return "the units of"
 	case existing(it.Change).Directory:
 		return "directory"
@@ -120,13 +120,8 @@ func existing(c wire.Change) wire.ResourceState {
 	return before
 }
 
-// reloadsUnits reports whether a change is a reload of systemd itself.
-func reloadsUnits(c wire.Change) bool {
-	return c.Kind == wire.ChangeReload && strings.TrimPrefix(c.Name, "user/") == "systemd"
-}
-
 func isService(c wire.Change) bool {
-	return c.Kind == wire.ChangeUnit || c.Kind == wire.ChangeRestart || (c.Kind == wire.ChangeReload && !reloadsUnits(c))
+	return c.Kind == wire.ChangeUnit || c.Kind == wire.ChangeRestart || (c.Kind == wire.ChangeReload && !record.ReloadsUnits(c))
 }
 
 // passwordNoun names the expiry date of an account, which is part of its password's state.

@@ -27,7 +27,7 @@ func Notices(results []*record.Undone, preview bool) (notices []string) {
 // playbooksNotice says on which hosts drain, verify and undrain have passed or would run.
 func playbooksNotice(results []*record.Undone, preview bool) string {
 	var sentences []string
-	for _, step := range []record.HealthStep{record.StepDrain, record.StepVerify, record.StepUndrain} {
+	for _, step := range record.PlaybookSteps {
 		hosts := hostsWith(results, func(u *record.Undone) bool { return slices.Contains(u.Passed, step) })
 		if len(hosts) == 0 {
 			continue

@@ -110,7 +110,7 @@ func (u *undoing) selectForPlaybooks() error {
 
 	known := filter(u.names, func(name string) bool { return !u.added[name] && !u.departed[name] })
 	u.selected = map[record.HealthStep]map[string]bool{}
-	for _, step := range []record.HealthStep{record.StepDrain, record.StepVerify, record.StepUndrain} {
+	for _, step := range record.PlaybookSteps {
 		names, err := u.opt.Health.Selected(step, known)
 		if err != nil {
 			return fmt.Errorf("selecting the hosts of the %s playbook: %w", step, err)

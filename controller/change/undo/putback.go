@@ -41,7 +41,7 @@ func takesDown(done *record.Undone) bool {
 func staysBehind(done *record.Undone) bool {
 	remains := func(it wire.UndoItem) bool {
 		isSite := it.Change.Kind == wire.ChangeUnit && strings.Contains(it.Change.Name, "://")
-		return !isSite && !Succeeded(it) && !record.Harmless(it) && !record.Effect(it)
+		return !isSite && !record.Succeeded(it) && !record.Harmless(it) && !record.Effect(it)
 	}
 	if done.State == record.HostPartlyUndone && !slices.ContainsFunc(done.Items, remains) {
 		return false

@@ -11,9 +11,6 @@ import (
 	"volant/wire"
 )
 
-// Succeeded reports whether a change is as it was before the run.
-func Succeeded(it wire.UndoItem) bool { return record.Succeeded(it) }
-
 // result grades the undo of a host. err is what stopped it, if anything.
 func (u *hostUndo) result(err error) *record.Undone {
 	out := &record.Undone{Run: u.run, Host: u.name, Items: u.items, Omitted: u.omitted, Ports: u.ports}
@@ -39,7 +36,7 @@ func (u *hostUndo) result(err error) *record.Undone {
 		out.State = record.HostUndoFailed
 	case len(u.stores) == 0 && (lacking || out.Reason != ""):
 		out.State = record.HostNotUndoable
-	case out.Reason != "" || slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return !Succeeded(it) && !record.Harmless(it) }):
+	case out.Reason != "" || slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return !record.Succeeded(it) && !record.Harmless(it) }):
 		out.State = record.HostPartlyUndone
 	default:
 		out.State = record.HostUndone
@@ -67,7 +64,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 	seen, unnamed := map[itemKey]bool{}, map[itemKey]bool{}
 	for _, it := range u.items {
 		seen[keyOf(it.Change, it.Task)] = true
-		if it.Change.Reversal == wire.ReversalNone || !Succeeded(it) {
+		if it.Change.Reversal == wire.ReversalNone || !record.Succeeded(it) {
 			unnamed[itemKey{kind: it.Change.Kind, task: it.Task}] = true
 		}
 	}

@@ -15,9 +15,6 @@ type Playbooks struct {
 	Verify, Drain, Undrain string
 }
 
-// Steps are the steps that run a playbook.
-var Steps = []record.HealthStep{record.StepDrain, record.StepVerify, record.StepUndrain}
-
 // Path returns the playbook of a step, or "".
 func (p Playbooks) Path(step record.HealthStep) string {
 	paths := map[record.HealthStep]string{record.StepDrain: p.Drain, record.StepVerify: p.Verify, record.StepUndrain: p.Undrain}

@@ -50,7 +50,7 @@ func (r *Prepared) loadHealth(ctx context.Context, dir string) error {
 		h.Record = q.Changes.Recorder().Health
 	}
 
-	for _, step := range health.Steps {
+	for _, step := range record.PlaybookSteps {
 		path := q.Health.Path(step)
 		if path == "" {
 			continue

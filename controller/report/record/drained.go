@@ -32,6 +32,5 @@ func (d Dir) LeftDrained(before string, counts func(*Summary) bool) []string {
 		maps.Copy(older, drained)
 		drained = older
 	}
-	maps.DeleteFunc(drained, func(_ string, still bool) bool { return !still })
-	return slices.Sorted(maps.Keys(drained))
+	return drainedHosts(drained)
 }

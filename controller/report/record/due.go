@@ -1,9 +1,6 @@
 package record
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -57,29 +54,14 @@ func (d *Due) HasHandlers() bool {
 
 // ReadDue returns the last Due line of each host in the record. After an error, it has those read so far.
 func (s *Summary) ReadDue() (map[string]*Due, error) {
-	r, err := Open(s.Path)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close() //nolint:errcheck // only read
 	hosts := map[string]*Due{}
-	for {
-		raw, err := r.Raw()
-		if raw == nil || err != nil {
-			return hosts, err
-		}
-		if !bytes.HasPrefix(raw, []byte(`{"type":"due",`)) {
-			continue
-		}
-		var line Due
-		if err := json.Unmarshal(raw, &line); err != nil {
-			return hosts, fmt.Errorf("a line of the record cannot be read: %w", err)
-		}
+	err := visitLines(s.Path, typeDue, func(line Due) {
 		state := &Due{FollowUps: line.FollowUps, Run: s.ID}
 		for _, host := range line.Hosts {
 			hosts[host] = state
 		}
-	}
+	})
+	return hosts, err
 }
 
 // LatestDue returns, for each host, the state that the latest apply left. runs are those of one

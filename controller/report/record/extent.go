@@ -16,6 +16,11 @@ const (
 	ExtentMore
 )
 
+// ReloadsUnits reports whether a change is a reload of systemd itself, and not of a service.
+func ReloadsUnits(c wire.Change) bool {
+	return c.Kind == wire.ChangeReload && strings.TrimPrefix(c.Name, "user/") == "systemd"
+}
+
 // ExtentOf grades the changes of one task. A task that names none may have changed anything.
 func ExtentOf(changes []wire.Change) Extent {
 	if len(changes) == 0 {
@@ -24,7 +29,7 @@ func ExtentOf(changes []wire.Change) Extent {
 	extent := ExtentNone
 	for _, c := range changes {
 		switch {
-		case c.Kind == wire.ChangeReload && strings.TrimPrefix(c.Name, "user/") == "systemd":
+		case ReloadsUnits(c):
 		case c.Kind == wire.ChangeReload || c.Kind == wire.ChangeRestart:
 			extent = ExtentRestarts
 		default:

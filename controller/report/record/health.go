@@ -1,9 +1,6 @@
 package record
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 )
@@ -20,6 +17,9 @@ const (
 	StepVerify   HealthStep = "verify"
 	StepUndrain  HealthStep = "undrain"
 )
+
+// PlaybookSteps are the steps that run a playbook, in their order.
+var PlaybookSteps = []HealthStep{StepDrain, StepVerify, StepUndrain}
 
 // HealthVerdict is how a step ended on a host.
 type HealthVerdict string
@@ -63,25 +63,8 @@ func (r *Recorder) Health(l *Health) {
 // ReadHealth returns the lines of that type in the record at path. After an error, it has those
 // read so far.
 func ReadHealth(path string) (lines []Health, _ error) {
-	r, err := Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close() //nolint:errcheck // only read
-	for {
-		raw, err := r.Raw()
-		if raw == nil || err != nil {
-			return lines, err
-		}
-		if !bytes.HasPrefix(raw, []byte(`{"type":"health",`)) {
-			continue
-		}
-		var line Health
-		if err := json.Unmarshal(raw, &line); err != nil {
-			return lines, fmt.Errorf("reading the health of the hosts: %w", err)
-		}
-		lines = append(lines, line)
-	}
+	err := visitLines(path, typeHealth, func(l Health) { lines = append(lines, l) })
+	return lines, err
 }
 
 // DrainStates returns, for each host that the lines drain or undrain, whether it is still drained.
@@ -96,8 +79,10 @@ func DrainStates(lines []Health) map[string]bool {
 }
 
 // StillDrained returns the sorted hosts that the lines of a run leave drained.
-func StillDrained(lines []Health) []string {
-	drained := DrainStates(lines)
-	maps.DeleteFunc(drained, func(_ string, still bool) bool { return !still })
-	return slices.Sorted(maps.Keys(drained))
+func StillDrained(lines []Health) []string { return drainedHosts(DrainStates(lines)) }
+
+// drainedHosts returns the sorted hosts that are drained, and removes the others from states.
+func drainedHosts(states map[string]bool) []string {
+	maps.DeleteFunc(states, func(_ string, drained bool) bool { return !drained })
+	return slices.Sorted(maps.Keys(states))
 }

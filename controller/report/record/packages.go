@@ -1,12 +1,6 @@
 package record
 
-import (
-	"bytes"
-	"encoding/json"
-	"fmt"
-
-	"volant/internal/transaction"
-)
+import "volant/internal/transaction"
 
 const typePackages = "packages"
 
@@ -20,25 +14,9 @@ type Packages struct {
 
 func (*Packages) kind() string { return typePackages }
 
-// ReadPackages returns the lines of that type in the record at path.
+// ReadPackages returns the lines of that type in the record at path. After an error, it has those
+// read so far.
 func ReadPackages(path string) (lines []Packages, _ error) {
-	r, err := Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close() //nolint:errcheck // only read
-	for {
-		raw, err := r.Raw()
-		if raw == nil || err != nil {
-			return lines, err
-		}
-		if !bytes.HasPrefix(raw, []byte(`{"type":"packages",`)) {
-			continue
-		}
-		var line Packages
-		if err := json.Unmarshal(raw, &line); err != nil {
-			return nil, fmt.Errorf("reading the versions of the packages: %w", err)
-		}
-		lines = append(lines, line)
-	}
+	err := visitLines(path, typePackages, func(l Packages) { lines = append(lines, l) })
+	return lines, err
 }

@@ -73,6 +73,32 @@ func (r *Reader) nextOf(types ...string) (Line, error) {
 	}
 }
 
+// visitLines calls visit for each line of one type in the record at path. It does not parse the
+// other lines.
+func visitLines[T any](path, kind string, visit func(T)) error {
+	r, err := Open(path)
+	if err != nil {
+		return err
+	}
+	defer r.Close() //nolint:errcheck // only read
+
+	prefix := []byte(`{"type":"` + kind + `",`)
+	for {
+		raw, err := r.Raw()
+		if raw == nil || err != nil {
+			return err
+		}
+		if !bytes.HasPrefix(raw, prefix) {
+			continue
+		}
+		var line T
+		if err := json.Unmarshal(raw, &line); err != nil {
+			return fmt.Errorf("reading a line of the type %q in %s: %w", kind, path, err)
+		}
+		visit(line)
+	}
+}
+
 // Head has the first fields of a Result line. Its slices point into the line.
 type Head struct {
 	Task       uint64
