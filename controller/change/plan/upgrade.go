@@ -12,10 +12,6 @@ var earlierWithheld = [...]struct {
 	{"The details are hidden by no_log.", withheldNoLog},
 	{"The content is hidden by `diff: false`.", withheldNoDiff},
 	{"The content is hidden because the file is not known to be readable by everyone.", withheldPrivate},
-	{"The output is hidden because the program was given a secret.", withheldProgram},
-	{"The details are hidden because the task uses the result of a hidden task.", withheldInherited},
-	{"The details are hidden because the task uses a secret that is too short to mask.", withheldShort},
-	{"The details are hidden because the task transforms a secret.", withheldTransformed},
 }
 
 // upgrade moves those sentences into the fields of an entry that has just been read.
