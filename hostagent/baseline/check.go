@@ -133,20 +133,16 @@ func (c *Check) examine(services []system.ServiceStatus, ports []system.Port, se
 		case c.EndedUnrelated != nil && c.EndedUnrelated(want):
 			seen[i].dismissed = true
 		default:
-			failures = append(failures, Failure{Name: want.Name, Reason: reason, Worked: want.Worked, Stopped: !want.Unmanaged && hasEnded(now)})
+			failures = append(failures, Failure{Name: want.Name, Reason: reason, Worked: want.Worked, Stopped: !want.Unmanaged && now.HasEnded()})
 		}
 	}
 	return failures, waiting
 }
 
-func hasEnded(s *system.ServiceStatus) bool {
-	return s.Condition == system.ServiceStopped || s.Condition == system.ServiceAbsent
-}
-
 // problem returns what is wrong with a service, and until when it may still recover.
 func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []system.Port, seen *progress) (reason string, grace time.Duration) {
 	mayIdle := want.OnDemand && !want.Started
-	ended := hasEnded(now)
+	ended := now.HasEnded()
 	restarted := seen.invocation != "" && seen.invocation != now.Unit.Invocation && now.Unit.Restarts > 0
 	if restarted || now.Condition == system.ServiceCrashed {
 		seen.crashed = time.Now()

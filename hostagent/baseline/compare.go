@@ -171,12 +171,11 @@ func (c *comparison) expect(ctx context.Context) {
 // requested returns when a service was last started or reloaded by request since the snapshot, or
 // the zero time.
 func (c *comparison) requested(ctx context.Context, u *system.ServiceStatus, before *service) time.Time {
-	down := u.Condition == system.ServiceStopped || u.Condition == system.ServiceAbsent
 	looped := before != nil && before.State == crashing
 	switch {
 	case system.IsTrigger(u.Name), !u.Unit.Changed.After(c.since):
 		return time.Time{}
-	case down && !u.Unit.Started.After(c.since):
+	case u.HasEnded() && !u.Unit.Started.After(c.since):
 		return time.Time{}
 	case !c.restartedItself(u) && !looped:
 		return u.Unit.Changed
@@ -198,8 +197,7 @@ func (c *comparison) requested(ctx context.Context, u *system.ServiceStatus, bef
 func (c *comparison) counts(u *system.ServiceStatus, before *service, started bool) bool {
 	if before != nil {
 		// A second bad release must not pass because the first has left the service broken.
-		broken := before.State == failed || before.State == crashing
-		return !broken || (started && !c.booted)
+		return !before.wasBroken() || (started && !c.booted)
 	}
 
 	// Tasks start helpers through D-Bus as a side effect, and some units only run a command once.
@@ -207,7 +205,8 @@ func (c *comparison) counts(u *system.ServiceStatus, before *service, started bo
 	return started && !helper && !u.Unit.Oneshot && !u.Temporary
 }
 
-// reading returns the Check.Read.
+// reading returns the Check.Read of the comparison. Each call of it also updates current and
+// faults.
 func (c *comparison) reading() func(context.Context) ([]system.ServiceStatus, []system.Port, error) {
 	read := c.reader(c.expected)
 	return func(ctx context.Context) ([]system.ServiceStatus, []system.Port, error) {

@@ -46,7 +46,7 @@ func (h *host) down(ctx context.Context, units []string, ports []system.Port) (d
 		worker := alive && restarts.cycles(time.Time{})
 
 		_, open := h.addPorts(nil)
-		return worker || (!LostPort(&system.Running{Ports: ports}, &system.Running{Ports: open}) && h.finished(ctx, e))
+		return worker || (!LostPort(ports, open) && h.finished(ctx, e))
 	}
 
 	failures, err := check.Run(ctx)

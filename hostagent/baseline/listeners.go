@@ -63,6 +63,6 @@ func (r *Reloaded) Differences(before, now []system.Listener, owned []system.Por
 }
 
 // LostPort reports whether a fixed port of the host has been closed.
-func LostPort(before, now *system.Running) bool {
-	return slices.ContainsFunc(before.Ports, func(p system.Port) bool { return !p.Ephemeral && !slices.Contains(now.Ports, p) })
+func LostPort(before, now []system.Port) bool {
+	return slices.ContainsFunc(before, func(p system.Port) bool { return !p.Ephemeral && !slices.Contains(now, p) })
 }

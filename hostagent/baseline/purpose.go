@@ -33,7 +33,7 @@ func (c *comparison) mayBeDown(ctx context.Context, e *Expected) bool {
 
 	u := Find(c.current, e.Name)
 	before := c.before.find(&e.ServiceStatus)
-	worked := before != nil && before.State != failed && before.State != crashing
+	worked := before != nil && !before.wasBroken()
 	switch u.Condition {
 	case system.ServiceAbsent: // it was removed or masked
 		return true

@@ -64,6 +64,8 @@ const (
 	unmanaged       // it runs without a unit
 )
 
+func (s *service) wasBroken() bool { return s.State == failed || s.State == crashing }
+
 func (s *service) ports() (ports []system.Port) {
 	for _, n := range s.TCP {
 		ports = append(ports, system.Port{Number: n})
@@ -139,7 +141,7 @@ func (h *host) stateOf(ctx context.Context, u *system.ServiceStatus) (s state, c
 		return 0, false
 	case u.Condition == system.ServiceFailed:
 		return failed, true
-	case u.Condition == system.ServiceStopped, u.Condition == system.ServiceAbsent:
+	case u.HasEnded():
 		return 0, false
 	case system.IsTrigger(u.Name):
 		return running, u.Up() && u.Unit.Wanted

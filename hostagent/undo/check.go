@@ -159,7 +159,7 @@ func (t *transaction) checkFinished(ctx context.Context) {
 		if !candidate || failureOf(t.Failures, v.Name) != nil || t.does(v.Name, verbStart, verbRestart, verbStop, verbRemove) {
 			continue
 		}
-		if verb, _ := system.LastJob(ctx, v.Name); verb != verbStop && baseline.LostPort(s.beforeRun, system.ReadRunning()) {
+		if verb, _ := system.LastJob(ctx, v.Name); verb != verbStop && baseline.LostPort(s.beforeRun.Ports, system.ReadRunning().Ports) {
 			t.Failures = append(t.Failures, baseline.Failure{Name: v.Name, Reason: baseline.NotRunning, Stopped: true})
 		}
 	}

@@ -208,9 +208,9 @@ func (t *transaction) restartAsBefore(ctx context.Context, worked []baseline.Exp
 
 	now, _, _ := baseline.Reader(worked)(ctx) // then all are started
 	for _, s := range worked {
-		condition := baseline.Find(now, s.Name).Condition
-		ended := condition == system.ServiceStopped || condition == system.ServiceAbsent
-		idle := (s.OnDemand && condition == system.ServiceStopped) || (s.MayEnd() && ended)
+		status := baseline.Find(now, s.Name)
+		condition := status.Condition
+		idle := (s.OnDemand && condition == system.ServiceStopped) || (s.MayEnd() && status.HasEnded())
 		switch {
 		case s.Unmanaged, idle, t.does(s.Name, verbRestart, verbReload):
 		case condition != system.ServiceUp && t.endedUnrelated(ctx, &s):

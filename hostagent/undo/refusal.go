@@ -41,12 +41,12 @@ func (r *Recorder) Refusal() error {
 // all saved, it drops them, since they will not happen.
 func (r *Recorder) refuseUnsaved(c resource.Change, known int) {
 	var err error
-	subject := "its changes"
+	what := "its changes"
 	if i := slices.IndexFunc(r.entries[known:], isUnsaved); i >= 0 {
 		e := r.entries[known+i]
 		err = e.unsaved
 		if !e.Private && e.Name != "" {
-			subject = "the old state of " + clip(e.Name)
+			what = "the old state of " + clip(e.Name)
 		}
 	} else if c.Kind == wire.ChangeProgram || c.Kind == wire.ChangePackage {
 		err = r.begin() // their changes are known only afterward
@@ -59,14 +59,12 @@ func (r *Recorder) refuseUnsaved(c resource.Change, known int) {
 		delete(r.latest, e.subject())
 	}
 	r.entries = r.entries[:known]
-	r.trees = slices.DeleteFunc(r.trees, func(root string) bool { return r.latest[fileSubject(root)] == nil })
+	r.trees = slices.DeleteFunc(r.trees, func(root string) bool { return r.latest[subject{wire.ChangeFile, root}] == nil })
 	r.reported = slices.DeleteFunc(r.reported, func(change wire.Change) bool { return change.Name == clip(c.Name) })
 	const format = "the task was stopped, because this run must remain undoable, and %s cannot be saved: %w"
-	err = fmt.Errorf(format, subject, err)
+	err = fmt.Errorf(format, what, err)
 	r.refusal.Store(&err)
 }
-
-func fileSubject(path string) subject { return subject{wire.ChangeFile, path} }
 
 // markGap notes that an armed run's log lacks a change. After a crash there is neither an end frame
 // nor a controller to tell.

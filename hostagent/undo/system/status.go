@@ -97,6 +97,11 @@ func (u *Unit) StopsWith() []string {
 // Up reports whether the service runs.
 func (s *ServiceStatus) Up() bool { return s.Condition == ServiceUp }
 
+// HasEnded reports whether the service is stopped or absent. One that has failed does not count.
+func (s *ServiceStatus) HasEnded() bool {
+	return s.Condition == ServiceStopped || s.Condition == ServiceAbsent
+}
+
 // Is reports whether the service has a name.
 func (s *ServiceStatus) Is(name string) bool {
 	return s.Name == name || slices.Contains(s.Aliases, name)
