@@ -2,6 +2,7 @@ package lockout
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"volant/wire"
@@ -98,7 +99,7 @@ func (g *guard) firstOutcome(name string) *outcome {
 func (g *guard) lateLogin() (*wire.LockoutReply, error) {
 	if g.stage() == stageWaiting {
 		if err := g.move(waitingFile, reachedFile); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("recording the login that ends the revert: %w", err)
 		}
 	}
 

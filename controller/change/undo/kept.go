@@ -52,7 +52,7 @@ func (u *undoing) checkKept(ctx context.Context, present []string) error {
 	// Records lack the names of private changes, and those of a large tree.
 	results, _, err := u.preview(ctx, present)
 	if err != nil {
-		return err
+		return fmt.Errorf("looking for the items of --keep: %w", err)
 	}
 	for _, done := range results {
 		unmatched = filter(unmatched, func(name string) bool {

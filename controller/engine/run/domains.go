@@ -9,6 +9,7 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/project/inventory"
 	"volant/controller/project/lang/vars"
+	"volant/controller/project/usererr"
 	"volant/internal/jobenv"
 	"volant/internal/py/value"
 )
@@ -31,7 +32,8 @@ func (p *Project) Domains(ctx context.Context, basedir, by string) (map[string][
 			continue
 		}
 		if v, _, err = p.Engine.Scope(ctx, c, store.ScopeOptions(c, []string{basedir})).Render(v); err != nil {
-			return nil, err
+			msg := fmt.Sprintf("Cannot render %s for the host %s.", by, h.Name)
+			return nil, &usererr.Error{Kind: usererr.KindOf(err), Msg: msg, Cause: err}
 		}
 		if v != nil && value.Str(v) != "" {
 			domains[h.Name] = []string{value.Str(v)}

@@ -54,7 +54,7 @@ func (p *Project) explainLimit(limit string) error {
 	}
 	inJob, err := p.matcher(s.JobLimit)
 	if err != nil {
-		return err
+		return fmt.Errorf("matching the job's limit: %w", err)
 	}
 	p.Selection = record.Selection{LimitText: s.Text}
 	if p.Selection.Unmatched, err = p.unmatched(s, inJob); err != nil || len(s.Held) == 0 {
