@@ -41,7 +41,7 @@ func (h *host) down(ctx context.Context, units []string, ports []system.Port) (d
 	check.Read = h.reader(check.Expected)
 	check.EndedUnrelated = func(e *Expected) bool {
 		_, restarts := history(h.starts(ctx, e.Name)).sinceRequest()
-		now, _ := h.read(ctx, []string{e.Name}) // then it is no worker
+		now, _ := h.read(ctx, []string{e.Name}) // after an error, it does not count as a worker
 		alive := slices.Contains([]system.Condition{system.ServiceUp, system.ServiceCrashed}, Find(now, e.Name).Condition)
 		worker := alive && restarts.cycles(time.Time{})
 

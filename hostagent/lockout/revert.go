@@ -56,8 +56,8 @@ func (g *guard) restoreAccess(ctx context.Context, log *slog.Logger) *outcome {
 
 func isRest(it wire.UndoItem) bool { return it.Action == wire.UndoKept }
 
-// undoRest is the second stage of a revert, and first the outcome of the first. Repeating it is
-// harmless.
+// undoRest is the second stage of a revert. first is the outcome of restoreAccess. Repeating the
+// stage is harmless.
 func (g *guard) undoRest(ctx context.Context, first *outcome) *outcome {
 	r := g.newRestoration(ctx, false)
 	r.loaded = first.Items

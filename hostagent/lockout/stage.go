@@ -71,7 +71,8 @@ func (g *guard) beginWait(ctx context.Context, first *outcome) bool {
 	return g.stage() != stageAccess
 }
 
-// storable is public, but still tells whether the run created the item.
+// storable hides a private item as public does, but keeps whether it existed before and after the
+// run. outcome.removed needs that.
 func storable(it wire.UndoItem) wire.UndoItem {
 	hidden := public(it)
 	if it.Private && it.Change.Before != "" {

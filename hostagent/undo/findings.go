@@ -140,9 +140,9 @@ func (p *plan) addOutcome(it *decide.Item, chain []*entry) {
 	}
 }
 
-// changedAsExpected reports whether the change of a new file outside /etc is no evidence of
-// somebody else: it is a directory that stays with a service's data, or a command changed it during
-// the run.
+// changedAsExpected reports whether a new file outside /etc differs from its recorded state for a
+// reason other than an edit after the run. Either a command changed it during the run, or it is a
+// directory that a service has filled with data.
 func (p *plan) changedAsExpected(chain []*entry) bool {
 	first := chain[0]
 	if first.Kind != wire.ChangeFile || first.Before.Exists() || strings.Contains(first.Name, "/etc/") {

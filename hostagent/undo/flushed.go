@@ -27,7 +27,7 @@ func ruleDigest(rule string) uint64 {
 	return h.Sum64()
 }
 
-// noteEarlierRules precedes the start of a service.
+// noteEarlierRules notes the kernel's rules if e is about to start such a firewall.
 func (r *Recorder) noteEarlierRules(ctx context.Context, e *entry) {
 	starts := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeRestart
 	if !starts || e.Rules != nil || system.Runs(e.Before) || r.watch.task == nil || !system.FlushesRules(ctx, e.Name) {
@@ -41,8 +41,9 @@ func (r *Recorder) noteEarlierRules(ctx context.Context, e *entry) {
 	}
 }
 
-// noteLaterRules ends a sub-task. Once the run has started a firewall, the rules that come with its
-// other services and packages are the run's too, as those of Docker are.
+// noteLaterRules notes the kernel's rules at the end of a sub-task. Once the run has started a
+// firewall, the rules that come with its other services and packages are the run's too, as those
+// of Docker are.
 func (r *Recorder) noteLaterRules(ctx context.Context) {
 	log := r.out.log
 	i := slices.IndexFunc(r.entries, func(e *entry) bool { return e.Rules != nil })

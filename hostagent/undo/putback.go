@@ -206,7 +206,7 @@ func (t *transaction) restartAsBefore(ctx context.Context, worked []baseline.Exp
 		}
 	}
 
-	now, _, _ := baseline.Reader(worked)(ctx) // then all are started
+	now, _, _ := baseline.Reader(worked)(ctx) // after an error, all are started
 	for _, s := range worked {
 		status := baseline.Find(now, s.Name)
 		condition := status.Condition

@@ -37,8 +37,8 @@ func (r *Recorder) Refusal() error {
 	return nil
 }
 
-// refuseUnsaved ends a description that began with some known entries. If their successors are not
-// all saved, it drops them, since they will not happen.
+// refuseUnsaved refuses the sub-task if the change c could not be saved. known is the number of
+// entries from before Describe. The newer ones are then dropped, since they will not happen.
 func (r *Recorder) refuseUnsaved(c resource.Change, known int) {
 	var err error
 	what := "its changes"
@@ -66,8 +66,8 @@ func (r *Recorder) refuseUnsaved(c resource.Change, known int) {
 	r.refusal.Store(&err)
 }
 
-// markGap notes that an armed run's log lacks a change. After a crash there is neither an end frame
-// nor a controller to tell.
+// markGap notes at once that an armed run's log lacks a change. If the agent crashes in the
+// sub-task, neither an end frame nor the controller could tell the guard of the gap.
 func (r *Recorder) markGap() {
 	if r.scope.Armed && !r.mayRefuse {
 		r.out.log.incomplete()

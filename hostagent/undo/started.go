@@ -35,7 +35,8 @@ func (r *Recorder) noteRunning(c resource.Change) {
 	}
 }
 
-// mayInstall spares most commands the compilation of the expression.
+// mayInstall reports whether a command line may install or upgrade packages. It first looks for
+// the name of a package manager, so that most commands do not compile installCommand.
 func mayInstall(line string) bool {
 	namesManager := slices.ContainsFunc([]string{"apt", "dnf", "yum", "zypper", "dpkg", "rpm"}, func(name string) bool {
 		return strings.Contains(line, name)

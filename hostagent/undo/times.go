@@ -72,9 +72,9 @@ func (n *timeNotes) noteObserved(seen []resource.Observation) {
 	}
 }
 
-// changes returns the times that the settled entries do not tell: those of their directories, and
-// of the files whose state has stayed the same. The latter count only with touched, so that a
-// converged task still writes nothing.
+// changes returns the times that the states of the settled entries lack: those of their
+// directories, and of the files whose state has stayed the same. Such files count only if touched
+// is true, so that a converged task still writes nothing.
 func (n *timeNotes) changes(entries []*entry, touched bool) (list []timeChange) {
 	if n.first == nil {
 		return nil
@@ -103,7 +103,7 @@ func (n *timeNotes) changes(entries []*entry, touched bool) (list []timeChange) 
 	return list
 }
 
-// withTimes returns the content of an end frame.
+// withTimes returns the content of an end frame: the entries, followed by one of kindTimes.
 func (r *Recorder) withTimes() []*entry {
 	if len(r.times) == 0 {
 		return r.entries
@@ -192,8 +192,9 @@ func (u *undoer) restoringTimes(ctx context.Context, s *step, restore func()) {
 	}
 }
 
-// createdAgain reports whether a later step has put a file of that time in the place of the one
-// that s removed. If the two are equal, neither step is reversed.
+// createdAgain reports whether s removed the file at path, and a later step created one there with
+// the time m. If the two files have the same state, the undo reverses neither step, and only the
+// time remains to be restored.
 func (u *undoer) createdAgain(path string, s *step, m files.Modified) bool {
 	chain := u.chains[subject{wire.ChangeFile, path}]
 	next := slices.IndexFunc(chain, func(e *entry) bool { return e.step.time > s.time })

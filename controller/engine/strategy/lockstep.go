@@ -111,7 +111,7 @@ func (l *lockstep) wait(ctx context.Context, queued bool) stopwatch.Span {
 }
 
 // favorTurn lets the host whose turn it is send its result, which those that are held back wait
-// for. It returns the time if they are crowded.
+// for. It returns the present time if those are crowded, and otherwise the zero time.
 func (l *lockstep) favorTurn() (now time.Time) {
 	if l.heldRoom == 0 || l.unordered {
 		return now
@@ -123,7 +123,7 @@ func (l *lockstep) favorTurn() (now time.Time) {
 	return now
 }
 
-// countCrowded counts a wait that began at a result of favorTurn.
+// countCrowded adds a wait to crowdedFor. since is what favorTurn returned before the wait.
 func (l *lockstep) countCrowded(since time.Time) {
 	if !since.IsZero() {
 		l.crowdedFor += time.Since(since)

@@ -28,7 +28,7 @@ type keywords struct {
 	notify                                 []string
 	notifySet                              bool
 	untrusted                              bool // rendering them read text of a managed host
-	// Only volant compare reads these. The strategy renders them for itself.
+	// These are for volant compare, plugins and callbacks. The strategy renders them for itself.
 	anyErrorsFatal bool
 	throttle       int64
 	debugger       string

@@ -93,7 +93,7 @@ type Answer struct {
 	Wait          time.Duration // of it, waiting for a slot
 	Age           time.Duration // of an answer that was read ahead: at most this long ago
 	Installed     bool          // the agent was installed for it; set only with Task.Profile
-	Reconnects    int           // links lost on the way
+	Reconnects    int           // links lost on the way; tests read it to prove that a cut took effect
 	// RoundTrips is how often one side waited for the other: once for the
 	// result, once for each request for contents, once more after a lost link.
 	RoundTrips int

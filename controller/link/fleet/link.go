@@ -20,7 +20,7 @@ type builder interface {
 	build(ctx context.Context, attempt int) (*conn, error)
 	// redialInParallel dials again while the connection that is up may be dead, for as
 	// long as suspected says so.
-	redialInParallel(ctx context.Context, old *conn, still func() bool) (*conn, error)
+	redialInParallel(ctx context.Context, old *conn, suspected func() bool) (*conn, error)
 	// markPortClosed says that nothing listens where the agent was.
 	markPortClosed()
 	// queue tells when an attempt waits for its turn to log in.

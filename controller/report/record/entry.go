@@ -104,7 +104,7 @@ const (
 type entryBuilder struct {
 	hosts  map[string]*Part
 	sets   map[int]Extent // of the values of Changes.Set, unless it is ExtentMore
-	weight int
+	weight int            // about how many bytes of memory it takes
 }
 
 func (b *entryBuilder) part(host string) *Part {

@@ -23,7 +23,7 @@ var (
 )
 
 func read(file string) string {
-	target, _ := filepath.EvalSymlinks(file) // then it is empty
+	target, _ := filepath.EvalSymlinks(file) // after an error, nothing is read
 	return string(usage.Head(target, maxFileBytes))
 }
 

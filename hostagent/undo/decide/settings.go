@@ -51,7 +51,8 @@ func storageSettings(content []byte) map[string]string {
 		value = strings.TrimSuffix(strings.Trim(value, " \t=:\"'"), "/")
 		switch {
 		case option == "save" && value != "", option == "databases" && value == "16":
-			delete(settings, option) // any schedule of snapshots has all data after a restart
+			// Any schedule of snapshots has all data after a restart. Redis defaults to 16.
+			delete(settings, option)
 		case slices.Contains([]string{"0", "no", "off"}, strings.ToLower(value)):
 			delete(settings, option)
 		default:

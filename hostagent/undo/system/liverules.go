@@ -36,7 +36,7 @@ func LiveRules(ctx context.Context) (rules []string) {
 		}
 	}
 
-	out, _ := query(ctx, "nft", "--stateless", "list", "ruleset") // likewise
+	out, _ := query(ctx, "nft", "--stateless", "list", "ruleset") // it may not be installed
 	rules = append(rules, nftRules(out, shown)...)
 	return rules[:min(len(rules), maxLiveRules)]
 }

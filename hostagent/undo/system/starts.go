@@ -50,12 +50,12 @@ func Starts(ctx context.Context, name string) []Start {
 	for _, id := range []string{messageStarting, messageStarted, messageFailed, messageRestarting} {
 		argv = append(argv, "MESSAGE_ID="+id)
 	}
-	out, _ := query(ctx, append(argv, managerMessages(name)...)...) // then they are unknown
+	out, _ := query(ctx, append(argv, managerMessages(name)...)...) // after an error, no start is known
 	return parseStarts(lines(out))
 }
 
 func parseStarts(messages []string) (starts []Start) {
-	var current string   // invocation
+	var current string   // the ID of the latest invocation
 	var failed time.Time // when that ended with an error
 	// The message that announces the first start may have been cut off.
 	automatic := len(messages) >= maxStartMessages
