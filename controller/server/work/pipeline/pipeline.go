@@ -5,8 +5,9 @@
 // rights of the user who takes an [Action].
 //
 // Package rollouts is the service beside these rules. It starts the stages that [Due] names,
-// evaluates the gates that [GatesDue] names, and reports the results as events. Package waves
-// divides a rollout into stages, and promgate evaluates its gates.
+// evaluates the gates that [GatesDue] names, and reports the results as events.
+// [DivideIntoSlices] makes the stages of a sliced job. Package waves makes those of a rollout, and
+// promgate evaluates its gates.
 package pipeline
 
 import (

@@ -10,7 +10,6 @@ import (
 	"volant/controller/server/status/runindex"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/pipeline"
-	"volant/controller/server/work/pipeline/slicing"
 	"volant/controller/server/work/runspec"
 )
 
@@ -32,7 +31,7 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 
 	// With serial: 1 or drain, four slices would take four hosts down at once.
 	prepared.Sequential = (listed.Serial && !q.Options.Check) || q.Drains()
-	rule := slicing.Rule{Count: q.Definition.Slices, Size: q.Definition.SliceSize}
+	rule := pipeline.SliceRule{Count: q.Definition.Slices, Size: q.Definition.SliceSize}
 	if prepared.Sequential {
 		rule.Count = min(rule.Count, 1)
 	}
@@ -42,7 +41,7 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 			servers = ro.AgentServers()
 		}
 		sorted := slices.Compact(slices.SortedFunc(slices.Values(model.Without(hosts, held)), runindex.CompareNames))
-		prepared.Stages, err = slicing.Divide(sorted, servers, rule)
+		prepared.Stages, err = pipeline.DivideIntoSlices(sorted, servers, rule)
 	}
 	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
 

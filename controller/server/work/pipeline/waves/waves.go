@@ -4,8 +4,8 @@
 // [Split] puts every changing host into exactly one wave, and makes no empty wave. [FleetOf]
 // reads from a plan what it needs to know of the hosts.
 //
-// Package rollouts calls them when a rollout starts, and review calls them to show the waves to an
-// approver before that.
+// Package rollouts calls them when a rollout starts, and before that to show the waves to an
+// approver.
 package waves
 
 import (

@@ -1,6 +1,4 @@
-// Package slicing divides the hosts of a job into slices, as pure functions. Package rollouts lists
-// the hosts, and package dispatch starts each slice on the server that it names.
-package slicing
+package pipeline
 
 import (
 	"fmt"
@@ -10,34 +8,35 @@ import (
 	"volant/controller/server/model"
 )
 
-// MaxSlices bounds the hosts of a job, divided by its slice size. Each slice is a process that
+// maxSlices bounds the hosts of a job, divided by its slice size. Each slice is a process that
 // loads the whole inventory.
-const MaxSlices = 1000
+const maxSlices = 1000
 
-// Rule has the keys slices and slice_size of a job. Exactly one is set.
-type Rule struct {
+// SliceRule has the keys slices and slice_size of a job. Exactly one is set.
+type SliceRule struct {
 	Count int // the most slices
 	Size  int // the most hosts of a slice
 }
 
 // parts returns the number of slices for a number of hosts.
-func (r Rule) parts(hosts int) int {
+func (r SliceRule) parts(hosts int) int {
 	if r.Size > 0 {
 		return (hosts + r.Size - 1) / r.Size
 	}
 	return min(r.Count, hosts)
 }
 
-// Divide returns the slices of some distinct hosts. servers has the server that the agent of a host
-// is connected to. The hosts of a server stay together, and keep their order.
-func Divide(hosts []string, servers map[string]string, rule Rule) ([]model.Stage, error) {
+// DivideIntoSlices returns the slices of some distinct hosts. servers has the server that the agent
+// of a host is connected to. The hosts of a server stay together, and keep their order. Package
+// dispatch starts each slice on the server that it names.
+func DivideIntoSlices(hosts []string, servers map[string]string, rule SliceRule) ([]model.Stage, error) {
 	needed := rule.parts(len(hosts))
-	if needed > MaxSlices {
+	if needed > maxSlices {
 		return nil, model.Errorf("The job has %d hosts, so slice_size: %d would make %d slices, and the maximum is %d. Set slice_size to at least %d.",
-			len(hosts), rule.Size, needed, MaxSlices, (len(hosts)+MaxSlices-1)/MaxSlices)
+			len(hosts), rule.Size, needed, maxSlices, (len(hosts)+maxSlices-1)/maxSlices)
 	}
 
-	// A slice for each server could exceed Count. Nor may the places of agents split a job that
+	// A slice for each server could exceed Count. Nor may the places of agents splitGroup a job that
 	// fits into one slice, since its run_once tasks would then stop it.
 	groups := groupByServer(hosts, servers)
 	if rule.Count > 0 || needed == 1 {
@@ -46,7 +45,7 @@ func Divide(hosts []string, servers map[string]string, rule Rule) ([]model.Stage
 
 	var stages []model.Stage
 	for _, group := range groups {
-		for _, part := range split(group, servers, rule.parts(len(group))) {
+		for _, part := range splitGroup(group, servers, rule.parts(len(group))) {
 			stages = append(stages, model.Stage{Kind: model.StageSlice, State: model.StageNotStarted, Hosts: part, Server: mainServer(part, servers)})
 		}
 	}
@@ -68,10 +67,10 @@ func groupByServer(hosts []string, servers map[string]string) (groups [][]string
 	return groups
 }
 
-// split divides hosts that are grouped by server into n parts, whose sizes differ by at most one.
-// The hosts of one server are dealt in turn, which spreads similar hosts evenly. Those of several
-// are cut, so that few parts mix servers.
-func split(hosts []string, servers map[string]string, n int) [][]string {
+// splitGroup divides hosts that are grouped by server into n parts, whose sizes differ by at most
+// one. The hosts of one server are dealt in turn, which spreads similar hosts evenly. Those of
+// several servers are cut into consecutive parts, so that few parts mix servers.
+func splitGroup(hosts []string, servers map[string]string, n int) [][]string {
 	parts := make([][]string, n)
 	mixed := n > 0 && servers[hosts[0]] != servers[hosts[len(hosts)-1]]
 	for i, host := range hosts {

@@ -1,4 +1,4 @@
-package slicing
+package pipeline
 
 import (
 	"fmt"
@@ -6,24 +6,24 @@ import (
 	"testing"
 )
 
-func TestDivide(t *testing.T) {
+func TestDivideIntoSlices(t *testing.T) {
 	servers := map[string]string{"a1": "A", "a2": "A", "a3": "A", "b1": "B", "b2": "B", "b3": "B"}
 	for _, c := range []struct {
 		hosts string
-		rule  Rule
+		rule  SliceRule
 		want  string
 	}{
-		{"", Rule{Size: 2}, ""},
-		{"", Rule{Count: 2}, ""},
-		{"h1 h2 h10", Rule{Count: 2}, "[h1 h10] [h2]"},
-		{"h1 h2 h10", Rule{Count: 9}, "[h1] [h2] [h10]"},
-		{"h1 h2 h3 h4 h5", Rule{Size: 4}, "[h1 h3 h5] [h2 h4]"},
-		{"a1 b1 a2 b2 a3 h1", Rule{Size: 2}, "[h1] A[a1 a3] A[a2] B[b1 b2]"},
-		{"a1 b1 b2", Rule{Size: 3}, "B[a1 b1 b2]"},
-		{"a1 b1 a2 b2 a3 b3", Rule{Count: 2}, "A[a1 a2 a3] B[b1 b2 b3]"},
-		{"a1 b1 b2 b3 h1", Rule{Count: 2}, "[h1 a1 b1] B[b2 b3]"},
+		{"", SliceRule{Size: 2}, ""},
+		{"", SliceRule{Count: 2}, ""},
+		{"h1 h2 h10", SliceRule{Count: 2}, "[h1 h10] [h2]"},
+		{"h1 h2 h10", SliceRule{Count: 9}, "[h1] [h2] [h10]"},
+		{"h1 h2 h3 h4 h5", SliceRule{Size: 4}, "[h1 h3 h5] [h2 h4]"},
+		{"a1 b1 a2 b2 a3 h1", SliceRule{Size: 2}, "[h1] A[a1 a3] A[a2] B[b1 b2]"},
+		{"a1 b1 b2", SliceRule{Size: 3}, "B[a1 b1 b2]"},
+		{"a1 b1 a2 b2 a3 b3", SliceRule{Count: 2}, "A[a1 a2 a3] B[b1 b2 b3]"},
+		{"a1 b1 b2 b3 h1", SliceRule{Count: 2}, "[h1 a1 b1] B[b2 b3]"},
 	} {
-		stages, err := Divide(strings.Fields(c.hosts), servers, c.rule)
+		stages, err := DivideIntoSlices(strings.Fields(c.hosts), servers, c.rule)
 		var got []string
 		for _, s := range stages {
 			got = append(got, fmt.Sprint(s.Server, s.Hosts))
@@ -42,7 +42,7 @@ func TestDivideLargeFleet(t *testing.T) {
 		servers[hosts[i]] = []string{"", "A", "B", "B", "C", "C", "C"}[i%7]
 	}
 
-	stages, err := Divide(hosts, servers, Rule{Size: 5000})
+	stages, err := DivideIntoSlices(hosts, servers, SliceRule{Size: 5000})
 	seen := map[string]bool{}
 	for _, s := range stages {
 		if len(s.Hosts) > 5000 {
@@ -59,7 +59,7 @@ func TestDivideLargeFleet(t *testing.T) {
 		t.Errorf("got %d hosts in %d slices, and %v", len(seen), len(stages), err)
 	}
 
-	if _, err := Divide(hosts, servers, Rule{Size: 99}); err == nil || !strings.Contains(err.Error(), "at least 100.") {
+	if _, err := DivideIntoSlices(hosts, servers, SliceRule{Size: 99}); err == nil || !strings.Contains(err.Error(), "at least 100.") {
 		t.Errorf("expected the smallest size that works, got %v", err)
 	}
 }
