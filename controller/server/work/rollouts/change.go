@@ -119,7 +119,7 @@ func closingEvent(s model.PipelineState) queue.Event {
 	return queue.Fail
 }
 
-// reopen makes the request of an ended pipeline run again.
+// reopen makes the request of an ended pipeline run again, with the secrets that q has.
 func reopen(ctx context.Context, tx *store.Tx, q *model.Request) (*model.Request, error) {
 	open, err := tx.OpenRequestsOfJob(ctx, q.Project, q.Job)
 	if err != nil {
@@ -133,6 +133,7 @@ func reopen(ctx context.Context, tx *store.Tx, q *model.Request) (*model.Request
 
 	return requests.Transition(ctx, tx, q, queue.Reopen, func(r *model.Request) {
 		r.Delegated = true
+		r.Sealed = q.Sealed
 		r.Cause = ""
 		r.Error = ""
 		r.Interrupts = 0

@@ -9,6 +9,7 @@ import (
 	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/controller/server/storage/store"
+	"volant/controller/server/work/core"
 	"volant/controller/server/work/pipeline"
 	"volant/controller/server/work/queue"
 	"volant/controller/server/work/runspec"
@@ -29,11 +30,7 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 		}
 	}
 
-	_, p, err := ro.Requests.Admit(ctx, probeOf(parent)) // at its commit
-	if err != nil {
-		return nil, err
-	}
-	s, secrets, err := ro.Requests.StepSpec(parent.RunSpec, ro.Requests.Unseal(parent), p, pl.Stages[stage].Job, in)
+	s, secrets, err := ro.stepSpec(ctx, parent, pl.Stages[stage].Job, in)
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +60,15 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 	return q, cmp.Or(err, sealErr)
 }
 
+// stepSpec returns the spec and the secrets of a step, at the commit of its pipeline.
+func (ro *Service) stepSpec(ctx context.Context, parent *model.Request, job string, in model.StepInputs) (model.RunSpec, map[string]string, error) {
+	_, p, err := ro.Requests.Admit(ctx, probeOf(parent))
+	if err != nil {
+		return model.RunSpec{}, nil, err
+	}
+	return ro.Requests.StepSpec(parent.RunSpec, ro.Requests.Unseal(parent), p, job, in)
+}
+
 // continueStep starts a resumed step by resuming the slices or steps of its last attempt. It
 // returns nil if the step needs a new request.
 func (ro *Service) continueStep(ctx context.Context, parent *model.Request, pl *model.Pipeline, stage int) (*model.Pipeline, error) {
@@ -75,12 +81,19 @@ func (ro *Service) continueStep(ctx context.Context, parent *model.Request, pl *
 		return nil, err
 	}
 
+	isLeft := inner.State != model.PipelineSucceeded // a lost server may have confirmed it since
+	if isLeft {
+		err = ro.restoreSecrets(ctx, parent, q)
+	}
+	switch {
+	case core.Transient(err) || ctx.Err() != nil:
+		return nil, cmp.Or(ctx.Err(), err)
+	case err != nil:
+		return ro.StoreEvent(ctx, parent, pl, pipeline.Ended{Stage: stage, Outcome: pipeline.NotRun, Message: err.Error()})
+	}
+
 	next, err := ro.change(ctx, parent, pl, func(tx *store.Tx) (_ pipeline.Event, err error) {
-		switch {
-		case inner.State == model.PipelineSucceeded: // a lost server has confirmed it since
-		case len(q.Options.SecretAnswers) > 0:
-			err = errSecretsDeleted
-		default:
+		if isLeft {
 			_, _, err = ro.changeIn(ctx, tx, q, inner, pipeline.Action{Action: model.PipelineResume, User: pl.LastAction.User})
 		}
 		return pipeline.Started{Stage: stage, Request: q.ID}, err
@@ -89,6 +102,20 @@ func (ro *Service) continueStep(ctx context.Context, parent *model.Request, pl *
 		return ro.StoreEvent(ctx, parent, pl, pipeline.Ended{Stage: stage, Outcome: pipeline.NotRun, Message: err.Error()})
 	}
 	return next, err
+}
+
+// restoreSecrets sets Sealed in the request of a step, which has lost its secret prompt values
+// when it ended. They all come from its parent, where the same prompts need not be secret.
+func (ro *Service) restoreSecrets(ctx context.Context, parent, step *model.Request) error {
+	if len(step.Options.SecretAnswers) == 0 {
+		return nil
+	}
+	_, secrets, err := ro.stepSpec(ctx, parent, step.Job, *step.Options.Step)
+	if err != nil {
+		return err
+	}
+	step.Sealed, err = ro.Requests.Seal(step.RunSpec, secrets)
+	return err
 }
 
 // precedingApprover returns the user whose approval directly before a step can also count for the
