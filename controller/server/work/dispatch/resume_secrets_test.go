@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"volant/controller/server/model"
@@ -50,4 +51,16 @@ func TestResumeGivesStepItsSecretAnswersAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailedPipelineSaysThatItsSecretAnswersAreGone(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		const want = "secret prompts are deleted"
+		s, id := failedWithSecret(t, "site")
+		if r := s.results(s.is(id, model.PipelineFailed, "web2")); len(r.ToResume) > 0 || !strings.Contains(r.ResumeRefusal, want) {
+			t.Errorf("expected a refusal and no hosts to resume, got %q and %q", r.ResumeRefusal, r.ToResume)
+		}
+		s.refuses(s.ana, id, model.PipelineResume, want)
+	})
 }

@@ -163,8 +163,6 @@ func pipelineDetail(p *model.Pipeline, text string) string {
 	return detail
 }
 
-var errSecretsDeleted = model.Conflict("The values of secret prompts are deleted when a pipeline ends. Request the job again.")
-
 // mayAct fails unless the user of ctx may take an action now.
 func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeline, action model.PipelineAction) error {
 	right := model.RightRun
@@ -204,8 +202,6 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 		return model.Conflict("An undo follows the rules of its job, and there is no job " + q.FullName() + ".")
 	case reopens && q.Options.Parent != nil:
 		return requests.ErrStage(q)
-	case reopens && len(q.Options.SecretAnswers) > 0:
-		return errSecretsDeleted
 	case reopens:
 		return ro.refuseResume(ctx, p)
 	case action == model.PipelineResume && pipeline.HaltedAtWave(p):

@@ -23,7 +23,7 @@ type PipelineResults struct {
 	// Stops have the hosts that its undo has left alone for a cause, and that no run has changed
 	// since.
 	Stops []pipeline.Stop
-	// ToResume is pipeline.ResumeHosts, unless a later run has ruled out a resume.
+	// ToResume is pipeline.ResumeHosts, unless the job has to be requested again.
 	ToResume []string
 	// ResumeRefusal says why a failed or halted pipeline cannot be resumed now, or is "".
 	ResumeRefusal string

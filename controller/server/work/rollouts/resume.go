@@ -44,9 +44,19 @@ func (ro *Service) addResume(ctx context.Context, r *PipelineResults, p *model.P
 	return err
 }
 
-// refuseOutdated fails if Resume has nothing to run, or would run a job on a host that a later run
-// of that job has. Resuming a request for v1 would otherwise replace v2 there.
+// refuseOutdated fails if Resume lacks secret prompt values or has nothing to run. It also fails if
+// Resume would run a job on a host that a later run of that job has reached. Resuming a request for
+// v1 would otherwise replace v2 there.
 func (ro *Service) refuseOutdated(ctx context.Context, p *model.Pipeline) error {
+	ctx = model.Unrestricted(ctx) // a run that the user may not view holds Resume back too
+	q, err := ro.Requests.Request(ctx, p.ID)
+	if err != nil {
+		return err
+	}
+	if len(q.Options.SecretAnswers) > 0 && q.Options.Parent == nil { // a step gets them again from its parent
+		return model.Conflict("The values of secret prompts are deleted when a pipeline ends. Request the job again.")
+	}
+
 	hosts := pipeline.ResumeHosts(p)
 	isSliced := p.Kind == model.PipelineSlices && len(p.Stages) > 0
 	if isSliced && len(hosts) == 0 {
@@ -56,11 +66,6 @@ func (ro *Service) refuseOutdated(ctx context.Context, p *model.Pipeline) error 
 		return nil
 	}
 
-	ctx = model.Unrestricted(ctx) // a run that the user may not view holds Resume back too
-	q, err := ro.Requests.Request(ctx, p.ID)
-	if err != nil {
-		return err
-	}
 	names := []string{p.Job}
 	if p.Kind == model.PipelineSteps {
 		if names, err = ro.remainingSteps(ctx, q, p); err != nil {
