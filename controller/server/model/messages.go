@@ -51,6 +51,11 @@ func Without(hosts, sorted []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { _, found := slices.BinarySearch(sorted, h); return found })
 }
 
+// Within returns the hosts that are among some sorted ones.
+func Within(hosts, sorted []string) []string {
+	return slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { _, found := slices.BinarySearch(sorted, h); return !found })
+}
+
 // UserError is an error that the user can correct. Pages and the API show its text as it is.
 type UserError string
 

@@ -191,7 +191,7 @@ func (p *jobPages) submitRemedy(w http.ResponseWriter, r *http.Request) error {
 	}
 	o := model.Options{Check: form.Get("what") == "check", Force: form.Get("anyway") != "", Binding: model.Binding{Shown: form.Get("shown")}}
 	if isRun := form.Get("what") == "run" && o.Binding.Shown != ""; !isRun && !o.Check { // a partial form starts nothing
-		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
+		return &statusError{http.StatusBadRequest, errIncompleteForm}
 	}
 	selected, err := decodeSelection(form["selected"])
 	if err != nil {

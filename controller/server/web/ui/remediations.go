@@ -95,7 +95,7 @@ func (r remediations) Of(f *runindex.Finding) (notes []remediationNote) {
 func (p *jobPages) resumeRemediation(w http.ResponseWriter, r *http.Request) error {
 	host, err := url.QueryUnescape(r.PostForm.Get("host"))
 	if err != nil || (host == "") != (r.PostForm.Get("scope") == "all") {
-		err = model.UserError("The form is incomplete. Reload the page and submit it again.")
+		err = errIncompleteForm
 	} else {
 		err = p.Services.Reconciler.ResumeRemediation(r.Context(), r.PathValue("project"), r.PathValue("job"), host, r.PostForm.Get("reason"))
 	}

@@ -96,7 +96,7 @@ func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if form.Get("to") == "" || form.Get("shown") == "" { // a partial form starts nothing
-		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
+		return &statusError{http.StatusBadRequest, errIncompleteForm}
 	}
 
 	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != "", Shown: form.Get("shown")}

@@ -20,6 +20,8 @@ const (
 	showCurrent = "current"   // show it for the project's revision again
 )
 
+const errIncompleteForm = model.UserError("The form is incomplete. Reload the page and submit it again.")
+
 // submit requests a run from the form on a job's page.
 func (p *jobPages) submit(w http.ResponseWriter, r *http.Request) error { return p.submitOn(w, r, nil) }
 
@@ -27,7 +29,7 @@ func (p *jobPages) submit(w http.ResponseWriter, r *http.Request) error { return
 func (p *jobPages) submitOn(w http.ResponseWriter, r *http.Request, selected *selection) error {
 	form, what := r.PostForm, r.PostForm.Get("what")
 	if !slices.Contains([]string{startRun, startCheck, showKept, showCurrent}, what) { // a partial form starts nothing
-		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
+		return &statusError{http.StatusBadRequest, errIncompleteForm}
 	}
 	page := &jobPage{
 		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: requests.Which(form.Get("on")),

@@ -150,7 +150,7 @@ func (page *undoPage) read(form url.Values) error {
 	}
 	switch {
 	case what != "check" || scope != "all" && scope != "selected":
-		return model.UserError("The form is incomplete. Reload the page and submit it again.")
+		return errIncompleteForm
 	case scope == "selected":
 		return err
 	case form.Has("host"):

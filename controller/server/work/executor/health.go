@@ -68,7 +68,7 @@ func (e *Executor) refuseBesideHeld(ctx context.Context, s model.RunSpec, draine
 	if err != nil {
 		return fmt.Errorf("reading the holds of the drained hosts: %w", err)
 	}
-	if hosts := model.Without(drained, model.Without(drained, held)); len(hosts) > 0 {
+	if hosts := model.Within(drained, held); len(hosts) > 0 {
 		return model.Errorf("Drained and held: %s. This run would drain a further host. Roll the job back, complete the undo, or release the hold.", model.HostList(hosts))
 	}
 	return nil

@@ -88,8 +88,7 @@ func (e *Executor) versionsForWave(ctx context.Context, s model.RunSpec) (*versi
 			hosts = append(hosts, model.Without(stage.Hosts, stage.Departed)...)
 		}
 		slices.Sort(hosts)
-		downloads := model.Without(planned.Downloads(), s.Options.Held)
-		handover.Download = model.Without(downloads, model.Without(downloads, hosts))
+		handover.Download = model.Within(model.Without(planned.Downloads(), s.Options.Held), hosts)
 	}
 	if handover.Known, err = e.latestVersions(ctx, runs); err != nil && !errors.Is(err, store.ErrUnavailable) {
 		err = model.Errorf("The versions of the packages that earlier waves installed cannot be read: %v", err)

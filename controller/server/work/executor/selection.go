@@ -34,7 +34,7 @@ func PassSelection(s model.RunSpec, cmd *exec.Cmd, files *osuser.Files) {
 
 	selection := jobenv.Selection{Text: describeLimit(s), JobLimit: s.Definition.Limit, Limit: o.Limit, Held: o.Held}
 	if o.Hosts != nil {
-		selection.Held = model.Without(o.Held, model.Without(o.Held, slices.Sorted(slices.Values(o.Hosts))))
+		selection.Held = model.Within(o.Held, slices.Sorted(slices.Values(o.Hosts)))
 	}
 	if s.Requester.Kind == model.ByUser && o.Parent == nil { // the server's own lists may have hosts that have departed
 		selection.Hosts = o.Hosts

@@ -54,7 +54,7 @@ func (m *machine) noteDepartures(d Departures) {
 			continue
 		}
 		before := s.Departed
-		s.Departed = union(model.Without(within(Reached(&m.Pipeline, *s), hosts), union(failedTasks(s.Attempts), failedGate)))
+		s.Departed = union(model.Without(model.Within(Reached(&m.Pipeline, *s), hosts), union(failedTasks(s.Attempts), failedGate)))
 		if s.Kind == model.StageWave {
 			back := model.Without(before, s.Departed)
 			m.Recheck = model.Without(union(m.Recheck, back), s.Departed)
@@ -109,7 +109,7 @@ func (m *machine) haltForReturn() bool {
 		if s.Kind != model.StageWave || len(s.Attempts) == 0 {
 			continue
 		}
-		if hosts := within(s.Attempts[len(s.Attempts)-1].Failed, m.Recheck); len(hosts) > 0 {
+		if hosts := model.Within(s.Attempts[len(s.Attempts)-1].Failed, m.Recheck); len(hosts) > 0 {
 			s.State, s.Gates = model.StageFailed, nil
 			s.Message = "Hosts that were lost during the wave are back: " + model.HostList(hosts) + "."
 			m.State, m.Message = model.PipelineHalted, s.Name+" is incomplete. "+s.Message+" Resume repeats it on them."
@@ -135,12 +135,4 @@ func union(lists ...[]string) []string {
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
-}
-
-// within returns the hosts that a sorted list has too.
-func within(hosts, sorted []string) []string {
-	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
-		_, found := slices.BinarySearch(sorted, host)
-		return !found
-	})
 }

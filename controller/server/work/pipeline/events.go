@@ -117,7 +117,7 @@ func (e Ended) apply(m *machine) bool {
 	s := &m.Stages[e.Stage]
 	e.Message = sentence(e.Message)
 	if s.Kind == model.StageUndo && e.Outcome != NotRun {
-		e.keepLeftAlone(within(s.Hosts, LeftAlone(&m.Pipeline)))
+		e.keepLeftAlone(model.Within(s.Hosts, LeftAlone(&m.Pipeline)))
 		s.StageLeftovers = e.Leftovers
 	}
 	hadRequest := HasRequest(*s)
@@ -154,7 +154,7 @@ func (e Ended) apply(m *machine) bool {
 // keepFailures counts hosts on which a task failed in an earlier attempt as failed if this one did
 // not have them.
 func (e *Ended) keepFailures(earlier []string) {
-	absent := within(e.Pending, earlier)
+	absent := model.Within(e.Pending, earlier)
 	if len(absent) == 0 {
 		return
 	}

@@ -26,7 +26,7 @@ func Judged(p *model.Pipeline, wave int) []string {
 		if needsEarlier {
 			lists = append(lists, Applied(p, s))
 		} else if len(p.Recheck) > 0 {
-			lists = append(lists, within(Applied(p, s), p.Recheck))
+			lists = append(lists, model.Within(Applied(p, s), p.Recheck))
 		}
 	}
 	return union(lists...)
@@ -81,7 +81,7 @@ func (e Evaluated) apply(m *machine) bool {
 		return false
 	}
 
-	if gone := within(union(slices.Collect(maps.Values(e.Departed))...), suspects); len(gone) > 0 {
+	if gone := model.Within(union(slices.Collect(maps.Values(e.Departed))...), suspects); len(gone) > 0 {
 		s.State = model.StageFailed
 		m.fail(fmt.Sprintf("A gate failed after %s on hosts that have left since: %s. They cannot be judged again, so only Skip continues.", s.Name, model.HostList(gone)))
 		return true

@@ -64,8 +64,8 @@ func noteHealth(s *model.Stage, h model.StageHealth, unfinished []string) {
 		return
 	}
 
-	s.Unhealthy = union(h.Unhealthy, within(s.Unhealthy, unfinished))
-	s.Unverified = union(within(h.Unverified, unfinished)) // a new host may only have had no baseline
+	s.Unhealthy = union(h.Unhealthy, model.Within(s.Unhealthy, unfinished))
+	s.Unverified = union(model.Within(h.Unverified, unfinished)) // a new host may only have had no baseline
 	s.LeftDrained = h.LeftDrained
 	s.HasBaseline = s.HasBaseline || h.HasBaseline
 	s.Restarted = s.Restarted || h.Restarted

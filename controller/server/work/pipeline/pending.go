@@ -41,7 +41,7 @@ func (m *machine) replaceWave(empty int) {
 		return
 	}
 	hosts, preferred := m.Stages[next].Hosts, m.Stages[empty].Substitutes
-	candidates := within(hosts, preferred)
+	candidates := model.Within(hosts, preferred)
 	if len(candidates) == 0 {
 		candidates = hosts
 	}

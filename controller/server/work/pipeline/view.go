@@ -122,7 +122,7 @@ func hostCounters(p *model.Pipeline, n *HostProgress) map[string]*int {
 		set(s.Skipped, &n.Failed)
 		set(s.Departed, &n.Departed)
 		if !s.OfUndo { // convergence may have reached them since, and an undo then covers them
-			set(within(s.Hosts, p.Pending), &n.Pending)
+			set(model.Within(s.Hosts, p.Pending), &n.Pending)
 		}
 	}
 	set(slices.DeleteFunc(slices.Clone(p.Pending), func(host string) bool { return counters[host] != nil }), &n.Pending)

@@ -3,7 +3,6 @@ package requests
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/setup/jobs"
-	"volant/controller/server/storage/store"
 	"volant/controller/server/work/queue"
 	"volant/controller/server/work/runspec"
 )
@@ -44,12 +42,7 @@ func (d Derived) Submit(ctx context.Context, s model.RunSpec, b model.Binding, r
 		}
 		return nil, err
 	}
-
-	if err := d.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) }); err != nil {
-		return nil, fmt.Errorf("requesting a run: %w", err)
-	}
-	d.Announce(ctx, q)
-	return q, nil
+	return d.add(ctx, q)
 }
 
 // Draft returns the request of a spec for Previews.Of. It needs no window, approval or secret

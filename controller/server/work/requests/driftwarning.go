@@ -74,7 +74,7 @@ func (rs *Service) hostsToChange(ctx context.Context, q *model.Request) (hosts [
 	hosts, err := rs.History.HostsNamed(ctx, inventory.SplitPatterns(o.Limit))
 	if o.Hosts != nil {
 		slices.Sort(hosts)
-		hosts = model.Without(o.Hosts, slices.Sorted(slices.Values(model.Without(o.Hosts, hosts))))
+		hosts = model.Within(o.Hosts, hosts)
 	}
 	return hosts, true, err
 }

@@ -104,7 +104,7 @@ func (c *comparedCheck) hosts(ctx context.Context, list lister) ([]string, model
 	checked := Participants(c.report)
 	selected := checked
 	if o.Hosts != nil {
-		selected = model.Without(checked, model.Without(checked, slices.Sorted(slices.Values(o.Hosts))))
+		selected = model.Within(checked, slices.Sorted(slices.Values(o.Hosts)))
 	}
 	sameLimit := o.Limit == was.Limit
 	includes := (sameLimit || was.Limit == "") && (was.Hosts == nil || o.Hosts != nil) && was.PlanFor == 0 // a plan leaves out held hosts
@@ -203,16 +203,10 @@ func unlessRefusal(err error) error {
 
 // predictionOn cuts the report of a check down to some sorted hosts.
 func predictionOn(report *record.Report, hosts []string) *Prediction {
-	within := func(all []string) []string {
-		return slices.DeleteFunc(slices.Clone(all), func(host string) bool {
-			_, found := slices.BinarySearch(hosts, host)
-			return !found
-		})
-	}
 	cut := func(findings []*record.Finding) (out []*record.Finding) {
 		for _, f := range findings {
 			some := *f
-			if some.Hosts = within(f.Hosts); len(some.Hosts) == 0 {
+			if some.Hosts = model.Within(f.Hosts, hosts); len(some.Hosts) == 0 {
 				continue
 			}
 			if f.Varied && some.Hosts[0] != f.Hosts[0] { // the diff is that of the first host
@@ -227,7 +221,7 @@ func predictionOn(report *record.Report, hosts []string) *Prediction {
 	stopped := runindex.StoppedHostsOf(report)
 	return &Prediction{
 		Hosts: hosts, Findings: cut(slices.Concat(failures, report.Changed)), Skipped: cut(skippedTasks(report)),
-		Unfinished: within(slices.Concat(stopped.Incomplete, stopped.NotRun)),
+		Unfinished: model.Within(slices.Concat(stopped.Incomplete, stopped.NotRun), hosts),
 	}
 }
 

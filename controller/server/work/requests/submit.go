@@ -33,6 +33,11 @@ func (rs *Service) Submit(ctx context.Context, project, job string, o model.Opti
 	if err != nil {
 		return nil, err
 	}
+	return rs.add(ctx, q)
+}
+
+// add stores a new request and announces it.
+func (rs *Service) add(ctx context.Context, q *model.Request) (*model.Request, error) {
 	if err := rs.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) }); err != nil {
 		return nil, fmt.Errorf("requesting a run: %w", err)
 	}

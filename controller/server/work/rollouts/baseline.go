@@ -115,12 +115,6 @@ func (ro *Service) addHealth(ctx context.Context, ended *pipeline.Ended, parent 
 
 	// Such a host ends the run. Those before it have passed and are back in service.
 	if ended.Aborted && len(ended.Health.Unhealthy)+len(ended.Health.LeftDrained) > 0 {
-		stopped := runindex.StoppedHostsOf(r)
-		for _, h := range r.Recaps() {
-			if stopped.State(h).Succeeded() {
-				ended.Completed = append(ended.Completed, h.Host)
-			}
-		}
-		slices.Sort(ended.Completed)
+		ended.Completed = completedHosts(r)
 	}
 }

@@ -38,18 +38,24 @@ func addEarlyEnd(ended *pipeline.Ended, q *model.Request, r *record.Report, s mo
 	if !stopped || r.End == nil || len(r.End.Unfinished) == 0 {
 		return
 	}
-	states := runindex.StoppedHostsOf(r)
-	var completed []string
+	ended.Completed = completedHosts(r)
+
+	// A slice that has failed without naming a host is repeated on all its hosts.
+	if left := model.Without(pipeline.Hosts(s), sortedSet(slices.Concat(ended.Completed, ended.Pending))); len(left) == 0 {
+		ended.Outcome, ended.Message = pipeline.Succeeded, ""
+	}
+}
+
+// completedHosts returns the sorted hosts that had succeeded when a run ended early.
+func completedHosts(r *record.Report) (hosts []string) {
+	stopped := runindex.StoppedHostsOf(r)
 	for _, h := range r.Recaps() {
-		if states.State(h).Succeeded() {
-			completed = append(completed, h.Host)
+		if stopped.State(h).Succeeded() {
+			hosts = append(hosts, h.Host)
 		}
 	}
-	slices.Sort(completed)
-	ended.Completed = completed
-	if len(model.Without(pipeline.Hosts(s), slices.Sorted(slices.Values(slices.Concat(completed, ended.Pending))))) == 0 {
-		ended.Outcome, ended.Message = pipeline.Succeeded, "" // an empty list of failed hosts would repeat all
-	}
+	slices.Sort(hosts)
+	return hosts
 }
 
 // addLostServer notes the server of a stage whose run may still be changing hosts.

@@ -82,7 +82,7 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 	prepared.Held = held
 	prepared.Pending = report.Pending
 	if q.Options.Hosts != nil {
-		prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(q.Options.Hosts))))
+		prepared.Held = model.Within(held, slices.Sorted(slices.Values(q.Options.Hosts)))
 	}
 
 	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)

@@ -43,7 +43,7 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 		sorted := slices.Compact(slices.SortedFunc(slices.Values(model.Without(hosts, held)), runindex.CompareNames))
 		prepared.Stages, err = pipeline.DivideIntoSlices(sorted, servers, rule)
 	}
-	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
+	prepared.Held = model.Within(held, slices.Sorted(slices.Values(hosts)))
 
 	wholeJob := q.Definition.Limit == "" && !q.Options.Partial()
 	noneLeftOut := len(hosts) > 0 && len(held) == 0

@@ -211,7 +211,7 @@ func (s *surveyor) add(r *model.Request, changed func() ([]string, error)) error
 	case core.Transient(err):
 		return err
 	case err == nil: // without a record, it may have changed any of them
-		hosts = model.Without(hosts, model.Without(hosts, affected))
+		hosts = model.Within(hosts, affected)
 	}
 	if r.Options.Converge == nil {
 		s.Others = append(s.Others, hosts...)

@@ -41,7 +41,7 @@ func newDivider(r model.Rollout, f Fleet) *divider {
 	// In [1, {hosts: app}, 100%], the first host is one of app.
 	for _, w := range slices.Backward(r.Waves) {
 		if w.Pattern != "" && !w.Canary {
-			hosts = slices.Concat(among(hosts, f.Members[w.Pattern]), model.Without(hosts, f.Members[w.Pattern]))
+			hosts = slices.Concat(model.Within(hosts, f.Members[w.Pattern]), model.Without(hosts, f.Members[w.Pattern]))
 		}
 	}
 	return &divider{Fleet: f, rollout: r, left: lead(hosts, f.Leaders)}
@@ -74,7 +74,7 @@ func (d *divider) matching(w model.WaveSize) []string {
 	if w.Pattern == "" {
 		return d.left
 	}
-	return among(d.left, d.Members[w.Pattern])
+	return model.Within(d.left, d.Members[w.Pattern])
 }
 
 // missingLeaders returns the other hosts that a wave needs for the run_once tasks before its
@@ -179,11 +179,6 @@ func (d *divider) substitutes(w model.WaveSize) []string {
 }
 
 func sorted(hosts []string) []string { return slices.Sorted(slices.Values(hosts)) }
-
-// among returns the hosts that a sorted list has too.
-func among(hosts, list []string) []string {
-	return slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { return !has(list, h) })
-}
 
 // has reports whether a sorted list has a host.
 func has(list []string, host string) bool {
