@@ -1,19 +1,15 @@
 package projects
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"volant/controller/server/model"
-	"volant/controller/server/storage/osuser"
 	"volant/internal/atomicfile"
 	"volant/internal/jobenv"
 )
@@ -169,77 +165,6 @@ func writeManifest(dir string, files *manifest) error {
 		return err
 	}
 	return atomicfile.Replace(filepath.Join(dir, copyManifest), text, 0o600)
-}
-
-// KeepOutput gives a directory project the files that runs have written to its copy with a digest,
-// if there is one. Otherwise the lookup password would make up a new password for every run.
-//
-// A file that was also changed in the project keeps that change, and the run's version is stored
-// beside it. The error is for the user, and names such files.
-func (m *Manager) KeepOutput(project, digest string, request int64) error {
-	if !commitForm.MatchString(digest) {
-		return nil
-	}
-	held, workspaces := m.everyWorkspace(project)
-	held.files.Lock()
-	defer held.files.Unlock()
-
-	// With the tilde, Ansible does not load the file from an inventory or group_vars directory.
-	suffix := fmt.Sprintf(".request-%d~", request)
-	var conflicts, problems []string
-	var err error
-	for _, w := range workspaces {
-		found, keepErr := w.keepOutput(digest, suffix, request)
-		conflicts, err = append(conflicts, found...), errors.Join(err, keepErr)
-	}
-	if len(conflicts) > 0 {
-		problems = append(problems, fmt.Sprintf("These files were changed both by the run and in the project: %s. "+
-			"The project keeps its version, and has the run's as NAME%s. Merge them.", printable(strings.Join(conflicts, ", ")), suffix))
-	}
-	if err != nil {
-		problems = append(problems, fmt.Sprintf("The project did not get all files that the run has written: %s.", printable(err.Error())))
-	}
-	if len(problems) > 0 {
-		return model.UserError(strings.Join(problems, " "))
-	}
-	return nil
-}
-
-// everyWorkspace returns the places where a project may have copies, and their locks. It ignores
-// the settings, which may have lost the project or changed its user during a run.
-func (m *Manager) everyWorkspace(project string) (_ *locks, out []*workspace) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.locks[project] = cmp.Or(m.locks[project], &locks{})
-	users := m.users[project]
-	if !slices.Contains(users, nil) { // the run may be older than this process
-		users = append([]*osuser.User{nil}, users...)
-	}
-	for _, u := range users {
-		out = append(out, &workspace{services: m.services, name: project, user: u, locks: m.locks[project]})
-	}
-	return m.locks[project], out
-}
-
-func (w *workspace) keepOutput(digest, suffix string, request int64) (conflicts []string, _ error) {
-	dir := w.copyDir(digest)
-	unstored := tree{root: filepath.Join(w.directory(), unstoredDir, fmt.Sprintf("request-%d", request))}
-	err := w.user.Do(func() error {
-		files, err := readManifest(dir)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		var kept int
-		kept, conflicts, err = tree{root: filepath.Join(dir, copyRoot)}.writeBack(files, suffix, unstored)
-		if kept > 0 {
-			err = errors.Join(err, writeManifest(dir, files))
-		}
-		return err
-	})
-	return conflicts, err
 }
 
 // pruneCopies removes the copies that no open request needs. What it cannot remove stays until the
