@@ -27,7 +27,10 @@ const choreRetry = time.Hour
 
 func (s *Server) chores() []chore {
 	const day = 24 * time.Hour
-	var hostsTurn sync.Mutex // at the start, these chores would together take the cores from the first pages
+
+	// Chores that read many hosts run one at a time. All chores start with the server, and together
+	// these would leave no core for the first pages.
+	var hostsTurn sync.Mutex
 	inTurn := func(do choreFunc) choreFunc {
 		return func(ctx context.Context, now time.Time) error {
 			hostsTurn.Lock()
@@ -45,7 +48,8 @@ func (s *Server) chores() []chore {
 		{"deriving the statuses of hosts", day, inTurn(s.history.RebuildStatuses)},
 		{"storing revisions", 10 * time.Minute, s.onFirstServer(storeRevisions)},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
-			_ = storeRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors
+			// After an upgrade, the revisions may not be stored yet. Their own chore logs the errors.
+			_ = storeRevisions(ctx, now)
 			return s.deleteOldRecords(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting the inputs of old runs", day, s.history.ForgetInputs},

@@ -10,7 +10,8 @@ import (
 	"volant/controller/server/storage/store"
 )
 
-// policy returns the teams and grants of the settings, with the projects that have had access.
+// policy returns the teams and grants of the settings, with the projects that noteRestricted has
+// remembered.
 func (s *Server) policy() model.Policy {
 	p := s.Settings.Current().Policy()
 	if names := s.restricted.Load(); names != nil {
@@ -19,8 +20,8 @@ func (s *Server) policy() model.Policy {
 	return p
 }
 
-// noteRestricted remembers the projects that have access. Removing the last of them from the
-// settings would otherwise open its runs to every viewer.
+// noteRestricted remembers the projects that have the key access. Removing the last of them from
+// the settings would otherwise open its runs to every viewer.
 func (s *Server) noteRestricted(ctx context.Context) error {
 	p := s.policy()
 	current := func(earlier []string) []string {

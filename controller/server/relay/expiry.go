@@ -97,7 +97,8 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 		leases, err := tx.HostLeases(ctx, 2*step, publicKeys(changed))
 		for _, l := range leases {
 			here := !connected(l.Agent).IsZero()
-			// Second, so that a host which leaves now is one or the other.
+			// This is read after here. In the other order, a host that disconnects between the two
+			// would count as neither, and could expire at once.
 			left := changed[string(l.Agent)] || h.hasConnectionChange(l.Agent)
 			switch {
 			case err != nil:
@@ -135,8 +136,8 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 func (h *Hosts) takeConnectionChanges() map[string]bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	changed := h.left
-	h.left = map[string]bool{}
+	changed := h.connectionChanges
+	h.connectionChanges = map[string]bool{}
 	return changed
 }
 
@@ -144,14 +145,14 @@ func (h *Hosts) takeConnectionChanges() map[string]bool {
 func (h *Hosts) returnConnectionChanges(changed map[string]bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.Copy(h.left, changed)
+	maps.Copy(h.connectionChanges, changed)
 }
 
 // hasConnectionChange reports whether the next takeConnectionChanges will have an agent.
 func (h *Hosts) hasConnectionChange(key ed25519.PublicKey) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.left[string(key)]
+	return h.connectionChanges[string(key)]
 }
 
 func publicKeys(set map[string]bool) (keys []ed25519.PublicKey) {

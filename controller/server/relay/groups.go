@@ -14,7 +14,7 @@ import (
 type groupCache struct {
 	mu    sync.Mutex
 	at    time.Time
-	link  int64           // the latest that it was read for
+	link  int64           // the newest enrollment link that names was read for
 	names map[string]bool // in lowercase; it is replaced, never modified
 
 	version store.EnrolledVersion
@@ -22,7 +22,8 @@ type groupCache struct {
 	members map[string]int      // how many hosts each group has
 }
 
-// get reads the changes at most once a second, and for a newer link.
+// get returns the names of the groups. It reads their changes at most once a second, unless link is
+// newer than any so far: the groups of that link would be missing.
 func (c *groupCache) get(ctx context.Context, db store.Reader, link int64) (map[string]bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

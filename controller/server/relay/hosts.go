@@ -35,20 +35,20 @@ type Hosts struct {
 	writing chan struct{}   // has an element while writeBatch runs
 	writes  chan agentWrite // the agents that wait for it are the senders
 
-	mu      sync.Mutex
-	seen    map[string]time.Time          // by key: what the database does not know yet
-	unsaved map[string]model.EnrolledHost // by key: details that update could not store
-	left    map[string]bool               // by key: see takeConnectionChanges
-	updates counter                       // by key
-	groups  groupCache
-	numbers nameNumbers
+	mu                sync.Mutex
+	seen              map[string]time.Time          // by key: what the database does not know yet
+	unsaved           map[string]model.EnrolledHost // by key: details that update could not store
+	connectionChanges map[string]bool               // by key: see takeConnectionChanges
+	updates           counter                       // by key
+	groups            groupCache
+	numbers           nameNumbers
 }
 
 // NewHosts returns the enrolled hosts of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
 	return &Hosts{
 		DB: db, Log: log, Changed: func() {}, Now: time.Now, writing: make(chan struct{}, 1), writes: make(chan agentWrite),
-		left: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{},
+		connectionChanges: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{},
 	}
 }
 

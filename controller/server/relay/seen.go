@@ -34,7 +34,7 @@ type confirmation struct {
 func (h *Hosts) markSeen(key ed25519.PublicKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.seen[string(key)], h.left[string(key)] = h.Now(), true
+	h.seen[string(key)], h.connectionChanges[string(key)] = h.Now(), true
 }
 
 // lastSeen includes what the database does not know yet.

@@ -134,7 +134,8 @@ func (w *workspace) checkoutInto(ctx context.Context, parent, commit string) (cr
 func (w *workspace) updateSubmodules(ctx context.Context, dir string, filters []string) error {
 	const submoduleMode = "\n160000 "
 	directories, err := w.git(ctx, "-C", dir, "ls-tree", "-r", "-d", "HEAD")
-	if err == nil && !strings.Contains("\n"+directories, submoduleMode) { // the list may be too long
+	// After an error, such as a list beyond maxListing, git has to look for them itself.
+	if err == nil && !strings.Contains("\n"+directories, submoduleMode) {
 		return nil
 	}
 	_, err = w.git(ctx, append(requireFilters(filters), "-C", dir, "submodule", "--quiet", "update", "--init", "--recursive")...)

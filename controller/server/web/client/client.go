@@ -183,7 +183,10 @@ func (c *Client) Copy(ctx context.Context, path string, w io.Writer) error {
 			return err
 		}
 	}
-	return lines.Err()
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("reading the server's response: %w", err)
+	}
+	return nil
 }
 
 // Job is what a requester may choose for a job.

@@ -20,7 +20,8 @@ type stoppedHosts struct {
 	Revoked   bool     // one of the causes is a revoked credential
 	// Overridden says that the page is about an undo that overrides the causes.
 	Overridden bool
-	// These are the addresses of the forms that go on. Each is "" if the page does not offer it.
+	// These are the addresses of the forms that deal with the hosts, or "" for one that is not
+	// offered.
 	Override, Options, RollBack string
 
 	preview bool

@@ -191,7 +191,8 @@ func (tab *summaryTab) addUndo(report *record.Report, address string) {
 	tab.Reverse = &reverseCommand{Command: command, Limit: summary.ReverseLimit(report.Undone)}
 }
 
-// addWaysOn links the hosts that an undo of this server leaves alone to the forms that go on.
+// addWaysOn adds the links to the forms that deal with the hosts that an undo of this server leaves
+// alone.
 func (tab *summaryTab) addWaysOn(stopped *stoppedHosts) {
 	if stopped == nil || tab.For == nil || tab.For.Options.Undo == nil || tab.Going != nil || !tab.May {
 		return

@@ -41,11 +41,14 @@ func (e *Executor) PassHealth(ctx context.Context, s model.RunSpec, cmd *exec.Cm
 
 	out, err := e.outOfService(ctx, s)
 	if err != nil {
-		return fmt.Errorf("reading the drained hosts: %w", err)
+		return fmt.Errorf("reading the drained hosts of the project %s: %w", s.Project, err)
 	}
 	cmd.Env = append(cmd.Env, jobenv.OutOfService+"="+strings.Join(out, "\n"))
 
 	drained, err := e.drainedHosts(ctx, s)
+	if err != nil {
+		return err
+	}
 	cmd.Env = append(cmd.Env, jobenv.Drained+"="+strings.Join(drained, "\n"))
 
 	// A repair of one host after another could take all of them out of service. Convergence waits
@@ -55,8 +58,8 @@ func (e *Executor) PassHealth(ctx context.Context, s model.RunSpec, cmd *exec.Cm
 	if isAutomatic && len(o.Hosts) > 0 && len(others) > 0 {
 		return model.Errorf("Still drained: %s. This run would drain a further host. Repair the drained hosts, and run the job on them.", model.HostList(others))
 	}
-	if err != nil || len(drained) == 0 || o.Undo != nil || o.Converge != nil {
-		return err
+	if len(drained) == 0 || o.Undo != nil || o.Converge != nil {
+		return nil
 	}
 	return e.refuseBesideHeld(ctx, s, drained)
 }
@@ -90,7 +93,10 @@ func (e *Executor) drainedHosts(ctx context.Context, s model.RunSpec) ([]string,
 		return nil, nil
 	}
 	drained, err := e.DB.DrainedHosts(model.Unrestricted(ctx), s.Project, s.Job)
-	return slices.Sorted(maps.Keys(drained)), err
+	if err != nil {
+		return nil, fmt.Errorf("reading the drained hosts of %s: %w", s.FullName(), err)
+	}
+	return slices.Sorted(maps.Keys(drained)), nil
 }
 
 // outOfService returns the hosts for jobenv.OutOfService. A new host has yet to serve, so it can

@@ -22,7 +22,7 @@ func (rs *Service) CompleteSpecs(ctx context.Context) error {
 	open, err := rs.DB.OpenRequests(ctx)
 	for _, q := range open {
 		if q.State.Pending() && q.Definition == nil && !q.Unsupported {
-			err = errors.Join(err, core.Ignore(rs.completeSpec(ctx, q), store.ErrRequestChanged))
+			err = errors.Join(err, core.OfRequest(q.ID, core.Ignore(rs.completeSpec(ctx, q), store.ErrRequestChanged)))
 		}
 	}
 	return err

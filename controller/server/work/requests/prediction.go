@@ -97,8 +97,8 @@ type comparedCheck struct {
 	now      inputs.State
 }
 
-// hosts returns the sorted hosts of the request, unless the check has left out one of them. If it
-// has to list them, it updates the inventory in c.now.
+// hosts returns the sorted hosts of the request, or a mismatch if the check has left out one of
+// them. If it has to list them, it updates the inventory in c.now.
 func (c *comparedCheck) hosts(ctx context.Context, list lister) ([]string, model.Mismatch, error) {
 	o, was := c.q.Options, c.check.Options
 	checked := Participants(c.report)
@@ -107,7 +107,9 @@ func (c *comparedCheck) hosts(ctx context.Context, list lister) ([]string, model
 		selected = model.Within(checked, slices.Sorted(slices.Values(o.Hosts)))
 	}
 	sameLimit := o.Limit == was.Limit
-	includes := (sameLimit || was.Limit == "") && (was.Hosts == nil || o.Hosts != nil) && was.PlanFor == 0 // a plan leaves out held hosts
+	// includes says that the options of the check cover the hosts of the request. Those of a plan
+	// prove nothing, because it leaves out held hosts.
+	includes := (sameLimit || was.Limit == "") && (was.Hosts == nil || o.Hosts != nil) && was.PlanFor == 0
 	if o.Undo != nil || list == nil {
 		return selected, mismatchUnless(includes && sameLimit, model.MismatchHosts), nil
 	}
@@ -273,7 +275,7 @@ func (pv Previews) addOwnDiffs(ctx context.Context, p *Prediction, run string) e
 	return nil
 }
 
-// addRuns adds to a prediction what only its readers need.
+// addRuns sets Check, SecretAnswers and Since, which are shown but decide nothing.
 func (pv Previews) addRuns(ctx context.Context, p *Prediction, check *model.Request) error {
 	runs, err := pv.History.Index.RunsByID(ctx, []string{check.Run})
 	if err != nil {

@@ -54,7 +54,7 @@ func (rs *Service) Undoable(ctx context.Context, run string) (*model.Request, er
 }
 
 // UndoHosts returns the sorted hosts that a run has changed, may have changed or has left drained.
-// Without the last, the undo of an earlier wave would drain a second host.
+// If a drained host were left out, the undo of an earlier wave would drain a second one.
 func (rs *Service) UndoHosts(ctx context.Context, run string) ([]string, error) {
 	changes, err := rs.History.ChangesOf(ctx, run)
 	if err != nil {

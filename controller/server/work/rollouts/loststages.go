@@ -90,7 +90,7 @@ func (ro *Service) refuseUnconfirmed(ctx context.Context, p *model.Pipeline) err
 		if id := pipeline.AwaitedServer(s); id != "" {
 			servers, err := ro.DB.Servers(ctx)
 			if err != nil {
-				return err
+				return fmt.Errorf("looking up the server that pipeline %d awaits: %w", p.ID, err)
 			}
 			if server := cluster.ByID(servers, id); server.ID != "" && !server.Evicted {
 				return model.Conflict("The server of a run was lost. " + unconfirmedText(server.Name))
@@ -111,11 +111,12 @@ func (ro *Service) refuseUnconfirmed(ctx context.Context, p *model.Pipeline) err
 	return nil
 }
 
-// formerStages is what this server owes to pipelines for stages that it started under an earlier
-// lease.
+// formerStages tracks the stages that this server started under an earlier lease. The other servers
+// count them as lost until this one has confirmed how they ended.
 type formerStages struct {
 	lease int64
-	// pipelines may await this server. No stage joins those, so they are read once for each lease.
+	// pipelines have such stages. No stage can start under an earlier lease, so the list is read
+	// once for each lease.
 	pipelines []int64
 	// corrected are pipelines whose new outcome an outer pipeline may still lack. If this server
 	// stops first, Resume of the outer pipeline finds the outcome.
@@ -175,7 +176,7 @@ func (ro *Service) confirmStages(ctx context.Context, id int64) (done bool, _ er
 		if err != nil {
 			return false, err
 		}
-		if !awaited { // its loss may have yet to be stored
+		if !awaited { // another server may still mark it as lost, so the pipeline stays on the list
 			isFormer := q != nil && !q.Delegated && q.Server == ro.Cluster.ID && q.Lease > 0 && q.Lease < ro.former.lease
 			done = done && !isFormer
 			continue

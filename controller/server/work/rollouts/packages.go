@@ -21,9 +21,9 @@ func needsPackagesGate(report *plan.Report) bool {
 	return report.ChangesPackages() || len(report.Rebooted()) > 0
 }
 
-// checkPackages is the gate that every rollout with packages has. If its hosts have other versions
-// by then, the other gates say nothing about those that later hosts would get. It never fails,
-// since the cause may be unrelated to the rollout.
+// checkPackages is the gate that every rollout with packages has. If the hosts of a wave have other
+// versions by then, the other gates say nothing about the versions that later hosts would get. The
+// verdict is then inconclusive and not failed, since the cause may be unrelated to the rollout.
 func (ro *Service) checkPackages(ctx context.Context, q *model.Request, p *model.Pipeline, wave int, judged []string) []model.GateResult {
 	report, err := ro.Requests.PlanOf(ctx, q)
 	if err == nil && !needsPackagesGate(report) {

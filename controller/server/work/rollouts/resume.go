@@ -139,8 +139,8 @@ func (ro *Service) hostsWithin(ctx context.Context, o model.Options) ([]string, 
 	return sortedSet(append(members, names...)), err
 }
 
-// laterRunOf says which run of a job that is later than a pipeline has any of some sorted hosts, or
-// returns "". Nil stands for all hosts.
+// laterRunOf returns a refusal if a run of a job that is later than p has reached any of some sorted
+// hosts, or is about to. Otherwise it returns "". among is nil for all hosts.
 func (ro *Service) laterRunOf(ctx context.Context, p *model.Pipeline, job string, among []string) (string, error) {
 	open, openErr := ro.DB.OpenRequestsOfJob(ctx, p.Project, job) // first, because they may end meanwhile
 	history, err := ro.History.Revisions(ctx, p.Project, job)
@@ -197,7 +197,8 @@ func (ro *Service) laterRequest(ctx context.Context, p *model.Pipeline, history 
 	if i := slices.IndexFunc(history.Releases, isRepeated); i >= 0 {
 		run.Request, run.Started = history.Releases[i].Request, history.Releases[i].Started
 	}
-	// p has already replaced such a run on purpose if it has waited for its approval.
+	// A run that was requested after p may have started first, while p awaited its approval. It is
+	// not later, since p has then already replaced it on purpose.
 	if !run.Started.After(p.Started) {
 		return 0, nil
 	}

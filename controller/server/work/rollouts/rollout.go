@@ -70,7 +70,7 @@ func (ro *Service) divide(ctx context.Context, q *model.Request, presenceOf pres
 	if err != nil {
 		return prepared, err
 	}
-	for _, host := range drained {
+	for _, host := range drained { // each needs a wave that undrains it, even if it would not change
 		changed[host] = append([]string{}, changed[host]...)
 	}
 	for _, host := range slices.Concat(unplanned, held, departed) {

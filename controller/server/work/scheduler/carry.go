@@ -52,7 +52,9 @@ func (s *Scheduler) pauseUpdates(pauses []store.SchedulePause) (updates []store.
 	return updates
 }
 
-// carry returns the updates for one current pause of a job.
+// carry returns the updates for one current pause of a job. While its schedule exists, the pause
+// only notes which schedules the job has. Once that is gone, the pause passes to each new schedule,
+// unless that is more like another removed one, or a user has paused or resumed it since.
 func carry(p store.SchedulePause, j *jobs.Job, pauses []store.SchedulePause) (updates []store.SchedulePause) {
 	entries, current := entriesOf(p.Project, j), knownSchedules(j)
 	if i := slices.IndexFunc(entries, func(e entry) bool { return e.paused([]store.SchedulePause{p}) != nil }); i >= 0 {

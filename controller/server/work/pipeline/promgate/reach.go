@@ -24,7 +24,7 @@ const pastOffset = time.Hour
 // character. The groups are the text in the brackets, the offset, and the time after @.
 var reachToken = lazyregexp.New(`\[([^\]]*)\]|(?i:\boffset\b)\s*(-?\s*[\w.]*)|@\s*(\w*)(?:\s*\(\s*\))?|[\w:.]+|\S`)
 
-// reaches computes how far back queries read.
+// reaches computes the reach of queries: how far back from their evaluation they read samples.
 type reaches struct {
 	rules   ruleSet
 	ofRules map[string]time.Duration
