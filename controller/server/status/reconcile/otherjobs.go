@@ -11,7 +11,6 @@ import (
 	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/controller/server/setup/jobs"
-	"volant/controller/server/status/revision"
 	"volant/controller/server/storage/memo"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
@@ -97,15 +96,6 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	return failures
 }
 
-// assesses reports whether this server assesses the jobs of a project now.
-func (rc *Service) assesses(ctx context.Context, project string) (bool, error) {
-	behind, err := rc.Projects.Behind(ctx, project)
-	if err != nil || behind || !rc.Projects.Runnable()[project] {
-		return false, err
-	}
-	return rc.decides(ctx, project, true)
-}
-
 // assessJob assesses a job without converge unless nothing has changed. state has what the caller
 // knows.
 func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, indexed store.IndexedJob, state assessedState) error {
@@ -188,23 +178,4 @@ func (m *jobMemory) forgetSnapshots() {
 	m.snapshots = nil
 	m.comparisons = nil
 	m.compared.Inventory = nil
-}
-
-// restoreOf returns the latest restore as it affects a job. A release that a user has requested
-// since confirms it.
-func (rc *Service) restoreOf(ctx context.Context, project, job string, history revision.History) (model.Restore, error) {
-	restore, err := rc.DB.RestoreOf(ctx, project, job)
-	releasedSince := !history.ReleasedAt.Before(restore.At) && !history.ReleaseUnfinished
-	if err != nil || !restore.AwaitsConfirmation() || !releasedSince {
-		return restore, err
-	}
-
-	q, err := rc.DB.Request(ctx, history.Releases[0].Request)
-	if q == nil || q.Requester.Kind != model.ByUser || q.Requested.Before(restore.At) {
-		return restore, err
-	}
-
-	defer rc.Changed()
-	restore.Confirmed = true
-	return restore, rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.ConfirmRelease(ctx, project, job) })
 }

@@ -5,6 +5,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/status/revision"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/queue"
 	"volant/controller/server/work/runspec"
@@ -72,4 +73,23 @@ func (rc *Service) RequireConfirm(ctx context.Context, project, job string) erro
 		return model.ForbiddenError(text)
 	}
 	return nil
+}
+
+// restoreOf returns the latest restore as it affects a job. A release that a user has requested
+// since confirms it.
+func (rc *Service) restoreOf(ctx context.Context, project, job string, history revision.History) (model.Restore, error) {
+	restore, err := rc.DB.RestoreOf(ctx, project, job)
+	releasedSince := !history.ReleasedAt.Before(restore.At) && !history.ReleaseUnfinished
+	if err != nil || !restore.AwaitsConfirmation() || !releasedSince {
+		return restore, err
+	}
+
+	q, err := rc.DB.Request(ctx, history.Releases[0].Request)
+	if q == nil || q.Requester.Kind != model.ByUser || q.Requested.Before(restore.At) {
+		return restore, err
+	}
+
+	defer rc.Changed()
+	restore.Confirmed = true
+	return restore, rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.ConfirmRelease(ctx, project, job) })
 }
