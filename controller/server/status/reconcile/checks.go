@@ -16,7 +16,6 @@ import (
 	"volant/controller/server/work/core"
 	"volant/controller/server/work/queue"
 	"volant/controller/server/work/requests"
-	"volant/internal/panics"
 )
 
 // repeatCheckAfter is the pause before a check that has not reached a host is repeated.
@@ -26,7 +25,8 @@ const repeatCheckAfter = time.Minute
 func (rc *Service) checkDoubts(ctx context.Context) (failures error) {
 	for project, j := range rc.AllJobs {
 		if j.Watch.On || j.Converge.On {
-			failures = errors.Join(failures, panics.Catch(func() error { return rc.checkDoubtsOf(ctx, project, j) }))
+			err := attempt("requesting a check of "+project+"/"+j.Name, func() error { return rc.checkDoubtsOf(ctx, project, j) })
+			failures = errors.Join(failures, err)
 		}
 	}
 	return failures

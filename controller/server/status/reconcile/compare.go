@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
 	"volant/controller/server/work/requests"
-	"volant/internal/panics"
 )
 
 // compare requests a check of the applied revision on the hosts where a check of another revision has
@@ -22,7 +22,7 @@ func (rc *Service) compare(ctx context.Context, checks []int64, decided map[stri
 	for _, id := range checks {
 		compared[id] = rc.compared[id]
 		if !compared[id] {
-			failures = errors.Join(failures, panics.Catch(func() (err error) {
+			failures = errors.Join(failures, attempt(fmt.Sprint("requesting the comparisons for request ", id), func() (err error) {
 				compared[id], err = rc.compareCheck(ctx, id, decided)
 				return err
 			}))

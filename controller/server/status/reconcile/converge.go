@@ -21,7 +21,6 @@ import (
 	"volant/controller/server/work/core"
 	"volant/controller/server/work/requests"
 	"volant/controller/server/work/runspec"
-	"volant/internal/panics"
 	"volant/internal/wait"
 )
 
@@ -38,7 +37,7 @@ func (rc *Service) convergeAll(ctx context.Context) (next time.Time, hosts int, 
 	var offline []string
 	for _, name := range names {
 		var d memo.Result[decisionSummary]
-		err := panics.Catch(func() (err error) {
+		err := attempt("converging "+name, func() (err error) {
 			d, err = rc.converge(ctx, name)
 			return err
 		})

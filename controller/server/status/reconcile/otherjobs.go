@@ -15,7 +15,6 @@ import (
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
 	"volant/controller/server/work/runspec"
-	"volant/internal/panics"
 )
 
 // A server may have hundreds of jobs without converge. Each is assessed only when something has
@@ -48,7 +47,7 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
 	lastEnrolled, enrolledErr := rc.DB.LastEnrollment(ctx)
 	if err := errors.Join(openErr, indexErr, restoreErr, enrolledErr); err != nil {
-		return err
+		return fmt.Errorf("reading the jobs to assess: %w", err)
 	}
 
 	byName := map[string]store.IndexedJob{}
@@ -72,7 +71,7 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 			continue
 		}
 
-		err := panics.Catch(func() (err error) {
+		err := attempt("assessing the hosts of "+name, func() (err error) {
 			if _, known := decides[project]; !known {
 				decides[project], err = rc.assesses(ctx, project)
 			}

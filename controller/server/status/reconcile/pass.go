@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -47,6 +48,15 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	return max(time.Millisecond, wait-rest), err
 }
 
+// attempt calls the part of a pass that concerns one job or check, and names it in its error. A
+// panic becomes an error too, so that the remaining jobs still get their turn.
+func attempt(what string, part func() error) error {
+	if err := panics.Catch(part); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
 // remediateAll advances the remediation of all jobs, and returns when it has to be called again, or
 // zero.
 func (rc *Service) remediateAll(ctx context.Context) (due time.Time, failures error) {
@@ -58,7 +68,7 @@ func (rc *Service) remediateAll(ctx context.Context) (due time.Time, failures er
 	}
 
 	for _, name := range names {
-		err := panics.Catch(func() error {
+		err := attempt("remediating "+name, func() error {
 			next, err := rc.remediate(ctx, name, &rc.memoryOf(name).parts.repairs)
 			due = earliest(due, next)
 			return err

@@ -62,7 +62,9 @@ func (rc *Service) probeReturns(ctx context.Context) (failures error) {
 			continue
 		}
 		release, hosts, err := rc.hostsToProbe(ctx, project, j.Name)
-		failures = errors.Join(failures, err)
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("finding the hosts that a rollback of %s has left out: %w", name, err))
+		}
 		if err != nil || len(hosts) == 0 {
 			rc.returns.end(name, rc.Now())
 			continue

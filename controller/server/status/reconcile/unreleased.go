@@ -37,7 +37,7 @@ func (rc *Service) UnreleasedJobs(ctx context.Context) (list []Unreleased, _ err
 		for _, j := range p.Jobs {
 			u, err := rc.unreleased(ctx, p.Name, j)
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("reading the release of %s: %w", u.Name, err)
 			}
 			if u.RejectedBy != 0 || len(u.Hosts) > 0 {
 				list = append(list, u)

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"volant/controller/server/model"
 	"volant/controller/server/status/revision"
 	"volant/controller/server/status/runindex"
 	"volant/controller/server/storage/store"
-	"volant/internal/panics"
 )
 
 // examined is the commit that a project had when a check was last compared with it.
@@ -49,7 +49,7 @@ func (rc *Service) dropWithdrawn(ctx context.Context, checks []int64, decided ma
 			continue
 		}
 
-		failures = errors.Join(failures, panics.Catch(func() error {
+		failures = errors.Join(failures, attempt(fmt.Sprint("examining the pending changes of request ", id), func() error {
 			check, err := rc.DB.Request(ctx, id)
 			if check == nil || check.State.Open() || !decided[check.Project] {
 				return err

@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -176,7 +177,7 @@ func (h *History) RebuildStatuses(ctx context.Context, now time.Time) error {
 			err = h.write(ctx, func(tx *store.Tx) error { return tx.RebuildStatuses(ctx, id, now) })
 		}
 		if err != nil {
-			return err
+			return fmt.Errorf("deriving the statuses of the hosts of %s: %w", job.Name, err)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package runindex
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -31,7 +32,9 @@ func (h *History) StoreRevisions(ctx context.Context, _ time.Time) error {
 	jobs, failures := h.db.RequestedJobs(ctx)
 	for _, name := range jobs {
 		project, job, _ := strings.Cut(name, "/")
-		failures = errors.Join(failures, h.StoreJobRevisions(ctx, project, job))
+		if err := h.StoreJobRevisions(ctx, project, job); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("storing the revisions of %s: %w", name, err))
+		}
 	}
 	return failures
 }

@@ -45,7 +45,7 @@ func (d *Detector) Check(ctx context.Context) error {
 	if !d.tracking {
 		stored, err := readMark(d.Dir)
 		if err != nil {
-			return err
+			return fmt.Errorf("reading the mark of the database: %w", err)
 		}
 		d.DB.TrackMark(stored, d.keep)
 		d.tracking = true

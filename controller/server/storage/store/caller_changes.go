@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"database/sql"
 	"encoding/base64"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 
@@ -121,7 +122,7 @@ func removedHosts(log []callerChange, enrolled []model.EnrolledHost) (removed []
 		listed[c.host] = true
 		key, err := base64.StdEncoding.DecodeString(c.host.agent)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("decoding the key of the removed host %s: %w", c.host.name, err)
 		}
 		removed = append(removed, model.EnrolledHost{Name: c.host.name, Agent: ed25519.PublicKey(key)})
 	}

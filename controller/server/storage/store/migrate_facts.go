@@ -31,7 +31,7 @@ func factsMigration(words *strings.Replacer) *goose.Migration {
 		}
 		for _, column := range []string{"cause", "cause_run", "cause_state"} {
 			if _, err := tx.ExecContext(ctx, "ALTER TABLE host_jobs DROP COLUMN "+column); err != nil {
-				return err
+				return fmt.Errorf("dropping the column %s of host_jobs: %w", column, err)
 			}
 		}
 		return nil

@@ -34,8 +34,10 @@ func migrateSpecs(ctx context.Context, tx *sql.Tx) error {
 		return fmt.Errorf("starting the approval timeouts: %w", err)
 	}
 
-	_, err := tx.ExecContext(ctx, "ALTER TABLE requests DROP COLUMN options")
-	return err
+	if _, err := tx.ExecContext(ctx, "ALTER TABLE requests DROP COLUMN options"); err != nil {
+		return fmt.Errorf("dropping the column options of requests: %w", err)
+	}
+	return nil
 }
 
 // addMissingSpecs gives each request of 0.2.0 a spec. It has no definition, which needs the files

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"volant/controller/report/record"
@@ -18,9 +19,12 @@ func (tx *Tx) ShareRetention(ctx context.Context, server string, own record.Keep
 	var results, runs, size int64
 	err = tx.q.QueryRowContext(ctx, `SELECT coalesce(max(keep_results), 0), coalesce(max(keep_runs), 0), coalesce(max(keep_bytes), 0)
 		FROM servers WHERE NOT shut_out`).Scan(&results, &runs, &size)
+	if err != nil {
+		return own, fmt.Errorf("reading the retention of the servers: %w", err)
+	}
 	return record.Keep{
 		Results: max(own.Results, time.Duration(results)*time.Millisecond),
 		Runs:    max(own.Runs, time.Duration(runs)*time.Millisecond),
 		Size:    max(own.Size, size),
-	}, err
+	}, nil
 }

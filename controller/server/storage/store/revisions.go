@@ -35,7 +35,7 @@ func (r Reader) RereadRevisionJournal(ctx context.Context, project, job string, 
 	}
 	stored := StoredJournal{text: text}
 	if err := json.Unmarshal([]byte(text), &stored.Journal); err != nil {
-		return StoredJournal{}, err
+		return StoredJournal{}, fmt.Errorf("decoding the revisions of %s/%s: %w", project, job, err)
 	}
 	return stored, nil
 }
