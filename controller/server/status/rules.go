@@ -76,11 +76,6 @@ func (r Result) Has(kind model.ReasonKind) bool {
 	return has
 }
 
-// WantsCheck reports whether an event awaits its check.
-func (r Result) WantsCheck() bool {
-	return slices.ContainsFunc(r.Reasons, func(reason model.Reason) bool { return reason.Check })
-}
-
 // when returns a reason without details if a condition holds.
 func when(holds bool, kind model.ReasonKind) []model.Event {
 	if !holds {

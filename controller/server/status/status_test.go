@@ -123,11 +123,11 @@ func TestCheckEndsOnlyWhatItEvaluates(t *testing.T) {
 func TestEachEventWantsOneCheck(t *testing.T) {
 	f := after(model.Event{Kind: model.ReasonInputChanged})
 	f.Record(visit(3, CheckVisit, model.HostUnreachable))
-	if !Of(Desired{}, f).WantsCheck() {
+	if !owesCheck(Of(Desired{}, f), Policy{}) {
 		t.Error("expected a check to be wanted until one reaches the host")
 	}
 	f.Record(visit(4, CheckVisit, model.HostInSync))
-	if r := Of(Desired{}, f); r.WantsCheck() || r.Status != model.HostPending {
+	if r := Of(Desired{}, f); owesCheck(r, Policy{}) || r.Status != model.HostPending {
 		t.Errorf("expected the change to stand without another check, got %+v", r)
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/server/setup/jobs"
 	"volant/controller/server/status/converge"
-	"volant/controller/server/work/runspec"
 )
 
 // reconnectWithin is how long agents take to find a server that has started.
@@ -52,7 +50,7 @@ func missingAndSettled(absent []string, f converge.Facts) (missing map[string]bo
 
 // usesEnrolled reports whether the runs of a host have the inventory volant.enrolled.
 func (e *evidence) usesEnrolled(host string) bool {
-	return e.rows[host].Enrolled || slices.Contains(runspec.Values(e.job.Inventory), jobs.Enrolled)
+	return e.rows[host].Enrolled || listsEnrolled(e.job)
 }
 
 // lostGroups returns model.VisibleHosts.Lost. The hosts of such a group may all have been replaced

@@ -58,23 +58,24 @@ func (e *evidence) readCandidates(ctx context.Context, rb requests.Rollbacks) er
 			continue
 		}
 
-		state, known := states[key]
-		if !known {
-			state, known = e.memory.candidates[key]
+		state, err := recall(states, e.memory.candidates, key, func() (candidateState, error) { return e.compareCandidate(ctx, rb, key) })
+		if err != nil {
+			return err
 		}
-		if !known {
-			if state.unreleased, err = e.differsFromRelease(ctx, rb, rb.Equivalent, key.applied, e.history.ByID(key.applied.Revision).Content); err != nil {
-				return err
-			}
-			if state.outdated, err = e.outdatedKind(ctx, rb, key); err != nil {
-				return err
-			}
-		}
-		states[key] = state
 		e.candidates[host] = state
 	}
 	e.memory.candidates = states
 	return nil
+}
+
+// compareCandidate returns the candidateState of the hosts with a key.
+func (e *evidence) compareCandidate(ctx context.Context, rb requests.Rollbacks, key candidateKey) (state candidateState, err error) {
+	content := e.history.ByID(key.applied.Revision).Content
+	if state.unreleased, err = e.differsFromRelease(ctx, rb, rb.Equivalent, key.applied, content); err != nil {
+		return state, err
+	}
+	state.outdated, err = e.outdatedKind(ctx, rb, key)
+	return state, err
 }
 
 // equivalence is requests.Rollbacks.Equivalent or SamePlays.

@@ -28,11 +28,7 @@ import (
 // hosts is the number of hosts about which it has decided anew.
 func (rc *Service) convergeAll(ctx context.Context) (next time.Time, hosts int, failures error) {
 	names, failures := rc.DB.ConvergingJobs(ctx)
-	for project, j := range rc.AllJobs {
-		if name := project + "/" + j.Name; j.Converge.On && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
+	names = rc.appendJobs(names, func(j *jobs.Job) bool { return j.Converge.On })
 
 	var offline []string
 	for _, name := range names {
@@ -342,10 +338,15 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	return state, f, errors.Join(historyErr, enrolledErr, failedErr, leftErr, holdsErr, pauseErr)
 }
 
+// listsEnrolled reports whether volant.enrolled is among the inventory sources of a job.
+func listsEnrolled(j *jobs.Job) bool {
+	return slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled)
+}
+
 // enrolledHosts returns the hosts that volant.enrolled has in a job: all, or those among some
 // names.
 func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job, names []string) (map[string]model.EnrolledHost, error) {
-	if !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
+	if !listsEnrolled(j) {
 		return nil, nil
 	}
 	return rc.EnrolledIn(ctx, project, names)

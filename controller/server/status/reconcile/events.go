@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/setup/jobs"
 	"volant/controller/server/status/inputs"
-	"volant/controller/server/work/runspec"
 )
 
 // observer finds an event that has happened to a host since its last run, or returns zero. It
@@ -89,7 +87,7 @@ func unreadableInput(e *evidence, host string) model.Event {
 // unlistedConfiguration keeps the event of agent configure until a listing has the change.
 func unlistedConfiguration(e *evidence, host string) model.Event {
 	event, s := e.stored(host, model.ReasonConfigured), e.survey
-	if event.Kind == "" || !slices.Contains(runspec.Values(e.job.Inventory), jobs.Enrolled) {
+	if event.Kind == "" || !listsEnrolled(e.job) {
 		return model.Event{}
 	}
 

@@ -95,6 +95,23 @@ func (rc *Service) memoryOf(name string) *jobMemory {
 	return rc.memories[name]
 }
 
+// recall returns the value of a key from the current or the earlier assessment of a job, or else
+// computes it. It adds the value to current, with which the caller replaces earlier at the end. So
+// the keys that no host has any more are forgotten.
+func recall[K comparable, V any](current, earlier map[K]V, key K, compute func() (V, error)) (value V, err error) {
+	value, known := current[key]
+	if known {
+		return value, nil
+	}
+	if value, known = earlier[key]; !known {
+		if value, err = compute(); err != nil {
+			return value, err
+		}
+	}
+	current[key] = value
+	return value, nil
+}
+
 // readEvidence reads the results of a job, which may be newer than its history.
 func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job, history revision.History, rows converge.State) (e *evidence, err error) {
 	name := project + "/" + j.Name

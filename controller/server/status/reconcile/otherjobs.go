@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"volant/controller/server/storage/memo"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
-	"volant/controller/server/work/runspec"
 )
 
 // A server may have hundreds of jobs without converge. Each is assessed only when something has
@@ -25,16 +23,16 @@ const reassessAfter = 10 * time.Minute
 
 // assessedState is what the assessment of a job depends on.
 type assessedState struct {
-	lastRun      string
-	commit       string // of the project
-	open         string // its open requests
-	restored     time.Time
-	lastEnrolled int64 // a host under a known name leaves the listing as it is
-	watched      problemCounts
-	unknownHosts int // those with events, which others may have stored
-	inventory    *record.Listing
-	unlisted     bool
-	secrets      string
+	lastRun         string
+	commit          string // of the project
+	open            string // its open requests
+	restored        time.Time
+	lastEnrolled    int64 // a host under a known name leaves the listing as it is
+	watched         problemCounts
+	hostsWithEvents int // those with events, which others may have stored
+	inventory       *record.Listing
+	unlisted        bool
+	secrets         string
 	// These say whether the inventory and the secrets were read after the last run.
 	inventoryIsNewer, secretsAreNewer bool
 }
@@ -60,8 +58,8 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	}
 
 	var failures error
-	countUnknown := sync.OnceValues(func() (memo.Result[map[int64]int], error) {
-		return reuse(ctx, rc, &rc.unknownHosts, 0, rc.DB.CountUnknownByCause)
+	countWithEvents := sync.OnceValues(func() (memo.Result[map[int64]int], error) {
+		return reuse(ctx, rc, &rc.hostsWithEvents, 0, rc.DB.CountHostsWithEvents)
 	})
 	decides := map[string]bool{}
 	for project, j := range rc.AllJobs {
@@ -78,14 +76,14 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 			if !decides[project] {
 				return err
 			}
-			unknown, err := countUnknown()
+			withEvents, err := countWithEvents()
 			if err != nil {
 				return err
 			}
 			state := assessedState{
-				lastRun: job.Run, open: requests[name], restored: restore.At, unknownHosts: unknown.Value[job.ID],
+				lastRun: job.Run, open: requests[name], restored: restore.At, hostsWithEvents: withEvents.Value[job.ID],
 			}
-			if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
+			if listsEnrolled(j) {
 				state.lastEnrolled = lastEnrolled
 			}
 			return rc.assessJob(ctx, project, j, job, state)

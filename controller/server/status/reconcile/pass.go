@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/server/setup/jobs"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
 	"volant/internal/panics"
@@ -57,17 +58,21 @@ func attempt(what string, part func() error) error {
 	return nil
 }
 
+// appendJobs adds the jobs that meet a condition to a list of PROJECT/JOB, unless it has them.
+func (rc *Service) appendJobs(names []string, condition func(*jobs.Job) bool) []string {
+	for project, j := range rc.AllJobs {
+		if name := project + "/" + j.Name; condition(j) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // remediateAll advances the remediation of all jobs, and returns when it has to be called again, or
 // zero.
 func (rc *Service) remediateAll(ctx context.Context) (due time.Time, failures error) {
 	names, failures := rc.DB.RemediatedJobs(ctx)
-	for project, j := range rc.AllJobs {
-		if name := project + "/" + j.Name; j.Remediate.On && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-
-	for _, name := range names {
+	for _, name := range rc.appendJobs(names, func(j *jobs.Job) bool { return j.Remediate.On }) {
 		err := attempt("remediating "+name, func() error {
 			next, err := rc.remediate(ctx, name, &rc.memoryOf(name).parts.repairs)
 			due = earliest(due, next)

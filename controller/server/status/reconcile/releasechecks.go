@@ -21,7 +21,7 @@ type releaseCheckKey struct {
 }
 
 // readReleaseChecks sets evidence.checkedRelease and evidence.provenHosts.
-func (e *evidence) readReleaseChecks(ctx context.Context, rb requests.Rollbacks) (err error) {
+func (e *evidence) readReleaseChecks(ctx context.Context, rb requests.Rollbacks) error {
 	if !e.job.Converge.On {
 		return nil
 	}
@@ -37,16 +37,10 @@ func (e *evidence) readReleaseChecks(ctx context.Context, rb requests.Rollbacks)
 		}
 
 		key := releaseCheckKey{r.Run, e.history.Released.ID, r.Found() == model.HostInSync && !e.readsGroups(host)}
-		isOfRelease, known := byRun[key]
-		if !known {
-			isOfRelease, known = e.memory.releaseChecks[key]
+		isOfRelease, err := recall(byRun, e.memory.releaseChecks, key, func() (bool, error) { return e.checksRelease(ctx, rb, key) })
+		if err != nil {
+			return err
 		}
-		if !known {
-			if isOfRelease, err = e.checksRelease(ctx, rb, key); err != nil {
-				return err
-			}
-		}
-		byRun[key] = isOfRelease
 		e.checkedRelease[host] = isOfRelease && matters
 		e.provenHosts[host] = isOfRelease && mayProve
 	}

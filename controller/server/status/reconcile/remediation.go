@@ -50,7 +50,7 @@ type Service struct {
 	shortestRest    time.Duration         // of the parts that this pass has left out; see reuse
 	differingChecks memo.Value[[]int64]
 	missedResults   memo.Value[[]store.MissedResult]
-	unknownHosts    memo.Value[map[int64]int]
+	hostsWithEvents memo.Value[map[int64]int]
 
 	left   memo.Value[map[string]time.Time]
 	unseen memo.Value[[]string]

@@ -17,7 +17,7 @@ type revertedKey struct{ undone, revision, commit string }
 
 // noteReverted replaces the event of a complete undo where the project is again as in the revision
 // of the host.
-func (rc *Service) noteReverted(ctx context.Context, e *evidence) (err error) {
+func (rc *Service) noteReverted(ctx context.Context, e *evidence) error {
 	commit := rc.Projects.Commit(e.project)
 	byKey := map[revertedKey]bool{}
 	var hosts []string
@@ -29,16 +29,10 @@ func (rc *Service) noteReverted(ctx context.Context, e *evidence) (err error) {
 		}
 
 		key := revertedKey{undo.Target, applied.Revision, commit}
-		reverted, known := byKey[key]
-		if !known {
-			reverted, known = e.memory.reverted[key]
+		reverted, err := recall(byKey, e.memory.reverted, key, func() (bool, error) { return rc.isReverted(ctx, e, key) })
+		if err != nil {
+			return err
 		}
-		if !known {
-			if reverted, err = rc.isReverted(ctx, e, key); err != nil {
-				return err
-			}
-		}
-		byKey[key] = reverted
 		if reverted {
 			hosts = append(hosts, host)
 		}

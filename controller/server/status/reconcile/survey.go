@@ -99,7 +99,7 @@ type surveys struct {
 func (rc *Service) newOrder(project string, j *jobs.Job, variables []string) surveyOrder {
 	o := surveyOrder{project: project, job: j, variables: variables}
 	o.subject = subject{commit: rc.Projects.Commit(project), names: strings.Join(variables, "\n"), lists: true}
-	if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
+	if listsEnrolled(j) {
 		o.inventories = rc.Inventories.Load()
 	}
 	return o

@@ -39,7 +39,7 @@ func (x *indexer) noteAdhoc(ctx context.Context) error {
 	}
 	hosts, e := slices.Collect(maps.Keys(changed)), model.Event{Kind: model.ReasonAdhoc, At: finishedAt(x.run)}
 	for id, j := range jobs {
-		if !strings.HasPrefix(string(j.Owner), project+"/") || string(j.Owner) != j.Name {
+		if !strings.HasPrefix(string(j.Owner), project+"/") || !j.IsOfServer() {
 			continue
 		}
 		if err := x.tx.AddEvent(ctx, id, hosts, e, e.At); err != nil {

@@ -121,7 +121,7 @@ func MarkRestored(ctx context.Context, tx *store.Tx, at time.Time) error {
 	}
 
 	for id, j := range jobs {
-		if isOfServer := string(j.Owner) == j.Name; !isOfServer {
+		if !j.IsOfServer() {
 			continue
 		}
 		results, err := tx.HostResults(ctx, id)

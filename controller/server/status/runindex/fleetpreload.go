@@ -85,7 +85,7 @@ func (h *History) LoadFleet(ctx context.Context, group string) error {
 
 	ofServer := map[string]bool{} // only those have revisions
 	for _, j := range f.outOfSync.jobs {
-		ofServer[j.Name] = string(j.Owner) == j.Name
+		ofServer[j.Name] = j.IsOfServer()
 	}
 	var jobs []string
 	for _, j := range f.Jobs[:min(len(f.Jobs), preloadedJobs)] {

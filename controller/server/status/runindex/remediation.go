@@ -43,11 +43,7 @@ func (h *History) Unresolved(ctx context.Context, job string, now time.Time) (ma
 			marked[m.Key.Hosts[i]] = append(marked[m.Key.Hosts[i]], m)
 		}
 	}
-	ids := make([]int64, len(results))
-	for i, r := range results {
-		ids[i] = r.Host
-	}
-	names, err := h.db.HostNamesOf(ctx, ids)
+	names, err := h.db.HostNamesOf(ctx, hostsOfResults(results))
 	found := map[string]remediation.Finding{}
 	for _, r := range results {
 		f, tasks := remediation.Finding{Status: r.Status, Since: r.Since, Run: r.Run}, []string{}

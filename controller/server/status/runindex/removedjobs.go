@@ -13,8 +13,7 @@ import (
 // until it leaves its inventory.
 
 func (p Projects) isRemoved(job store.IndexedJob) bool {
-	ofServer := string(job.Owner) == job.Name // a local or reported playbook can have any name
-	return ofServer && p.Removed != nil && p.Removed(job.Name)
+	return job.IsOfServer() && p.Removed != nil && p.Removed(job.Name)
 }
 
 // removedJobs returns the IDs of the jobs that their projects no longer have.

@@ -30,13 +30,9 @@ func (tx *Tx) AddSightings(ctx context.Context, relay int64, sightings []Sightin
 	for batch := range slices.Chunk(sightings, hostsPerStatement) {
 		args, rows := []any{relay}, make([]string, len(batch))
 		for i, s := range batch {
-			var since int64
-			if !s.Connected.IsZero() {
-				since = s.Connected.UnixMilli()
-			}
 			n := len(args)
 			rows[i] = fmt.Sprintf("(CAST($%d AS TEXT), CAST($%d AS BIGINT), CAST($%d AS BIGINT))", n+1, n+2, n+3)
-			args = append(args, agentKey(s.Agent), s.At.UnixMilli(), since)
+			args = append(args, agentKey(s.Agent), s.At.UnixMilli(), millisOrZero(s.Connected))
 		}
 		err := tx.execute(ctx, `UPDATE callers SET seen = s.at,
 			relay = CASE WHEN `+isLatest+` THEN $1 WHEN s.since = 0 AND relay = $1 THEN 0 ELSE relay END,

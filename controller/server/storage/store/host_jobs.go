@@ -290,7 +290,7 @@ func (r Reader) ServerJobsWithInventory(ctx context.Context, text string) (map[i
 		AND EXISTS (SELECT 1 FROM host_jobs h WHERE h.job = j.id AND `+r.matches("h.inventory", "$1")+")", containing(text))
 }
 
-// CountUnknownByCause returns, by job, how many hosts have an event.
-func (r Reader) CountUnknownByCause(ctx context.Context) (map[int64]int, error) {
+// CountHostsWithEvents returns, by job, how many hosts have an event and are not in sync.
+func (r Reader) CountHostsWithEvents(ctx context.Context) (map[int64]int, error) {
 	return selectMap[int64, int](ctx, r, "SELECT job, count(*) FROM host_jobs WHERE state <> 'ok' AND events <> '' GROUP BY job")
 }

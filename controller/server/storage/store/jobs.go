@@ -18,6 +18,10 @@ type IndexedJob struct {
 	Owner     model.Owner
 }
 
+// IsOfServer reports whether the job is one of the server's projects. Its name does not tell,
+// because a local or reported playbook can have any name.
+func (j IndexedJob) IsOfServer() bool { return string(j.Owner) == j.Name }
+
 // IndexedJobs returns the jobs that have results on a host, or all jobs if host is 0, by id.
 func (r Reader) IndexedJobs(ctx context.Context, host int64) (map[int64]IndexedJob, error) {
 	var f filter

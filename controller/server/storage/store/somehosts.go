@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -71,17 +70,12 @@ func (r Reader) EnrolledHostsUnseenSince(ctx context.Context, at time.Time) ([]s
 // LeftHostExpiry returns when LeftHosts forgets a host that has left at a time.
 func LeftHostExpiry(left time.Time) time.Time { return left.Add(leftFor) }
 
-// HostNamesOf returns the names of some hosts by their IDs.
+// HostNamesOf returns the names of some hosts by their IDs. Unlike HostNamesAmong, it never reads
+// the other hosts.
 func (r Reader) HostNamesOf(ctx context.Context, ids []int64) (map[int64]string, error) {
 	names := make(map[int64]string, len(ids))
 	for batch := range slices.Chunk(ids, hostsPerStatement) {
-		args := make([]any, len(batch))
-		for i, id := range batch {
-			args[i] = id
-		}
-		var f filter
-		f.add("id IN (?"+strings.Repeat(", ?", len(args)-1)+")", args...)
-		found, err := selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
+		found, err := selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts WHERE id IN "+idList(batch))
 		if err != nil {
 			return nil, err
 		}
