@@ -52,7 +52,7 @@ func (v Visit) completed() bool { return v.reached() && !v.Partial }
 // follows reports whether a run has started after an event, which is not its own.
 func (v Visit) follows(e model.Event) bool { return v.Run != e.Run && !v.At.Before(e.At) }
 
-// ends is the rule by which events end.
+// ends reports whether a run ends an event. The first case that applies decides.
 func (v Visit) ends(e model.Event) bool {
 	k := kindOf(e)
 	switch {
@@ -92,6 +92,7 @@ func (f *Facts) Record(v Visit) {
 		wasInSync := Of(Desired{}, *f).Status == model.HostInSync
 		v.FromSync = wasInSync || (v.Run == f.Last.Run && f.Last.FromSync)
 	}
+	// A run that is indexed again has settled the events already.
 	if isRepeated := v.Run == f.Last.Run && v.Partial == f.Last.Partial; !isRepeated {
 		f.settle(v)
 	}
@@ -145,12 +146,14 @@ func (f *Facts) Add(e model.Event) {
 		return
 	}
 
+	// The event may be stored after the runs that have followed it, so they settle it now. Only the
+	// time of the last complete run is known: "~" stands for its ID, and it may have lacked inputs.
 	late := Facts{Rebuilt: f.Rebuilt, Events: []model.Event{e}}
 	if f.Applied.After(e.At) {
 		late.settle(Visit{Run: "~", At: f.Applied, Kind: ApplyVisit, KeptInputs: true})
 	}
 	if last := f.Last; last.At.After(e.At) {
-		if last.Skipped || last.Partial {
+		if last.Skipped || last.Partial { // it is no longer known which tasks it has evaluated
 			last.Unevaluated = e.Names
 		}
 		late.settle(last)

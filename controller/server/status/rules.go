@@ -59,6 +59,8 @@ func Of(d Desired, f Facts) Result {
 	return Result{Status: reasons[0].Status, Reasons: reasons}
 }
 
+// wantsCheck reports whether an event awaits a check. It gets only one that reaches the host, or an
+// event that only a run can end would cause checks without end.
 func wantsCheck(e model.Event) bool { return kindOf(e).check && !e.Visited && !e.AwaitsHandler() }
 
 // Reason returns the reason of a kind, if the result has one.

@@ -109,7 +109,8 @@ func (rc *Service) converge(ctx context.Context, name string) (d memo.Result[dec
 		return d, rc.keepReproducible(ctx, project, j)
 	}
 
-	// Jobs wait for each other's decisions, so the whole pass rests, and no single job.
+	// Jobs wait for each other's decisions, so one that rested would delay the others. The whole
+	// pass rests instead; see convergenceRest.
 	return reuse(ctx, rc, &m.parts.decision, 0, func(ctx context.Context) (decisionSummary, error) {
 		rc.dependOnJob(ctx, project, job, j)
 		decision, err := rc.decideConvergence(ctx, project, j)

@@ -32,7 +32,8 @@ func (rc *Service) doubts(ctx context.Context, e *evidence, events map[string][]
 }
 
 // doubtAbout says why its revision is not enough for a host to count as converged, and whether a
-// run may change that. The other events only affect its status, so it still follows its inputs.
+// run may change that. Events without a case here affect only its status. A doubt about them would
+// keep the host from following its inputs, such as a load balancer from getting new backends.
 func (e *evidence) doubtAbout(host string, events []model.Event, follow []string, checked map[string]string) converge.Doubt {
 	r := e.results[host]
 	observed := func(kind model.ReasonKind) model.Event {

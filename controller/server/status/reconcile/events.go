@@ -109,8 +109,9 @@ func (e *evidence) lastConfigured() (last time.Time) {
 	return last
 }
 
-// returned is about a host that was out of its inventory since its last run, and does not get the
-// release again. It was out of a dynamic one too briefly, or the job does not converge.
+// returned is about a host that has left its inventory and come back since its last run, if no run
+// follows by itself. That is so in a job without converge, and for a host that was out of a dynamic
+// inventory too briefly to count as unverified.
 func returned(e *evidence, host string) model.Event {
 	lastRun, row := e.results[host].Started, e.rows[host]
 	enrolledAgain := lastRun.Before(e.enrolled[host].Enrolled) && !e.job.Converge.On

@@ -27,9 +27,9 @@ type assessedState struct {
 	commit          string // of the project
 	open            string // its open requests
 	restored        time.Time
-	lastEnrolled    int64 // a host under a known name leaves the listing as it is
+	lastEnrolled    int64 // another machine that enrolls under a known name changes no listing
 	watched         problemCounts
-	hostsWithEvents int // those with events, which others may have stored
+	hostsWithEvents int // other code stores events too, such as after agent configure
 	inventory       *record.Listing
 	unlisted        bool
 	secrets         string
@@ -93,8 +93,8 @@ func (rc *Service) assessOtherJobs(ctx context.Context) error {
 	return failures
 }
 
-// assessJob assesses a job without converge unless nothing has changed. state has what the caller
-// knows.
+// assessJob assesses a job without converge unless nothing has changed. It completes the
+// fields of state that the caller has left zero.
 func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, indexed store.IndexedJob, state assessedState) error {
 	m := rc.memoryOf(indexed.Name)
 	var s survey
@@ -128,8 +128,8 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 		return nil
 	}
 
-	// The runs of any job change the same tables, so the state decides, and reuse adds only its
-	// rest.
+	// A run of any job changes the tables that an assessment reads, so reuse would repeat it after
+	// each. The state above decides instead, and reuse only enforces the rest between assessments.
 	_, err := reuse(ctx, rc, &m.parts.assessment, restPerRow, func(ctx context.Context) (struct{}, error) {
 		memo.Repeat(ctx)
 		return struct{}{}, rc.assess(ctx, project, j, s, state)
@@ -137,7 +137,8 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	return err
 }
 
-// assess stores the events of the hosts of a job without converge, which is in a state.
+// assess stores the events of the hosts of a job without converge, and remembers the state in
+// which it has done so.
 func (rc *Service) assess(ctx context.Context, project string, j *jobs.Job, s survey, state assessedState) error {
 	m := rc.memoryOf(project + "/" + j.Name)
 	history, err := rc.History.Revisions(ctx, project, j.Name)

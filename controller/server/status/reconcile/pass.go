@@ -20,9 +20,9 @@ const (
 	convergenceRestPerHost = 300 * time.Microsecond
 )
 
-// convergenceRest returns the rest after a decision about some hosts, or after their listing. A
-// large fleet so has fewer of them, each with more changes. It is bounded, because a job gets at
-// most one batch from each decision.
+// convergenceRest returns the rest after a decision about some hosts, or after their listing. So a
+// large fleet gets fewer decisions, and each covers more changes. The rest is bounded, because a
+// job gets at most one batch from each decision, and a longer one would slow its convergence.
 func convergenceRest(hosts int) time.Duration {
 	return min(time.Duration(hosts)*convergenceRestPerHost, core.PollInterval)
 }

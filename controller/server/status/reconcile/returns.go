@@ -146,8 +146,8 @@ type awaitedReturn struct {
 }
 
 // withoutRequested removes the hosts whose request is open or was canceled by a user, and those
-// that too many requests have not changed. One on which a task has failed has had its run.
-// The request with the ID own does not count.
+// that are still left out after converge.MaxAttempts requests. A host on which a task has failed
+// has had its run, and is no longer left out. The request with the ID own does not count.
 func withoutRequested(ctx context.Context, db store.Reader, release *model.Request, hosts []string, own int64) ([]string, error) {
 	earlier, err := db.ConvergenceRequestsAfter(ctx, release)
 	attempts := map[string]int{}
@@ -171,7 +171,7 @@ func (rc *Service) requestForReturned(ctx context.Context, release *model.Reques
 	s := requests.ConvergenceSpec(release)
 	s.Reason = fmt.Sprintf("The hosts have returned, and get the release of rollback %d.", release.ID)
 	s.Options.Converge.Returned = true
-	s.Options.Converge.Serial = true // its plays were not examined
+	s.Options.Converge.Serial = true // no survey has shown that its plays lack serial
 	s.Options.Hosts = hosts
 	probe, err := rc.Requests.NewRequest(s, nil)
 	if err != nil {

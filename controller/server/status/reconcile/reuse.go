@@ -111,8 +111,9 @@ func (rc *Service) leftHosts(ctx context.Context) (map[string]time.Time, error) 
 	})
 }
 
-// unseenHosts returns the sorted enrolled hosts that were not seen since the last restore, like
-// leftHosts. Once all were seen or removed, only another restore changes that.
+// unseenHosts returns the sorted enrolled hosts that were not seen since the last restore. As with
+// leftHosts, the caller depends only on the result. Once that is empty, the hosts are not read
+// again until another restore.
 func (rc *Service) unseenHosts(ctx context.Context) ([]string, error) {
 	return dependOnResult(ctx, rc, &rc.unseen, func(ctx context.Context) ([]string, error) {
 		restore, err := rc.DB.RestoreOf(ctx, "", "")

@@ -29,9 +29,12 @@ func (x *indexer) noteDrained(ctx context.Context) error {
 	if !x.run.Check {
 		maps.Copy(states, record.DrainStates(x.report.Health))
 	}
+	// Once the key drain is removed from the job, no run could undrain its hosts, and they would
+	// stay Failed. A repetition or a rollback has an earlier definition, so it does not show that.
 	q := x.request
-	if hasLostKey := q != nil && q.Definition != nil && q.Definition.Drain == "" && !q.Options.Repeats() && q.Options.Rollback == nil; hasLostKey {
-		for host := range drained { // nothing could undrain them
+	hasPresentDefinition := q != nil && q.Definition != nil && !q.Options.Repeats() && q.Options.Rollback == nil
+	if hasPresentDefinition && q.Definition.Drain == "" {
+		for host := range drained {
 			if x.visits[host] != nil {
 				states[host] = false
 			}

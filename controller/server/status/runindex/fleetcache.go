@@ -16,7 +16,7 @@ type fleetCache struct {
 	mu          sync.Mutex
 	version     uint64
 	made, until time.Time
-	reminder    time.Time // the until at which readers of a stale result hear of a change
+	reminder    time.Time // the last until for which a change was scheduled; see cachedFleet
 	byGroup     *simplelru.LRU[fleetKey, *Fleet]
 
 	// History.Changes also counts what does not affect a fleet, such as a queued request. So these
@@ -62,10 +62,13 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	defer c.mu.Unlock()
 	started := time.Now()
 	expired := h.archive != nil && started.Sub(c.made) > sharedFleetAge
-	if v, _ := h.Changes.Value(); c.byGroup == nil || expired || v != c.version && started.After(c.until) {
+	v, _ := h.Changes.Value()
+	isStale := v != c.version
+	if c.byGroup == nil || expired || (isStale && started.After(c.until)) {
 		c.version, c.made = v, started
 		c.byGroup, _ = simplelru.NewLRU[fleetKey, *Fleet](maxCachedGroups, nil) // the size is positive
-	} else if v != c.version && !c.reminder.Equal(c.until) { // or an open page would keep this result until the next change
+	} else if isStale && !c.reminder.Equal(c.until) {
+		// A page that refreshes now gets the stale result, and would keep it until the next change.
 		c.reminder = c.until
 		time.AfterFunc(time.Until(c.until), h.Changes.count)
 	}

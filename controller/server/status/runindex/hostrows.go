@@ -39,7 +39,7 @@ func (r *hostRows) next(ctx context.Context, db store.Reader) (*hostRows, error)
 	if err := cmp.Or(versionErr, jobsErr, err); err != nil {
 		return nil, err
 	}
-	sameJobs := maps.EqualFunc(jobs, r.jobs, func(_, _ store.IndexedJob) bool { return true })
+	sameJobs := maps.EqualFunc(jobs, r.jobs, func(_, _ store.IndexedJob) bool { return true }) // only the IDs count
 	if !sameJobs || !slices.Equal(inventories, r.inventories) {
 		changed = nil
 	}

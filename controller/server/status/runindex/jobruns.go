@@ -37,7 +37,7 @@ func (h *JobRuns) load(ctx context.Context) (err error) {
 	if h.id, err = h.db.JobID(ctx, h.job); h.id == 0 {
 		return err
 	}
-	reversals, err := h.db.ReversalsUntil(ctx, h.id, "~")
+	reversals, err := h.db.ReversalsUntil(ctx, h.id, "~") // it sorts after the ID of every run
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,8 @@ import (
 	"volant/controller/report/record"
 )
 
-// keptReports is how many reports are cached, as long as their total size is within keptWeight.
+// The cache has up to keptReports reports. It drops the oldest ones once the later ones weigh more
+// than keptWeight, so it always has the latest.
 const (
 	keptReports = 8
 	keptWeight  = 64 << 20

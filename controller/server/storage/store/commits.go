@@ -155,7 +155,8 @@ func (tx *Tx) finish(ctx context.Context) error {
 // keeps those rows in order. Otherwise a standby could have a server's mark, and lack one of its
 // later commits that has a lower ID.
 func (tx *Tx) commit(ctx context.Context) error {
-	if (!tx.changed && !tx.audited && len(tx.beforeCommit) == 0 && !tx.hasChangedHosts()) || tx.db.version < firstCommitsVersion {
+	lossCounts := tx.changed || tx.audited || len(tx.beforeCommit) > 0 || tx.hasChangedHosts()
+	if !lossCounts || tx.db.version < firstCommitsVersion {
 		if err := tx.stampTables(ctx); err != nil {
 			return err
 		}
@@ -188,7 +189,8 @@ func (tx *Tx) commit(ctx context.Context) error {
 	if err := tx.sql.Commit(); err != nil {
 		return err
 	}
-	if tx.audited && verified.ID != 0 { // an action such as a pause, on a server
+	// An audited action, such as a pause, must outlive a power failure. Only a server has a mark.
+	if tx.audited && verified.ID != 0 {
 		_ = tx.db.Sync() // the commit stands, and the next Sync reports the error
 	}
 	tx.db.marker.advance(verified, next)

@@ -110,7 +110,8 @@ func (tx *Tx) addDeparture(ctx context.Context, name string, now, until time.Tim
 	if err != nil {
 		return err
 	}
-	// After the index was rebuilt, the row may have the ID of another host.
+	// After the index was rebuilt, the row may have the ID of another host. This statement changes
+	// nothing, but names that host in host_changes, because the next one ends its departure.
 	if err := tx.executeOnHosts(ctx, "UPDATE departures SET host = host WHERE name = $1 RETURNING host", name); err != nil {
 		return err
 	}

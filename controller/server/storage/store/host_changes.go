@@ -40,7 +40,8 @@ type changedHosts struct {
 	ids []int
 }
 
-// onHosts calls change, whose statements affect only the hosts that it returns.
+// onHosts calls change, whose statements affect only the hosts that it returns. It takes back what
+// noteWrite concludes from those statements, which is that all hosts have changed.
 func (tx *Tx) onHosts(change func() ([]int, error)) error {
 	all := tx.changedHosts.all
 	ids, err := change()

@@ -96,8 +96,9 @@ func convertResults(ctx context.Context, tx *sql.Tx) error {
 	return nil
 }
 
-// oldSentences has the starts of the causes and findings that earlier releases stored. The findings
-// that guessed have no kind.
+// oldSentences has the starts of the causes and findings that earlier releases stored. A sentence
+// without a kind becomes no event. Those about a rejected revision's leftovers and about another
+// job's release did not show that the host differs from its own revision.
 var oldSentences = sync.OnceValue(func() map[string]model.ReasonKind {
 	return map[string]model.ReasonKind{
 		"The host was rebuilt":                          "", // the column rebuilt has it

@@ -33,7 +33,7 @@ type factsRow struct {
 	status.Facts
 	name    string
 	stored  storedFacts
-	from    time.Time // a result that is older is not current
+	from    time.Time // an older result is of a host that has left since; see currentResult
 	present bool
 }
 
@@ -237,8 +237,8 @@ func (tx *Tx) addGroupedChanges(ctx context.Context, groups map[StatusChange][]i
 	return tx.AddStatusChanges(ctx, changes)
 }
 
-// AdvanceSettledHosts records a run that has found no difference on hosts that are Settled, which
-// are those of its host set with some exceptions. Their status cannot change.
+// AdvanceSettledHosts records that a run has found no difference on the hosts of its host set, with
+// some exceptions. It changes only those that are BriefResult.Settled, which stay in sync.
 func (tx *Tx) AdvanceSettledHosts(ctx context.Context, r *IndexedRun, v status.Visit, except []int64) error {
 	last, err := json.Marshal(v)
 	if err != nil {
@@ -248,8 +248,8 @@ func (tx *Tx) AdvanceSettledHosts(ctx context.Context, r *IndexedRun, v status.V
 		WHERE job = $6 AND run < $2 AND state = 'ok' AND events = '' AND host IN (SELECT host FROM set_hosts WHERE host_set = $7) AND host NOT IN ` + idList(except)
 	args := []any{r.Started.UnixMilli(), r.ID, r.Inventory, string(last), v.Kind == status.ApplyVisit, r.JobID, r.HostSet}
 
-	// Only these rows can become current, or stop being so. Any departure counts, because an
-	// enrollment may be changing its time.
+	// Only these rows can become current or stop being so, which host_changes must record. Any
+	// departure counts, because an enrollment may be changing its time.
 	const mayJoinOrLeave = ` AND (inventory <> $3 OR at > $1 OR EXISTS (SELECT 1 FROM departures d WHERE d.host = host_jobs.host)
 		OR at < coalesce((SELECT whole FROM job_inventories WHERE job = $6 AND inventory = $3), 0))`
 	if err := tx.executeOnHosts(ctx, advance+mayJoinOrLeave+" RETURNING host", args...); err != nil {
