@@ -26,3 +26,23 @@ func TestGroupsOfTwoInventories(t *testing.T) {
 	f.run(second)
 	has("after the second has changed", "old", "web")
 }
+
+func TestHostsNamed(t *testing.T) {
+	f := newFixture(t)
+	run := site([]string{"db", "db2", "web1", "web2"}, nil)
+	run.Groups = map[string][]string{"db": {"db", "db2"}, "web": {"web1", "web2"}}
+	f.run(run)
+
+	for _, c := range []struct{ names, want []string }{
+		{[]string{"web1", "unknown"}, []string{"web1"}},
+		{[]string{"web", "db2"}, []string{"db2", "web1", "web2"}},
+		{[]string{"all"}, []string{"db", "db2", "web1", "web2"}},
+		{[]string{"db"}, []string{"db", "db2"}}, // a host and a group have this name
+	} {
+		hosts, err := f.HostsNamed(t.Context(), c.names)
+		slices.Sort(hosts)
+		if hosts = slices.Compact(hosts); err != nil || !slices.Equal(hosts, c.want) {
+			t.Errorf("%v: expected %v, got %v, %v", c.names, c.want, hosts, err)
+		}
+	}
+}

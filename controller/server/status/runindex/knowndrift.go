@@ -24,17 +24,17 @@ func (h *History) HostsNamed(ctx context.Context, names []string) ([]string, err
 	if err != nil {
 		return nil, err
 	}
-	hosts, groups := []string{}, setOf(names)
+	hosts, isNamed := []string{}, setOf(names)
 	for _, host := range all.hosts {
-		if groups[host] || groups["all"] {
+		if isNamed[host] || isNamed["all"] {
 			hosts = append(hosts, host)
-			delete(groups, host)
 		}
 	}
+	groups := slices.DeleteFunc(slices.Clone(all.groupNames), func(group string) bool { return !isNamed[group] })
 	if len(groups) > maxCachedGroups { // each would be loaded anew
 		return hosts, nil
 	}
-	for group := range groups {
+	for _, group := range groups {
 		members, err := h.cachedFleet(ctx, group)
 		if err != nil {
 			return nil, err
