@@ -5,7 +5,9 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"os"
@@ -179,15 +181,25 @@ func (s *site) createProject() (dir string) {
 func (s *site) start(n *server) {
 	name := machineName(n.machine)
 	cmd := exec.Command("ip", "netns", "exec", name, "sh", "-c", machineInit, name, program("volant"), "serve", "--dir", n.dir)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS, Setsid: true}
 	cmd.Env = harness.ServerEnviron(n.home)
 	if *profileDir != "" {
 		cmd.Env = append(cmd.Env, "VOLANT_DEBUG_PROFILE="+s.profiles(name))
 	}
 	process := harness.StartServer(s.t, cmd)
 	n.Server = process
+	s.prefer(process.Process)
 	if *profileDir != "" {
 		s.t.Cleanup(func() { s.write(s.profiles(name), process.Started.Format("150405.log"), process.Log()) })
+	}
+}
+
+// prefer gives the session of a process more of the CPU than a run, which has a session of its own.
+// A server's connections need a sixth of a core. With less, it loses them, and its lease.
+func (s *site) prefer(leader *os.Process) {
+	err := os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", leader.Pid), []byte("-12"), 0o600)
+	if !errors.Is(err, fs.ErrNotExist) { // such a kernel does not schedule by session
+		must(s.t, err)
 	}
 }
 
@@ -219,13 +231,12 @@ func (s *site) simulate() {
 	must(s.t, err)
 	s.write(s.agentsDir, "call.json", string(text))
 
-	// Real agents have their own processors, so they do not wait for those of the servers.
-	cmd := exec.Command("nice", "-n", "-5", program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory", "--dials="+strconv.Itoa(*dials),
+	cmd := exec.Command(program("volant-lab"), "simulate", "--outbound", "--recorded", "--memory", "--dials="+strconv.Itoa(*dials),
 		"--agents", strconv.Itoa(s.hosts), "--dir", s.agentsDir, "--call", filepath.Join(s.agentsDir, "call.json"))
 	// The simulator has several processes. With a thread for each core, they would starve the
 	// servers.
 	cmd.Env = append(harness.ServerEnviron(s.t.TempDir()), "GOMAXPROCS=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID} // its children end with it
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Setsid: true} // its children end with it
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	must(s.t, err)
@@ -236,6 +247,7 @@ func (s *site) simulate() {
 		_ = cmd.Wait() // it was killed
 		must(s.t, os.RemoveAll(s.agentsDir))
 	})
+	s.prefer(cmd.Process)
 	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
 		s.t.Fatalf("starting the simulator: %v", err)
 	}
@@ -249,6 +261,9 @@ func (s *site) connected(servers []*server) (total int) {
 	anonymous := harness.NewServerClient(s.t, &http.Client{Timeout: requestTimeout})
 	for _, n := range servers {
 		response := anonymous.Get(n.URL + "/metrics")
+		if response.Status == http.StatusServiceUnavailable { // the database was too slow; the caller asks again
+			continue
+		}
 		must(s.t, response.Err())
 		found := connectedMetric.FindStringSubmatch(response.Body)
 		if found == nil {
