@@ -38,6 +38,9 @@ const (
 	staleFactor = 10
 	// maxStale bounds that time, since a stalled disk or machine also makes a computation slow.
 	maxStale = 5 * time.Second
+	// minStaleHosts is the size below which a fleet is never stale. On a busy machine, a script
+	// that asks for the findings of its check would otherwise sometimes get none.
+	minStaleHosts = 1000
 	// sharedFleetAge bounds the age of a result when another server's notification is lost.
 	sharedFleetAge  = 30 * time.Second
 	maxCachedGroups = 1000
@@ -77,11 +80,14 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 		return f, nil
 	}
 	f, err := h.currentFleet(ctx, key)
-	if err == nil {
-		c.byGroup.Add(key, f)
+	if err != nil {
+		return nil, err
 	}
-	c.until = time.Now().Add(staleFor(time.Since(started)))
-	return f, err
+	c.byGroup.Add(key, f)
+	if len(f.hosts) >= minStaleHosts {
+		c.until = time.Now().Add(staleFor(time.Since(started)))
+	}
+	return f, nil
 }
 
 // currentFleet returns a fleet that reflects every change so far. The caller holds h.fleet.mu.
