@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:  # process.go joins the files
-    from controller.plugins.adapter import core
-    from controller.plugins.helper import Ref, encode, tags
+    from controller.project.plugins.adapter import core
+    from controller.project.plugins.helper import Ref, encode, tags
 
 
 def shallow_copy(container: Any) -> Any:

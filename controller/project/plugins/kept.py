@@ -4,7 +4,7 @@ import json
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:  # process.go joins the files
-    from controller.plugins.helper import decode
+    from controller.project.plugins.helper import decode
 
 # The kinds of values that are the same for every call, and that no plugin can change.
 CONSTANT_KINDS = frozenset(("template", "decrypted", "float", "date", "datetime"))

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:  # process.go joins the files
-    from controller.plugins.adapter import core, lazy_attribute
+    from controller.project.plugins.adapter import core, lazy_attribute
 
 Ask = Callable[..., Any]  # Channel.ask
 

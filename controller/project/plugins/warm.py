@@ -21,7 +21,7 @@ from importlib.machinery import SourceFileLoader
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:  # warm.go joins the files
-    from controller.plugins.standin import (
+    from controller.project.plugins.standin import (
         MAX_DESCRIPTORS,
         STARTUP_VARIABLES,
         peer,

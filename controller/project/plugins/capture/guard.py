@@ -76,7 +76,10 @@ class Guard(Hooks):
             return original(action, module_name, module_args, *args, **kwargs)
 
     def restraint(self, name: str, arguments: Any) -> tuple[str, str]:
-        """Asks volant about a module that can write in check mode. See RestraintOf and RequiredFile in controller/inspect/compare/evidence."""
+        """Asks volant about a module that can write in check mode.
+
+        See RestraintOf and RequiredFile in controller/inspect/compare/evidence.
+        """
         module = name.rpartition(".")[2]
         if module not in self.request["writers"]:
             return "run", ""
