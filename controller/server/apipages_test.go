@@ -139,7 +139,7 @@ func TestEveryPageHasAnOperation(t *testing.T) {
 			unused[route] = true
 		}
 	}
-	files, _ := filepath.Glob("ui/*.go") // the pattern is valid
+	files, _ := filepath.Glob("web/ui/*.go") // the pattern is valid
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

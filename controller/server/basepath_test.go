@@ -199,7 +199,7 @@ func TestBasePathIsNoRoute(t *testing.T) {
 		first := strings.Split(route, "/")[1]
 		set.URL = "https://example.com/" + first
 		if first != "" && set.Check() == nil {
-			t.Errorf("url: %s is accepted, want an error; add it to ownPaths in settings/basepath.go", set.URL)
+			t.Errorf("url: %s is accepted, want an error; add it to ownPaths in setup/settings/basepath.go", set.URL)
 		}
 	}
 }

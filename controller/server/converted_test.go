@@ -23,7 +23,7 @@ func TestConvertedTeamsSeeOnlyTheirJobs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	export, err := os.ReadFile("importer/testdata/awx-teams.json")
+	export, err := os.ReadFile("setup/importer/testdata/awx-teams.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,7 @@ func (s *routeSite) send(route, body string, headers ...string) (status int, tex
 // values for their wildcards.
 func (s *routeSite) routes() (all []string) {
 	s.t.Helper()
-	files, _ := filepath.Glob("ui/*.go") // the pattern is valid
+	files, _ := filepath.Glob("web/ui/*.go") // the pattern is valid
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

@@ -148,7 +148,7 @@ func (s *teamSite) probes() (all []probe) {
 
 // pagePatterns returns the routes that the source of the server and the pages registers.
 func (s *teamSite) pagePatterns() (all []string) {
-	pages, _ := filepath.Glob("ui/*.go") // the patterns are valid
+	pages, _ := filepath.Glob("web/ui/*.go") // the patterns are valid
 	own, _ := filepath.Glob("*.go")
 	for _, file := range slices.DeleteFunc(append(pages, own...), func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
 		source, err := os.ReadFile(file)
