@@ -48,7 +48,8 @@ func (s *Server) chores() []chore {
 		{"deriving the statuses of hosts", day, inTurn(s.history.RebuildStatuses)},
 		{"storing revisions", 10 * time.Minute, s.onFirstServer(storeRevisions)},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
-			// After an upgrade, the revisions may not be stored yet. Their own chore logs the errors.
+			// After an upgrade, the revisions may not be stored yet. Their own chore
+			// logs the errors.
 			_ = storeRevisions(ctx, now)
 			return s.deleteOldRecords(ctx, s.Settings.Current().Keep.Records(), now)
 		}},

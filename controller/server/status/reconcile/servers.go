@@ -7,8 +7,9 @@ import (
 	"volant/controller/server/model"
 )
 
-// decides reports whether this server advances the convergence of a project. Servers may see different
-// hosts, so only the first one does. If two believe so for a moment, only one can store its decision.
+// decides reports whether this server advances the convergence of a project. Servers may see
+// different hosts, so only the first one does. If two believe so for a moment, only one can store
+// its decision.
 func (rc *Service) decides(ctx context.Context, project string, configured bool) (bool, error) {
 	if !rc.DB.Shared() {
 		return true, nil

@@ -193,7 +193,8 @@ func show(t *testing.T, h *runindex.History) map[string]shown {
 			}
 			s := shown{
 				f.States, f.Findings, f.Columns, f.JobsWithStates(len(f.Jobs)), hosts, groups, f.Convergences(),
-				map[string]map[string]string{}, map[string]revision.History{},
+				map[string]map[string]string{},
+				map[string]revision.History{},
 			}
 			for _, job := range chanceJobs {
 				s.Runs[job[1]] = f.FindingRuns(job[0] + "/" + job[1])

@@ -139,8 +139,8 @@ func (ro *Service) hostsWithin(ctx context.Context, o model.Options) ([]string, 
 	return sortedSet(append(members, names...)), err
 }
 
-// laterRunOf returns a refusal if a run of a job that is later than p has reached any of some sorted
-// hosts, or is about to. Otherwise it returns "". among is nil for all hosts.
+// laterRunOf returns a refusal if a run of a job that is later than p has reached any of some
+// sorted hosts, or is about to. Otherwise it returns "". among is nil for all hosts.
 func (ro *Service) laterRunOf(ctx context.Context, p *model.Pipeline, job string, among []string) (string, error) {
 	open, openErr := ro.DB.OpenRequestsOfJob(ctx, p.Project, job) // first, because they may end meanwhile
 	history, err := ro.History.Revisions(ctx, p.Project, job)
