@@ -36,7 +36,7 @@ func DivideIntoSlices(hosts []string, servers map[string]string, rule SliceRule)
 			len(hosts), rule.Size, needed, maxSlices, (len(hosts)+maxSlices-1)/maxSlices)
 	}
 
-	// A slice for each server could exceed Count. Nor may the places of agents splitGroup a job
+	// A slice for each server could exceed Count. Nor may the places of agents split a job
 	// that fits into one slice, since its run_once tasks would then stop it.
 	groups := groupByServer(hosts, servers)
 	if rule.Count > 0 || needed == 1 {
