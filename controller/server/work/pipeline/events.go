@@ -196,6 +196,8 @@ func (m *machine) endWave(e Ended, abortedByDepartures bool) {
 	s := &m.Stages[e.Stage]
 	withinBudget := Failures(&m.Pipeline) <= m.MaxFailures
 	switch {
+	case e.AwaitsServer != "" && m.Canceling == "": // an undo could end before the run has changed its last host
+		m.State, m.Message = model.PipelineHalted, s.Name+" has an unknown outcome. "+e.Message
 	case m.stopForHealth(e):
 	case e.Outcome == Succeeded && m.Converges && len(Reached(&m.Pipeline, *s)) == 0:
 		s.State, s.Message = model.StageSucceeded, "It reached no host, so no gate has judged it."

@@ -6,10 +6,11 @@ import (
 	"volant/controller/server/model"
 )
 
-// AwaitedServer returns the ID of the server that has yet to confirm how a failed slice, step or
-// wave ended, or "".
+// AwaitedServer returns the ID of the server that has yet to confirm how a stage ended, or "". That
+// concerns the stages that can still be repeated or undone.
 func AwaitedServer(s model.Stage) string {
-	if !failed(s) || len(s.Attempts) == 0 {
+	isCanceledWave := s.Kind == model.StageWave && s.State == model.StageCanceled
+	if (!failed(s) && !isCanceledWave) || len(s.Attempts) == 0 {
 		return ""
 	}
 	return s.Attempts[len(s.Attempts)-1].AwaitsServer
@@ -26,7 +27,7 @@ func HaltedAtWave(p *model.Pipeline) bool { return p.State == model.PipelineHalt
 
 // Confirmed replaces the outcome of a stage that has an AwaitedServer, once its run is known to be
 // over, or that of a failed step whose own pipeline was corrected. It starts nothing in a pipeline
-// that has failed or halted.
+// that has failed or halted, except the on_failure of a rollout whose wave turns out to have failed.
 type Confirmed struct{ Ended }
 
 func (e Confirmed) apply(m *machine) bool {

@@ -71,3 +71,43 @@ func TestConfirmedWave(t *testing.T) {
 	s.on(Action{Action: model.PipelineCancel, User: "ana"}, Confirmed{})
 	s.rests(model.PipelineCanceled, "Canceled by ana")
 }
+
+func TestOnFailureWaitsForTheServerOfAWave(t *testing.T) {
+	for name, p := range map[string]model.Pipeline{"undo": {UndoOnFailure: true}, "rollback": {}} {
+		lost := func(t *testing.T) *sliced {
+			p := p
+			p.Kind, p.State = model.PipelineRollout, model.PipelineRunning
+			s := &sliced{t, &p, start}
+			waves := []model.Stage{{Kind: model.StageWave, Name: "one", Hosts: []string{"a"}}, {Kind: model.StageWave, Name: "two", Hosts: []string{"b"}}}
+			s.on(Prepared{Stages: waves, RollbackOnFailure: !p.UndoOnFailure, Previous: 7}, Started{Request: 1}, lostSlice)
+			if !HaltedAtWave(s.Pipeline) || Due(s.Pipeline) >= 0 {
+				t.Fatalf("expected a halt, got %+v", s.Pipeline)
+			}
+			return s
+		}
+
+		t.Run(name+" after a failure", func(t *testing.T) {
+			s := lost(t)
+			s.on(Confirmed{Ended{Outcome: Failed, Message: "It was stopped."}})
+			if due := Due(s.Pipeline); s.State != model.PipelineUndoing || due < 0 || string(s.Stages[due].Kind) != name {
+				t.Errorf("expected the %s to start, got %+v", name, s.Pipeline)
+			}
+		})
+		t.Run("no "+name+" after a success", func(t *testing.T) {
+			s := lost(t)
+			s.on(Confirmed{})
+			s.rests(model.PipelineHalted, "Resume continues the rollout.")
+		})
+	}
+}
+
+func TestCanceledWaveAwaitsItsServer(t *testing.T) {
+	s := &sliced{t, &model.Pipeline{Kind: model.PipelineRollout, State: model.PipelineRunning}, start}
+	wave := model.Stage{Kind: model.StageWave, Name: "one", Hosts: []string{"a"}}
+	s.on(Prepared{Stages: []model.Stage{wave}}, Started{Request: 1}, Action{Action: model.PipelineCancel, User: "ana"}, lostSlice)
+	if AwaitedServer(s.Stages[0]) != "A" {
+		t.Fatalf("expected a wait for A, got %+v", s.Stages[0])
+	}
+	s.on(Confirmed{})
+	s.rests(model.PipelineCanceled, "Canceled by ana")
+}

@@ -204,7 +204,7 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 		return requests.ErrStage(q)
 	case reopens:
 		return ro.refuseResume(ctx, p)
-	case action == model.PipelineResume && pipeline.HaltedAtWave(p):
+	case action == model.PipelineUndo, action == model.PipelineResume && pipeline.HaltedAtWave(p):
 		return ro.refuseUnconfirmed(ctx, p)
 	}
 	return nil

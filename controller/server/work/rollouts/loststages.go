@@ -21,8 +21,8 @@ import (
 // The other servers cannot tell a dead server from one that is cut off. The run of the latter goes
 // on, and finishes hosts without the database learning of it. Agents fence that run only from the
 // moment at which a newer one reaches them, and some hosts have no agent. So a lost slice, step or
-// wave that changes hosts is not resumed until its own server has confirmed how the run ended, or
-// an administrator has evicted that server.
+// wave that changes hosts is neither resumed nor undone until its own server has confirmed how the
+// run ended, or an administrator has evicted that server.
 
 // addEarlyEnd adds to the outcome of a stage whether its record has an end. For a slice, it adds
 // whether the run was interrupted, and which hosts it had finished by then.
@@ -77,13 +77,16 @@ func (ro *Service) addLostServer(ctx context.Context, ended *pipeline.Ended, p *
 	return err
 }
 
-func unconfirmedText(server string) string {
+func unconfirmedText(p *model.Pipeline, server string) string {
+	actions := "Resume is"
+	if p.Kind == model.PipelineRollout {
+		actions = "Resume and Undo are"
+	}
 	return fmt.Sprintf("The run may still be changing hosts, or may have finished them. "+
-		"Resume is available once the server %s is back, or an administrator has turned it off and evicted it.", server)
+		"%s available once the server %s is back, or an administrator has turned it off and evicted it.", actions, server)
 }
 
-// refuseUnconfirmed fails if Resume would repeat a stage that awaits its server, also within a
-// step.
+// refuseUnconfirmed fails if a stage awaits its server, also within a step.
 func (ro *Service) refuseUnconfirmed(ctx context.Context, p *model.Pipeline) error {
 	ctx = model.Unrestricted(ctx) // a step that the user may not view holds Resume back too
 	for _, s := range p.Stages {
@@ -93,7 +96,7 @@ func (ro *Service) refuseUnconfirmed(ctx context.Context, p *model.Pipeline) err
 				return fmt.Errorf("looking up the server that pipeline %d awaits: %w", p.ID, err)
 			}
 			if server := cluster.ByID(servers, id); server.ID != "" && !server.Evicted {
-				return model.Conflict("The server of a run was lost. " + unconfirmedText(server.Name))
+				return model.Conflict("The server of a run was lost. " + unconfirmedText(p, server.Name))
 			}
 		}
 
