@@ -159,7 +159,9 @@ func TestDirectoryUserKeepsItsGroups(t *testing.T) {
 	}
 }
 
-func TestGuardOf030Reverts(t *testing.T) {
+// armedBy030 returns a host whose guard has the files that release 0.3.0 wrote.
+func armedBy030(t *testing.T) (*fakeHost, *guard) {
+	t.Helper()
 	f := newFakeHost(t)
 	g := f.lockOut()
 	f.must(errors.Join(os.Remove(g.file(timerFile)), os.Remove(g.file(gate.Private(g.Recipient)))))
@@ -168,11 +170,32 @@ func TestGuardOf030Reverts(t *testing.T) {
 		f.must(err)
 		f.must(os.WriteFile(g.file(name), []byte(strings.Replace(string(text), `"uid":1000`, fmt.Sprint(`"uid":`, os.Getuid()), 1)), 0o600))
 	}
+	return f, g
+}
+
+// A guard reverts with its own copy of the agent. An upgraded agent only answers requests about it.
+func TestGuardOf030AnswersRequests(t *testing.T) {
+	const run = "20261226-160000-0a1b2c3d"
+	f, g := armedBy030(t)
 	if state := f.request(wire.LockoutArm, "ffffffffffffffff", "second").State; state != wire.LockoutBusy {
 		t.Errorf("another run got the state %s, want busy", state)
 	}
+	if state := f.request(wire.LockoutKeep, "", run).State; state != wire.LockoutDisarmed || exists(g.file("")) {
+		t.Errorf("keeping the run gave the state %s, want disarmed and no files", state)
+	}
+
+	f, g = armedBy030(t)
+	f.must(g.move(gate.Open, gate.Closed))
+	if state := f.request(wire.LockoutRenew, guardID, run).State; state != wire.LockoutReverted {
+		t.Errorf("a login after the deadline got the state %s, want reverted", state)
+	}
+}
+
+func TestStateOf030StillDescribesARevert(t *testing.T) {
+	f, g := armedBy030(t)
+	f.must(os.Mkdir(g.file(gate.Private("")), 0o700)) // the fixture has no recipient
 	f.service()
-	f.wantReverted("after 0.3.0 armed the host")
+	f.wantReverted("with the files of 0.3.0")
 }
 
 func TestHostBelongsToOneRun(t *testing.T) {

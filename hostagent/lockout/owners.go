@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"volant/hostagent/home"
-	"volant/hostagent/idle"
 	"volant/hostagent/lockout/gate"
 )
 
@@ -63,16 +62,6 @@ func (g *guard) stores() (list []*store) {
 			armed = firstUse - int64(time.Second)
 		}
 		add(dir, int(st.Uid), armed)
-	}
-	tasks, err := os.Lstat(g.file(tasksFile))
-	if len(links) == 0 && err == nil && tasks.Size() > 0 { // an agent of 0.3.0 ran them, which registers nothing
-		dirs, _ := filepath.Glob(g.path(strings.TrimSuffix(idle.UndoOf(0), "0") + "*"))
-		for _, dir := range dirs {
-			var st syscall.Stat_t
-			if syscall.Lstat(dir, &st) == nil && dir == g.path(idle.UndoOf(int(st.Uid))) {
-				add(dir, int(st.Uid), g.Armed)
-			}
-		}
 	}
 	return list
 }

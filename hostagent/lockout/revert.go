@@ -200,9 +200,6 @@ func (g *guard) marked() map[string]bool {
 // drain waits for the run's sub-tasks, which cancel themselves when the gate closes.
 func (g *guard) drain(ctx context.Context, within time.Duration) error {
 	f, err := os.Open(g.file(gate.Private(g.Recipient)))
-	if os.IsNotExist(err) { // 0.3.0 armed the host
-		f, err = os.Open(g.file(gate.Closed))
-	}
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,8 @@ type guard struct {
 	SSHD sshdState `json:"sshd,omitzero"`
 	// Login is the name of UID before the run. Guards up to 0.5.0 have none.
 	Login string `json:"login,omitempty"`
-	// Wait is wire.LockoutRequest.Wait.
+	// Wait is wire.LockoutRequest.Wait. It is zero in the state of guards up to 0.5.0. They revert
+	// the whole run at once, so a late login must not be told to try again.
 	Wait time.Duration `json:"wait,omitempty"`
 	// Server is wire.LockoutRequest.Server.
 	Server string `json:"server,omitempty"`

@@ -88,7 +88,8 @@ func Enter(ctx context.Context, t *wire.Task, store string, group *atomic.Int64)
 	})
 }
 
-// join opens what a sub-task locks, and registers its store.
+// join opens the guard's private directory, and registers the store of a sub-task in it. The error
+// is os.ErrNotExist if the guard is gone, or if the sub-task lacks its recipient.
 func join(dir string, scope *wire.UndoScope, store string) (*os.File, error) {
 	for _, recipient := range slices.Backward(scope.Recipients) {
 		f, err := os.Open(filepath.Join(dir, Private(recipient)))
@@ -111,7 +112,7 @@ func join(dir string, scope *wire.UndoScope, store string) (*os.File, error) {
 		}
 		return f, nil
 	}
-	return os.Open(filepath.Join(dir, Open)) // 0.3.0 armed the host
+	return nil, os.ErrNotExist
 }
 
 func enter(ctx context.Context, dir string, t *wire.Task, store string, changesPackages func() bool) (_ context.Context, leave func(), err error) {

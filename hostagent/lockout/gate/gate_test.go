@@ -67,23 +67,17 @@ func TestLockOnTheGateFileDoesNotRefuseSubTasks(t *testing.T) {
 	}
 }
 
-func TestClosingCancelsAndRefusesSubTasks(t *testing.T) {
-	t.Run("current guard", func(t *testing.T) {
-		dir, task := armedDir(t)
-		testClosing(t, dir, task, Private("guard"))
-	})
-	t.Run("guard of 0.3.0", func(t *testing.T) {
-		dir, task := armedDir(t)
-		if err := os.Remove(filepath.Join(dir, Private("guard"))); err != nil {
-			t.Fatal(err)
-		}
-		testClosing(t, dir, task, Open)
-	})
+func TestSubTaskWithoutTheRecipientOfTheGuardIsRefused(t *testing.T) {
+	dir, task := armedDir(t)
+	task.Undo.Recipients = []string{"controller"}
+	if _, _, err := enter(t.Context(), dir, task, "", noPackages); !errors.Is(err, ErrClosed) {
+		t.Errorf("got %v, want ErrClosed, because a revert could not read its undo data", err)
+	}
 }
 
-func testClosing(t *testing.T, dir string, task *wire.Task, locked string) {
-	t.Helper()
-	f := open(t, filepath.Join(dir, locked))
+func TestClosingCancelsAndRefusesSubTasks(t *testing.T) {
+	dir, task := armedDir(t)
+	f := open(t, filepath.Join(dir, Private("guard")))
 	ctx, leave, err := enter(t.Context(), dir, task, "", noPackages)
 	if err != nil {
 		t.Fatal(err)

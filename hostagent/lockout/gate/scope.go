@@ -38,8 +38,8 @@ func writeScope(private string, run *wire.UndoScope, guardRecipient string) erro
 	return atomicfile.Write(path, text, atomicfile.Options{Mode: 0o600, Anew: true, Sync: true})
 }
 
-// ReadScope returns the recipients and limits of the sub-tasks that a user ran, or nil. Agents up
-// to 0.4.0 do not leave them.
+// ReadScope returns the recipients and limits of the sub-tasks that a user ran, or nil if that user
+// has registered no store.
 func ReadScope(private string, uid int) *wire.UndoScope {
 	f, err := os.OpenFile(scopePath(private, uid), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
