@@ -25,7 +25,7 @@ func TestOIDCUserLogsInOnTheCommandLine(t *testing.T) {
 	s := newSite(t, auth.Options{OIDC: &auth.OIDC{
 		Name: "Keycloak", Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, GroupsClaim: "groups", Groups: map[string]model.Role{"ops": model.Operator},
 	}})
-	api.Register(s.mux, api.Options{Access: s.access, History: s.history, Log: slog.New(slog.DiscardHandler)})
+	api.Register(s.mux, api.Options{Services: s.services, Access: s.access, History: s.history, Log: slog.New(slog.DiscardHandler)})
 	s.realAPI = true
 	s.first()
 	expect := func(want, input string, args ...string) {

@@ -44,16 +44,17 @@ const password = "three blue kettles"
 
 // site is a server with pages and logins, over a database in a file.
 type site struct {
-	t       *testing.T
-	dir     string
-	db      *store.DB
-	access  *auth.Access
-	history *runindex.History
-	hosts   *relay.Hosts
-	handler http.Handler
-	mux     *http.ServeMux
-	realAPI bool // mux has the API
-	url     string
+	t        *testing.T
+	dir      string
+	db       *store.DB
+	access   *auth.Access
+	history  *runindex.History
+	hosts    *relay.Hosts
+	services *dispatch.Services
+	handler  http.Handler
+	mux      *http.ServeMux
+	realAPI  bool // mux has the API
+	url      string
 }
 
 func newSite(t *testing.T, o auth.Options) *site {
@@ -90,15 +91,15 @@ func newSite(t *testing.T, o auth.Options) *site {
 	s.hosts = relay.NewHosts(s.db, log)
 	agents := relay.New(relay.Options{Identity: identity, Hosts: s.hosts, Address: "127.0.0.1:1", Log: log})
 	set := &settings.Settings{}
-	services, err := dispatch.NewServices(&core.Env{
+	s.services, err = dispatch.NewServices(&core.Env{
 		Dir: s.dir, DB: s.db, Cluster: cluster.New(cluster.Config{DB: s.db}), Now: time.Now, History: s.history, Access: s.access, Settings: set, Log: log,
 		Projects: projects.New(projects.Config{DB: s.db, Settings: set, Log: log}),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	schedules := scheduler.New(scheduler.Config{DB: s.db, Now: time.Now, Jobs: services.AllJobs})
-	p, err := ui.New(ui.Options{Services: services, Scheduler: schedules, Relay: agents, History: s.history, Live: live.New(s.history, log), Access: s.access, Log: log})
+	schedules := scheduler.New(scheduler.Config{DB: s.db, Now: time.Now, Jobs: s.services.AllJobs})
+	p, err := ui.New(ui.Options{Services: s.services, Scheduler: schedules, Relay: agents, History: s.history, Live: live.New(s.history, log), Access: s.access, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -97,12 +97,12 @@ func (w *workspace) readGit(ctx context.Context, args ...string) string {
 }
 
 // DescribeRuns sets the subject, author and link of the commits of runs. What a record lacks comes
-// from the repository of the run's project, if the caller may see that project. m may be nil.
+// from the repository of the run's project, if the caller may see that project.
 func (m *Manager) DescribeRuns(ctx context.Context, runs ...*model.Run) {
 	byProject := map[string][]*model.Run{}
 	for _, r := range runs {
 		r.CommitURL = forge.Link(forge.Pattern(r.Repository), r.Commit)
-		if m != nil && r.Commit != "" {
+		if r.Commit != "" {
 			if project := m.projectOf(r); project != "" && model.PermissionsFrom(ctx).SeesProject(project) {
 				byProject[project] = append(byProject[project], r)
 			}

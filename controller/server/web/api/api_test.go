@@ -12,14 +12,20 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/report/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
 	"volant/controller/server/model"
+	"volant/controller/server/setup/projects"
+	"volant/controller/server/setup/settings"
 	"volant/controller/server/status/runindex"
 	"volant/controller/server/web/api"
+	"volant/controller/server/work/core"
+	"volant/controller/server/work/dispatch"
 	"volant/controller/server/work/live"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
@@ -70,7 +76,15 @@ func newService(t *testing.T) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api.Register(s.mux, api.Options{Access: people, History: s.history, Live: s.watcher, Receiver: receiver, Log: log, Release: "1.2.3"})
+	set := settings.Defaults()
+	services, err := dispatch.NewServices(&core.Env{
+		Dir: dir, DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: s.history, Access: people, Settings: set, Log: log,
+		Projects: projects.New(projects.Config{DB: db, Settings: set, Log: log}),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	api.Register(s.mux, api.Options{Services: services, Access: people, History: s.history, Live: s.watcher, Receiver: receiver, Log: log, Release: "1.2.3"})
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 		s.mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &model.User{Name: name, Role: model.Administrator})))

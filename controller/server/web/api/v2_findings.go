@@ -89,9 +89,6 @@ func markOf(m model.Mark) Mark {
 
 // findingOf returns the conversion of findings for one response.
 func (v *v2) findingOf(ctx context.Context) func(*runindex.Finding) Finding {
-	if v.Services == nil {
-		return plainFinding
-	}
 	rejectedBy := v.Services.Reconciler.Rejections(ctx)
 	return func(f *runindex.Finding) Finding {
 		out := plainFinding(f)
@@ -105,7 +102,7 @@ func (v *v2) remediesOf(ctx context.Context, f *runindex.Finding) (out []Remedy,
 	const maxPreviews = 10 // each may need a listing of the hosts
 
 	project, job, _ := strings.Cut(f.Job, "/")
-	if v.Services == nil || f.Dormant || !v.Services.Reconciler.Remediates(f) || !v.Services.Requests.Derived().MayRequest(ctx, project, job) {
+	if f.Dormant || !v.Services.Reconciler.Remediates(f) || !v.Services.Requests.Derived().MayRequest(ctx, project, job) {
 		return nil, nil
 	}
 	remedies, err := v.Services.Reconciler.Remedies(ctx, project, job, f.Hosts, nil)

@@ -8,7 +8,6 @@ import (
 	"volant/controller/report/events"
 	"volant/controller/server/model"
 	"volant/controller/server/status"
-	"volant/controller/server/status/reconcile"
 	"volant/controller/server/status/runindex"
 )
 
@@ -103,7 +102,7 @@ func (v *v2) hosts() {
 		if err != nil {
 			return nil, err
 		}
-		outlooks, err := v.outlooks(ctx, h)
+		outlooks, err := v.Services.Reconciler.Outlooks(ctx, h)
 		if err != nil {
 			return nil, err
 		}
@@ -131,13 +130,6 @@ func (v *v2) hosts() {
 		}
 		return h.Packages, nil
 	})
-}
-
-func (v *v2) outlooks(ctx context.Context, h *runindex.Host) (map[string]reconcile.Outlook, error) {
-	if v.Services == nil {
-		return nil, nil
-	}
-	return v.Services.Reconciler.Outlooks(ctx, h)
 }
 
 func (v *v2) host(ctx context.Context, name string) (*runindex.Host, error) {

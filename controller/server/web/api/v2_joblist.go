@@ -64,7 +64,7 @@ func jobSearchText(fullName string, j *jobs.Job) string {
 // matchingJobs names the visible jobs that have a text in their name, description or playbooks.
 func (v *v2) matchingJobs(ctx context.Context, text string) (names []string) {
 	text = strings.TrimSpace(text)
-	if v.Services == nil || text == "" {
+	if text == "" {
 		return nil
 	}
 	for _, p := range v.Services.Projects.Visible(ctx) {

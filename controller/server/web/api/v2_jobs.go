@@ -186,7 +186,7 @@ func (v *v2) addJobState(ctx context.Context, list []Job) error {
 		j.Failures = model.FailuresOf(failures, j.Project, j.Name)
 		j.Rights = rightNames(func(r model.Rights) bool { return model.PermissionsFrom(ctx).May(r, j.Project, j.Name) })
 		if last := latest[name]; last != nil {
-			v.describeRuns(ctx, last)
+			v.Services.Projects.DescribeRuns(ctx, last)
 			j.LastRun = new(runOf(last))
 		}
 		if p := model.LeadingPipeline(pipelines[name], latest[name]); p != nil {

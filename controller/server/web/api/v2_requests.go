@@ -304,7 +304,7 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 // requestOfRun returns the request that a record names, or nil. The record may be from another
 // server or outlive its request. It is also shown without a database.
 func (v *v2) requestOfRun(ctx context.Context, id int64, run string, started time.Time) *model.Request {
-	if id != 0 && v.Services != nil {
+	if id != 0 {
 		if q, err := v.Services.Requests.Request(ctx, id); err == nil && q.HasRun(run, started) {
 			return q
 		}

@@ -13,7 +13,6 @@ import (
 	"volant/controller/report/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/setup/projects"
 	"volant/controller/server/status/runindex"
 )
 
@@ -203,17 +202,9 @@ func (v *v2) listRuns(ctx context.Context, in *runFilter) (Page[Run], error) {
 	return pageFrom(in.Paging, func(r Run) string { return r.ID }, func(after string, n int) ([]Run, error) {
 		q.After, q.Limit = after, n
 		list, err := v.History.Index.Runs(ctx, q)
-		v.describeRuns(ctx, list...)
+		v.Services.Projects.DescribeRuns(ctx, list...)
 		return each(list, runOf), err
 	})
-}
-
-func (v *v2) describeRuns(ctx context.Context, runs ...*model.Run) {
-	var m *projects.Manager
-	if v.Services != nil {
-		m = v.Services.Projects
-	}
-	m.DescribeRuns(ctx, runs...)
 }
 
 func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
@@ -224,7 +215,7 @@ func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
 	out.Previous, _ = v.History.Index.PreviousRun(ctx, in.Run) // a run is also shown without the database
 	if indexed, _ := v.History.Index.RunsByIDPrefix(ctx, in.Run, 1); len(indexed) > 0 && indexed[0].ID == in.Run {
 		r := indexed[0]
-		v.describeRuns(ctx, r)
+		v.Services.Projects.DescribeRuns(ctx, r)
 		out.Job, out.Subject, out.Author, out.CommitURL = r.JobOrAdhoc(), r.Subject, r.Author, r.CommitURL
 	}
 	q := v.requestOfRun(ctx, out.Request, out.ID, out.StartedAt)
