@@ -57,27 +57,39 @@ func (p *returnProbes) end(name string, now time.Time) {
 // probeReturns starts the probes that are due.
 func (rc *Service) probeReturns(ctx context.Context) (failures error) {
 	for project, j := range rc.AllJobs {
-		name := project + "/" + j.Name
-		if j.Converge.On || rc.Projects.Commit(project) == "" || !rc.returns.begin(name, rc.Now()) {
-			continue
+		if !j.Converge.On && rc.Projects.Commit(project) != "" {
+			failures = errors.Join(failures, rc.startProbe(ctx, project, j.Name))
 		}
-		release, hosts, err := rc.hostsToProbe(ctx, project, j.Name)
-		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("finding the hosts that a rollback of %s has left out: %w", name, err))
-		}
-		if err != nil || len(hosts) == 0 {
-			rc.returns.end(name, rc.Now())
-			continue
-		}
-		rc.Work.Go(func() { // ends with ctx, or with the time limit of the listing
-			err := panics.Catch(func() error { return rc.requestForReturned(ctx, release, hosts) })
-			if core.Ignore(err, store.ErrRequestChanged) != nil && ctx.Err() == nil {
-				rc.Log.Warn("The hosts that a rollback has left out cannot get its release", "project", project, "job", j.Name, "error", err)
-			}
-			rc.returns.end(name, rc.Now())
-		})
 	}
 	return failures
+}
+
+// startProbe starts the probe of a job, if one is due and has hosts.
+func (rc *Service) startProbe(ctx context.Context, project, job string) error {
+	name := project + "/" + job
+	if !rc.returns.begin(name, rc.Now()) {
+		return nil
+	}
+
+	var release *model.Request
+	var hosts []string
+	err := attempt("finding the hosts that a rollback of "+name+" has left out", func() (err error) {
+		release, hosts, err = rc.hostsToProbe(ctx, project, job)
+		return err
+	})
+	if err != nil || len(hosts) == 0 {
+		rc.returns.end(name, rc.Now())
+		return err
+	}
+
+	rc.Work.Go(func() { // ends with ctx, or with the time limit of the listing
+		err := panics.Catch(func() error { return rc.requestForReturned(ctx, release, hosts) })
+		if core.Ignore(err, store.ErrRequestChanged) != nil && ctx.Err() == nil {
+			rc.Log.Warn("The hosts that a rollback has left out cannot get its release", "project", project, "job", job, "error", err)
+		}
+		rc.returns.end(name, rc.Now())
+	})
+	return nil
 }
 
 // leftOutHosts returns the rollback that is the release of a job, and the sorted hosts that it has
