@@ -121,7 +121,7 @@ func (s *Schedule) Warning() string {
 	}
 	if interval, ok := strings.CutPrefix(strings.TrimSpace(s.Cron), "@every "); ok {
 		if d, err := time.ParseDuration(strings.TrimSpace(interval)); err == nil && d < time.Duration(minInterval) {
-			return fmt.Sprintf("The schedule %q runs more often than once a minute, which is not supported. Use `every: 1m` or longer.", s.Cron)
+			return fmt.Sprintf("The schedule %q runs more often than once a minute. Unless you need that, use `every: 1m` or longer.", s.Cron)
 		}
 	}
 	return ""
