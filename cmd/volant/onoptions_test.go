@@ -197,3 +197,12 @@ func TestOnMentionsLocalSettingsOnlyOutsideAProject(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackIgnoresWindowsUnderBothNames(t *testing.T) {
+	for _, option := range []string{"--ignore-windows", "--force"} {
+		body, _, err := sentWithOn(t, nil, nil, "rollback", "infra/site", option, "--reason", "outage")
+		if !strings.Contains(body, `"force":true`) {
+			t.Errorf("%s: sent %q, want force; error: %v", option, body, err)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 		To      *string `placeholder:"REVISION" help:"The ID or the commit of a release, as volant revisions lists them. Default: the latest release before what the hosts run."`
 		RunOnce bool    `help:"Allow tasks with run_once, such as migrations, to change something."`
 		Reason  string  `placeholder:"TEXT" help:"The reason, for approvers and the audit log."`
-		Force   bool    `help:"Ignore maintenance windows and a pause. For administrators, with --reason."`
+		Force   bool    `name:"ignore-windows" aliases:"force" help:"Ignore maintenance windows and a pause. For administrators, with --reason."`
 
 		SkipUnreachable bool `help:"Leave out hosts that cannot be reached. They get the release when they return."`
 		NoDrain         bool `help:"Do not run the drain and undrain playbooks, so hosts change while they are in service."`

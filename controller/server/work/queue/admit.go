@@ -85,7 +85,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 	case closed && q.State == "" && (!q.Options.Repeats() || q.RepairsForUser()) && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
 		d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. Check mode is allowed at any time."
 		if q.Options.Rollback != nil {
-			d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. An administrator can roll back with --force and a reason."
+			d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. An administrator can roll back with --ignore-windows and a reason."
 		}
 	}
 
