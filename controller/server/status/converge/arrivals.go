@@ -99,7 +99,7 @@ func (d *decider) unlisted(host string) bool {
 }
 
 func (d *decider) admits(e model.EnrolledHost) bool {
-	return slices.Contains(e.Jobs, d.Project+"/"+d.Job)
+	return slices.Contains(e.Jobs, d.fullName())
 }
 
 // departs reports whether a host is no longer in the job, and updates its row if so.

@@ -56,7 +56,7 @@ func (d Doubt) Text() string { return d.Cause.Text() + "." }
 // mayRest reports whether FollowRest applies to a change. Ordered jobs may share a secret, and a
 // host that rested would be locked out by those that already have the new value.
 func (d *decider) mayRest(doubt Doubt) bool {
-	return len(doubt.Secrets) == 0 || len(d.OrderedPairs(d.Project+"/"+d.Job)) == 0
+	return len(doubt.Secrets) == 0 || len(d.OrderedPairs(d.fullName())) == 0
 }
 
 // doubtAbout returns the doubt about a host that does not lack the release.

@@ -37,7 +37,8 @@ var outsideWindows = wait{forWindow, "The job is outside its maintenance windows
 
 const whyOtherRevision = "The host has another revision than the released one. Run the job to release one for all hosts."
 
-// obstacle says what a host waits for that lacks the released revision, or returns zero.
+// obstacle says what a host waits for that lacks the released revision, or returns zero. If that is
+// only its agent, it also adds the host to Decision.Offline.
 func (d *decider) obstacle(c model.Convergence) wait {
 	e := d.Enrolled[c.Host]
 	decision := d.History.Decide(revision.Facts{Host: c.Host, Trigger: revision.Converge, Hold: d.Held[c.Host]})

@@ -112,18 +112,18 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	case f.Trigger == Automatic && !newest.failedGate() && !newest.rolledBack(): // an undo holds its hosts instead
 		return ""
 	case f.Trigger == Drift && applied.rejected():
-		return "The revision here was rejected: " + applied.cause() + remedy
+		return "The revision here was rejected: " + applied.Cause() + remedy
 	case repairsWave && applied.Status == Candidate: // a repair passes no gates
 		return fmt.Sprintf("The revision here is of rollout %d, which has not succeeded.", a.Rollout) + remedy
 	case f.Trigger != Drift && newest.rejected():
-		return "The revision was rejected: " + newest.cause() + " Only a user can request it again."
+		return "The revision was rejected: " + newest.Cause() + " Only a user can request it again."
 	case f.Trigger == Converge && h.Released == nil:
 		return "The job has no released revision yet. Run it on all its hosts, even if it has none."
 	case h.Released.rolledBack():
-		return "The released revision was rejected: " + h.Released.cause() + " If that request has ended, roll back or run the job to release another one."
+		return "The released revision was rejected: " + h.Released.Cause() + " If that request has ended, roll back or run the job to release another one."
 	case h.Released.rejected():
-		return "The released revision was rejected: " + h.Released.cause() + " Run the job to release another one."
-	case f.Trigger == Converge && leftByRollback: // convergence has neither waves nor gates
+		return "The released revision was rejected: " + h.Released.Cause() + " Run the job to release another one."
+	case f.Trigger == Converge && leftByRollback: // it would finish it without waves or gates
 		return fmt.Sprintf("The rollback of request %d is incomplete or was undone. Resume or repeat it, or run the job.", h.Released.Request)
 	}
 	return ""
@@ -192,13 +192,3 @@ func (r *Revision) rolledBack() bool { return r.rejected() && r.RolledBack }
 func (r *Revision) rejected() bool { return r != nil && r.Status == Rejected }
 
 func (r *Revision) failedGate() bool { return r.rejected() && r.Gate }
-
-func (r *Revision) cause() string {
-	if r.Gate {
-		return fmt.Sprintf("rollout %d failed a gate.", r.Request)
-	}
-	if r.RolledBack {
-		return fmt.Sprintf("request %d rolled it back.", r.Request)
-	}
-	return fmt.Sprintf("request %d was undone.", r.Request)
-}

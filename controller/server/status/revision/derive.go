@@ -35,7 +35,8 @@ func Derive(events []Event) History {
 		if undone && r.Status == Released && !e.Decisive {
 			e.Verdict = ""
 		}
-		// What the rollback has replaced stays rejected, so the job would have no release.
+		// An undone rollback still releases its revision. What it has replaced stays rejected, so
+		// the job would otherwise have no release, and new hosts would stay empty.
 		if undone && e.Verdict == Rejected && e.Rollback {
 			e.Verdict = Released
 			e.Unfinished = true
@@ -44,6 +45,8 @@ func Derive(events []Event) History {
 		if e.Unfinished && (alreadyReleased || r.Status == Rejected) {
 			e.Verdict = ""
 		}
+		// keep drops the events that explain these two verdicts. Without the mark, the stored
+		// events would look like a repeated run of the release, and lose their verdict above.
 		if e.Unfinished && e.Verdict == Released {
 			e.Decisive = true
 		}

@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"fmt"
 	"time"
 
 	"volant/controller/server/model"
@@ -26,4 +27,12 @@ func RejectedAt(p *model.Pipeline) (at time.Time) {
 }
 
 // Cause says why a rejected revision is rejected, as the end of a sentence.
-func (r *Revision) Cause() string { return r.cause() }
+func (r *Revision) Cause() string {
+	if r.Gate {
+		return fmt.Sprintf("rollout %d failed a gate.", r.Request)
+	}
+	if r.RolledBack {
+		return fmt.Sprintf("request %d rolled it back.", r.Request)
+	}
+	return fmt.Sprintf("request %d was undone.", r.Request)
+}

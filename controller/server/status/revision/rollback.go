@@ -55,7 +55,7 @@ func (h History) Target(name string) (Release, error) {
 	case len(matches) > 1:
 		return Release{}, model.Errorf("Several released revisions match %.100q. Name one by its ID.", name)
 	case matches[0].Revision.rejected():
-		return Release{}, model.Conflict("That revision was rejected: " + matches[0].Revision.cause() + " To apply it again, run the job at a commit that has it.")
+		return Release{}, model.Conflict("That revision was rejected: " + matches[0].Revision.Cause() + " To apply it again, run the job at a commit that has it.")
 	}
 	return matches[0], nil
 }
