@@ -1,8 +1,6 @@
 package clientcmd
 
 import (
-	"cmp"
-
 	"volant/controller/server/model"
 	"volant/internal/plural"
 )
@@ -32,11 +30,11 @@ func (p *preview) addTo(d *details) {
 		d.add("Preview", p.Message)
 		return
 	}
-	summary := ""
+	summary := plural.Count(len(found.Results), "task") + " would change or fail"
 	if len(found.Results) == 0 {
 		summary = "no changes in the tasks that it could evaluate"
 	}
-	d.add("Preview", "check "+found.Check.ID, cmp.Or(summary, plural.Count(len(found.Results), "task")+" would change or fail"))
+	d.add("Preview", "check "+found.Check.ID, summary)
 	for _, r := range found.Results[:min(len(found.Results), maxResults)] {
 		heading := "Would fail"
 		if r.Outcome == "changed" {

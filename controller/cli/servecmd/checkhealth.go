@@ -30,12 +30,7 @@ func healthReport(ctx context.Context, p cli.Process, f *jobs.File) (text string
 			if !r.Invalid {
 				continue
 			}
-			if r.File == "" {
-				r.File, r.Line, r.Column = jobs.Name, j.Line, 1
-			}
-			if !filepath.IsAbs(r.File) {
-				r.File = filepath.Join(p.Dir, r.File)
-			}
+			r = placed(r, j, p.Dir)
 			fmt.Fprintf(&b, "%s: %s: job %s cannot verify, drain or undrain a host: %s\n", record.Cell(r.Position()), severity, j.Name, record.Cell(r.Text))
 			invalid = invalid || severity == "error"
 		}

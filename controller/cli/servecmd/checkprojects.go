@@ -24,13 +24,15 @@ func sourceWarnings(set *settings.Settings, dataDir string) (out []string) {
 		if p.Git != "" {
 			dir = currentCheckout(dataDir, name, p)
 		}
-		if f, errs, err := jobs.Read(filepath.Join(dir, string(p.Directory))); err == nil && len(errs) == 0 {
+		f, errs, err := jobs.Read(filepath.Join(dir, string(p.Directory)))
+		isValid := err == nil && len(errs) == 0
+		if isValid {
 			out = append(out, promptWarnings(f)...)
 		}
 		if err := lfs.Find(dir); err != nil {
 			out = append(out, fmt.Sprintf("The project %s does not run: %s.", name, err))
 		}
-		if p.Git != "" && p.Poll == 0 && p.Webhook == "" && hasPushJob(filepath.Join(dir, string(p.Directory))) {
+		if p.Git != "" && p.Poll == 0 && p.Webhook == "" && isValid && hasPushJob(f) {
 			out = append(out, fmt.Sprintf("The project %s is fetched every minute, so its jobs with push start without a sync. "+
 				"Set poll to confirm that, or remove push from those jobs.", name))
 		}
@@ -52,8 +54,8 @@ func promptWarnings(f *jobs.File) (out []string) {
 	return out
 }
 
-// directoryWarnings is for a project that is checked by itself. A pointer is no error there, since
-// the directory may be a checkout in CI.
+// directoryWarnings is for a project that is checked by itself. A Git LFS pointer is no error
+// there, since the directory may be a checkout in CI.
 func directoryWarnings(f *jobs.File) []string {
 	out := promptWarnings(f)
 	if err := lfs.Find(filepath.Dir(f.Path)); err != nil {
@@ -71,7 +73,6 @@ func currentCheckout(dataDir, name string, p settings.Project) string {
 	return projects.CurrentCheckout(dataDir, name)
 }
 
-func hasPushJob(dir string) bool {
-	f, errs, err := jobs.Read(dir)
-	return err == nil && len(errs) == 0 && slices.ContainsFunc(f.Jobs, func(j *jobs.Job) bool { return j.Push != "" })
+func hasPushJob(f *jobs.File) bool {
+	return slices.ContainsFunc(f.Jobs, func(j *jobs.Job) bool { return j.Push != "" })
 }

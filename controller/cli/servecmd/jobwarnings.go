@@ -48,14 +48,21 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 	return b.String() + w.notes.String()
 }
 
-// warn adds a warning about a job. One without a file gets the position of the job.
-func (w *jobWarner) warn(j *jobs.Job, r jobs.Remark) {
+// placed returns a remark about a job with an absolute path. One without a file gets the position
+// of the job. dir is that of the project.
+func placed(r jobs.Remark, j *jobs.Job, dir string) jobs.Remark {
 	if r.File == "" {
 		r.File, r.Line, r.Column = jobs.Name, j.Line, 1
 	}
 	if !filepath.IsAbs(r.File) {
-		r.File = filepath.Join(w.process.Dir, r.File)
+		r.File = filepath.Join(dir, r.File)
 	}
+	return r
+}
+
+// warn adds a warning about a job.
+func (w *jobWarner) warn(j *jobs.Job, r jobs.Remark) {
+	r = placed(r, j, w.process.Dir)
 	if w.jobsOf[r] == nil {
 		w.remarks = append(w.remarks, r)
 	}

@@ -74,7 +74,7 @@ func (c *undoCall) noteDrained(j *cli.Session) error {
 	if !isGiven {
 		var err error
 		if hosts, err = c.plan.LeftDrained(records(j)); err != nil {
-			return err
+			return fmt.Errorf("finding the hosts that are still drained: %w", err)
 		}
 	}
 

@@ -140,7 +140,7 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 }
 
 // previewGroups are the parts of a preview. A host belongs to the first that has it. A heading has
-// a verb for the number of hosts.
+// a %s for the number of hosts.
 var previewGroups = []struct {
 	has            func(*record.Undone) bool
 	heading, color string
