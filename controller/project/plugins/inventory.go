@@ -48,7 +48,7 @@ func (h *Helper) Read(ctx context.Context, name string, from inventory.From) (*i
 	frame.Set("processed", value.Strings(from.Processed...))
 	extra, err := codec{raw: true}.encodeDict(from.Extra, 0)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("passing the extra variables to a plugin: %w", err)
 	}
 	frame.Set("extra", extra)
 	groups, err := encodeGroups(from.Groups)
@@ -140,7 +140,7 @@ func everything(from inventory.From) (*value.Dict, error) {
 	for _, host := range from.Hosts {
 		vars, err := codec{raw: true}.encodeDict(host.Vars, 0)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("passing the variables of the host %s to a plugin: %w", host.Name, err)
 		}
 		hosts.Items = append(hosts.Items, value.ListOf(host.Name, vars))
 	}
@@ -152,7 +152,7 @@ func encodeGroups(all []*inventory.Group) (*value.List, error) {
 	for _, g := range all {
 		vars, err := codec{raw: true}.encodeDict(g.Vars, 0)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("passing the variables of the group %s to a plugin: %w", g.Name, err)
 		}
 		children, members := &value.List{}, &value.List{}
 		for _, c := range g.Children {

@@ -39,7 +39,7 @@ const (
 	maxKeptValues, maxKeptBytes = 16, 32 << 20
 )
 
-// keptValue is a large value as it was encoded. Only repeated changes.
+// keptValue is a large value as it was encoded. Only the field repeated changes after its creation.
 type keptValue struct {
 	id       int64
 	raw      bool   // as in codec

@@ -85,7 +85,7 @@ func (c *ConnectionPlugins) Options(name string) (options []config.Setting, ok b
 	return options, true
 }
 
-// entryOf returns nil if mapping is none or lacks the key.
+// entryOf returns the value of a key, or nil if mapping is not a dict or lacks the key.
 func entryOf(mapping any, key string) any {
 	if d, ok := mapping.(*value.Dict); ok {
 		return d.Lookup(key)
