@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // TestCommandIsShownExactly expects the audit log to have the whole command without its secrets,
@@ -18,8 +19,8 @@ func TestCommandIsShownExactly(t *testing.T) {
 			if guarded {
 				yml = "adhoc: {approve: leads}"
 			}
-			e, _, _ := inDirectory(t, yml)
-			admin := as(t, "carla")
+			e, _, _ := worktest.InDirectory(t, yml)
+			admin := worktest.As(t, "carla")
 			for _, c := range []struct {
 				pattern, args, want string
 				refused             bool // if it needs approval
@@ -48,6 +49,18 @@ func TestCommandIsShownExactly(t *testing.T) {
 					t.Errorf("want %.200s in the audit log, got %.200v", c.want, entries)
 				}
 			}
+		}
+	})
+}
+
+func TestAdhocCheckNeedsApproval(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		for yml, want := range map[string]model.RequestState{"adhoc: {approve: leads}": model.RequestAwaitingApproval, "adhoc: {}": model.RequestQueued} {
+			e, _, _ := worktest.InDirectory(t, yml)
+			command := &model.Command{Pattern: "web", Module: "slurp", Args: "src=/etc/motd", Become: true}
+			q, err := e.Requests.Submit(worktest.As(t, "carla"), "infra", "adhoc", model.Options{Command: command, Check: true}, "")
+			must(t, err)
+			e.Expect(t, q.ID, want, "")
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"errors"
@@ -7,11 +7,11 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/storage/store"
+	"volant/controller/server/work/dispatch"
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
-
-func site(keys string) string { return "jobs:\n  site: {playbook: site.yml, " + keys + "}\n" }
 
 func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -19,14 +19,14 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 		refusal               string // "" if it starts
 	}{
 		"approved, playbook edited": {keys: "approve: leads", file: "site.yml", text: "[]", refusal: `since ben approved this run. Request it again. The most recent change is to "site.yml"`},
-		"approved, guard removed":   {keys: "approve: leads", file: "volant.yml", text: site(""), refusal: "project has changed"},
+		"approved, guard removed":   {keys: "approve: leads", file: "volant.yml", text: worktest.SiteJob(""), refusal: "project has changed"},
 		"approved, bytecode":        {keys: "approve: leads", file: "library/__pycache__/m.pyc"},
 		"approver demoted":          {keys: "approve: leads", sql: "UPDATE people SET role = 'viewer' WHERE name = 'ben'", refusal: "no longer allowed"},
 		"playbook edited":           {file: "site.yml", text: "[]"},
-		"limit dropped":             {keys: "limit: web", file: "volant.yml", text: site(""), refusal: "job has changed"},
-		"default changed":           {keys: "prompts: {a: {default: x}}", file: "volant.yml", text: site("prompts: {a: {default: z}}"), refusal: "job has changed"},
-		"approval added":            {file: "volant.yml", text: site("approve: leads"), refusal: "now requires approval"},
-		"check added":               {file: "volant.yml", text: site("check: true"), refusal: "restricted to check mode"},
+		"limit dropped":             {keys: "limit: web", file: "volant.yml", text: worktest.SiteJob(""), refusal: "job has changed"},
+		"default changed":           {keys: "prompts: {a: {default: x}}", file: "volant.yml", text: worktest.SiteJob("prompts: {a: {default: z}}"), refusal: "job has changed"},
+		"approval added":            {file: "volant.yml", text: worktest.SiteJob("approve: leads"), refusal: "now requires approval"},
+		"check added":               {file: "volant.yml", text: worktest.SiteJob("check: true"), refusal: "restricted to check mode"},
 		"job removed":               {file: "volant.yml", text: "jobs: {other: {playbook: site.yml}}", refusal: "no job infra/site"},
 		"requester demoted":         {sql: "UPDATE people SET role = 'viewer'", refusal: "requires the role operator"},
 		"requester removed":         {sql: "UPDATE people SET removed = 1", refusal: "no longer has access"},
@@ -34,21 +34,21 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
-				e, ana, _ := inDirectory(t, site(c.keys))
-				e.edit(t, "library/m.py", "")
-				q := ask(ana, t, e, model.Options{})
+				e, ana, _ := worktest.InDirectory(t, worktest.SiteJob(c.keys))
+				e.Edit(t, "library/m.py", "")
+				q := worktest.Ask(ana, t, e, model.Options{})
 				if q.State == model.RequestAwaitingApproval {
-					must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
+					must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
 				}
 				if c.sql != "" {
 					storetest.Exec(t, e.DB, c.sql)
 				} else {
-					e.edit(t, c.file, c.text)
+					e.Edit(t, c.file, c.text)
 				}
-				steps(t, e)
+				worktest.Step(t, e)
 				if c.refusal == "" {
-					e.expect(t, q.ID, model.RequestRunning, "")
-				} else if got := e.expect(t, q.ID, model.RequestFailed, c.refusal); got.Cause != model.CauseNotAdmitted {
+					e.Expect(t, q.ID, model.RequestRunning, "")
+				} else if got := e.Expect(t, q.ID, model.RequestFailed, c.refusal); got.Cause != model.CauseNotAdmitted {
 					t.Errorf("expected the cause not_admitted, got %q", got.Cause)
 				}
 			})
@@ -58,8 +58,8 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 
 func TestRepeatedApprovalRequiresTheSameDigest(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, site("approve: leads"))
-		q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
+		e, ana, _ := worktest.InDirectory(t, worktest.SiteJob("approve: leads"))
+		q, ben := worktest.Ask(ana, t, e, model.Options{}), worktest.As(t, "ben")
 		must(t, e.Requests.Approve(ben, q.ID, q.Digest()), e.Requests.Approve(ben, q.ID, q.Digest()))
 		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); !errors.Is(err, requests.ErrDecided) {
 			t.Errorf("expected a repetition with another digest to fail, got %v", err)
@@ -69,21 +69,21 @@ func TestRepeatedApprovalRequiresTheSameDigest(t *testing.T) {
 
 func TestApproveAndReject(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, site("approve: leads"))
-		q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
+		e, ana, _ := worktest.InDirectory(t, worktest.SiteJob("approve: leads"))
+		q, ben := worktest.Ask(ana, t, e, model.Options{}), worktest.As(t, "ben")
 		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); err == nil {
 			t.Error("expected an approval of another digest to fail")
 		}
-		if err := e.Requests.Reject(as(t, "carla"), q.ID, ""); !errors.As(err, new(model.ForbiddenError)) {
+		if err := e.Requests.Reject(worktest.As(t, "carla"), q.ID, ""); !errors.As(err, new(model.ForbiddenError)) {
 			t.Errorf("expected only the group to reject, got %v", err)
 		}
 		must(t, e.Requests.Reject(ben, q.ID, "not on a Saturday"))
 		if err := e.Requests.Approve(ben, q.ID, ""); !errors.Is(err, requests.ErrDecided) {
 			t.Errorf("expected a rejection to be final, got %v", err)
 		}
-		e.expect(t, q.ID, model.RequestCanceled, "Rejected by ben. not on a Saturday")
+		e.Expect(t, q.ID, model.RequestCanceled, "Rejected by ben. not on a Saturday")
 		for _, reason := range []string{"", " \t", "\u200b\x00"} {
-			if _, err := e.Requests.Submit(as(t, "carla"), "infra", "site", model.Options{Force: true}, reason); err == nil {
+			if _, err := e.Requests.Submit(worktest.As(t, "carla"), "infra", "site", model.Options{Force: true}, reason); err == nil {
 				t.Errorf("expected %q not to count as a reason", reason)
 			}
 		}
@@ -92,8 +92,8 @@ func TestApproveAndReject(t *testing.T) {
 
 func TestSecretsAreNotStoredOrShown(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, site("vars: {db: {password: wardrobe}}, prompts: {pin: {type: secret}, version: {}, zone: {default: 7}}"))
-		q := e.stateOf(t, ask(ana, t, e, model.Options{Answers: map[string]string{"pin": "wardrobe", "version": "1.2"}}).ID)
+		e, ana, _ := worktest.InDirectory(t, worktest.SiteJob("vars: {db: {password: wardrobe}}, prompts: {pin: {type: secret}, version: {}, zone: {default: 7}}"))
+		q := e.StateOf(t, worktest.Ask(ana, t, e, model.Options{Answers: map[string]string{"pin": "wardrobe", "version": "1.2"}}).ID)
 		stored := storetest.Value[string](t, e.DB, "SELECT spec || sealed FROM requests")
 		if want := `pin="********" version="1.2" zone="7"`; requests.AuditDetail(q) != want || strings.Contains(stored, "wardrobe") {
 			t.Errorf("expected %s and no stored secret, got %s and %s", want, requests.AuditDetail(q), stored)
@@ -104,10 +104,10 @@ func TestSecretsAreNotStoredOrShown(t *testing.T) {
 			t.Errorf("expected the run to get both secrets: %v", err)
 		}
 		if !e.DB.Shared() {
-			restarted, err := NewServices(e.Env)
+			restarted, err := dispatch.NewServices(e.Env)
 			must(t, err)
-			steps(t, restarted)
-			e.expect(t, q.ID, model.RequestFailed, "The server restarted")
+			worktest.Step(t, &worktest.Server{Services: restarted})
+			e.Expect(t, q.ID, model.RequestFailed, "The server restarted")
 		}
 	})
 }
@@ -129,7 +129,7 @@ func TestMigratedRequestsRunUnderTheCurrentRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
-				e, _, _ := inDirectory(t, site(c.keys))
+				e, _, _ := worktest.InDirectory(t, worktest.SiteJob(c.keys))
 				storetest.Exec(t, e.DB, "INSERT INTO people (name, role, password, made, removed) VALUES ('push', 'operator', '', 0, 1)")
 
 				// The migration leaves a request of 0.2.0 without definition and content.
@@ -143,17 +143,17 @@ func TestMigratedRequestsRunUnderTheCurrentRules(t *testing.T) {
 				must(t, e.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), migrated) }))
 				must(t, e.Requests.CompleteSpecs(t.Context()))
 
-				must(t, e.Requests.SetPause(as(t, "carla"), true, "upgrade"))
-				steps(t, e)
+				must(t, e.Requests.SetPause(worktest.As(t, "carla"), true, "upgrade"))
+				worktest.Step(t, e)
 				if c.state == "asked" {
-					must(t, e.Requests.Approve(as(t, "ben"), 1, e.stateOf(t, 1).Digest()))
+					must(t, e.Requests.Approve(worktest.As(t, "ben"), 1, e.StateOf(t, 1).Digest()))
 				}
 				if c.edit {
-					e.edit(t, "site.yml", "[]")
+					e.Edit(t, "site.yml", "[]")
 				}
-				must(t, e.Requests.SetPause(as(t, "carla"), false, ""))
-				steps(t, e)
-				if q := e.expect(t, 1, c.want, ""); q.Options.Where() != "web1" || (c.want == model.RequestRunning && q.Definition == nil) {
+				must(t, e.Requests.SetPause(worktest.As(t, "carla"), false, ""))
+				worktest.Step(t, e)
+				if q := e.Expect(t, 1, c.want, ""); q.Options.Where() != "web1" || (c.want == model.RequestRunning && q.Definition == nil) {
 					t.Errorf("expected a spec with the host, got %+v", q.RunSpec)
 				}
 			})
@@ -163,7 +163,7 @@ func TestMigratedRequestsRunUnderTheCurrentRules(t *testing.T) {
 
 func TestAnswersSealedByEarlierReleasesOpen(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _ := inDirectory(t, site(""))
+		e, _, _ := worktest.InDirectory(t, worktest.SiteJob(""))
 		q := &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: "site", Definition: &model.Definition{}, Options: model.Options{Hosts: []string{"web1"}}}}
 		for label, opens := range map[string]bool{
 			`answers ["infra" "site" "" "" ""] ["web1"]`:    true, // 0.2.0 and this release
@@ -183,11 +183,11 @@ func TestAnswersSealedByEarlierReleasesOpen(t *testing.T) {
 
 func TestSpecWithAnUnknownOptionDoesNotRun(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, site(""))
-		q := ask(ana, t, e, model.Options{Hosts: []string{"web"}, Check: true})
+		e, ana, _ := worktest.InDirectory(t, worktest.SiteJob(""))
+		q := worktest.Ask(ana, t, e, model.Options{Hosts: []string{"web"}, Check: true})
 		storetest.Exec(t, e.DB, `UPDATE requests SET spec = replace(spec, '"options":{', '"options":{"future":["motd"],')`)
-		steps(t, e)
-		if why, err := e.Requests.Waits(ana, e.expect(t, q.ID, model.RequestQueued, "")); err != nil || !strings.Contains(why, "newer release") {
+		worktest.Step(t, e)
+		if why, err := e.Requests.Waits(ana, e.Expect(t, q.ID, model.RequestQueued, "")); err != nil || !strings.Contains(why, "newer release") {
 			t.Errorf("expected a spec with an unknown option to wait, got %q, %v", why, err)
 		}
 	})
@@ -195,14 +195,38 @@ func TestSpecWithAnUnknownOptionDoesNotRun(t *testing.T) {
 
 func TestOutdatedRequestDoesNotClaimToAwaitAnApprover(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+		e, ana, _ := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 		e.Settings.Groups["leads"] = []string{"ana", "ben"}
-		q := ask(ana, t, e, model.Options{})
+		q := worktest.Ask(ana, t, e, model.Options{})
 		for _, want := range []string{"another member of the team leads: ben", "Request it again"} {
-			if why, err := e.Requests.Waits(ana, e.stateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
+			if why, err := e.Requests.Waits(ana, e.StateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
 				t.Errorf("Waits returned %q, %v; want %q", why, err, want)
 			}
-			e.edit(t, "site.yml", "- hosts: web\n")
+			e.Edit(t, "site.yml", "- hosts: web\n")
 		}
 	})
+}
+
+func TestRequestThatCannotRunCannotBeApproved(t *testing.T) {
+	for change, want := range map[string]string{
+		"UPDATE people SET role = 'viewer' WHERE name = 'ana'": "requires the role operator",
+		"UPDATE people SET removed = 1 WHERE name = 'ana'":     "no longer has access",
+	} {
+		storetest.Simulate(t, func(t *testing.T) {
+			e, ana, _ := worktest.InDirectory(t, worktest.SiteJob("approve: leads"))
+			q, ben := worktest.Ask(ana, t, e, model.Options{}), worktest.As(t, "ben")
+			if !e.Reviews.AwaitsUser(ben, q) {
+				t.Fatal("expected the request to await ben")
+			}
+
+			storetest.Exec(t, e.DB, change)
+			if e.Reviews.AwaitsUser(ben, q) {
+				t.Errorf("after %q, the request still awaits ben", change)
+			}
+			if err := e.Requests.Approve(ben, q.ID, ""); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("after %q: got %v, want a refusal with %q", change, err, want)
+			}
+			must(t, e.Requests.Reject(ben, q.ID, ""))
+		})
+	}
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -14,11 +14,12 @@ import (
 	"volant/controller/server/setup/projects"
 	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
-// alerted is an executor whose job site has alerts and a listed inventory. ben sends the alerts.
+// alerted is a server whose job site has alerts and a listed inventory. ben sends the alerts.
 type alerted struct {
-	*Services
+	*worktest.Server
 	t        *testing.T
 	now      *time.Time
 	notified []string
@@ -26,8 +27,8 @@ type alerted struct {
 
 func newAlerted(t *testing.T, alertKeys, jobKeys string) *alerted {
 	t.Helper()
-	e, _, now := inDirectory(t, site("alerts: {match: {alertname: Down}, "+alertKeys+"}, "+jobKeys))
-	a := &alerted{Services: e, t: t, now: now}
+	e, _, now := worktest.InDirectory(t, worktest.SiteJob("alerts: {match: {alertname: Down}, "+alertKeys+"}, "+jobKeys))
+	a := &alerted{Server: e, t: t, now: now}
 	e.AlertsRefused = func(_ context.Context, _ *store.Tx, _, _, why string, _ []string) error {
 		a.notified = append(a.notified, why)
 		return nil
@@ -53,7 +54,7 @@ func down(start int64, instances ...string) (alerts []model.Alert) {
 // send checks the results of a notification, each followed by its request if it has one.
 func (a *alerted) send(group model.AlertGroup, want string) []model.AlertStatus {
 	a.t.Helper()
-	statuses, err := a.Alerts.SubmitAlerts(as(a.t, "ben"), "infra", group)
+	statuses, err := a.Alerts.SubmitAlerts(worktest.As(a.t, "ben"), "infra", group)
 	must(a.t, err)
 	var got []string
 	for _, s := range statuses {
@@ -83,7 +84,7 @@ func TestAlertsSelectOnlyHostsOfTheJob(t *testing.T) {
 		other[0].Labels["alertname"] = "Up"
 		a.fire(other, "")
 		a.fire(down(1, "10.0.0.1:9100", "[2001:db8:0::2]:9100", "https://WEB3/health", "web1"), "requested:1 requested:1 requested:1 requested:1")
-		if q := a.expect(t, 1, model.RequestQueued, ""); fmt.Sprint(q.Options.Hosts) != "[web1 web2 web3]" || q.Requester.Kind != model.ByAlert {
+		if q := a.Expect(t, 1, model.RequestQueued, ""); fmt.Sprint(q.Options.Hosts) != "[web1 web2 web3]" || q.Requester.Kind != model.ByAlert {
 			t.Errorf("got a request of %v for %v, want one of an alert for web1, web2 and web3", q.Requester, q.Options.Hosts)
 		}
 	})
@@ -95,13 +96,13 @@ func TestConcurrentAlertsMakeOneRequest(t *testing.T) {
 		var senders sync.WaitGroup
 		for range 8 {
 			senders.Go(func() {
-				if _, err := a.Alerts.SubmitAlerts(as(t, "ben"), "infra", model.AlertGroup{Firing: down(1, "web1", "web1")}); err != nil {
+				if _, err := a.Alerts.SubmitAlerts(worktest.As(t, "ben"), "infra", model.AlertGroup{Firing: down(1, "web1", "web1")}); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		senders.Wait()
-		must(t, a.Queue.Cancel(as(t, "ana"), 1))
+		must(t, a.Queue.Cancel(worktest.As(t, "ana"), 1))
 		*a.now = a.now.Add(24 * time.Hour)
 		a.fire(down(1, "web1", "web2"), "duplicate:1 requested:2")
 
@@ -124,7 +125,7 @@ func TestRefusedAlertsRunWhenRepeatedLater(t *testing.T) {
 		}
 		*a.now = a.now.Add(time.Hour)
 		a.fire(down(1, "web1"), "requested:1")
-		must(t, a.Queue.Cancel(as(t, "ana"), 1))
+		must(t, a.Queue.Cancel(worktest.As(t, "ana"), 1))
 		a.fire(down(2, "web1"), "cooldown")
 		*a.now = a.now.Add(11 * time.Minute)
 		a.fire(down(2, "web1"), "requested:2")
@@ -158,15 +159,15 @@ func TestResolvedAlertsCancelPendingRequests(t *testing.T) {
 		a := newAlerted(t, "", "")
 		a.fire(down(1, "web1", "web2"), "requested:1 requested:1")
 		a.send(model.AlertGroup{Resolved: down(1, "web1", "web3")}, "resolved:1 resolved")
-		a.expect(t, 1, model.RequestQueued, "")
+		a.Expect(t, 1, model.RequestQueued, "")
 		a.send(model.AlertGroup{Resolved: down(1, "web2")}, "resolved:1")
-		a.expect(t, 1, model.RequestCanceled, "resolved")
+		a.Expect(t, 1, model.RequestCanceled, "resolved")
 		a.fire(down(1, "web1", "web3"), "resolved:1 resolved")
 
 		a.fire(down(2, "web1"), "requested:2")
-		a.claims(t, 2)
+		a.Claim(t, 2)
 		a.send(model.AlertGroup{Resolved: down(2, "web1")}, "resolved:2")
-		a.expect(t, 2, model.RequestRunning, "")
+		a.Expect(t, 2, model.RequestRunning, "")
 	})
 }
 
@@ -189,8 +190,8 @@ func TestSenderOfAlertsCannotApprove(t *testing.T) {
 		a := newAlerted(t, "", "approve: leads")
 		a.Settings.Groups["leads"] = []string{"ana", "ben"}
 		a.fire(down(1, "web1"), "requested:1")
-		q := a.expect(t, 1, model.RequestAwaitingApproval, "")
-		if err := a.Requests.Approve(as(t, "ben"), 1, ""); !errors.As(err, new(model.ForbiddenError)) {
+		q := a.Expect(t, 1, model.RequestAwaitingApproval, "")
+		if err := a.Requests.Approve(worktest.As(t, "ben"), 1, ""); !errors.As(err, new(model.ForbiddenError)) {
 			t.Errorf("got %v, want the owner of the token to be refused", err)
 		}
 		digest := q.Digest()
@@ -198,7 +199,7 @@ func TestSenderOfAlertsCannotApprove(t *testing.T) {
 		if q.Digest() == digest {
 			t.Error("want the digest to cover the labels")
 		}
-		must(t, a.Requests.Approve(as(t, "ana"), 1, digest))
+		must(t, a.Requests.Approve(worktest.As(t, "ana"), 1, digest))
 	})
 }
 
@@ -207,7 +208,7 @@ func TestAlertsAreRetriedUntilTheInventoryIsListed(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		a := newAlerted(t, "", "")
 		a.Alerts.Inventory = a.Remote.Inventory
-		if _, err := a.Alerts.SubmitAlerts(as(t, "ben"), "infra", model.AlertGroup{Firing: down(1, "web1")}); !errors.As(err, new(projects.NotReadyError)) {
+		if _, err := a.Alerts.SubmitAlerts(worktest.As(t, "ben"), "infra", model.AlertGroup{Firing: down(1, "web1")}); !errors.As(err, new(projects.NotReadyError)) {
 			t.Errorf("got %v, want an error that says to retry", err)
 		}
 		a.send(model.AlertGroup{Resolved: down(1, "web1")}, "resolved")

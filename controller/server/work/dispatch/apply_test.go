@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"errors"
@@ -15,20 +15,21 @@ import (
 	"volant/controller/server/work/queue"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // planned returns a request whose plan has ended with a report.
-func planned(t *testing.T, report plan.Report) (*Services, *model.Request) {
+func planned(t *testing.T, report plan.Report) (*worktest.Server, *model.Request) {
 	t.Helper()
-	e, ana, _ := inDirectory(t, plannedJob)
-	q := ask(ana, t, e, model.Options{Limit: "web", Answers: map[string]string{"token": "hunter22"}})
-	check := e.plans(t)[1]
+	e, ana, _ := worktest.InDirectory(t, plannedJob)
+	q := worktest.Ask(ana, t, e, model.Options{Limit: "web", Answers: map[string]string{"token": "hunter22"}})
+	check := plans(e, t)[1]
 	report.Hosts = []string{"web1", "web2"}
 	lines, _ := sample.Plan(report)
 	run, err := sample.Write(string(e.History.Records()), sample.Run{Job: "infra/site", Request: check.ID, Check: true, Hosts: report.Hosts, Lines: lines})
 	must(t, err, e.Requests.Apply(ana, check, queue.Start, func(next *model.Request) { next.Run = run }), e.Requests.Apply(ana, check, queue.Finish, func(*model.Request) {}))
-	e.plans(t)
-	return e, e.stateOf(t, q.ID)
+	plans(e, t)
+	return e, e.StateOf(t, q.ID)
 }
 
 func TestPlanDecidesWhetherApprovalIsNeeded(t *testing.T) {
@@ -44,7 +45,7 @@ func TestPlanDecidesWhetherApprovalIsNeeded(t *testing.T) {
 			{plan.Report{Entries: change, Failures: failure}, model.RequestAwaitingApproval, ""},
 		} {
 			e, q := planned(t, c.report)
-			if _, err := e.Requests.PlanOf(t.Context(), e.expect(t, q.ID, c.state, c.text)); err != nil {
+			if _, err := e.Requests.PlanOf(t.Context(), e.Expect(t, q.ID, c.state, c.text)); err != nil {
 				t.Errorf("%s: want its plan, got %v", c.state, err)
 			}
 		}
@@ -54,7 +55,7 @@ func TestPlanDecidesWhetherApprovalIsNeeded(t *testing.T) {
 func TestApprovedRunAppliesItsPlan(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, q := planned(t, plan.Report{Entries: []plan.Entry{{Class: plan.ClassChange, Hosts: []string{"web1"}}}})
-		ctx, ben := t.Context(), as(t, "ben")
+		ctx, ben := t.Context(), worktest.As(t, "ben")
 		if err := e.Requests.Approve(ben, q.ID, q.WithoutPlan().Digest()); err == nil {
 			t.Error("want a digest from before the plan to be refused")
 		}
@@ -64,7 +65,7 @@ func TestApprovedRunAppliesItsPlan(t *testing.T) {
 		if err := e.History.Forget(ctx, q.Options.Plan.Run); !errors.Is(err, runindex.ErrPlanNeeded) {
 			t.Errorf("want the record of the plan kept, got %v", err)
 		}
-		spec, p, err := e.Requests.Admit(ctx, e.stateOf(t, q.ID))
+		spec, p, err := e.Requests.Admit(ctx, e.StateOf(t, q.ID))
 		must(t, err)
 		for _, c := range []struct{ hosts, held, limit string }{{"", "", ""}, {"", "web1", "web2"}, {"web2 db1", "", "web2"}} {
 			spec.Options.Hosts, spec.Options.Held = nil, strings.Fields(c.held)
@@ -86,19 +87,19 @@ func TestApprovedRunAppliesItsPlan(t *testing.T) {
 
 func TestPushSupersedesPlannedPush(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, plan: true, push: main}\n")
+		e, _, _ := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, plan: true, push: main}\n")
 		push := func() {
 			must(t, e.Requests.SubmitPush(t.Context(), "infra", "main", func(*store.Tx) error { return nil }))
 		}
 		push()
-		must(t, e.Queue.start(t.Context(), e.stateOf(t, 1), nil))
-		if !e.claims(t, 2) {
+		must(t, e.Queue.Start(t.Context(), e.StateOf(t, 1), nil))
+		if !e.Claim(t, 2) {
 			t.Fatal("want the plan to start")
 		}
-		e.expect(t, 1, model.RequestQueued, "")
+		e.Expect(t, 1, model.RequestQueued, "")
 		push()
-		e.plans(t)
-		e.expect(t, 1, model.RequestCanceled, "Superseded")
-		e.expect(t, 2, model.RequestRunning, "no longer needs")
+		plans(e, t)
+		e.Expect(t, 1, model.RequestCanceled, "Superseded")
+		e.Expect(t, 2, model.RequestRunning, "no longer needs")
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"fmt"
@@ -16,80 +16,81 @@ import (
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // automatic is a job whose runs have one outcome on all their hosts.
 type automatic struct {
-	*rig
+	*worktest.Rig
 	hosts []string
 }
 
 // newAutomatic returns a job with some keys, after a run with an outcome on a number of hosts.
 func newAutomatic(t *testing.T, keys string, hosts int, outcome byte) *automatic {
 	t.Helper()
-	e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, "+keys+"}\n")
-	a := &automatic{rig: newRig(t, e, now)}
+	e, ana, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, "+keys+"}\n")
+	a := &automatic{Rig: worktest.NewRig(t, e, now)}
 	for i := range hosts {
 		a.hosts = append(a.hosts, fmt.Sprintf("web%03d", i))
 	}
-	ask(ana, t, e, model.Options{})
-	a.finish(a.running(), outcome)
+	worktest.Ask(ana, t, e, model.Options{})
+	a.finish(a.Running(), outcome)
 	return a
 }
 
 func (a *automatic) finish(q *model.Request, outcome byte) {
-	a.t.Helper()
-	*a.now = a.now.Add(time.Second)
+	a.T.Helper()
+	*a.Clock = a.Clock.Add(time.Second)
 	run := sample.Run{
-		Begun: *a.now, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: a.hosts,
+		Begun: *a.Clock, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: a.hosts,
 		Tasks: []sample.Task{{Name: "Write", On: func(string) sample.Outcome { return sample.Outcome{Is: outcome} }}},
 	}
 	if q.Options.Hosts != nil {
 		run.Hosts, run.Limit = q.Options.Hosts, strings.Join(q.Options.Hosts, ",")
 	}
 	id, err := sample.Write(string(a.History.Records()), run)
-	must(a.t, err, a.History.Add(a.t.Context(), id))
-	a.settle()
+	must(a.T, err, a.History.Add(a.T.Context(), id))
+	a.Settle()
 }
 
 func (a *automatic) addEvent(kind model.ReasonKind, hosts []string) {
-	a.t.Helper()
-	ctx := a.t.Context()
-	*a.now = a.now.Add(time.Second)
+	a.T.Helper()
+	ctx := a.T.Context()
+	*a.Clock = a.Clock.Add(time.Second)
 	job, err := a.DB.JobID(ctx, "infra/site")
-	must(a.t, err, a.DB.Update(ctx, func(tx *store.Tx) error {
-		return tx.AddEvent(ctx, job, hosts, model.Event{Kind: kind, At: *a.now}, *a.now)
+	must(a.T, err, a.DB.Update(ctx, func(tx *store.Tx) error {
+		return tx.AddEvent(ctx, job, hosts, model.Event{Kind: kind, At: *a.Clock}, *a.Clock)
 	}))
 }
 
 // expectRequests lets time pass, makes passes, and compares the sizes of the open requests.
 func (a *automatic) expectRequests(when string, after time.Duration, hosts ...int) []*model.Request {
-	a.t.Helper()
-	*a.now = a.now.Add(after)
+	a.T.Helper()
+	*a.Clock = a.Clock.Add(after)
 	for range 3 {
-		_, err := a.Reconciler.Pass(a.t.Context())
-		must(a.t, err)
+		_, err := a.Reconciler.Pass(a.T.Context())
+		must(a.T, err)
 	}
-	open, err := a.DB.OpenRequests(a.t.Context())
-	must(a.t, err)
+	open, err := a.DB.OpenRequests(a.T.Context())
+	must(a.T, err)
 	var got []int
 	for _, q := range open {
 		got = append(got, len(q.Options.Hosts))
 	}
 	if !slices.Equal(got, hosts) {
-		a.t.Fatalf("%s: expected requests for %v hosts, got %v", when, hosts, got)
+		a.T.Fatalf("%s: expected requests for %v hosts, got %v", when, hosts, got)
 	}
 	return open
 }
 
 func (a *automatic) expectOutlook(host string, kind status.StepKind, text string) {
-	a.t.Helper()
-	h, err := a.History.Host(a.t.Context(), host)
-	must(a.t, err)
-	outlooks, err := a.Reconciler.Outlooks(a.t.Context(), h)
-	must(a.t, err)
+	a.T.Helper()
+	h, err := a.History.Host(a.T.Context(), host)
+	must(a.T, err)
+	outlooks, err := a.Reconciler.Outlooks(a.T.Context(), h)
+	must(a.T, err)
 	if o := outlooks["infra/site"]; o.Kind != kind || !strings.Contains(o.Sentence, text) {
-		a.t.Errorf("expected the step %s and the text %q for %s, got %+v", kind, text, host, o)
+		a.T.Errorf("expected the step %s and the text %q for %s, got %+v", kind, text, host, o)
 	}
 }
 
@@ -112,9 +113,9 @@ func TestEventOnManyHostsCostsOneRun(t *testing.T) {
 			a.expectRequests("after a restart, and with further events", 0, 250)
 		}
 
-		a.finish(a.running(), record.OK)
+		a.finish(a.Running(), record.OK)
 		a.expectRequests("after the first check", 0, 10)
-		a.finish(a.running(), record.Failed)
+		a.finish(a.Running(), record.Failed)
 		a.expectRequests("after a check that has left the doubt", time.Hour)
 		a.expectOutlook("web000", status.StepDone, "The last check found no difference")
 		a.expectOutlook("web250", status.StepUser, "")
@@ -135,7 +136,7 @@ func TestCheckThatMissesItsHostsIsRepeatedAfterAMinute(t *testing.T) {
 		a := newAutomatic(t, "watch: true", 2, record.OK)
 		a.addEvent(model.ReasonAdhoc, a.hosts)
 		a.expectRequests("after an event", 0, 2)
-		a.finish(a.running(), record.Unreachable)
+		a.finish(a.Running(), record.Unreachable)
 		a.expectRequests("soon after the check", 10*time.Second)
 		a.expectRequests("later", time.Minute, 2)
 	})
@@ -160,12 +161,12 @@ func TestHintsAndEventsShareOneBudget(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		a := newAutomatic(t, "watch: true", 2, record.OK)
 		for range budget.QuickRuns {
-			submitCheck(t, a.Services, "site", "web000")
-			a.finish(a.running(), record.OK)
+			worktest.SubmitCheck(t, a.Server, "site", "web000")
+			a.finish(a.Running(), record.OK)
 		}
 		a.addEvent(model.ReasonAdhoc, a.hosts)
 		a.expectRequests("while one host has to pause", 0, 1)
-		a.finish(a.running(), record.OK)
+		a.finish(a.Running(), record.OK)
 		a.expectRequests("after its pause", budget.FirstPause, 1)
 	})
 }
@@ -178,7 +179,7 @@ func TestReturnedHostsCatchUpInTurnsInsteadOfBeingChecked(t *testing.T) {
 		a.expectRequests("while the hosts are away", time.Hour)
 
 		for _, host := range a.hosts[:60] {
-			connected[host] = *a.now
+			connected[host] = *a.Clock
 		}
 		a.addEvent(model.ReasonReconnected, a.hosts[:60])
 		a.expectOutlook("web000", status.StepCatchUp, "has missed")
@@ -186,7 +187,7 @@ func TestReturnedHostsCatchUpInTurnsInsteadOfBeingChecked(t *testing.T) {
 			if q := a.expectRequests("after their return", 10*time.Second, hosts)[0]; q.Options.Check || q.Requester.Kind != model.BySchedule {
 				t.Fatalf("expected a run of the schedule, got %+v", q)
 			}
-			a.finish(a.running(), record.OK)
+			a.finish(a.Running(), record.OK)
 		}
 		a.expectRequests("after they have caught up", time.Hour)
 	})
@@ -194,18 +195,18 @@ func TestReturnedHostsCatchUpInTurnsInsteadOfBeingChecked(t *testing.T) {
 
 func TestDriftAfterARollbackIsFoundAndRepairedWithTheRelease(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		const keys = remediated + "watch: true"
+		const keys = worktest.Remediated + "watch: true"
 		hosts := []string{"web1", "web2"}
-		r := newReleases(t)
+		r := worktest.NewReleases(t)
 		release := func(version string) string {
-			commit := r.push(keys, "play.yml", "- hosts: all # "+version, "inventory/hosts", "web1\nweb2\n")
-			ask(r.ana, t, r.Services, model.Options{})
-			r.record(r.running(), hosts, nil)
+			commit := r.Push(keys, "play.yml", "- hosts: all # "+version, "inventory/hosts", "web1\nweb2\n")
+			worktest.Ask(r.Ana, t, r.Server, model.Options{})
+			r.Record(r.Running(), hosts, nil)
 			return commit
 		}
 		expectRun := func(what, commit string, check bool) *model.Request {
 			t.Helper()
-			q := r.running()
+			q := r.Running()
 			if q.Content.Commit != commit || q.Options.Check != check || q.Options.Variant() {
 				t.Fatalf("%s: expected the commit %s and check mode %v, got %s with %+v", what, commit, check, q.Content.Commit, q.Options)
 			}
@@ -214,25 +215,25 @@ func TestDriftAfterARollbackIsFoundAndRepairedWithTheRelease(t *testing.T) {
 
 		good := release("1")
 		release("2")
-		r.rollBack("")
-		r.record(r.running(), hosts, nil)
-		r.push(keys, "README", "This commit still has the rejected change.")
+		r.RollBack("")
+		r.Record(r.Running(), hosts, nil)
+		r.Push(keys, "README", "This commit still has the rejected change.")
 
-		submitCheck(t, r.Services, "site", "web1")
-		r.record(expectRun("the check after a hint", good, true), hosts[:1], nil)
-		r.expectHostStatus("web1", model.HostDrifted)
+		worktest.SubmitCheck(t, r.Server, "site", "web1")
+		r.Record(expectRun("the check after a hint", good, true), hosts[:1], nil)
+		r.ExpectHostStatus("web1", model.HostDrifted)
 
-		if q, s := r.remediates(t, r.now); q == nil {
+		if q, s := r.Remediate(t, r.Clock); q == nil {
 			t.Fatalf("expected a repair, got %+v", s)
 		}
-		r.record(expectRun("the repair", good, false), hosts[:1], nil)
-		r.expectHostStatus("web1", model.HostInSync)
-		r.remediates(t, r.now)
-		r.record(expectRun("the check after the repair", good, true), hosts[:1], nil)
+		r.Record(expectRun("the repair", good, false), hosts[:1], nil)
+		r.ExpectHostStatus("web1", model.HostInSync)
+		r.Remediate(t, r.Clock)
+		r.Record(expectRun("the check after the repair", good, true), hosts[:1], nil)
 
-		*r.now = r.now.Add(time.Hour)
-		corrected := r.push(keys, "play.yml", "- hosts: all # 3")
-		submitCheck(t, r.Services, "site", "web2")
+		*r.Clock = r.Clock.Add(time.Hour)
+		corrected := r.Push(keys, "play.yml", "- hosts: all # 3")
+		worktest.SubmitCheck(t, r.Server, "site", "web2")
 		expectRun("the check after a correction", corrected, true)
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"testing"
@@ -7,40 +7,41 @@ import (
 	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // newCanary releases a job, commits a change, and runs that on web1 alone.
-func newCanary(t *testing.T, keys string, files ...string) (_ *releases, released string) {
+func newCanary(t *testing.T, keys string, files ...string) (_ *worktest.Releases, released string) {
 	t.Helper()
-	r := newReleases(t)
-	released = r.push("", "play.yml", "- hosts: all", "motd", "good", "inventory/hosts", "web1\nweb2\n", "inventory/group_vars/all.yml", "a: 1")
-	r.run()
-	r.push(keys, files...)
-	r.runOnCanary()
-	r.expectCanary("after the limited run", model.HostInSync)
+	r := worktest.NewReleases(t)
+	released = r.Push("", "play.yml", "- hosts: all", "motd", "good", "inventory/hosts", "web1\nweb2\n", "inventory/group_vars/all.yml", "a: 1")
+	r.RunJob()
+	r.Push(keys, files...)
+	runOnCanary(r)
+	expectCanary(r, "after the limited run", model.HostInSync)
 	return r, released
 }
 
-func (r *releases) runOnCanary() {
-	r.t.Helper()
+func runOnCanary(r *worktest.Releases) {
+	r.T.Helper()
 	o := model.Options{Hosts: []string{"web1"}}
-	ask(r.ana, r.t, r.Services, o)
-	r.record(r.running(), o.Hosts, nil, &record.Files{Files: map[string]string{"play.yml": "1", "motd": "1"}})
+	worktest.Ask(r.Ana, r.T, r.Server, o)
+	r.Record(r.Running(), o.Hosts, nil, &record.Files{Files: map[string]string{"play.yml": "1", "motd": "1"}})
 }
 
 // expectCanary checks the status of web1, and that web2 is in sync.
-func (r *releases) expectCanary(when string, want model.HostStatus) {
-	r.t.Helper()
-	r.reconciles(r.t)
+func expectCanary(r *worktest.Releases, when string, want model.HostStatus) {
+	r.T.Helper()
+	r.Reconcile(r.T)
 	for name, want := range map[string]model.HostStatus{"web1": want, "web2": model.HostInSync} {
-		host, err := r.History.Host(r.t.Context(), name)
-		must(r.t, err)
+		host, err := r.History.Host(r.T.Context(), name)
+		must(r.T, err)
 		if host.State != want {
-			r.t.Errorf("%s: expected %s to be %s, got %s", when, name, want, host.State)
+			r.T.Errorf("%s: expected %s to be %s, got %s", when, name, want, host.State)
 		}
 	}
-	if open, err := r.DB.OpenRequests(r.t.Context()); len(open) > 0 || err != nil {
-		r.t.Errorf("%s: expected no request, got %v\n%s", when, err, r.dump())
+	if open, err := r.DB.OpenRequests(r.T.Context()); len(open) > 0 || err != nil {
+		r.T.Errorf("%s: expected no request, got %v\n%s", when, err, r.Dump())
 	}
 }
 
@@ -53,16 +54,16 @@ func TestHostWithARevertedCandidateIsPendingUntilARun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
 				r, _ := newCanary(t, c.keys, c.file, c.bad)
-				r.push(c.keys, "README", "1")
-				r.expectCanary("after an unrelated commit", model.HostInSync)
+				r.Push(c.keys, "README", "1")
+				expectCanary(r, "after an unrelated commit", model.HostInSync)
 
-				r.push("", c.file, c.good)
-				r.expectCanary("after the revert", model.HostPending)
-				r.push("", "README", "2")
-				r.expectCanary("after the revert and an unrelated commit", model.HostPending)
+				r.Push("", c.file, c.good)
+				expectCanary(r, "after the revert", model.HostPending)
+				r.Push("", "README", "2")
+				expectCanary(r, "after the revert and an unrelated commit", model.HostPending)
 
-				r.runOnCanary()
-				r.expectCanary("after another run", model.HostInSync)
+				runOnCanary(r)
+				expectCanary(r, "after another run", model.HostInSync)
 			})
 		})
 	}
@@ -71,38 +72,38 @@ func TestHostWithARevertedCandidateIsPendingUntilARun(t *testing.T) {
 func TestHostWithACandidateIsPendingAfterAForcePush(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r, released := newCanary(t, "", "motd", "bad")
-		r.git.Git("reset", "--hard", released)
-		must(t, r.Projects.Sync(r.ana, "infra"))
-		r.expectCanary("after the force push", model.HostPending)
+		r.Git.Git("reset", "--hard", released)
+		must(t, r.Projects.Sync(r.Ana, "infra"))
+		expectCanary(r, "after the force push", model.HostPending)
 	})
 }
 
 func TestAnotherChangeKeepsTheStatusInAJobWithoutConverge(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r, _ := newCanary(t, "", "motd", "first")
-		r.push("", "motd", "second")
-		r.expectCanary("after another change", model.HostInSync)
-		r.push("", "motd", "first")
-		r.expectCanary("after its revert", model.HostInSync)
+		r.Push("", "motd", "second")
+		expectCanary(r, "after another change", model.HostInSync)
+		r.Push("", "motd", "first")
+		expectCanary(r, "after its revert", model.HostInSync)
 	})
 }
 
 // A playbook with the lookup varnames reads every variable.
 func TestVariableThatAnotherJobReleasesChangesNoStatus(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
+		r := worktest.NewReleases(t)
 		const otherJob = "}\n  web: {playbook: play.yml, inventory: inventory"
 		run := func(job string) {
-			_, err := r.Requests.Submit(r.ana, "infra", job, model.Options{}, "")
+			_, err := r.Requests.Submit(r.Ana, "infra", job, model.Options{}, "")
 			must(t, err)
-			r.record(r.running(), bothHosts, nil, &record.Reads{Variables: map[string]string{record.Everything: "0-1"}})
-			r.wait(time.Minute)
+			r.Record(r.Running(), worktest.BothHosts, nil, &record.Reads{Variables: map[string]string{record.Everything: "0-1"}})
+			r.Wait(time.Minute)
 		}
 
-		r.push(otherJob, "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n", "group_vars/all.yml", "version: 1")
+		r.Push(otherJob, "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n", "group_vars/all.yml", "version: 1")
 		run("site")
-		r.push(otherJob, "group_vars/all.yml", "version: 2")
+		r.Push(otherJob, "group_vars/all.yml", "version: 2")
 		run("web")
-		r.expectCanary("after the release of the other job", model.HostInSync)
+		expectCanary(r, "after the release of the other job", model.HostInSync)
 	})
 }

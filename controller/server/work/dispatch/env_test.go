@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"os/exec"
@@ -8,11 +8,12 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/storage/osuser"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestScheduledRunsGetTheVariablesOfAWX(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _ := inDirectory(t, `jobs:
+		e, _, _ := worktest.InDirectory(t, `jobs:
   site:
     playbook: site.yml
     schedules: [{name: nightly, every: 1d}, {every: 1h, check: true}, {name: web, every: 2h, limit: web}]`)
@@ -29,14 +30,14 @@ func TestScheduledRunsGetTheVariablesOfAWX(t *testing.T) {
 
 func TestSecretFilesKeepBinaryContent(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _ := inDirectory(t, "jobs: {site: {playbook: site.yml}}")
+		e, _, _ := worktest.InDirectory(t, "jobs: {site: {playbook: site.yml}}")
 		for secret, want := range map[string]string{
 			"\x05\x02\x00\n\x01": "\x05\x02\x00\n\x01",
 			"\x30\x82\xfe\r\n":   "\x30\x82\xfe\r\n",
 			"token\n":            "token",
 			"first\nsecond":      "first\nsecond\n",
 		} {
-			e.edit(t, "secret", secret)
+			e.Edit(t, "secret", secret)
 			files, got := &osuser.Files{}, &strings.Builder{}
 			_, err := e.Executor.JobEnviron(t.Context(), "infra", &model.Definition{Env: map[string]model.EnvVar{"FILE": {Secret: "db", File: true}}}, files)
 			cmd := exec.CommandContext(t.Context(), "sh", "-c", `cat "$FILE"`)
@@ -51,7 +52,7 @@ func TestSecretFilesKeepBinaryContent(t *testing.T) {
 
 func TestCheckAfterARepairHasItsOwnTrigger(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		e, _, _ := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 		for check, want := range map[bool]string{false: "remediation", true: "verification"} {
 			q := &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: "site", Definition: &model.Definition{}, Requester: model.Trigger(model.ByRemediation)}}
 			q.Options.Check = check

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"errors"
@@ -7,14 +7,15 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/work/review"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestApproverSeesOnlyACheckOfTheSameRun(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, _ := newVersioned(t, "approve: leads")
-		ben := as(t, "ben")
-		r.runs(t, checkOnly, "..")
-		q := ask(r.ana, t, r.Services, model.Options{Answers: map[string]string{"version": "2"}})
+		r, _ := worktest.NewVersioned(t, "approve: leads")
+		ben := worktest.As(t, "ben")
+		r.RunWith(t, worktest.CheckOnly, "..")
+		q := worktest.Ask(r.Ana, t, r.Server, model.Options{Answers: map[string]string{"version": "2"}})
 		expected := func() *review.Expected {
 			t.Helper()
 			e, err := r.Reviews.Expected(ben, q)
@@ -24,13 +25,13 @@ func TestApproverSeesOnlyACheckOfTheSameRun(t *testing.T) {
 		if e := expected(); e.Prediction != nil || !e.MayRequest {
 			t.Fatalf("expected Preview in place of the check with other values, got %+v", e.Preview)
 		}
-		_, err := r.Reviews.RequestPreview(as(t, "carla"), q.ID)
-		expectRefusal(t, err, "you may not preview it")
+		_, err := r.Reviews.RequestPreview(worktest.As(t, "carla"), q.ID)
+		worktest.ExpectRefusal(t, err, "you may not preview it")
 
 		check, err := r.Reviews.RequestPreview(ben, q.ID)
 		must(t, err)
-		r.Services.ends(t, check, "C.", "1")
-		r.runs(t, checkOnly, "..")
+		r.Server.EndWith(t, check, "C.", "1")
+		r.RunWith(t, worktest.CheckOnly, "..")
 		e := expected()
 		if e.Prediction == nil || e.Prediction.ChangedHosts() != 2 {
 			t.Fatalf("expected two hosts to change, got %+v", e.Preview)
@@ -42,6 +43,6 @@ func TestApproverSeesOnlyACheckOfTheSameRun(t *testing.T) {
 			t.Errorf("expected an approval after another preview to be refused, got %v", err)
 		}
 		must(t, r.Reviews.Approve(ben, q.ID, q.Digest(), e.Shown))
-		r.expect(t, q.ID, model.RequestQueued, "")
+		r.Expect(t, q.ID, model.RequestQueued, "")
 	})
 }

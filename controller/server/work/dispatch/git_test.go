@@ -1,50 +1,31 @@
-package dispatch
+package dispatch_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/setup/settings"
-	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
-
-// inGit returns an executor with a git project, and a function that pushes a job site with these keys.
-func inGit(t *testing.T, keys string) (_ *Services, ana context.Context, now *time.Time, push func(keys string) (commit string)) {
-	t.Helper()
-	g := gittest.New(t)
-	e, ana, now := newExecutor(t, settings.Project{Git: g.Dir, Branch: "main"})
-	history := ""
-	push = func(keys string) string {
-		t.Helper()
-		history += "#\n"
-		commit := g.Commit("jobs:\n  site: {playbook: site.yml, " + keys + "}\n" + history)
-		must(t, e.Projects.Sync(ana, "infra"))
-		return commit
-	}
-	push(keys)
-	return e, ana, now, push
-}
 
 func TestPushWaitsForItsWindowAndMergesOnlyWithPushes(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		const keys = `push: main, windows: ["sat 03:00-05:00 UTC"]`
-		e, ana, now, push := inGit(t, keys)
-		ask(ana, t, e, model.Options{Check: true})
+		e, ana, now, push := worktest.InGit(t, keys)
+		worktest.Ask(ana, t, e, model.Options{Check: true})
 		push(keys)
 		last := push(keys)
-		e.expect(t, 1, model.RequestQueued, "")
-		e.expect(t, 2, model.RequestCanceled, "Superseded by request 3")
+		e.Expect(t, 1, model.RequestQueued, "")
+		e.Expect(t, 2, model.RequestCanceled, "Superseded by request 3")
 		must(t, e.Queue.Cancel(ana, 1))
-		steps(t, e)
-		e.expect(t, 3, model.RequestQueued, "")
+		worktest.Step(t, e)
+		e.Expect(t, 3, model.RequestQueued, "")
 		*now = now.Add(time.Hour)
-		steps(t, e)
-		if q := e.expect(t, 3, model.RequestRunning, ""); q.Content.Commit != last || q.Requester.Kind != model.ByPush {
+		worktest.Step(t, e)
+		if q := e.Expect(t, 3, model.RequestRunning, ""); q.Content.Commit != last || q.Requester.Kind != model.ByPush {
 			t.Errorf("expected a push run of %s, got %+v", last, q.RunSpec)
 		}
 	})
@@ -52,21 +33,21 @@ func TestPushWaitsForItsWindowAndMergesOnlyWithPushes(t *testing.T) {
 
 func TestOlderPushDoesNotRunAfterNewerOne(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _, push := inGit(t, "push: main")
+		e, _, _, push := worktest.InGit(t, "push: main")
 		push(`push: main, limit: web, windows: ["sun 03:00-05:00 UTC"]`)
 		push("push: main, limit: db")
-		e.expect(t, 1, model.RequestQueued, "")
-		steps(t, e)
-		e.expect(t, 1, model.RequestCanceled, "Superseded by request 2")
-		e.expect(t, 2, model.RequestRunning, "")
+		e.Expect(t, 1, model.RequestQueued, "")
+		worktest.Step(t, e)
+		e.Expect(t, 1, model.RequestCanceled, "Superseded by request 2")
+		e.Expect(t, 2, model.RequestRunning, "")
 	})
 }
 
 func TestRefusedPushIsStored(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _, push := inGit(t, "push: main")
+		e, _, _, push := worktest.InGit(t, "push: main")
 		commit := push("push: main, prompts: {version: {required: true}}")
-		if q := e.expect(t, 1, model.RequestFailed, "version: a value is required"); q.Cause != model.CauseNotAdmitted || q.Content.Commit != commit {
+		if q := e.Expect(t, 1, model.RequestFailed, "version: a value is required"); q.Cause != model.CauseNotAdmitted || q.Content.Commit != commit {
 			t.Errorf("expected the cause and the commit, got %+v", q)
 		}
 	})
@@ -74,12 +55,12 @@ func TestRefusedPushIsStored(t *testing.T) {
 
 func TestUserRunsTheRequestedCommitAndScheduleTheNewest(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _, push := inGit(t, "limit: web")
-		user := ask(ana, t, e, model.Options{})
-		submit(t, e, model.ScheduledRun{})
+		e, ana, _, push := worktest.InGit(t, "limit: web")
+		user := worktest.Ask(ana, t, e, model.Options{})
+		worktest.SubmitScheduled(t, e, model.ScheduledRun{})
 		newest := push("limit: db")
 		for id, want := range map[int64][2]string{1: {user.Content.Commit, "web"}, 2: {newest, "db"}} {
-			spec, project, err := e.Requests.Admit(ana, e.stateOf(t, id))
+			spec, project, err := e.Requests.Admit(ana, e.StateOf(t, id))
 			must(t, err)
 			cmd, _, err := e.Executor.Command(ana, spec, project, nil)
 			must(t, err)
@@ -88,32 +69,32 @@ func TestUserRunsTheRequestedCommitAndScheduleTheNewest(t *testing.T) {
 			}
 		}
 		push("limit: db, approve: leads")
-		steps(t, e)
-		e.expect(t, 1, model.RequestFailed, "now requires approval")
-		e.expect(t, 2, model.RequestFailed, "now requires approval")
+		worktest.Step(t, e)
+		e.Expect(t, 1, model.RequestFailed, "now requires approval")
+		e.Expect(t, 2, model.RequestFailed, "now requires approval")
 	})
 }
 
 func TestApprovalIsForOneCommit(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _, push := inGit(t, "approve: leads")
-		approved, late := ask(ana, t, e, model.Options{}), ask(ana, t, e, model.Options{})
-		must(t, e.Requests.Approve(as(t, "ben"), approved.ID, approved.Digest()))
-		submit(t, e, model.ScheduledRun{})
+		e, ana, _, push := worktest.InGit(t, "approve: leads")
+		approved, late := worktest.Ask(ana, t, e, model.Options{}), worktest.Ask(ana, t, e, model.Options{})
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), approved.ID, approved.Digest()))
+		worktest.SubmitScheduled(t, e, model.ScheduledRun{})
 		push("approve: leads")
-		if err := e.Requests.Approve(as(t, "ben"), late.ID, ""); err == nil || !strings.Contains(err.Error(), "has changed") {
+		if err := e.Requests.Approve(worktest.As(t, "ben"), late.ID, ""); err == nil || !strings.Contains(err.Error(), "has changed") {
 			t.Errorf("expected the approval of an old commit to fail, got %v", err)
 		}
-		steps(t, e)
-		e.expect(t, approved.ID, model.RequestFailed, "project has changed since ben approved")
-		submit(t, e, model.ScheduledRun{})
-		e.expect(t, 3, model.RequestCanceled, "Superseded by request 4")
+		worktest.Step(t, e)
+		e.Expect(t, approved.ID, model.RequestFailed, "project has changed since ben approved")
+		worktest.SubmitScheduled(t, e, model.ScheduledRun{})
+		e.Expect(t, 3, model.RequestCanceled, "Superseded by request 4")
 	})
 }
 
 func TestPlanTokenCannotCheckTheCommitBeforeABrokenOne(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _, push := inGit(t, "")
+		e, ana, _, push := worktest.InGit(t, "")
 		ci := auth.With(t.Context(), &model.User{Name: "ana", Role: model.Operator, Scope: model.ScopePlan})
 		check := model.Options{Check: true}
 
@@ -121,7 +102,7 @@ func TestPlanTokenCannotCheckTheCommitBeforeABrokenOne(t *testing.T) {
 		if _, err := e.Requests.Submit(ci, "infra", "site", check, ""); err == nil || !strings.Contains(err.Error(), "could not be updated") {
 			t.Errorf("expected a refusal, got %v", err)
 		}
-		q := ask(ana, t, e, check)
+		q := worktest.Ask(ana, t, e, check)
 		for advice, rights := range map[string]model.ProjectRights{
 			"see volant status":                          {Project: model.RightView},
 			"ask someone who may view the whole project": {Jobs: map[string]model.Rights{"site": model.RightView}},
@@ -132,6 +113,6 @@ func TestPlanTokenCannotCheckTheCommitBeforeABrokenOne(t *testing.T) {
 			}
 		}
 		push("")
-		ask(ci, t, e, check)
+		worktest.Ask(ci, t, e, check)
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"testing"
@@ -9,12 +9,13 @@ import (
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ctx := newReleases(t), t.Context()
-		r.push("converge: {skip_tags: [migrate]}", "play.yml", "- hosts: all", "inventory/hosts", "web1\n")
+		r, ctx := worktest.NewReleases(t), t.Context()
+		r.Push("converge: {skip_tags: [migrate]}", "play.yml", "- hosts: all", "inventory/hosts", "web1\n")
 		hosts := []string{"web1"}
 		key := inputs.VariableKey("password", "db")
 		rotated := &record.Reads{Secrets: map[string]string{key: "two"}}
@@ -26,8 +27,8 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 			return len(s.Compare(inputs.State{}).Changes("web1"))
 		}
 
-		first := ask(r.ana, t, r.Services, model.Options{})
-		r.record(r.running(), hosts, nil, &record.Reads{
+		first := worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		r.Record(r.Running(), hosts, nil, &record.Reads{
 			Secrets: map[string]string{key: "one"}, Variables: map[string]string{"password": "0"},
 			Handlers: &record.Skippable{Variables: []string{"password"}},
 		})
@@ -40,13 +41,13 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 			q, err := r.Requests.NewRequest(spec, nil)
 			must(t, err)
 			must(t, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) }))
-			if got := unreadAfter(r.record(q, hosts, nil, rotated)); got != 1 {
+			if got := unreadAfter(r.Record(q, hosts, nil, rotated)); got != 1 {
 				t.Errorf("expected one change after a convergence run, got %d", got)
 			}
 		}
 
-		ask(r.ana, t, r.Services, model.Options{})
-		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 1 {
+		worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		if got := unreadAfter(r.Record(r.Running(), hosts, nil, rotated)); got != 1 {
 			t.Errorf("expected one change after a run by a user who was not told of the handler, got %d", got)
 		}
 
@@ -55,41 +56,31 @@ func TestRunsTakeOverWhatHandlersHaveReadUntilAUserConfirmsIt(t *testing.T) {
 		results, err := r.DB.HostResults(ctx, job)
 		must(t, err)
 		shown := model.Event{Kind: model.ReasonInputChanged, Inputs: []model.InputChange{{Kind: model.InputSecret, Name: "db", Unread: true}}}
-		must(t, r.History.SetEvents(ctx, job, nil, map[string][]model.Event{"web1": {shown}}, results, *r.now))
-		ask(r.ana, t, r.Services, model.Options{})
-		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 1 {
+		must(t, r.History.SetEvents(ctx, job, nil, map[string][]model.Event{"web1": {shown}}, results, *r.Clock))
+		worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		if got := unreadAfter(r.Record(r.Running(), hosts, nil, rotated)); got != 1 {
 			t.Errorf("expected one change after a run without an acknowledgment, got %d", got)
 		}
 
-		r.acknowledgeCause("web1")
-		ask(r.ana, t, r.Services, model.Options{})
-		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 0 {
+		acknowledgeCause(r.Rig, "web1")
+		worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		if got := unreadAfter(r.Record(r.Running(), hosts, nil, rotated)); got != 0 {
 			t.Errorf("expected no change after an acknowledgment and a run, got %d", got)
 		}
-		r.expectHostStatus("web1", model.HostInSync)
+		r.ExpectHostStatus("web1", model.HostInSync)
 	})
 }
 
 // acknowledgeCause acknowledges the cause that the job site has on a host.
-func (r *rig) acknowledgeCause(host string) {
-	r.t.Helper()
-	ctx := r.t.Context()
+func acknowledgeCause(r *worktest.Rig, host string) {
+	r.T.Helper()
+	ctx := r.T.Context()
 	results, err := r.DB.ResultsOutOfSync(ctx, host)
-	must(r.t, err)
+	must(r.T, err)
 	e, has := results[store.JobHost{Job: "infra/site", Host: host}].Facts.Event(model.ReasonInputChanged)
 	if !has {
-		r.t.Fatalf("expected a cause on %s", host)
+		r.T.Fatalf("expected a cause on %s", host)
 	}
-	mark := &model.Mark{At: *r.now, Key: model.FindingKey{State: model.HostPending, Job: "infra/site", Task: e.Text(), Hosts: []string{host}}}
-	must(r.t, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddMark(ctx, mark) }))
-}
-
-// expectHostStatus checks the status of a host without a pass of the reconciler.
-func (r *releases) expectHostStatus(host string, want model.HostStatus) {
-	r.t.Helper()
-	page, err := r.History.Host(r.ana, host)
-	must(r.t, err)
-	if page.State != want {
-		r.t.Errorf("expected %s to be %s, got %s", host, want, page.State)
-	}
+	mark := &model.Mark{At: *r.Clock, Key: model.FindingKey{State: model.HostPending, Job: "infra/site", Task: e.Text(), Hosts: []string{host}}}
+	must(r.T, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddMark(ctx, mark) }))
 }

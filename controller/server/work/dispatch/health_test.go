@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"encoding/json"
@@ -19,6 +19,7 @@ import (
 	"volant/internal/jobenv"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const healthKeys = "verify: site.yml, drain: site.yml, undrain: site.yml, "
@@ -46,7 +47,7 @@ func (s baselineHosts) Start(cmd *exec.Cmd, files *osuser.Files) (func() error, 
 	return func() error { return nil }, files.Close()
 }
 
-func (r *rig) baselineHosts() baselineHosts {
+func newBaselineHosts(r *worktest.Rig) baselineHosts {
 	s := baselineHosts{r.Executor.System, map[string][]string{"web1": nil, "web2": nil, "web3": nil, "web4": nil}, new(string)}
 	r.Executor.System = s
 	return s
@@ -72,127 +73,99 @@ func failsVerify(host, baseline string) []record.Line {
 func TestResumeAfterAFailedVerifyNeedsTheFirstBaseline(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, healthKeys+"rollout: {waves: [1, 100%], max_failures: 4}")
-		hosts := r.baselineHosts()
-		r.plan(nil)
-		r.ends("web1:failed", failsVerify("web1", "first")...)
-		r.is(id, model.PipelineHalted, `The gate "verify" failed in First host. On web1: It answers 500.`)
-		r.expectRevisions("after verify", "rejected [web1]")
-		r.expectHeld(t, "after verify", "web1")
+		r, ana, id := worktest.RollingOut(t, healthKeys+"rollout: {waves: [1, 100%], max_failures: 4}")
+		hosts := newBaselineHosts(r)
+		r.Plan(nil)
+		r.EndOldest("web1:failed", failsVerify("web1", "first")...)
+		r.Is(id, model.PipelineHalted, `The gate "verify" failed in First host. On web1: It answers 500.`)
+		r.ExpectRevisions("after verify", "rejected [web1]")
+		r.ExpectHeld(t, "after verify", "web1")
 
 		hosts.problems["web1"] = []string{"The service app does not work."}
 		must(t, r.Rollouts.Act(ana, id, model.PipelineResume, ""))
-		r.is(id, model.PipelineHalted, "The baseline has not passed yet. On web1: The service app")
-		r.expectRevisions("without a repair", "rejected [web1]")
+		r.Is(id, model.PipelineHalted, "The baseline has not passed yet. On web1: The service app")
+		r.ExpectRevisions("without a repair", "rejected [web1]")
 
 		hosts.problems["web1"] = nil
 		must(t, r.Rollouts.Act(ana, id, model.PipelineResume, ""))
-		if held, err := r.DB.HostsHeldFor(t.Context(), r.running().RunSpec); len(held) > 0 || err != nil {
+		if held, err := r.DB.HostsHeldFor(t.Context(), r.Running().RunSpec); len(held) > 0 || err != nil {
 			t.Errorf("expected the wave to ignore the hold of its rollout, got %q, %v", held, err)
 		}
-		r.ends("web1", passes("web1", "second")...)
-		r.expectHeld(t, "after the repair")
-		r.expectStatus(t, model.HostInSync)
-		r.wait(15 * time.Second)
+		r.EndOldest("web1", passes("web1", "second")...)
+		r.ExpectHeld(t, "after the repair")
+		r.ExpectStatus(t, model.HostInSync)
+		r.Wait(15 * time.Second)
 		if !strings.Contains(*hosts.passed, "first") || strings.Contains(*hosts.passed, "second") {
 			t.Errorf("expected a check against the first baseline, got %s", *hosts.passed)
 		}
-		r.wave("web2 web3 web4")
-		r.is(id, model.PipelineSucceeded, "")
+		r.Wave("web2 web3 web4")
+		r.Is(id, model.PipelineSucceeded, "")
 	})
 }
 
 func TestBaselineIsCheckedAgainOnEarlierWaves(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "rollout: {waves: [1, 2, 100%]}")
-		hosts := r.baselineHosts()
-		r.plan(nil)
-		r.ends("web1", passes("web1", "a")...)
-		r.wait(15 * time.Second)
-		r.ends("web2", passes("web2", "b")...)
+		r, ana, id := worktest.RollingOut(t, "rollout: {waves: [1, 2, 100%]}")
+		hosts := newBaselineHosts(r)
+		r.Plan(nil)
+		r.EndOldest("web1", passes("web1", "a")...)
+		r.Wait(15 * time.Second)
+		r.EndOldest("web2", passes("web2", "b")...)
 
 		delete(hosts.problems, "web2")
-		r.wait(15 * time.Second)
-		r.is(id, model.PipelinePaused, "These hosts could not be checked: web2.")
+		r.Wait(15 * time.Second)
+		r.Is(id, model.PipelinePaused, "These hosts could not be checked: web2.")
 
 		hosts.problems["web1"], hosts.problems["web2"] = []string{"It crashed."}, nil
 		must(t, r.Rollouts.Act(ana, id, model.PipelineResume, ""))
-		r.is(id, model.PipelineHalted, `The gate "baseline after bake" failed after First 2 hosts. On web1: It crashed.`)
-		r.expectHeld(t, "after the gate", "web1", "web2")
+		r.Is(id, model.PipelineHalted, `The gate "baseline after bake" failed after First 2 hosts. On web1: It crashed.`)
+		r.ExpectHeld(t, "after the gate", "web1", "web2")
 
 		must(t, r.Rollouts.Act(ana, id, model.PipelineSkip, "It is unrelated."))
-		r.ends("web3 web4", slices.Concat(passes("web3", "c"), passes("web4", "d"))...)
-		r.wait(15 * time.Second)
-		r.is(id, model.PipelineSucceeded, "")
+		r.EndOldest("web3 web4", slices.Concat(passes("web3", "c"), passes("web4", "d"))...)
+		r.Wait(15 * time.Second)
+		r.Is(id, model.PipelineSucceeded, "")
 	})
 }
 
 func TestDrainedHostIsFailedUntilARunUndrainsIt(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, healthKeys+"rollout: {waves: [1, 100%]}")
-		r.baselineHosts()
-		r.plan(nil)
-		r.ends("web1:failed", failsVerify("web1", "a")...)
+		r, ana, id := worktest.RollingOut(t, healthKeys+"rollout: {waves: [1, 100%]}")
+		newBaselineHosts(r)
+		r.Plan(nil)
+		r.EndOldest("web1:failed", failsVerify("web1", "a")...)
 		must(t, r.Rollouts.Act(ana, id, model.PipelineSkip, "Its disk is broken."))
-		r.wait(15 * time.Second)
-		r.wave("web2")
-		r.wave("web3 web4")
-		p := r.is(id, model.PipelineSucceeded, "were skipped: web1.")
-		r.expectHeld(t, "after the skip")
+		r.Wait(15 * time.Second)
+		r.Wave("web2")
+		r.Wave("web3 web4")
+		p := r.Is(id, model.PipelineSucceeded, "were skipped: web1.")
+		r.ExpectHeld(t, "after the skip")
 		if results, err := r.Rollouts.PipelineResults(t.Context(), p); err != nil || !slices.Equal(results.Drained, []string{"web1"}) {
 			t.Errorf("expected web1 to be drained, got %+v, %v", results, err)
 		}
 
 		// A plan without changes neither hides that nor ends its request.
-		id = ask(ana, t, r.Services, model.Options{}).ID
+		id = worktest.Ask(ana, t, r.Server, model.Options{}).ID
 		empty := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{Hosts: []string{"web1", "web2"}}}
-		*r.now = r.now.Add(time.Second)
+		*r.Clock = r.Clock.Add(time.Second)
 		run, err := sample.Write(string(r.History.Records()), sample.Run{
-			Begun: *r.now, Job: "infra/site", Request: r.running().ID, Check: true, Hosts: empty.Report.Hosts,
+			Begun: *r.Clock, Job: "infra/site", Request: r.Running().ID, Check: true, Hosts: empty.Report.Hosts,
 			Tasks: []sample.Task{{Name: "Write"}}, Lines: []record.Line{&record.Plan{Data: empty.Encode()}},
 		})
 		must(t, err, r.History.Add(t.Context(), run))
-		r.expectStatus(t, model.HostFailed)
+		r.ExpectStatus(t, model.HostFailed)
 
 		cmd := &exec.Cmd{}
-		must(t, r.Executor.PassHealth(t.Context(), r.running().RunSpec, cmd))
+		must(t, r.Executor.PassHealth(t.Context(), r.Running().RunSpec, cmd))
 		if !slices.Contains(cmd.Env, jobenv.Drained+"=web1") {
 			t.Errorf("expected the wave to know the drained host, got %q", cmd.Env)
 		}
-		r.ends("web1", passes("web1", "b")...)
-		r.wait(15 * time.Second)
-		r.is(id, model.PipelineSucceeded, "")
-		r.expectStatus(t, model.HostInSync)
-	})
-}
-
-func TestOnlyRunsThatChangeHostsGetTheHealthPlaybooks(t *testing.T) {
-	t.Parallel()
-	storetest.Simulate(t, func(t *testing.T) {
-		e, _, _ := inDirectory(t, "")
-		const all = "--verify=v --drain=d --undrain=u"
-		for name, c := range map[string]struct {
-			options  model.Options
-			args     string
-			baseline bool
-		}{
-			"run":         {model.Options{}, all, false},
-			"wave":        {model.Options{Parent: &model.Parent{Kind: model.StageWave}}, all, true},
-			"convergence": {model.Options{Converge: &model.ConvergenceRun{}}, all, false},
-			"repair":      {model.Options{Remediation: &model.Remediation{}}, all, false},
-			"plan":        {model.Options{Check: true, PlanFor: 1}, "", false},
-			"command":     {model.Options{Command: &model.Command{}}, "", false},
-			"undo":        {model.Options{Undo: &model.Undo{}}, "", false},
-		} {
-			cmd := &exec.Cmd{}
-			d := &model.Definition{HealthPlaybooks: model.HealthPlaybooks{Verify: "v", Drain: "d", Undrain: "u"}}
-			must(t, e.Executor.PassHealth(t.Context(), model.RunSpec{Definition: d, Options: c.options}, cmd))
-			if strings.Join(cmd.Args, " ") != c.args || slices.Contains(cmd.Env, jobenv.Baseline+"=true") != c.baseline {
-				t.Errorf("%s: expected %q and baseline=%t, got %q and %q", name, c.args, c.baseline, cmd.Args, cmd.Env)
-			}
-		}
+		r.EndOldest("web1", passes("web1", "b")...)
+		r.Wait(15 * time.Second)
+		r.Is(id, model.PipelineSucceeded, "")
+		r.ExpectStatus(t, model.HostInSync)
 	})
 }
 
@@ -200,7 +173,7 @@ func TestJobThatDrainsHostsRunsAsOneSlice(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
 		r, _ := converging(t, healthKeys+"plan: true, slices: 4")
-		if q := r.running(); len(q.Options.Hosts) != 4 {
+		if q := r.Running(); len(q.Options.Hosts) != 4 {
 			t.Errorf("expected one slice with all hosts, got %q", q.Options.Hosts)
 		}
 	})

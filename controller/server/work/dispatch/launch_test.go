@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"volant/controller/server/work/queue"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const launchJob = `jobs:
@@ -25,7 +26,7 @@ const launchJob = `jobs:
 
 func TestInvalidLaunchesAreRefused(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, launchJob)
+		e, ana, _ := worktest.InDirectory(t, launchJob)
 		answer := func(name string, v any) model.Options { return model.Options{Values: map[string]any{name: v}} }
 		for want, o := range map[string]model.Options{
 			"does not allow the launch option ref":    {Ref: "main"},
@@ -56,17 +57,17 @@ func TestInvalidLaunchesAreRefused(t *testing.T) {
 
 func TestEqualChoicesHaveEqualSpecs(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, launchJob)
-		typed := ask(ana, t, e, model.Options{Tags: []string{"b", "a", "b"}, Values: map[string]any{"list": []any{2, "x", "x"}, "n": nil, "text": "äöü"}})
+		e, ana, _ := worktest.InDirectory(t, launchJob)
+		typed := worktest.Ask(ana, t, e, model.Options{Tags: []string{"b", "a", "b"}, Values: map[string]any{"list": []any{2, "x", "x"}, "n": nil, "text": "äöü"}})
 		texts := model.Options{Answers: map[string]string{"list": `["x","2"]`, "n": "", "text": "äöü"}}
-		if q := ask(ana, t, e, texts); q.Digest() != typed.Digest() {
+		if q := worktest.Ask(ana, t, e, texts); q.Digest() != typed.Digest() {
 			t.Errorf("expected equal specs, got\n%s\n%s", typed.Encode(), q.Encode())
 		}
 		if v, defined := typed.Definition.ExtraVars["n"]; defined {
 			t.Errorf("expected an empty number to be undefined, got %v", v)
 		}
 		texts.Tags = []string{"a"}
-		if queue.SameRun(typed.RunSpec, ask(ana, t, e, texts).RunSpec) {
+		if queue.SameRun(typed.RunSpec, worktest.Ask(ana, t, e, texts).RunSpec) {
 			t.Error("expected requests with other tags not to merge")
 		}
 	})
@@ -74,17 +75,17 @@ func TestEqualChoicesHaveEqualSpecs(t *testing.T) {
 
 func TestLaunchOptionIsCheckedAtTheStart(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, launchJob)
-		q := ask(ana, t, e, model.Options{Verbosity: 1})
-		e.edit(t, "volant.yml", strings.Replace(launchJob, "verbosity, ", "", 1))
-		steps(t, e)
-		e.expect(t, q.ID, model.RequestFailed, "does not allow the launch option verbosity")
+		e, ana, _ := worktest.InDirectory(t, launchJob)
+		q := worktest.Ask(ana, t, e, model.Options{Verbosity: 1})
+		e.Edit(t, "volant.yml", strings.Replace(launchJob, "verbosity, ", "", 1))
+		worktest.Step(t, e)
+		e.Expect(t, q.ID, model.RequestFailed, "does not allow the launch option verbosity")
 	})
 }
 
 func TestAnotherInventoryMayOverlapWithAnyJob(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, "jobs:\n  a: {playbook: site.yml}\n  b: {playbook: site.yml}\n")
+		e, ana, _ := worktest.InDirectory(t, "jobs:\n  a: {playbook: site.yml}\n  b: {playbook: site.yml}\n")
 		for _, job := range []string{"a", "b"} {
 			id, err := sample.Write(string(e.History.Records()), sample.Run{
 				ID: "20200101-000000-abc" + job, Begun: time.Now(), Job: "infra/" + job, Hosts: []string{job + "1"}, Tasks: []sample.Task{{Name: "Write"}},

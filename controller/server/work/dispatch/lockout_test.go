@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"os"
@@ -9,6 +9,7 @@ import (
 	"volant/controller/server/model"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const guardedJob = "jobs:\n  site: {playbook: site.yml, revert_on_lockout: 90s}\n"
@@ -16,10 +17,10 @@ const guardedJob = "jobs:\n  site: {playbook: site.yml, revert_on_lockout: 90s}\
 func TestLockoutHoldsTheJob(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e := lockedOut(t)
-		steps(t, e)
-		e.expectHeld(t, "after the lockout", "a", "b", "e")
-		e.edit(t, "site.yml", "- hosts: web\n")
-		e.expectHeld(t, "after a correction")
+		worktest.Step(t, e)
+		e.ExpectHeld(t, "after the lockout", "a", "b", "e")
+		e.Edit(t, "site.yml", "- hosts: web\n")
+		e.ExpectHeld(t, "after a correction")
 	})
 }
 
@@ -27,28 +28,28 @@ func TestLockoutHoldsTheJobWithoutItsRecord(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e := lockedOut(t)
 		must(t, os.RemoveAll(string(e.History.Records())))
-		steps(t, e)
-		e.expectHeld(t, "after the lockout", "a", "b", "e")
+		worktest.Step(t, e)
+		e.ExpectHeld(t, "after the lockout", "a", "b", "e")
 	})
 }
 
 func TestLockoutHoldsAJobThatCannotBeRead(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e := lockedOut(t)
-		e.edit(t, "volant.yml", "jobs: [\n")
-		steps(t, e)
-		e.edit(t, "volant.yml", guardedJob)
-		e.expectHeld(t, "after the job is back", "a", "b", "e")
+		e.Edit(t, "volant.yml", "jobs: [\n")
+		worktest.Step(t, e)
+		e.Edit(t, "volant.yml", guardedJob)
+		e.ExpectHeld(t, "after the job is back", "a", "b", "e")
 	})
 }
 
-// lockedOut returns an executor with a running request, whose run has locked out a, b and e.
-func lockedOut(t *testing.T) *Services {
+// lockedOut returns a server with a running request, whose run has locked out a, b and e.
+func lockedOut(t *testing.T) *worktest.Server {
 	t.Helper()
-	e, ana, _ := inDirectory(t, guardedJob)
-	q := ask(ana, t, e, model.Options{})
-	steps(t, e)
-	e.expect(t, q.ID, model.RequestRunning, "")
+	e, ana, _ := worktest.InDirectory(t, guardedJob)
+	q := worktest.Ask(ana, t, e, model.Options{})
+	worktest.Step(t, e)
+	e.Expect(t, q.ID, model.RequestRunning, "")
 	states := map[string]record.LockoutState{
 		"a": record.LockoutUnconfirmed, "b": record.LockoutReverted, "e": record.LockoutAccessRestored,
 		"c": record.LockoutDisarmed, "d": record.LockoutArmed,

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"os/exec"
@@ -12,14 +12,15 @@ import (
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 	"volant/internal/transaction"
 )
 
 func TestRepairGetsTheVersionsOfTheRunThatItRepeats(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now, _ := inGit(t, "converge: true")
-		q := ask(ana, t, e, model.Options{})
+		e, ana, now, _ := worktest.InGit(t, "converge: true")
+		q := worktest.Ask(ana, t, e, model.Options{})
 		fixed := &record.Packages{Task: "1", Platform: "debian", Versions: []transaction.Change{{Name: "demo", New: "2.5"}}}
 		id, err := sample.Write(string(e.History.Records()), sample.Run{Begun: *now, Job: q.FullName(), Hosts: []string{"web1"}, Lines: []record.Line{fixed}})
 		must(t, err)
@@ -38,8 +39,8 @@ func TestRepairGetsTheVersionsOfTheRunThatItRepeats(t *testing.T) {
 func TestOnlyNewHostsMayGetUntestedVersions(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now, _ := inGit(t, "converge: {exact_packages: true}")
-		q := ask(ana, t, e, model.Options{})
+		e, ana, now, _ := worktest.InGit(t, "converge: {exact_packages: true}")
+		q := worktest.Ask(ana, t, e, model.Options{})
 		fixed := &record.Packages{Task: "1", Platform: "debian", Versions: []transaction.Change{{Name: "demo", New: "2.5"}}}
 		run, err := sample.Write(string(e.History.Records()), sample.Run{Begun: *now, Job: q.FullName(), Hosts: []string{"web1"}, Lines: []record.Line{fixed}})
 		must(t, err)

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"strings"
@@ -11,18 +11,19 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/work/review"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestApproverSeesTheWavesThatRun(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "approve: leads, rollout: {waves: [1, {approve: leads}, 100%]}")
-		r.plan(nil)
-		shown, why := r.Reviews.Waves(ana, r.stateOf(t, id))
+		r, ana, id := worktest.RollingOut(t, "approve: leads, rollout: {waves: [1, {approve: leads}, 100%]}")
+		r.Plan(nil)
+		shown, why := r.Reviews.Waves(ana, r.StateOf(t, id))
 		if len(shown) != 3 {
 			t.Fatalf("expected two waves and an approval, got %+v, %q", shown, why)
 		}
-		must(t, r.Requests.Approve(as(t, "ben"), id, ""))
-		for i, s := range r.is(id, model.PipelineRunning, "").Stages {
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, ""))
+		for i, s := range r.Is(id, model.PipelineRunning, "").Stages {
 			if s.Name != shown[i].Name || !cmp.Equal(s.Hosts, shown[i].Hosts) {
 				t.Errorf("stage %d: expected %+v, got %+v", i+1, shown[i], s)
 			}
@@ -32,9 +33,9 @@ func TestApproverSeesTheWavesThatRun(t *testing.T) {
 
 func TestApproverSeesWhyARolloutWouldBeRefused(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "approve: leads, rollout: {waves: [1, 100%]}")
-		r.plan([]string{"web4"})
-		shown, why := r.Reviews.Waves(ana, r.stateOf(t, id))
+		r, ana, id := worktest.RollingOut(t, "approve: leads, rollout: {waves: [1, 100%]}")
+		r.Plan([]string{"web4"})
+		shown, why := r.Reviews.Waves(ana, r.StateOf(t, id))
 		if shown != nil || !strings.Contains(why, "would be refused") || !strings.Contains(why, "web4") {
 			t.Errorf("expected the refusal, got %+v, %q", shown, why)
 		}
@@ -43,12 +44,12 @@ func TestApproverSeesWhyARolloutWouldBeRefused(t *testing.T) {
 
 func TestWavesFollowTheTopologyOfThePlan(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "approve: leads, rollout: {waves: [{hosts: late}, 100%], by: zone}")
-		r.topology = &plan.Topology{Patterns: map[string]string{"late": "0,3-4"}, Domains: map[string]string{"a": "2,4", "b": "1,3"}}
-		r.plan(nil)
+		r, ana, id := worktest.RollingOut(t, "approve: leads, rollout: {waves: [{hosts: late}, 100%], by: zone}")
+		r.Topology = &plan.Topology{Patterns: map[string]string{"late": "0,3-4"}, Domains: map[string]string{"a": "2,4", "b": "1,3"}}
+		r.Plan(nil)
 		expect := func(when string) {
 			t.Helper()
-			shown, why := r.Reviews.WavesOfPlan(ana, r.stateOf(t, r.stateOf(t, id).Options.PlanRequest))
+			shown, why := r.Reviews.WavesOfPlan(ana, r.StateOf(t, r.StateOf(t, id).Options.PlanRequest))
 			var got []string
 			for _, s := range shown {
 				got = append(got, s.Hosts...)
@@ -58,29 +59,18 @@ func TestWavesFollowTheTopologyOfThePlan(t *testing.T) {
 			}
 		}
 		expect("before the approval")
-		must(t, r.Requests.Approve(as(t, "ben"), id, ""))
-		r.wave("web4")
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, ""))
+		r.Wave("web4")
 		expect("during the rollout")
-	})
-}
-
-func TestPatternWithoutHostsIsRefusedBeforeAnyChange(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
-		r, _, id := rollingOut(t, "rollout: {waves: [1, {hosts: ap}, 100%]}")
-		r.topology = &plan.Topology{}
-		r.plan(nil)
-		if p := r.is(id, model.PipelineFailed, `The pattern "ap" of a wave matches no host`); len(p.Stages) != 0 {
-			t.Errorf("expected no wave, got %+v", p.Stages)
-		}
 	})
 }
 
 func TestApproverSeesChangingHostsWithoutUndoData(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "approve: leads, plan: true")
-		r.plan(nil, &record.Logins{Hosts: []string{"db1", "web3"}, Login: record.Login{NotUndoable: "undo was off"}})
+		r, ana, id := worktest.RollingOut(t, "approve: leads, plan: true")
+		r.Plan(nil, &record.Logins{Hosts: []string{"db1", "web3"}, Login: record.Login{NotUndoable: "undo was off"}})
 		want := []review.NoUndoData{{Reason: "undo was off", Hosts: []string{"web3"}}}
-		if diff := cmp.Diff(want, r.Reviews.WithoutUndoData(ana, r.stateOf(t, id))); diff != "" {
+		if diff := cmp.Diff(want, r.Reviews.WithoutUndoData(ana, r.StateOf(t, id))); diff != "" {
 			t.Errorf("expected only the changing host (-want +got):\n%s", diff)
 		}
 	})

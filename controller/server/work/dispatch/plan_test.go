@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"strings"
@@ -11,15 +11,16 @@ import (
 	"volant/controller/server/work/requests"
 	"volant/controller/server/work/runspec"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const plannedJob = "jobs:\n  site: {playbook: site.yml, plan: true, approve: leads, retry: true, prompts: {token: {type: secret}}}\n"
 
 // plans advances only the plans, and returns the open requests.
-func (e *Services) plans(t *testing.T) []*model.Request {
+func plans(e *worktest.Server, t *testing.T) []*model.Request {
 	t.Helper()
 	open, err := e.DB.OpenRequests(t.Context())
-	must(t, err, e.Queue.advancePlans(t.Context(), open))
+	must(t, err, e.Queue.AdvancePlans(t.Context(), open))
 	open, err = e.DB.OpenRequests(t.Context())
 	must(t, err)
 	return open
@@ -27,8 +28,8 @@ func (e *Services) plans(t *testing.T) []*model.Request {
 
 func TestRequestGetsOnePlanWithItsOptions(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, plannedJob)
-		q := ask(ana, t, e, model.Options{
+		e, ana, _ := worktest.InDirectory(t, plannedJob)
+		q := worktest.Ask(ana, t, e, model.Options{
 			Hosts: []string{"web1"}, Answers: map[string]string{"token": "hunter22"},
 			PlanFor: 7, PlanRequest: 7, Plan: &model.PlanRef{Run: "r"}, Parent: &model.Parent{Pipeline: 7},
 		})
@@ -36,9 +37,9 @@ func TestRequestGetsOnePlanWithItsOptions(t *testing.T) {
 			t.Fatalf("want no options of the server from a requester, got %+v", q.Options)
 		}
 		onAnotherServer := *q
-		e.plans(t)
-		must(t, e.Queue.advancePlans(t.Context(), []*model.Request{&onAnotherServer}))
-		open := e.plans(t)
+		plans(e, t)
+		must(t, e.Queue.AdvancePlans(t.Context(), []*model.Request{&onAnotherServer}))
+		open := plans(e, t)
 		if len(open) != 2 {
 			t.Fatalf("got %d open requests, want the request and its plan", len(open))
 		}
@@ -46,7 +47,7 @@ func TestRequestGetsOnePlanWithItsOptions(t *testing.T) {
 		if o := check.Options; o.PlanFor != q.ID || !o.Check || len(o.Hosts) != 1 || check.Content != q.Content || e.Requests.Unseal(check)["token"] != "hunter22" || !runspec.ObeysHolds(o) {
 			t.Errorf("want a check with the hosts, content, secrets and holds of the request, got %+v", check)
 		}
-		ben := as(t, "ben")
+		ben := worktest.As(t, "ben")
 		if err := e.Requests.Approve(ben, q.ID, ""); err == nil || !strings.Contains(err.Error(), "not ready") || e.Requests.MayDecide(ben, open[0]) {
 			t.Errorf("want no approval before the plan, got %v", err)
 		}
@@ -55,36 +56,36 @@ func TestRequestGetsOnePlanWithItsOptions(t *testing.T) {
 
 func TestRequestAndItsPlanEndTogether(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, plannedJob)
+		e, ana, _ := worktest.InDirectory(t, plannedJob)
 		start := func() (request, check int64) {
-			q := ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
-			return q.ID, e.plans(t)[1].ID
+			q := worktest.Ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
+			return q.ID, plans(e, t)[1].ID
 		}
 		request, check := start()
 		must(t, e.Queue.Cancel(ana, request))
-		e.plans(t)
-		e.expect(t, check, model.RequestCanceled, "no longer needs")
+		plans(e, t)
+		e.Expect(t, check, model.RequestCanceled, "no longer needs")
 
 		request, check = start()
 		must(t, e.Queue.Cancel(ana, check))
-		e.plans(t)
-		e.expect(t, request, model.RequestCanceled, "Canceled by ana")
+		plans(e, t)
+		e.Expect(t, request, model.RequestCanceled, "Canceled by ana")
 
 		request, check = start()
-		must(t, e.Requests.Apply(ana, e.stateOf(t, check), queue.Refuse, requests.Because(model.CauseStartFailed, "No key.")))
-		e.plans(t)
-		if q := e.expect(t, request, model.RequestFailed, "The plan failed: No key."); q.Cause != model.CausePlanFailed {
+		must(t, e.Requests.Apply(ana, e.StateOf(t, check), queue.Refuse, requests.Because(model.CauseStartFailed, "No key.")))
+		plans(e, t)
+		if q := e.Expect(t, request, model.RequestFailed, "The plan failed: No key."); q.Cause != model.CausePlanFailed {
 			t.Errorf("got the cause %s", q.Cause)
 		}
 
 		request, check = start()
-		if !e.claims(t, check) {
+		if !e.Claim(t, check) {
 			t.Fatal("want the plan to start while its request waits")
 		}
-		must(t, e.Requests.Reject(as(t, "ben"), request, ""))
-		e.plans(t)
-		e.plans(t)
-		if q := e.stateOf(t, check); q.Interrupts != 1 {
+		must(t, e.Requests.Reject(worktest.As(t, "ben"), request, ""))
+		plans(e, t)
+		plans(e, t)
+		if q := e.StateOf(t, check); q.Interrupts != 1 {
 			t.Errorf("got %d interrupts of the running plan, want 1", q.Interrupts)
 		}
 	})
@@ -94,13 +95,13 @@ func TestPlanKeyAppliesToWaitingRequests(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		const without, with = "jobs:\n  site: {playbook: site.yml}\n", "jobs:\n  site: {playbook: site.yml, plan: true}\n"
 		for _, files := range [][2]string{{without, with}, {with, without}} {
-			e, ana, _ := inDirectory(t, files[0])
-			byUser := ask(ana, t, e, model.Options{})
+			e, ana, _ := worktest.InDirectory(t, files[0])
+			byUser := worktest.Ask(ana, t, e, model.Options{})
 			_, err := e.Queue.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: "site"}, func(*store.Tx, int64) error { return nil })
-			e.edit(t, "volant.yml", files[1])
-			must(t, err, e.Queue.start(ana, byUser, nil), e.Queue.start(ana, e.stateOf(t, byUser.ID+1), nil))
-			e.expect(t, byUser.ID, model.RequestFailed, "Request it again")
-			if q := e.expect(t, byUser.ID+1, model.RequestQueued, ""); q.Options.PlanRequest == 0 || e.claims(t, q.ID) {
+			e.Edit(t, "volant.yml", files[1])
+			must(t, err, e.Queue.Start(ana, byUser, nil), e.Queue.Start(ana, e.StateOf(t, byUser.ID+1), nil))
+			e.Expect(t, byUser.ID, model.RequestFailed, "Request it again")
+			if q := e.Expect(t, byUser.ID+1, model.RequestQueued, ""); q.Options.PlanRequest == 0 || e.Claim(t, q.ID) {
 				t.Errorf("want the scheduled run to wait for a plan, got %+v", q.Options)
 			}
 		}
@@ -109,20 +110,20 @@ func TestPlanKeyAppliesToWaitingRequests(t *testing.T) {
 
 func TestApprovalWithoutPlanIsRefused(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, plannedJob)
-		q := ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
-		must(t, e.Requests.Apply(ana, q, queue.Approve, func(next *model.Request) { next.Approver = "ben" }), e.Queue.start(ana, q, nil)) // as 0.2.0 approves
-		e.expect(t, q.ID, model.RequestFailed, "approved without its plan")
+		e, ana, _ := worktest.InDirectory(t, plannedJob)
+		q := worktest.Ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
+		must(t, e.Requests.Apply(ana, q, queue.Approve, func(next *model.Request) { next.Approver = "ben" }), e.Queue.Start(ana, q, nil)) // as 0.2.0 approves
+		e.Expect(t, q.ID, model.RequestFailed, "approved without its plan")
 	})
 }
 
 func TestRetryNeedsNewPlanAndApproval(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, plannedJob)
-		q := ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
+		e, ana, _ := worktest.InDirectory(t, plannedJob)
+		q := worktest.Ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
 		q.Options.PlanRequest, q.Options.Plan, q.Approver, q.AwaitingSince = 2, &model.PlanRef{Run: "r"}, "ben", time.Time{}
 		q.ApprovedDigest = q.Digest()
-		if r := e.Queue.retryOf(q); !r.NeedsPlan() || r.Options.Planned() || r.State != model.RequestAwaitingApproval || r.Approver+r.ApprovedDigest != "" || r.AwaitingSince.IsZero() {
+		if r := e.Queue.RetryOf(q); !r.NeedsPlan() || r.Options.Planned() || r.State != model.RequestAwaitingApproval || r.Approver+r.ApprovedDigest != "" || r.AwaitingSince.IsZero() {
 			t.Errorf("want a retry that awaits a plan and an approval, got %+v", r)
 		}
 	})

@@ -1,6 +1,7 @@
-package dispatch
+package dispatch_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,9 +10,11 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/setup/settings"
+	"volant/controller/server/work/requests"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
+	"volant/internal/testkit/worktest"
 )
 
 func TestLaunchRef(t *testing.T) {
@@ -33,7 +36,7 @@ jobs:
 		pinned := g.Commit("jobs: {site: {playbook: site.yml, vars: {own: true}}}")
 		g.Git("branch", "v2")
 		g.Git("tag", "v1")
-		e, ana, _ := newExecutor(t, settings.Project{Git: g.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"release/*", "refs/tags/v*"}})
+		e, ana, _ := worktest.New(t, settings.Project{Git: g.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"release/*", "refs/tags/v*"}})
 		must(t, e.Projects.Sync(t.Context(), "infra"))
 		for _, c := range []struct{ job, ref, want string }{
 			{"fixed", "v1", "does not allow the launch option ref"},
@@ -50,11 +53,11 @@ jobs:
 				t.Errorf("%s at %s: expected the refusal %q, got %v", c.job, c.ref, c.want, err)
 			}
 		}
-		if q := ask(ana, t, e, model.Options{Ref: "main", Check: true}); q.State != model.RequestQueued || q.Options.Ref != "" {
+		if q := worktest.Ask(ana, t, e, model.Options{Ref: "main", Check: true}); q.State != model.RequestQueued || q.Options.Ref != "" {
 			t.Errorf("expected the configured ref to be a plain run, got %+v", q)
 		}
 
-		q := ask(ana, t, e, model.Options{Ref: "release/a/1", Check: true, Answers: map[string]string{"pin": "1234"}})
+		q := worktest.Ask(ana, t, e, model.Options{Ref: "release/a/1", Check: true, Answers: map[string]string{"pin": "1234"}})
 		if q.State != model.RequestAwaitingApproval || q.Content != (model.Content{Commit: pinned, Base: base}) || len(q.Definition.Vars) > 0 || e.Requests.Unseal(q)["pin"] != "1234" {
 			t.Fatalf("expected the configured job at the pinned commit to await approval, got %+v", q)
 		}
@@ -62,11 +65,11 @@ jobs:
 			t.Errorf("expected the approver to see the pinned commit, got %+v, %v", r, err)
 		}
 		g.Commit("moved")
-		must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
 		var wg sync.WaitGroup
 		wg.Go(func() { _ = e.Projects.Run(t.Context()) }) // it returns nil
 		t.Cleanup(wg.Wait)
-		q = e.stateOf(t, q.ID)
+		q = e.StateOf(t, q.ID)
 		testwait.Until(t, "the checkout", func() bool {
 			d, err := e.Requests.Decide(t.Context(), q, nil, nil)
 			return d.Wait == "" && err == nil
@@ -93,7 +96,7 @@ func TestApprovalOfARefCoversItsRequirements(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(g.Dir, "requirements.yml"), []byte("- {src: 'git+file://"+role.Dir+"', version: main}"), 0o600))
 		g.Git("add", ".")
 		g.Commit("# ignored")
-		e, ana, _ := newExecutor(t, settings.Project{Git: g.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"next"}})
+		e, ana, _ := worktest.New(t, settings.Project{Git: g.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"next"}})
 		e.Projects.Program = "/bin/true"
 		must(t, e.Projects.Sync(t.Context(), "infra"))
 		var wg sync.WaitGroup
@@ -101,15 +104,15 @@ func TestApprovalOfARefCoversItsRequirements(t *testing.T) {
 		t.Cleanup(wg.Wait)
 		commit := role.Commit("1")
 		for _, moves := range []bool{true, false} {
-			q := ask(ana, t, e, model.Options{Ref: "next"})
+			q := worktest.Ask(ana, t, e, model.Options{Ref: "next"})
 			if !strings.HasSuffix(q.Content.Branches, " main "+commit) {
 				t.Fatalf("expected the request to have the role at %s, got %+v", commit, q.Content)
 			}
 			if moves {
 				commit = role.Commit("2")
 			}
-			must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
-			q = e.stateOf(t, q.ID)
+			must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+			q = e.StateOf(t, q.ID)
 			testwait.Until(t, "the installation", func() bool {
 				d, err := e.Requests.Decide(t.Context(), q, nil, nil)
 				return d.Wait == "" && err == nil
@@ -118,6 +121,19 @@ func TestApprovalOfARefCoversItsRequirements(t *testing.T) {
 			if (moves && !strings.Contains(model.Refusal(err), "has moved")) || (!moves && (err != nil || spec.Digest() != q.Digest())) {
 				t.Errorf("the branch moves: %v; expected only the approved commit to run, got %+v, %v", moves, spec.Content, err)
 			}
+		}
+	})
+}
+
+func TestUnapprovedRefIsNotListed(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+		q := worktest.Ask(ana, t, e, model.Options{})
+		_, _, err := e.Requests.Listable(ana, q)
+		must(t, err)
+		q.Options.Ref = "feature"
+		if _, _, err := e.Requests.Listable(ana, q); !errors.Is(err, requests.ErrUnapprovedRef) {
+			t.Errorf("got %v, want %v", err, requests.ErrUnapprovedRef)
 		}
 	})
 }

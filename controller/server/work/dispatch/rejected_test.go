@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"testing"
@@ -6,35 +6,36 @@ import (
 
 	"volant/controller/report/record"
 	"volant/controller/server/model"
-	"volant/controller/server/work/requests"
+	"volant/controller/server/work/dispatch"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const olderThanRejection = "after this run was requested. Request it again"
 
 func TestRequestFromBeforeARollbackIsCanceled(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		ben := as(t, "ben")
-		r.release("1")
-		r.release("2")
-		r.push("approve: leads", "README", "The same playbook.")
-		approved := ask(r.ana, t, r.Services, model.Options{})
-		waiting := ask(r.ana, t, r.Services, model.Options{Hosts: []string{"web1"}})
+		r := worktest.NewReleases(t)
+		ben := worktest.As(t, "ben")
+		r.Release("1")
+		r.Release("2")
+		r.Push("approve: leads", "README", "The same playbook.")
+		approved := worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		waiting := worktest.Ask(r.Ana, t, r.Server, model.Options{Hosts: []string{"web1"}})
 
-		*r.now = r.now.Add(time.Minute)
-		must(t, r.Requests.Approve(ben, r.rollBack("").ID, ""))
-		r.record(r.running(), bothHosts, nil)
+		*r.Clock = r.Clock.Add(time.Minute)
+		must(t, r.Requests.Approve(ben, r.RollBack("").ID, ""))
+		r.Record(r.Running(), worktest.BothHosts, nil)
 		must(t, r.Requests.Approve(ben, approved.ID, ""))
-		r.settle()
-		r.expect(t, approved.ID, model.RequestCanceled, olderThanRejection)
-		time.Sleep(voidInterval) // simulated
-		r.settle()
-		r.expect(t, waiting.ID, model.RequestCanceled, olderThanRejection)
+		r.Settle()
+		r.Expect(t, approved.ID, model.RequestCanceled, olderThanRejection)
+		time.Sleep(dispatch.VoidInterval) // simulated
+		r.Settle()
+		r.Expect(t, waiting.ID, model.RequestCanceled, olderThanRejection)
 
-		later := ask(r.ana, t, r.Services, model.Options{})
+		later := worktest.Ask(r.Ana, t, r.Server, model.Options{})
 		must(t, r.Requests.Approve(ben, later.ID, ""))
-		if q := r.running(); q.ID != later.ID {
+		if q := r.Running(); q.ID != later.ID {
 			t.Errorf("expected the request from after the rollback to run, got request %d", q.ID)
 		}
 	})
@@ -42,18 +43,18 @@ func TestRequestFromBeforeARollbackIsCanceled(t *testing.T) {
 
 func TestCorrectionFromBeforeARollbackRuns(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		ben := as(t, "ben")
-		r.release("1")
-		r.release("2")
-		r.push("approve: leads", "play.yml", "- hosts: all # 3")
-		correction := ask(r.ana, t, r.Services, model.Options{})
+		r := worktest.NewReleases(t)
+		ben := worktest.As(t, "ben")
+		r.Release("1")
+		r.Release("2")
+		r.Push("approve: leads", "play.yml", "- hosts: all # 3")
+		correction := worktest.Ask(r.Ana, t, r.Server, model.Options{})
 
-		*r.now = r.now.Add(time.Minute)
-		must(t, r.Requests.Approve(ben, r.rollBack("").ID, ""))
-		r.record(r.running(), bothHosts, nil)
+		*r.Clock = r.Clock.Add(time.Minute)
+		must(t, r.Requests.Approve(ben, r.RollBack("").ID, ""))
+		r.Record(r.Running(), worktest.BothHosts, nil)
 		must(t, r.Requests.Approve(ben, correction.ID, ""))
-		if q := r.running(); q.ID != correction.ID {
+		if q := r.Running(); q.ID != correction.ID {
 			t.Errorf("expected the correction to run, got request %d", q.ID)
 		}
 	})
@@ -61,86 +62,33 @@ func TestCorrectionFromBeforeARollbackRuns(t *testing.T) {
 
 func TestRequestFromBeforeAFailedGateIsCanceled(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], "+gated+"}")
-		r.plan(nil)
-		r.wave("web1")
-		earlier := ask(as(t, "carla"), t, r.Services, model.Options{})
-		r.verdict = model.GateFailed
-		r.wait(10 * time.Minute)
-		r.is(id, model.PipelineHalted, "failed")
+		r, ana, id := worktest.RollingOut(t, "rollout: {waves: [1, 100%], "+worktest.Gated+"}")
+		r.Plan(nil)
+		r.Wave("web1")
+		earlier := worktest.Ask(worktest.As(t, "carla"), t, r.Server, model.Options{})
+		r.Verdict = model.GateFailed
+		r.Wait(10 * time.Minute)
+		r.Is(id, model.PipelineHalted, "failed")
 		must(t, r.Rollouts.Act(ana, id, model.PipelineCancel, ""))
-		r.settle()
-		r.expect(t, earlier.ID, model.RequestCanceled, "failed a gate. That was "+olderThanRejection)
+		r.Settle()
+		r.Expect(t, earlier.ID, model.RequestCanceled, "failed a gate. That was "+olderThanRejection)
 	})
 }
 
 func TestRequestFromBeforeAnUndoIsCanceled(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		ben := as(t, "ben")
-		r.push("approve: leads", "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n")
-		must(t, r.Requests.Approve(ben, ask(r.ana, t, r.Services, model.Options{}).ID, ""))
-		run := r.record(r.running(), bothHosts, nil)
-		earlier := ask(r.ana, t, r.Services, model.Options{})
+		r := worktest.NewReleases(t)
+		ben := worktest.As(t, "ben")
+		r.Push("approve: leads", "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n")
+		must(t, r.Requests.Approve(ben, worktest.Ask(r.Ana, t, r.Server, model.Options{}).ID, ""))
+		run := r.Record(r.Running(), worktest.BothHosts, nil)
+		earlier := worktest.Ask(r.Ana, t, r.Server, model.Options{})
 
-		undo, err := r.Requests.Undo(r.ana, model.Options{Undo: &model.Undo{Run: run}}, "")
+		undo, err := r.Requests.Undo(r.Ana, model.Options{Undo: &model.Undo{Run: run}}, "")
 		must(t, err, r.Requests.Approve(ben, undo.ID, ""))
-		r.undo(run, record.HostUndone)
+		r.Undo(run, record.HostUndone)
 		must(t, r.Requests.Approve(ben, earlier.ID, ""))
-		r.settle()
-		r.expect(t, earlier.ID, model.RequestCanceled, "was undone. That was "+olderThanRejection)
-	})
-}
-
-func (e *Services) reconciles(t *testing.T) {
-	t.Helper()
-	_, err := e.Reconciler.Pass(t.Context())
-	must(t, err)
-}
-
-func TestPendingChangesOfARejectedRevisionEndWithTheNextCommit(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _, push := inGit(t, "tags: old")
-		e.runs(t, model.Options{}, "cc")
-		push("tags: new")
-		e.runs(t, model.Options{}, "Pc")
-		e.Executor.System = effectiveListings{e.Executor.System}
-		rollback, err := e.Requests.Rollbacks().RollBack(ana, "infra", "site", "", requests.RollbackOptions{}, "")
-		must(t, err)
-		e.ends(t, rollback, "cc", "1")
-		e.runs(t, checkOnly, "P.")
-		e.reconciles(t)
-		e.expectStatus(t, model.HostPending)
-
-		push("tags: old")
-		e.reconciles(t)
-		e.expectStatus(t, model.HostUnknown)
-	})
-}
-
-func TestPlanOfARejectedRolloutLeavesUntouchedHostsInSync(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
-		keys := "rollout: {waves: [1, 100%], " + gated + "}"
-		s := newSecondRelease(t, keys, keys, nil)
-		expect := func(when, name string, want model.HostStatus) {
-			t.Helper()
-			s.reconciles(t)
-			host, err := s.History.Host(t.Context(), name)
-			must(t, err)
-			if host.State != want {
-				t.Errorf("%s: expected %s to be %s, got %s", when, name, want, host.State)
-			}
-		}
-		s.showPlanAsPending()
-
-		s.wave("web1")
-		s.verdict = model.GateFailed
-		s.wait(10 * time.Minute)
-		expect("while the rollout can be resumed", "web2", model.HostPending)
-
-		must(t, s.Rollouts.Act(s.ana, s.second, model.PipelineCancel, ""))
-		s.settle()
-		expect("after the rollout", "web2", model.HostInSync)
-		expect("after the rollout", "web1", model.HostFailed)
+		r.Settle()
+		r.Expect(t, earlier.ID, model.RequestCanceled, "was undone. That was "+olderThanRejection)
 	})
 }

@@ -1,7 +1,6 @@
-package dispatch
+package dispatch_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -9,71 +8,51 @@ import (
 	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // runWithoutHosts ends the running request as the engine does if the inventory has no hosts.
-func (r *rig) runWithoutHosts(readable bool) {
-	r.t.Helper()
-	q := r.running()
-	*r.now = r.now.Add(time.Second)
-	id := r.now.Format("20060102-150405") + "-0000"
-	rec := record.New(record.Run{ID: id, Begun: *r.now, Command: "playbook", Job: q.FullName(), Request: q.ID}, &record.Secrets{})
+func runWithoutHosts(r *worktest.Rig, readable bool) {
+	r.T.Helper()
+	q := r.Running()
+	*r.Clock = r.Clock.Add(time.Second)
+	id := r.Clock.Format("20060102-150405") + "-0000"
+	rec := record.New(record.Run{ID: id, Begun: *r.Clock, Command: "playbook", Job: q.FullName(), Request: q.ID}, &record.Secrets{})
 	rec.MayHaveNoHosts = readable
 	rec.Line(&record.Hosts{Check: q.Options.Check})
 	if q.Options.MakesPlan() {
 		empty := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}}
 		rec.Line(&record.Plan{Data: empty.Encode()})
 	}
-	must(r.t, rec.Open(string(r.History.Records())), rec.Close(0, nil, nil, ""), r.History.Add(r.t.Context(), id))
-	r.settle()
-}
-
-// expectRelease checks which request has released the job's revision; 0 for none.
-func (r *rig) expectRelease(when string, want int64) {
-	r.t.Helper()
-	history, err := r.History.Revisions(r.t.Context(), "infra", "site")
-	must(r.t, err)
-	var got int64
-	if history.Released != nil {
-		got = history.Released.Request
-	}
-	if got != want {
-		r.t.Errorf("%s: expected the release of request %d, got that of %d\n%s", when, want, got, r.dump())
-	}
-}
-
-func (r *rig) expectNote(id int64, want string) {
-	r.t.Helper()
-	if got := r.History.ReleaseNote(r.t.Context(), r.stateOf(r.t, id)); !strings.Contains(got, want) {
-		r.t.Errorf("request %d: expected a note with %q, got %q", id, want, got)
-	}
+	must(r.T, rec.Open(string(r.History.Records())), rec.Close(0, nil, nil, ""), r.History.Add(r.T.Context(), id))
+	r.Settle()
 }
 
 func TestRunWithoutHostsReleases(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		for keys, again := range map[string]bool{"forks: 5": true, "plan: true": false, "rollout: {waves: [1, 100%], " + gated + "}": false} {
-			r, ana, unread := rollingOut(t, "converge: true, "+keys)
-			r.runWithoutHosts(false)
-			r.expectRelease(keys+", after an unreadable inventory", 0)
+		for keys, again := range map[string]bool{"forks: 5": true, "plan: true": false, "rollout: {waves: [1, 100%], " + worktest.Gated + "}": false} {
+			r, ana, unread := worktest.RollingOut(t, "converge: true, "+keys)
+			runWithoutHosts(r, false)
+			r.ExpectRelease(keys+", after an unreadable inventory", 0)
 			if again {
-				r.expectNote(unread, "did not release")
+				r.ExpectNote(unread, "did not release")
 			}
 
-			first := ask(ana, t, r.Services, model.Options{}).ID
-			r.runWithoutHosts(true)
-			r.expectRelease(keys, first)
-			r.expectNote(first, "This run released its revision")
+			first := worktest.Ask(ana, t, r.Server, model.Options{}).ID
+			runWithoutHosts(r, true)
+			r.ExpectRelease(keys, first)
+			r.ExpectNote(first, "This run released its revision")
 
-			r.edit(t, "site.yml", "- hosts: web\n")
-			second := ask(ana, t, r.Services, model.Options{}).ID
-			r.runWithoutHosts(true)
+			r.Edit(t, "site.yml", "- hosts: web\n")
+			second := worktest.Ask(ana, t, r.Server, model.Options{}).ID
+			runWithoutHosts(r, true)
 			if again {
-				r.expectRelease(keys+", again", second)
+				r.ExpectRelease(keys+", again", second)
 				continue
 			}
-			r.expectRelease(keys+", again", first)
-			r.expect(t, second, model.RequestFailed, "nothing was released")
+			r.ExpectRelease(keys+", again", first)
+			r.Expect(t, second, model.RequestFailed, "nothing was released")
 		}
 	})
 }
@@ -81,13 +60,13 @@ func TestRunWithoutHostsReleases(t *testing.T) {
 func TestPlanWithoutChangesReleasesOnlyAfterItsApproval(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		r, _, id := rollingOut(t, "converge: true, approve: leads, rollout: {waves: [1, 100%]}")
-		r.runWithoutHosts(true)
-		r.expect(t, id, model.RequestAwaitingApproval, "")
-		r.expectRelease("before the approval", 0)
-		must(t, r.Requests.Approve(as(t, "ben"), id, r.stateOf(t, id).Digest()))
-		r.settle()
-		r.expect(t, id, model.RequestFinished, "")
-		r.expectRelease("after the approval", id)
+		r, _, id := worktest.RollingOut(t, "converge: true, approve: leads, rollout: {waves: [1, 100%]}")
+		runWithoutHosts(r, true)
+		r.Expect(t, id, model.RequestAwaitingApproval, "")
+		r.ExpectRelease("before the approval", 0)
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, r.StateOf(t, id).Digest()))
+		r.Settle()
+		r.Expect(t, id, model.RequestFinished, "")
+		r.ExpectRelease("after the approval", id)
 	})
 }

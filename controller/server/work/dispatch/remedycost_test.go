@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"slices"
@@ -7,14 +7,15 @@ import (
 
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestRemediesReadWhatHostsShareOnce(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r, _ := newVersioned(t, "")
-		r.runs(t, model.Options{}, "cc")
-		r.runs(t, checkOnly, "CC")
-		ctx, reads := storetest.RecordReads(r.ana, r.DB)
+		r, _ := worktest.NewVersioned(t, "")
+		r.RunWith(t, model.Options{}, "cc")
+		r.RunWith(t, worktest.CheckOnly, "CC")
+		ctx, reads := storetest.RecordReads(r.Ana, r.DB)
 		sharedReads := func(hosts ...string) int {
 			remedies, err := r.Reconciler.Remedies(ctx, "infra", "site", hosts, nil)
 			if err != nil || len(remedies) != 1 || !remedies[0].Repeats() || !slices.Equal(remedies[0].Spec.Options.Hosts, hosts) {

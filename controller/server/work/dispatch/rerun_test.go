@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"testing"
@@ -7,12 +7,13 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestRerunNeedsTheRequestOfThatRun(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-		q := ask(ana, t, e, model.Options{Limit: "web1"})
+		e, ana, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := worktest.Ask(ana, t, e, model.Options{Limit: "web1"})
 		const id = "20260103-020000-abcd"
 		r := record.New(record.Run{ID: id, Begun: *now, Command: "playbook", Job: "infra/site", Request: q.ID}, &record.Secrets{})
 		must(t, r.Open(string(e.History.Records())), r.Close(0, nil, nil, ""), e.History.Add(ana, id))

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"slices"
@@ -20,10 +20,10 @@ const jobsWithSecretSteps = `jobs:
 func failedWithSecret(t *testing.T, job string) (*sliced, int64) {
 	t.Helper()
 	s := newSliced(t)
-	s.edit(t, "volant.yml", jobsWithSecretSteps)
-	id := s.submit(s.ana, job, model.Options{Answers: map[string]string{"pin": "8642"}})
-	s.ends("web1 web3")
-	s.ends("web2:failed web4")
+	s.Edit(t, "volant.yml", jobsWithSecretSteps)
+	id := submit(s.Rig, s.ana, job, model.Options{Answers: map[string]string{"pin": "8642"}})
+	s.EndOldest("web1 web3")
+	s.EndOldest("web2:failed web4")
 	return s, id
 }
 
@@ -33,15 +33,15 @@ func TestResumeGivesStepItsSecretAnswersAgain(t *testing.T) {
 		t.Run(job, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
 				s, id := failedWithSecret(t, job)
-				step := s.is(id, model.PipelineFailed, "web2").Stages[0].Attempts[0].Request
+				step := s.Is(id, model.PipelineFailed, "web2").Stages[0].Attempts[0].Request
 				must(t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
 
-				q := s.running()
+				q := s.Running()
 				if pin := s.Requests.Unseal(q)["pin"]; pin != "8642" || !slices.Equal(q.Options.Hosts, []string{"web2"}) {
 					t.Fatalf("expected a run on web2 with the answer, got one on %q with %q", q.Options.Hosts, pin)
 				}
-				s.ends("web2")
-				s.is(id, model.PipelineSucceeded, "")
+				s.EndOldest("web2")
+				s.Is(id, model.PipelineSucceeded, "")
 
 				ended, err := s.DB.Request(t.Context(), step)
 				must(t, err)
@@ -58,9 +58,9 @@ func TestFailedPipelineSaysThatItsSecretAnswersAreGone(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		const want = "secret prompts are deleted"
 		s, id := failedWithSecret(t, "site")
-		if r := s.results(s.is(id, model.PipelineFailed, "web2")); len(r.ToResume) > 0 || !strings.Contains(r.ResumeRefusal, want) {
+		if r := s.results(s.Is(id, model.PipelineFailed, "web2")); len(r.ToResume) > 0 || !strings.Contains(r.ResumeRefusal, want) {
 			t.Errorf("expected a refusal and no hosts to resume, got %q and %q", r.ResumeRefusal, r.ToResume)
 		}
-		s.refuses(s.ana, id, model.PipelineResume, want)
+		refuses(s.Rig, s.ana, id, model.PipelineResume, want)
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"slices"
@@ -6,45 +6,46 @@ import (
 
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestResumeOfSlicedStepRepeatsOnlyUnfinishedHosts(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
 		s := newSliced(t)
-		id := s.submit(s.ana, "release", model.Options{})
-		s.ends("web1 web3")
-		s.ends("web2:failed web4")
+		id := submit(s.Rig, s.ana, "release", model.Options{})
+		s.EndOldest("web1 web3")
+		s.EndOldest("web2:failed web4")
 		for _, outcome := range []string{"web2:failed", "web2"} {
-			s.is(id, model.PipelineFailed, "web2")
+			s.Is(id, model.PipelineFailed, "web2")
 			must(t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
-			if hosts := s.running().Options.Hosts; !slices.Equal(hosts, []string{"web2"}) {
+			if hosts := s.Running().Options.Hosts; !slices.Equal(hosts, []string{"web2"}) {
 				t.Fatalf("expected a run on web2, got one on %q", hosts)
 			}
-			s.ends(outcome)
+			s.EndOldest(outcome)
 		}
-		attempts := s.is(id, model.PipelineSucceeded, "").Stages[0].Attempts
+		attempts := s.Is(id, model.PipelineSucceeded, "").Stages[0].Attempts
 		if len(attempts) != 1 {
 			t.Errorf("expected one request for the step, got %+v", attempts)
 		}
-		s.is(attempts[0].Request, model.PipelineSucceeded, "")
+		s.Is(attempts[0].Request, model.PipelineSucceeded, "")
 	})
 }
 
 func TestResumeOfNestedStepsRepeatsOnlyUnfinishedSteps(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now := inDirectory(t, jobsOfRelease+"  outer: {steps: [release]}\n")
-		r := newRig(t, e, now)
-		id := r.submit(ana, "outer", model.Options{})
+		e, ana, now := worktest.InDirectory(t, jobsOfRelease+"  outer: {steps: [release]}\n")
+		r := worktest.NewRig(t, e, now)
+		id := submit(r, ana, "outer", model.Options{})
 		for _, job := range []string{"build", "migrate", "site"} {
-			r.endsJob(job, "web1")
+			endsJob(r, job, "web1")
 		}
-		r.endsJob("verify", "web1", "web1")
-		r.endsJob("alert", "web1")
+		endsJob(r, "verify", "web1", "web1")
+		endsJob(r, "alert", "web1")
 		must(t, e.Rollouts.Act(ana, id, model.PipelineResume, ""))
-		r.endsJob("verify", "web1")
-		r.is(id, model.PipelineSucceeded, "")
+		endsJob(r, "verify", "web1")
+		r.Is(id, model.PipelineSucceeded, "")
 	})
 }
 
@@ -56,8 +57,8 @@ func TestResumeOfOlderRequestDoesNotBlockNewerOne(t *testing.T) {
 		newer := s.run(model.Options{}, "web1 web3", "web2:lost web4")
 		for _, id := range []int64{older, newer} {
 			must(t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
-			s.ends("web2")
-			s.is(id, model.PipelineSucceeded, "")
+			s.EndOldest("web2")
+			s.Is(id, model.PipelineSucceeded, "")
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const jobsOfRelease = `jobs:
@@ -24,22 +25,22 @@ const jobsOfRelease = `jobs:
 `
 
 // submit requests a job a minute later.
-func (r *rig) submit(ctx context.Context, job string, o model.Options) int64 {
-	r.t.Helper()
-	r.wait(time.Minute)
+func submit(r *worktest.Rig, ctx context.Context, job string, o model.Options) int64 {
+	r.T.Helper()
+	r.Wait(time.Minute)
 	q, err := r.Requests.Submit(ctx, "infra", job, o, "")
-	must(r.t, err)
+	must(r.T, err)
 	return q.ID
 }
 
 // endsJob expects a run of a job, and ends it.
-func (r *rig) endsJob(job, hosts string, failed ...string) {
-	r.t.Helper()
-	q := r.running()
+func endsJob(r *worktest.Rig, job, hosts string, failed ...string) {
+	r.T.Helper()
+	q := r.Running()
 	if q.Job != job {
-		r.t.Fatalf("expected a run of %s, got one of %s", job, q.Job)
+		r.T.Fatalf("expected a run of %s, got one of %s", job, q.Job)
 	}
-	r.record(q, strings.Fields(hosts), failed)
+	r.Record(q, strings.Fields(hosts), failed)
 }
 
 func TestResumeOfStepsDoesNotOverwriteLaterRun(t *testing.T) {
@@ -71,20 +72,20 @@ func TestResumeOfStepsDoesNotOverwriteLaterRun(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
-				e, ana, now := inDirectory(t, jobsOfRelease)
-				r := newRig(t, e, now)
-				r.submit(ana, "site", model.Options{}) // an earlier run is never in the way
-				r.endsJob("site", "web1 web2")
-				id := r.submit(ana, "release", c.release)
-				r.endsJob("build", "web1")
-				r.endsJob("migrate", "web1", "web1")
-				r.endsJob("alert", "web1")
+				e, ana, now := worktest.InDirectory(t, jobsOfRelease)
+				r := worktest.NewRig(t, e, now)
+				submit(r, ana, "site", model.Options{}) // an earlier run is never in the way
+				endsJob(r, "site", "web1 web2")
+				id := submit(r, ana, "release", c.release)
+				endsJob(r, "build", "web1")
+				endsJob(r, "migrate", "web1", "web1")
+				endsJob(r, "alert", "web1")
 
-				later := r.submit(ana, c.job, c.later)
+				later := submit(r, ana, c.job, c.later)
 				if c.reaches != "" {
-					r.endsJob(c.job, c.reaches)
+					endsJob(r, c.job, c.reaches)
 				}
-				p := r.is(id, model.PipelineFailed, "migrate failed")
+				p := r.Is(id, model.PipelineFailed, "migrate failed")
 				if offered := slices.Contains(e.Rollouts.Actions(ana, p), model.PipelineResume); offered != (c.refusal == "") {
 					t.Errorf("Resume is offered: %t, with the refusal %q", offered, c.refusal)
 				}
@@ -92,8 +93,8 @@ func TestResumeOfStepsDoesNotOverwriteLaterRun(t *testing.T) {
 					must(t, e.Rollouts.Act(ana, id, model.PipelineResume, ""))
 					return
 				}
-				r.refuses(ana, id, model.PipelineResume, c.refusal)
-				r.refuses(ana, id, model.PipelineResume, fmt.Sprintf("request %d", later))
+				refuses(r, ana, id, model.PipelineResume, c.refusal)
+				refuses(r, ana, id, model.PipelineResume, fmt.Sprintf("request %d", later))
 			})
 		})
 	}
@@ -102,42 +103,42 @@ func TestResumeOfStepsDoesNotOverwriteLaterRun(t *testing.T) {
 func TestResumeTellsItsOwnStepsFromThoseOfLaterPipelines(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now := inDirectory(t, jobsOfRelease)
-		r := newRig(t, e, now)
-		id := r.submit(ana, "release", model.Options{})
+		e, ana, now := worktest.InDirectory(t, jobsOfRelease)
+		r := worktest.NewRig(t, e, now)
+		id := submit(r, ana, "release", model.Options{})
 		for _, job := range []string{"build", "migrate", "site"} {
-			r.endsJob(job, "web1")
+			endsJob(r, job, "web1")
 		}
 		fail := func() {
-			r.endsJob("verify", "web1", "web1")
-			r.endsJob("alert", "web1")
-			r.wait(time.Minute)
+			endsJob(r, "verify", "web1", "web1")
+			endsJob(r, "alert", "web1")
+			r.Wait(time.Minute)
 		}
 		fail()
 		must(t, e.Rollouts.Act(ana, id, model.PipelineResume, ""))
 		fail()
 
-		later := r.submit(ana, "finish", model.Options{})
-		r.endsJob("verify", "web1")
-		r.refuses(ana, id, model.PipelineResume, fmt.Sprintf("on web1. The latest is request %d.", later))
+		later := submit(r, ana, "finish", model.Options{})
+		endsJob(r, "verify", "web1")
+		refuses(r, ana, id, model.PipelineResume, fmt.Sprintf("on web1. The latest is request %d.", later))
 	})
 }
 
 func TestResumeCountsARepairAsTheReleaseThatItRepeats(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now, _ := inGit(t, remediated+"}\n  build: {playbook: site.yml}\n  release: {steps: [build, site]")
-		r := newRig(t, e, now)
-		e.runs(t, model.Options{}, "cc")
+		e, ana, now, _ := worktest.InGit(t, worktest.Remediated+"}\n  build: {playbook: site.yml}\n  release: {steps: [build, site]")
+		r := worktest.NewRig(t, e, now)
+		e.RunWith(t, model.Options{}, "cc")
 		storetest.Exec(t, e.DB, "UPDATE requests SET begun = $1", now.UnixMilli()) // runs has another clock
-		id := r.submit(ana, "release", model.Options{})
-		r.endsJob("build", "localhost", "localhost")
+		id := submit(r, ana, "release", model.Options{})
+		endsJob(r, "build", "localhost", "localhost")
 
-		e.runs(t, checkOnly, "c.")
-		if q, _ := e.remediates(t, now); q == nil || !q.Options.Repeats() {
+		e.RunWith(t, worktest.CheckOnly, "c.")
+		if q, _ := e.Remediate(t, now); q == nil || !q.Options.Repeats() {
 			t.Fatalf("expected a repair, got %+v", q)
 		}
-		r.endsJob("site", "web1")
+		endsJob(r, "site", "web1")
 		must(t, e.Rollouts.Act(ana, id, model.PipelineResume, ""))
 	})
 }
@@ -148,36 +149,36 @@ func TestResumeJudgesTheStepsOfItsOwnCommit(t *testing.T) {
 		finishingWith := func(job string) string {
 			return "}\n  build: {playbook: site.yml}\n  release: {steps: [build, finish]}\n  finish: {steps: [" + job + "]"
 		}
-		e, ana, now, push := inGit(t, finishingWith("site"))
-		r := newRig(t, e, now)
-		id := r.submit(ana, "release", model.Options{})
-		r.endsJob("build", "localhost", "localhost")
+		e, ana, now, push := worktest.InGit(t, finishingWith("site"))
+		r := worktest.NewRig(t, e, now)
+		id := submit(r, ana, "release", model.Options{})
+		endsJob(r, "build", "localhost", "localhost")
 
 		push(finishingWith("build"))
-		r.submit(ana, "site", model.Options{})
-		r.endsJob("site", "web1")
-		r.refuses(ana, id, model.PipelineResume, "later run of site on web1")
+		submit(r, ana, "site", model.Options{})
+		endsJob(r, "site", "web1")
+		refuses(r, ana, id, model.PipelineResume, "later run of site on web1")
 	})
 }
 
 func TestResumeWithinAGroupIgnoresOtherGroups(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now := inDirectory(t, "jobs:\n  build: {playbook: site.yml}\n  site: {playbook: site.yml}\n  release: {steps: [build, site]}\n")
-		r := newRig(t, e, now)
-		id := r.submit(ana, "release", model.Options{Limit: "staging"})
-		r.endsJob("build", "web1", "web1")
+		e, ana, now := worktest.InDirectory(t, "jobs:\n  build: {playbook: site.yml}\n  site: {playbook: site.yml}\n  release: {steps: [build, site]}\n")
+		r := worktest.NewRig(t, e, now)
+		id := submit(r, ana, "release", model.Options{Limit: "staging"})
+		endsJob(r, "build", "web1", "web1")
 
 		refusalAfterRunOn := func(host string) string {
-			r.submit(ana, "site", model.Options{Hosts: []string{host}})
-			q := r.running()
+			submit(r, ana, "site", model.Options{Hosts: []string{host}})
+			q := r.Running()
 			run, err := sample.Write(string(e.History.Records()), sample.Run{
 				Begun: now.Add(time.Second), Job: q.FullName(), Request: q.ID, Hosts: []string{host}, Limit: host,
 				AllHosts: []string{"web1", "web2"}, Groups: map[string][]string{"staging": {"web1"}, "production": {"web2"}},
 				Tasks: []sample.Task{{Name: "Write"}},
 			})
 			must(t, err, e.History.Add(ana, run))
-			results, err := e.Rollouts.PipelineResults(ana, r.is(id, model.PipelineFailed, ""))
+			results, err := e.Rollouts.PipelineResults(ana, r.Is(id, model.PipelineFailed, ""))
 			must(t, err)
 			return results.ResumeRefusal
 		}

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -24,6 +24,7 @@ import (
 	"volant/internal/jobenv"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // enrolledJobs use every part of a pass of the reconciler.
@@ -40,7 +41,7 @@ const enrolledJobs = `jobs:
 
 // enrolledFleet is a server with enrolledJobs, which have run on its first hosts.
 type enrolledFleet struct {
-	*rig
+	*worktest.Rig
 	executor.System
 	ana context.Context //nolint:containedctx // it names the user
 
@@ -51,12 +52,12 @@ type enrolledFleet struct {
 
 func newEnrolledFleet(t *testing.T, hosts int) *enrolledFleet {
 	t.Helper()
-	e, ana, now := inDirectory(t, enrolledJobs)
+	e, ana, now := worktest.InDirectory(t, enrolledJobs)
 	*now = now.AddDate(100, 0, 0) // departures expire by the real clock
 	for now.Weekday() != time.Saturday {
 		*now = now.AddDate(0, 0, 1)
 	}
-	f := &enrolledFleet{rig: newRig(t, e, now), System: e.Executor.System, ana: ana}
+	f := &enrolledFleet{Rig: worktest.NewRig(t, e, now), System: e.Executor.System, ana: ana}
 	e.Executor.System = f
 	e.Connected = func() map[string]time.Time { return f.connected }
 
@@ -91,18 +92,18 @@ func (f *enrolledFleet) Start(cmd *exec.Cmd, files *osuser.Files) (func() error,
 }
 
 func (f *enrolledFleet) update(do func(context.Context, *store.Tx) error) {
-	f.t.Helper()
-	must(f.t, f.DB.Update(f.t.Context(), func(tx *store.Tx) error { return do(f.t.Context(), tx) }))
+	f.T.Helper()
+	must(f.T, f.DB.Update(f.T.Context(), func(tx *store.Tx) error { return do(f.T.Context(), tx) }))
 }
 
 // enroll adds hosts, or replaces their machines.
 func (f *enrolledFleet) enroll(selected bool, names ...string) {
-	f.t.Helper()
+	f.T.Helper()
 	f.remove(names...)
 	f.update(func(ctx context.Context, tx *store.Tx) error {
 		for _, name := range names {
 			key, _, err := ed25519.GenerateKey(nil)
-			must(f.t, err, tx.AddEnrolledHost(ctx, model.EnrolledHost{Name: name, Agent: key, Seen: *f.now, Jobs: []string{"infra/site", "infra/app"}}))
+			must(f.T, err, tx.AddEnrolledHost(ctx, model.EnrolledHost{Name: name, Agent: key, Seen: *f.Clock, Jobs: []string{"infra/site", "infra/app"}}))
 		}
 		return nil
 	})
@@ -114,13 +115,13 @@ func (f *enrolledFleet) enroll(selected bool, names ...string) {
 }
 
 func (f *enrolledFleet) remove(names ...string) {
-	f.t.Helper()
+	f.T.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.update(func(ctx context.Context, tx *store.Tx) error {
 		for _, name := range names {
-			_, err := tx.RemoveEnrolledHost(ctx, name, *f.now)
-			must(f.t, err)
+			_, err := tx.RemoveEnrolledHost(ctx, name, *f.Clock)
+			must(f.T, err)
 		}
 		return nil
 	})
@@ -134,51 +135,51 @@ func (f *enrolledFleet) connect(online bool, names ...string) {
 	for _, name := range names {
 		delete(connected, name)
 		if online {
-			connected[name] = *f.now
+			connected[name] = *f.Clock
 		}
 	}
 	f.connected = connected
 }
 
 func (f *enrolledFleet) submit(job string, o model.Options) {
-	f.t.Helper()
+	f.T.Helper()
 	if _, err := f.Requests.Submit(f.ana, "infra", job, o, ""); model.Refusal(err) == "" {
-		must(f.t, err)
+		must(f.T, err)
 	}
 }
 
 // endRuns starts the requests that can start, and ends their runs.
 func (f *enrolledFleet) endRuns(outcome func(host string) byte) {
-	f.t.Helper()
-	f.settle()
-	running, err := f.DB.RunningRequests(f.t.Context())
-	must(f.t, err)
+	f.T.Helper()
+	f.Settle()
+	running, err := f.DB.RunningRequests(f.T.Context())
+	must(f.T, err)
 	for _, q := range running {
-		*f.now = f.now.Add(time.Second)
+		*f.Clock = f.Clock.Add(time.Second)
 		run := sample.Run{
-			Begun: *f.now, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: f.selected,
+			Begun: *f.Clock, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: f.selected,
 			Tasks: []sample.Task{{Name: "Write", On: func(host string) sample.Outcome { return sample.Outcome{Is: outcome(host)} }}},
 		}
 		if q.Options.Hosts != nil {
 			run.Hosts, run.Limit = q.Options.Hosts, strings.Join(q.Options.Hosts, ",")
 		}
 		id, err := sample.Write(string(f.History.Records()), run)
-		must(f.t, err, f.History.Add(f.t.Context(), id))
+		must(f.T, err, f.History.Add(f.T.Context(), id))
 	}
-	f.settle()
+	f.Settle()
 }
 
 // stamps differs after each write to the database.
 func (f *enrolledFleet) stamps() []string {
-	f.t.Helper()
-	return storetest.Column[string](f.t, f.DB, "SELECT name || ' ' || CAST(stamp AS TEXT) FROM table_stamps ORDER BY name")
+	f.T.Helper()
+	return storetest.Column[string](f.T, f.DB, "SELECT name || ' ' || CAST(stamp AS TEXT) FROM table_stamps ORDER BY name")
 }
 
 // pass makes a pass, waits for its surveys, and returns the tables that it has changed.
 func (f *enrolledFleet) pass() []string {
-	f.t.Helper()
+	f.T.Helper()
 	before := f.stamps()
-	f.reconciles(f.t)
+	f.Reconcile(f.T)
 	f.Work.Wait()
 	return model.Without(f.stamps(), slices.Sorted(slices.Values(before)))
 }
@@ -186,7 +187,7 @@ func (f *enrolledFleet) pass() []string {
 // reconcileUntilQuiet makes passes until three in a row have changed nothing, since the result of a
 // survey takes one pass to reach its job, and another to reach the other jobs.
 func (f *enrolledFleet) reconcileUntilQuiet() {
-	f.t.Helper()
+	f.T.Helper()
 	for quiet := 0; quiet < 3; quiet++ {
 		if len(f.pass()) > 0 {
 			quiet = -1

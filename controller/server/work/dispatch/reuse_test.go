@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -42,13 +42,13 @@ func TestPassWithoutAChangeReadsNoHosts(t *testing.T) {
 		storetest.Simulate(t, func(t *testing.T) {
 			f := newEnrolledFleet(t, hosts)
 			f.hasTrouble()
-			*f.now = f.now.Add(35 * time.Second) // until all surveys are newer than the last arrival
+			*f.Clock = f.Clock.Add(35 * time.Second) // until all surveys are newer than the last arrival
 			f.reconcileUntilQuiet()
 
 			read := f.countRows(func() {
 				f.connect(false, "web0002") // convergence does not wait for it
-				*f.now = f.now.Add(10 * time.Second)
-				f.reconciles(t)
+				*f.Clock = f.Clock.Add(10 * time.Second)
+				f.Reconcile(t)
 			})
 			for _, query := range read.queries {
 				if hostTables.MatchString(query) && query != "SELECT coalesce(max(made), 0) FROM callers" {
@@ -56,7 +56,7 @@ func TestPassWithoutAChangeReadsNoHosts(t *testing.T) {
 				}
 			}
 			f.forgetResults()
-			rows, fullRows = append(rows, read.rows), append(fullRows, f.countRows(func() { f.reconciles(t) }).rows)
+			rows, fullRows = append(rows, read.rows), append(fullRows, f.countRows(func() { f.Reconcile(t) }).rows)
 			f.Work.Wait()
 		})
 	}
@@ -123,7 +123,7 @@ func TestReusedPassLeavesNothingToAFullOne(t *testing.T) {
 
 // changeAtRandom changes one input of the reconciler, and says which.
 func (f *enrolledFleet) changeAtRandom(random *rand.Rand) string {
-	ctx := f.t.Context()
+	ctx := f.T.Context()
 	host := fmt.Sprintf("web%04d", 1+random.IntN(5))
 	job := []string{"site", "app", "tools"}[random.IntN(3)]
 	often := random.IntN(3) > 0
@@ -161,18 +161,18 @@ func (f *enrolledFleet) changeAtRandom(random *rand.Rand) string {
 	case 11:
 		key := model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "Write", Hosts: []string{host}}
 		f.update(func(ctx context.Context, tx *store.Tx) error {
-			return tx.AddMark(ctx, &model.Mark{Key: key, At: *f.now, Until: f.now.Add(time.Minute)})
+			return tx.AddMark(ctx, &model.Mark{Key: key, At: *f.Clock, Until: f.Clock.Add(time.Minute)})
 		})
 		return host + " is silenced"
 	case 12:
-		down := model.WatchStatus{Project: "infra", Job: "tools", Host: host, Problem: "Down.", Unreachable: true, Updated: *f.now}
+		down := model.WatchStatus{Project: "infra", Job: "tools", Host: host, Problem: "Down.", Unreachable: true, Updated: *f.Clock}
 		f.update(func(ctx context.Context, tx *store.Tx) error { return tx.PutWatchStatus(ctx, &down) })
 		return host + " is lost to its listener"
 	case 13:
 		other := reconcile.New(f.Requests)
 		for range 2 { // the first one starts its surveys
 			_, err := other.Pass(ctx)
-			must(f.t, err)
+			must(f.T, err)
 			f.Work.Wait()
 		}
 		if !often {
@@ -184,6 +184,6 @@ func (f *enrolledFleet) changeAtRandom(random *rand.Rand) string {
 	// All but the last are shorter than the time after which any result is computed again.
 	times := []time.Duration{time.Second, 3 * time.Second, 16 * time.Second, 35 * time.Second, 70 * time.Second, 9 * time.Minute, -5 * time.Second, 25 * time.Hour}
 	d := times[random.IntN(len(times))]
-	*f.now = f.now.Add(d)
+	*f.Clock = f.Clock.Add(d)
 	return fmt.Sprint(d, " pass")
 }

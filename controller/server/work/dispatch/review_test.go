@@ -1,69 +1,55 @@
-package dispatch
+package dispatch_test
 
 import (
-	"errors"
 	"testing"
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/work/requests"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestRequestsExpire(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
-		recent, old := ask(ana, t, e, model.Options{}), ask(ana, t, e, model.Options{})
+		e, ana, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+		recent, old := worktest.Ask(ana, t, e, model.Options{}), worktest.Ask(ana, t, e, model.Options{})
 		storetest.Exec(t, e.DB, "UPDATE requests SET awaiting_since = awaiting_since + 3600000, asked = 1 WHERE id = $1", old.ID) // as after a migration or a new plan
 		*now = now.Add(7*24*time.Hour - time.Second)
-		steps(t, e)
-		e.expect(t, recent.ID, model.RequestAwaitingApproval, "")
+		worktest.Step(t, e)
+		e.Expect(t, recent.ID, model.RequestAwaitingApproval, "")
 		*now = now.Add(time.Second)
-		if err := e.Requests.Approve(as(t, "ben"), recent.ID, ""); err == nil {
+		if err := e.Requests.Approve(worktest.As(t, "ben"), recent.ID, ""); err == nil {
 			t.Error("expected an expired request not to be approved")
 		}
-		steps(t, e)
-		if q := e.expect(t, recent.ID, model.RequestCanceled, "expired"); q.Cause != model.CauseExpired {
+		worktest.Step(t, e)
+		if q := e.Expect(t, recent.ID, model.RequestCanceled, "expired"); q.Cause != model.CauseExpired {
 			t.Errorf("got the cause %q, want expired", q.Cause)
 		}
-		e.expect(t, old.ID, model.RequestAwaitingApproval, "")
+		e.Expect(t, old.ID, model.RequestAwaitingApproval, "")
 
-		e.edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml, approve: leads, approval_timeout: 1h}\n")
-		if list, err := e.Reviews.AwaitingUser(as(t, "ben")); err != nil || len(list) != 0 {
+		e.Edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml, approve: leads, approval_timeout: 1h}\n")
+		if list, err := e.Reviews.AwaitingUser(worktest.As(t, "ben")); err != nil || len(list) != 0 {
 			t.Errorf("got %v, %v; want no outdated request to await the user", list, err)
 		}
 		*now = now.Add(time.Hour)
-		steps(t, e)
-		e.expect(t, old.ID, model.RequestCanceled, "expired")
-	})
-}
-
-func TestUnapprovedRefIsNotListed(t *testing.T) {
-	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
-		q := ask(ana, t, e, model.Options{})
-		_, _, err := e.Requests.Listable(ana, q)
-		must(t, err)
-		q.Options.Ref = "feature"
-		if _, _, err := e.Requests.Listable(ana, q); !errors.Is(err, requests.ErrUnapprovedRef) {
-			t.Errorf("got %v, want %v", err, requests.ErrUnapprovedRef)
-		}
+		worktest.Step(t, e)
+		e.Expect(t, old.ID, model.RequestCanceled, "expired")
 	})
 }
 
 func TestRunsOfOtherSchedulesDoNotSkipAFiring(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, schedules: [{name: a, every: 1h, limit: h1, vars: {x: 1}}, {name: b, every: 1h, limit: h2}]}\n")
+		e, _, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, schedules: [{name: a, every: 1h, limit: h1, vars: {x: 1}}, {name: b, every: 1h, limit: h2}]}\n")
 		for _, state := range []string{"waiting", "running"} {
 			storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over'")
 			for i, id := range []string{"a", "b", "", "a", "b", ""} {
-				if got := submit(t, e, model.ScheduledRun{Schedule: id}); (got != "") != (i > 2) {
+				if got := worktest.SubmitScheduled(t, e, model.ScheduledRun{Schedule: id}); (got != "") != (i > 2) {
 					t.Errorf("%s, firing %d: got %q, want only a schedule's own run to skip it", state, i, got)
 				}
 				storetest.Exec(t, e.DB, "UPDATE requests SET state = $1, begun = $2 WHERE state = 'waiting'", state, now.UnixMilli())
 			}
 		}
-		if q := e.stateOf(t, 1); q.Options.Limit != "h1" || string(q.Definition.Vars["x"]) != "1" {
+		if q := e.StateOf(t, 1); q.Options.Limit != "h1" || string(q.Definition.Vars["x"]) != "1" {
 			t.Errorf("got %s, want the limit and the variable of the schedule", q.Encode())
 		}
 	})

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"errors"
@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/work/executor"
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // threeHosts is a System whose inventory has web1 to web3 at every commit.
@@ -29,68 +30,68 @@ func (s threeHosts) Start(cmd *exec.Cmd, files *osuser.Files) (func() error, err
 	return func() error { return nil }, files.Close()
 }
 
-func (r *releases) expectWarning(q *model.Request, text string) {
-	r.t.Helper()
-	warnings, err := r.Requests.Rollbacks().Warnings(r.ana, q)
+func expectWarning(r *worktest.Releases, q *model.Request, text string) {
+	r.T.Helper()
+	warnings, err := r.Requests.Rollbacks().Warnings(r.Ana, q)
 	if len(warnings) != 1 || !strings.Contains(warnings[0], text) {
-		r.t.Errorf("expected the warning %q, got %q, %v", text, warnings, err)
+		r.T.Errorf("expected the warning %q, got %q, %v", text, warnings, err)
 	}
 }
 
 func TestRollbackKeepsTheVariablesOfHostsThatADynamicInventoryGainedLater(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
+		r := worktest.NewReleases(t)
 		r.Executor.System = threeHosts{r.Executor.System}
-		r.push("", "play.yml", "- hosts: all", "inventory/cloud.yml", "plugin: cloud")
-		r.run()
-		r.push("", "inventory/host_vars/web1.yml", "port: 1", "inventory/host_vars/web3.yml", "port: 3", "inventory/group_vars/all.yml", "port: 0")
-		r.run()
+		r.Push("", "play.yml", "- hosts: all", "inventory/cloud.yml", "plugin: cloud")
+		r.RunJob()
+		r.Push("", "inventory/host_vars/web1.yml", "port: 1", "inventory/host_vars/web3.yml", "port: 3", "inventory/group_vars/all.yml", "port: 0")
+		r.RunJob()
 
-		q := r.rollBack("")
-		r.expectFiles(q.RunSpec, "inventory/host_vars/web1.yml", "", "inventory/host_vars/web3.yml", "port: 3", "inventory/group_vars/all.yml", "")
-		r.expectWarning(q, "are not rolled back: web3.")
+		q := r.RollBack("")
+		expectFiles(r, q.RunSpec, "inventory/host_vars/web1.yml", "", "inventory/host_vars/web3.yml", "port: 3", "inventory/group_vars/all.yml", "")
+		expectWarning(r, q, "are not rolled back: web3.")
 	})
 }
 
 func TestRollbackIsRefusedIfItIsNotTheOneThatWasShown(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		good := r.release("1")
-		r.release("2")
+		r := worktest.NewReleases(t)
+		good := r.Release("1")
+		r.Release("2")
 		rb := r.Requests.Rollbacks()
 		form := func() requests.RollbackOptions {
-			s, err := rb.RollbackSpec(r.ana, "infra", "site", good)
+			s, err := rb.RollbackSpec(r.Ana, "infra", "site", good)
 			must(t, err)
-			preview, err := rb.Preview(r.ana, s)
+			preview, err := rb.Preview(r.Ana, s)
 			must(t, err)
 			return requests.RollbackOptions{Shown: preview.Shown}
 		}
 
 		stale := form()
-		r.release("3")
-		if _, err := rb.RollBack(r.ana, "infra", "site", good, stale, ""); !errors.As(err, new(*model.PreviewError)) {
+		r.Release("3")
+		if _, err := rb.RollBack(r.Ana, "infra", "site", good, stale, ""); !errors.As(err, new(*model.PreviewError)) {
 			t.Errorf("expected the earlier form to be refused, got %v", err)
 		}
-		_, err := rb.RollBack(r.ana, "infra", "site", good, form(), "")
+		_, err := rb.RollBack(r.Ana, "infra", "site", good, form(), "")
 		must(t, err)
 	})
 }
 
 func TestRollbackNamesOtherJobsThatReleasedTheRejectedCommit(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
+		r := worktest.NewReleases(t)
 		release := func(job string) {
-			_, err := r.Requests.Submit(r.ana, "infra", job, model.Options{}, "")
+			_, err := r.Requests.Submit(r.Ana, "infra", job, model.Options{}, "")
 			must(t, err)
-			r.record(r.running(), bothHosts, nil)
+			r.Record(r.Running(), worktest.BothHosts, nil)
 		}
 		const others = "}\n  db: {playbook: play.yml, inventory: inventory}\n  lb: {playbook: play.yml, inventory: inventory"
-		r.push(others, "play.yml", "- hosts: all # 1", "inventory/hosts", "web1\nweb2\n")
+		r.Push(others, "play.yml", "- hosts: all # 1", "inventory/hosts", "web1\nweb2\n")
 		release("site")
 		release("db")
-		r.push(others, "play.yml", "- hosts: all # 2")
+		r.Push(others, "play.yml", "- hosts: all # 2")
 		release("site")
 		release("lb")
-		r.expectWarning(r.rollBack(""), "and keep it: infra/lb.")
+		expectWarning(r, r.RollBack(""), "and keep it: infra/lb.")
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -11,99 +11,100 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/work/requests"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
-func (r *releases) rollBackWithoutUnreachable() *model.Request {
-	r.t.Helper()
-	q, err := r.Requests.Rollbacks().RollBack(r.ana, "infra", "site", "", requests.RollbackOptions{SkipUnreachable: true}, "")
-	must(r.t, err)
+func rollBackWithoutUnreachable(r *worktest.Releases) *model.Request {
+	r.T.Helper()
+	q, err := r.Requests.Rollbacks().RollBack(r.Ana, "infra", "site", "", requests.RollbackOptions{SkipUnreachable: true}, "")
+	must(r.T, err)
 	return q
 }
 
 // probe lets the server search for returned hosts, of which some answer.
-func (r *releases) probe(answering ...string) {
-	r.t.Helper()
+func probe(r *worktest.Releases, answering ...string) {
+	r.T.Helper()
 	r.Reconciler.Reachable = func(context.Context, *model.Request) ([]string, error) { return answering, nil }
-	r.wait(time.Minute)
-	_, err := r.Reconciler.Pass(r.t.Context())
-	must(r.t, err)
-	r.settle()
+	r.Wait(time.Minute)
+	_, err := r.Reconciler.Pass(r.T.Context())
+	must(r.T, err)
+	r.Settle()
 }
 
-func (r *releases) expectNoRequest(when string) {
-	r.t.Helper()
-	open, err := r.DB.OpenRequests(r.t.Context())
-	must(r.t, err)
+func expectNoRequest(r *worktest.Releases, when string) {
+	r.T.Helper()
+	open, err := r.DB.OpenRequests(r.T.Context())
+	must(r.T, err)
 	if len(open) > 0 {
-		r.t.Fatalf("%s: expected no open request, got %+v", when, open[0])
+		r.T.Fatalf("%s: expected no open request, got %+v", when, open[0])
 	}
 }
 
-func (r *releases) expectUnreached(id int64, text string) {
-	r.t.Helper()
-	q, err := r.Requests.Request(r.ana, id)
-	must(r.t, err)
-	note, err := r.Requests.Rollbacks().UnreachedNote(r.ana, q)
-	must(r.t, err)
+func expectUnreached(r *worktest.Releases, id int64, text string) {
+	r.T.Helper()
+	q, err := r.Requests.Request(r.Ana, id)
+	must(r.T, err)
+	note, err := r.Requests.Rollbacks().UnreachedNote(r.Ana, q)
+	must(r.T, err)
 	if !strings.Contains(note, text) || (text == "") != (note == "") {
-		r.t.Errorf("expected the note %q, got %q", text, note)
+		r.T.Errorf("expected the note %q, got %q", text, note)
 	}
 }
 
 func TestRollbackLeavesOutUnreachableHostsUntilTheyReturn(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		good := r.release("1")
-		r.release("2")
+		r := worktest.NewReleases(t)
+		good := r.Release("1")
+		r.Release("2")
 
-		first := r.rollBack("")
-		r.ends("web1 web2:lost")
-		r.expectUnreached(first.ID, "did not reach web2, so the rejected revision is still there. Roll back again")
-		r.probe("web2")
-		r.expectNoRequest("after a rollback without the option")
+		first := r.RollBack("")
+		r.EndOldest("web1 web2:lost")
+		expectUnreached(r, first.ID, "did not reach web2, so the rejected revision is still there. Roll back again")
+		probe(r, "web2")
+		expectNoRequest(r, "after a rollback without the option")
 
-		second := r.rollBackWithoutUnreachable()
-		r.ends("web1 web2:offline")
-		r.expectRevisions("after the rollback", "released [web1], rejected [web2]")
-		r.expectUnreached(second.ID, "when they return")
-		r.probe()
-		r.expectNoRequest("while the host is down")
+		second := rollBackWithoutUnreachable(r)
+		r.EndOldest("web1 web2:offline")
+		r.ExpectRevisions("after the rollback", "released [web1], rejected [web2]")
+		expectUnreached(r, second.ID, "when they return")
+		probe(r)
+		expectNoRequest(r, "while the host is down")
 
-		r.probe("web1", "web2")
-		if q := r.running(); q.Content.Commit != good || strings.Join(q.Options.Hosts, " ") != "web2" {
+		probe(r, "web1", "web2")
+		if q := r.Running(); q.Content.Commit != good || strings.Join(q.Options.Hosts, " ") != "web2" {
 			t.Fatalf("expected %s on web2, got %+v", good, q.RunSpec)
 		}
-		r.probe("web2") // it adds no second request
-		r.ends("web2")
-		r.expectRevisions("after its return", "released [web1 web2], rejected []")
-		r.expectUnreached(second.ID, "")
-		r.probe("web2")
-		r.expectNoRequest("after its return")
+		probe(r, "web2") // it adds no second request
+		r.EndOldest("web2")
+		r.ExpectRevisions("after its return", "released [web1 web2], rejected []")
+		expectUnreached(r, second.ID, "")
+		probe(r, "web2")
+		expectNoRequest(r, "after its return")
 	})
 }
 
 func TestReturnedHostGetsNoSecondRunAfterAFailureOrALaterRelease(t *testing.T) {
-	for name, between := range map[string]func(*releases){
-		"a failed task": func(r *releases) {
-			r.probe("web2")
-			r.ends("web2:failed")
+	for name, between := range map[string]func(*worktest.Releases){
+		"a failed task": func(r *worktest.Releases) {
+			probe(r, "web2")
+			r.EndOldest("web2:failed")
 		},
-		"a later release": func(r *releases) {
-			r.push("", "play.yml", "- hosts: all # 3")
-			ask(r.ana, r.t, r.Services, model.Options{})
-			r.ends("web1 web2:lost")
+		"a later release": func(r *worktest.Releases) {
+			r.Push("", "play.yml", "- hosts: all # 3")
+			worktest.Ask(r.Ana, r.T, r.Server, model.Options{})
+			r.EndOldest("web1 web2:lost")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
-				r := newReleases(t)
-				r.release("1")
-				r.release("2")
-				r.rollBackWithoutUnreachable()
-				r.ends("web1 web2:offline")
+				r := worktest.NewReleases(t)
+				r.Release("1")
+				r.Release("2")
+				rollBackWithoutUnreachable(r)
+				r.EndOldest("web1 web2:offline")
 				between(r)
-				r.probe("web2")
-				r.expectNoRequest("after " + name)
+				probe(r, "web2")
+				expectNoRequest(r, "after "+name)
 			})
 		})
 	}
@@ -111,26 +112,26 @@ func TestReturnedHostGetsNoSecondRunAfterAFailureOrALaterRelease(t *testing.T) {
 
 func TestRollbackThatCannotBePlannedRejectsNothing(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		r.release("1")
-		r.release("2")
-		r.push("rollout: {waves: [1, 100%]}")
+		r := worktest.NewReleases(t)
+		r.Release("1")
+		r.Release("2")
+		r.Push("rollout: {waves: [1, 100%]}")
 
-		refused := r.rollBack("")
-		r.plan([]string{"web2"})
-		r.expect(t, refused.ID, model.RequestFailed, "--skip-unreachable")
-		r.expectRevisions("after the refusal", "released [web1 web2]")
+		refused := r.RollBack("")
+		r.Plan([]string{"web2"})
+		r.Expect(t, refused.ID, model.RequestFailed, "--skip-unreachable")
+		r.ExpectRevisions("after the refusal", "released [web1 web2]")
 
-		q := r.rollBackWithoutUnreachable()
+		q := rollBackWithoutUnreachable(r)
 		p := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"play.yml"}}}
 		p.Report.Hosts, p.Report.Pending = []string{"web1"}, []string{"web2"}
 		p.Report.Entries = []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: p.Report.Hosts}}
-		r.ends("web1 web2:offline", &record.Plan{Data: p.Encode()})
-		r.wave("web1")
-		r.is(q.ID, model.PipelineSucceeded, "when they return: web2.")
-		r.probe("web2")
-		r.ends("web2")
-		r.expectRevisions("after its return", "released [web1 web2], rejected []")
+		r.EndOldest("web1 web2:offline", &record.Plan{Data: p.Encode()})
+		r.Wave("web1")
+		r.Is(q.ID, model.PipelineSucceeded, "when they return: web2.")
+		probe(r, "web2")
+		r.EndOldest("web2")
+		r.ExpectRevisions("after its return", "released [web1 web2], rejected []")
 	})
 }
 
@@ -140,16 +141,16 @@ func TestRunWhileAHostIsDownIsATargetOfRollbacks(t *testing.T) {
 	} {
 		t.Run(results, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
-				r := newReleases(t)
-				want := r.release("1")
-				commit := r.push("", "play.yml", "- hosts: all # 2")
-				ask(r.ana, t, r.Services, model.Options{})
-				r.ends(results)
+				r := worktest.NewReleases(t)
+				want := r.Release("1")
+				commit := r.Push("", "play.yml", "- hosts: all # 2")
+				worktest.Ask(r.Ana, t, r.Server, model.Options{})
+				r.EndOldest(results)
 				if isRelease {
 					want = commit
 				}
-				r.release("3")
-				if got := r.rollBack("").Content.Commit; got != want {
+				r.Release("3")
+				if got := r.RollBack("").Content.Commit; got != want {
 					t.Errorf("expected a rollback to %s, got %s", want, got)
 				}
 			})

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"volant/controller/report/record"
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 	"volant/wire"
 )
 
@@ -34,27 +35,27 @@ func TestRollbackFailsButReleasesIfAnUpgradeStays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			storetest.Simulate(t, func(t *testing.T) {
-				r := newReleases(t)
-				good := r.release("1")
-				r.push("", "play.yml", "- hosts: all # 2")
-				ask(r.ana, t, r.Services, model.Options{})
-				r.record(r.running(), hosts, nil, replaces("1", "2"))
-				r.push(c.keys, "README", "changed")
+				r := worktest.NewReleases(t)
+				good := r.Release("1")
+				r.Push("", "play.yml", "- hosts: all # 2")
+				worktest.Ask(r.Ana, t, r.Server, model.Options{})
+				r.Record(r.Running(), hosts, nil, replaces("1", "2"))
+				r.Push(c.keys, "README", "changed")
 
 				for attempt := range 2 {
-					id := r.rollBack(good).ID
+					id := r.RollBack(good).ID
 					if c.keys == waves {
-						r.plan(nil)
+						r.Plan(nil)
 					}
-					r.record(r.running(), hosts, nil, c.lines...)
-					q, err := r.DB.Request(r.ana, id)
+					r.Record(r.Running(), hosts, nil, c.lines...)
+					q, err := r.DB.Request(r.Ana, id)
 					must(t, err)
 					failed := q.Cause == model.CauseUpgradesKept && strings.Contains(q.Error, "on web1: demo 2.") && q.Pipeline != model.PipelineSucceeded
 					if q.State.Open() || failed != c.stays {
-						t.Fatalf("attempt %d: expected failed=%t, got\n%s", attempt, c.stays, r.dump())
+						t.Fatalf("attempt %d: expected failed=%t, got\n%s", attempt, c.stays, r.Dump())
 					}
 
-					h, err := r.History.Revisions(r.ana, "infra", "site")
+					h, err := r.History.Revisions(r.Ana, "infra", "site")
 					must(t, err)
 					if h.Released.Content.Commit != good || h.ReleaseUnfinished || h.Hosts["web1"].Rollout != 0 {
 						t.Errorf("attempt %d: expected a complete release of %s, got %+v", attempt, good, h)
@@ -68,23 +69,23 @@ func TestRollbackFailsButReleasesIfAnUpgradeStays(t *testing.T) {
 func TestRollbackCountsTheUpgradesOfACanceledRolloutOfItsOwnRevision(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		commit := r.push("rollout: {waves: [100%]}", "play.yml", "- hosts: all", "inventory/hosts", "web[1:4]\n")
+		r := worktest.NewReleases(t)
+		commit := r.Push("rollout: {waves: [100%]}", "play.yml", "- hosts: all", "inventory/hosts", "web[1:4]\n")
 		const hosts = "web1 web2 web3 web4"
-		ask(r.ana, t, r.Services, model.Options{})
-		r.plan(nil)
-		r.wave(hosts)
-		r.wait(time.Hour)
+		worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		r.Plan(nil)
+		r.Wave(hosts)
+		r.Wait(time.Hour)
 
-		id := ask(r.ana, t, r.Services, model.Options{}).ID
-		r.plan(nil)
+		id := worktest.Ask(r.Ana, t, r.Server, model.Options{}).ID
+		r.Plan(nil)
 		upgrade := wire.Change{Kind: wire.ChangePackage, Name: "demo", Before: "1", After: "2"}
-		r.record(r.running(), strings.Fields(hosts), []string{"web1"}, &record.Changes{Task: 1, Host: "web1", Changes: []wire.Change{upgrade}})
-		must(t, r.Rollouts.Act(r.ana, id, model.PipelineCancel, ""))
+		r.Record(r.Running(), strings.Fields(hosts), []string{"web1"}, &record.Changes{Task: 1, Host: "web1", Changes: []wire.Change{upgrade}})
+		must(t, r.Rollouts.Act(r.Ana, id, model.PipelineCancel, ""))
 
-		id = r.rollBack(commit).ID
-		r.plan(nil)
-		r.wave(hosts)
-		r.is(id, model.PipelineFailed, "on web1: demo 2.")
+		id = r.RollBack(commit).ID
+		r.Plan(nil)
+		r.Wave(hosts)
+		r.Is(id, model.PipelineFailed, "on web1: demo 2.")
 	})
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"slices"
@@ -8,15 +8,16 @@ import (
 	"volant/controller/server/work/requests"
 	"volant/internal/jobenv"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestOnlyFullRunsGetTheSkippableTags(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		r.push("skip_tags: [debug], converge: {skip_tags: [debug, migrate]}", "play.yml", "- hosts: all", "inventory/hosts", "web1\n")
-		ask(r.ana, t, r.Services, model.Options{})
-		full := r.running()
-		r.record(full, []string{"web1"}, nil)
+		r := worktest.NewReleases(t)
+		r.Push("skip_tags: [debug], converge: {skip_tags: [debug, migrate]}", "play.yml", "- hosts: all", "inventory/hosts", "web1\n")
+		worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		full := r.Running()
+		r.Record(full, []string{"web1"}, nil)
 
 		release, err := r.Requests.ReleaseRequest(t.Context(), "infra", "site", full.ID)
 		must(t, err)

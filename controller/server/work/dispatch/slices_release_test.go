@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -9,14 +9,15 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // withKeys is newSliced for a job with other keys, and with the prompt version.
 func withKeys(t *testing.T, keys string) *sliced {
 	t.Helper()
-	e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {version: {default: v}}, "+keys+"}\n")
-	s := &sliced{newRig(t, e, now), ana, map[string]string{"site.yml": "web1 web2 web3 web4"}}
-	e.Executor.System = listing{e.Executor.System, s.plays, t.Context().Done()}
+	e, ana, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {version: {default: v}}, "+keys+"}\n")
+	s := &sliced{worktest.NewRig(t, e, now), ana, map[string]string{"site.yml": "web1 web2 web3 web4"}}
+	e.Executor.System = worktest.Listing{System: e.Executor.System, Hosts: s.plays, End: t.Context().Done()}
 	e.Rollouts.Inventory = func(context.Context, *model.Request) ([]string, bool, error) {
 		return strings.Fields(s.plays["site.yml"]), true, nil
 	}
@@ -25,24 +26,24 @@ func withKeys(t *testing.T, keys string) *sliced {
 
 // expectRelease expects the request of the latest release, or 0 for none.
 func (s *sliced) expectRelease(when string, want int64) {
-	s.t.Helper()
-	history, err := s.History.Revisions(s.t.Context(), "infra", "site")
-	must(s.t, err)
+	s.T.Helper()
+	history, err := s.History.Revisions(s.T.Context(), "infra", "site")
+	must(s.T, err)
 	var got int64
 	if history.Released != nil {
 		got = history.Released.Request
 	}
 	if got != want {
-		s.t.Errorf("%s: expected the release of request %d, got that of %d", when, want, got)
+		s.T.Errorf("%s: expected the release of request %d, got that of %d", when, want, got)
 	}
-	s.expectSameRevisionsByHost(when, history)
+	s.ExpectSameRevisionsByHost(when, history)
 }
 
 func (s *sliced) resume(id int64) {
-	s.t.Helper()
-	s.wait(time.Minute)
-	must(s.t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
-	s.settle()
+	s.T.Helper()
+	s.Wait(time.Minute)
+	must(s.T, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
+	s.Settle()
 }
 
 func TestSlicesReleaseWhenOneRunWould(t *testing.T) {
@@ -80,9 +81,9 @@ func TestLostSlicePreventsARelease(t *testing.T) {
 		s := newSliced(t)
 		id := s.run(model.Options{}, "web1:lost web3")
 		s.expectRelease("while a slice runs", 0)
-		must(t, s.Queue.finish(s.ana, s.running(), &store.RequestRun{Orphaned: true}))
-		s.wait(time.Minute)
-		s.is(id, model.PipelineFailed, "")
+		must(t, s.Finish(s.ana, s.Running(), &store.RequestRun{Orphaned: true}))
+		s.Wait(time.Minute)
+		s.Is(id, model.PipelineFailed, "")
 		s.expectRelease("after its end", 0)
 	})
 }
@@ -94,7 +95,7 @@ func TestResumeDoesNotTakeBackARelease(t *testing.T) {
 		id := s.run(model.Options{}, "web1 web3", "web2:lost web4")
 		s.resume(id)
 		s.expectRelease("during the resume", id)
-		s.ends("web2:failed")
+		s.EndOldest("web2:failed")
 		s.expectRelease("after a failed resume", id)
 	})
 }
@@ -114,9 +115,9 @@ func TestResumeReleasesOnceNoTaskHasFailed(t *testing.T) {
 				s := newSliced(t)
 				id := s.run(model.Options{}, "web1:failed web3", "web2:lost web4")
 				s.resume(id)
-				s.ends(c.first)
+				s.EndOldest(c.first)
 				s.expectRelease("during the resume", 0)
-				s.ends(c.second)
+				s.EndOldest(c.second)
 				if !c.releases {
 					id = 0
 				}
@@ -134,10 +135,10 @@ func TestResumeDoesNotReplaceALaterRelease(t *testing.T) {
 			old := s.run(model.Options{Answers: map[string]string{"version": "1"}}, "web1 web3", outcome+" web4")
 			newer := s.run(model.Options{Answers: map[string]string{"version": "2"}}, "web1 web3", "web2:lost web4")
 			s.resume(old)
-			s.ends("web2")
-			s.is(old, model.PipelineSucceeded, "")
+			s.EndOldest("web2")
+			s.Is(old, model.PipelineSucceeded, "")
 			s.expectRelease("after the resume", newer)
-			s.expectRevisions("after the resume", "released [web1 web3 web4], superseded [web2]")
+			s.ExpectRevisions("after the resume", "released [web1 web3 web4], superseded [web2]")
 		})
 	}
 }

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"context"
@@ -11,41 +11,42 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/work/rollouts"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 // sliced is a rig whose job site has slices of two hosts, and is the step of the job release.
 type sliced struct {
-	*rig
+	*worktest.Rig
 	ana   context.Context
 	plays map[string]string
 }
 
 func newSliced(t *testing.T) *sliced {
 	t.Helper()
-	e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, slice_size: 2}\n  release: {steps: [site]}\n")
-	s := &sliced{newRig(t, e, now), ana, map[string]string{"site.yml": "web1 web2 web3 web4"}}
-	e.Executor.System = listing{e.Executor.System, s.plays, t.Context().Done()}
+	e, ana, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, slice_size: 2}\n  release: {steps: [site]}\n")
+	s := &sliced{worktest.NewRig(t, e, now), ana, map[string]string{"site.yml": "web1 web2 web3 web4"}}
+	e.Executor.System = worktest.Listing{System: e.Executor.System, Hosts: s.plays, End: t.Context().Done()}
 	e.Rollouts.Inventory = func(context.Context, *model.Request) ([]string, bool, error) {
 		return strings.Fields(s.plays["site.yml"]), true, nil
 	}
 	return s
 }
 
-// run requests site, and ends its slices with outcomes as in rig.ends.
+// run requests site, and ends its slices with outcomes as in Rig.EndOldest.
 func (s *sliced) run(o model.Options, outcomes ...string) int64 {
-	s.t.Helper()
-	s.wait(time.Minute)
-	id := ask(s.ana, s.t, s.Services, o).ID
+	s.T.Helper()
+	s.Wait(time.Minute)
+	id := worktest.Ask(s.ana, s.T, s.Server, o).ID
 	for _, slice := range outcomes {
-		s.ends(slice)
+		s.EndOldest(slice)
 	}
 	return id
 }
 
 func (s *sliced) results(p *model.Pipeline) *rollouts.PipelineResults {
-	s.t.Helper()
+	s.T.Helper()
 	results, err := s.Rollouts.PipelineResults(s.ana, p)
-	must(s.t, err)
+	must(s.T, err)
 	return results
 }
 
@@ -61,15 +62,15 @@ func TestResumeDoesNotOverwriteLaterRun(t *testing.T) {
 		s.run(model.Options{Hosts: []string{"web1"}}, "web1")
 		s.plays["site.yml"] = "web1 web2 web3 web4"
 		must(t, s.Rollouts.Act(s.ana, old, model.PipelineResume, ""))
-		s.ends("web2:failed")
-		if r := s.results(s.is(old, model.PipelineFailed, "web2")); !slices.Equal(r.ToResume, []string{"web2"}) || r.ResumeRefusal != "" {
+		s.EndOldest("web2:failed")
+		if r := s.results(s.Is(old, model.PipelineFailed, "web2")); !slices.Equal(r.ToResume, []string{"web2"}) || r.ResumeRefusal != "" {
 			t.Errorf("expected that web2 can be resumed, got %+v", r)
 		}
 
 		newer := s.run(model.Options{}, "web1 web3", "web2 web4")
 		want := "on web2. The latest is request " + strconv.FormatInt(newer, 10) + "."
-		s.refuses(s.ana, old, model.PipelineResume, want)
-		if r := s.results(s.is(old, model.PipelineFailed, "web2")); len(r.ToResume) > 0 || !strings.Contains(r.ResumeRefusal, want) {
+		refuses(s.Rig, s.ana, old, model.PipelineResume, want)
+		if r := s.results(s.Is(old, model.PipelineFailed, "web2")); len(r.ToResume) > 0 || !strings.Contains(r.ResumeRefusal, want) {
 			t.Errorf("expected only the refusal, got %+v", r)
 		}
 	})
@@ -81,13 +82,13 @@ func TestResumeOfSlicedStepDoesNotOverwriteLaterRun(t *testing.T) {
 		s := newSliced(t)
 		release, err := s.Requests.Submit(s.ana, "infra", "release", model.Options{}, "")
 		must(t, err)
-		s.ends("web1 web3")
-		s.ends("web2:failed web4")
-		if r := s.results(s.is(release.ID, model.PipelineFailed, "")); r.ResumeRefusal != "" {
+		s.EndOldest("web1 web3")
+		s.EndOldest("web2:failed web4")
+		if r := s.results(s.Is(release.ID, model.PipelineFailed, "")); r.ResumeRefusal != "" {
 			t.Errorf("expected no refusal, got %q", r.ResumeRefusal)
 		}
 		s.run(model.Options{}, "web1 web3", "web2 web4")
-		s.refuses(s.ana, release.ID, model.PipelineResume, "would overwrite a later run")
+		refuses(s.Rig, s.ana, release.ID, model.PipelineResume, "would overwrite a later run")
 	})
 }
 
@@ -98,8 +99,8 @@ func TestResumeLeavesOutHostsThatHaveLeft(t *testing.T) {
 		id := s.run(model.Options{}, "web1:failed web3:failed", "web2 web4:failed")
 		s.plays["site.yml"] = "web1 web2"
 		must(t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
-		s.ends("web1")
-		p := s.is(id, model.PipelineSucceeded, "These hosts have left: web3, web4.")
+		s.EndOldest("web1")
+		p := s.Is(id, model.PipelineSucceeded, "These hosts have left: web3, web4.")
 		if c := s.results(p).Counts; c.Changed != 2 || c.Hosts() != 2 {
 			t.Errorf("expected only the two hosts that stayed, got %+v", c)
 		}
@@ -113,9 +114,9 @@ func TestSlicesWhoseHostsHaveAllLeftStayFailed(t *testing.T) {
 		id := s.run(model.Options{}, "web1:failed web3:failed", "web2:failed web4:failed")
 		s.plays["site.yml"] = "web5"
 		must(t, s.Rollouts.Act(s.ana, id, model.PipelineResume, ""))
-		s.is(id, model.PipelineFailed, "These hosts have left: web1, web2, web3, web4.")
-		s.wait(time.Minute)
-		s.refuses(s.ana, id, model.PipelineResume, "no host is left")
+		s.Is(id, model.PipelineFailed, "These hosts have left: web1, web2, web3, web4.")
+		s.Wait(time.Minute)
+		refuses(s.Rig, s.ana, id, model.PipelineResume, "no host is left")
 	})
 }
 
@@ -125,12 +126,12 @@ func TestSlicesThatNeverStartedDoNotOverwriteLaterRun(t *testing.T) {
 		s := newSliced(t)
 		s.plays["site.yml"] = ""
 		id := s.run(model.Options{})
-		if r := s.results(s.is(id, model.PipelineFailed, "match no host")); r.ResumeRefusal != "" {
+		if r := s.results(s.Is(id, model.PipelineFailed, "match no host")); r.ResumeRefusal != "" {
 			t.Errorf("expected no refusal, got %q", r.ResumeRefusal)
 		}
 		s.plays["site.yml"] = "web1"
 		s.run(model.Options{}, "web1")
-		s.refuses(s.ana, id, model.PipelineResume, "would overwrite a later run")
+		refuses(s.Rig, s.ana, id, model.PipelineResume, "would overwrite a later run")
 	})
 }
 
@@ -139,7 +140,7 @@ func TestSliceWithoutRecordCountsAsIncomplete(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		s := newSliced(t)
 		id := s.run(model.Options{}, "web1 web3", "web2:failed web4:failed")
-		p := s.is(id, model.PipelineFailed, "")
+		p := s.Is(id, model.PipelineFailed, "")
 		last := &p.Stages[1].Attempts[0]
 		last.Run, last.EndedEarly = "", true
 		if c := s.results(p).Counts; c.Changed != 2 || c.Incomplete != 2 || c.Hosts() != 4 {

@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/runspec"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 const stepJobs = `defaults: {playbook: site.yml}
@@ -26,7 +27,7 @@ jobs:
 `
 
 // stepOf returns the request for a stage, after ben has passed all approvals.
-func stepOf(t *testing.T, e *Services, parent *model.Request, stage int, results model.Results) *model.Request {
+func stepOf(t *testing.T, e *worktest.Server, parent *model.Request, stage int, results model.Results) *model.Request {
 	t.Helper()
 	p := &model.Pipeline{ID: parent.ID, Stages: runspec.StepStages(parent.RunSpec)}
 	for i := range stage {
@@ -39,8 +40,8 @@ func stepOf(t *testing.T, e *Services, parent *model.Request, stage int, results
 
 func TestStepsKeepTheirOwnApprovals(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, stepJobs)
-		parent := ask(ana, t, e, model.Options{})
+		e, ana, _ := worktest.InDirectory(t, stepJobs)
+		parent := worktest.Ask(ana, t, e, model.Options{})
 		for stage, want := range map[int]model.RequestState{0: model.RequestQueued, 2: model.RequestQueued, 3: model.RequestAwaitingApproval, 5: model.RequestAwaitingApproval} {
 			if q := stepOf(t, e, parent, stage, model.Results{}); q.State != want || (q.Approver == "ben") != (stage == 2) {
 				t.Errorf("stage %d: got %s, approved by %q; want %s", stage, q.State, q.Approver, want)
@@ -51,11 +52,11 @@ func TestStepsKeepTheirOwnApprovals(t *testing.T) {
 
 func TestStepsAreCheckedWhenRequested(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, stepJobs)
+		e, ana, _ := worktest.InDirectory(t, stepJobs)
 		if _, err := e.Requests.Submit(ana, "infra", "site", model.Options{Answers: map[string]string{"version": "3"}}, ""); !strings.Contains(model.Refusal(err), "The step guarded cannot run") {
 			t.Errorf("expected the step's choices to refuse the value, got %v", err)
 		}
-		q := ask(ana, t, e, model.Options{})
+		q := worktest.Ask(ana, t, e, model.Options{})
 		policy := model.Policy{Teams: map[string]model.Team{"dev": {Users: []string{"ana"}}}, Restricted: map[string][]model.Grant{"infra": {{Team: "dev", Job: "site", Rights: model.RightRun}}}}
 		err := e.Requests.CheckSteps(q, nil, e.Projects.Get("infra"), policy, &model.User{Name: "ana", Role: model.Operator})
 		if !strings.Contains(model.Refusal(err), "the right run on infra/build") {
@@ -66,11 +67,11 @@ func TestStepsAreCheckedWhenRequested(t *testing.T) {
 
 func TestNestedStepGetsPromptsAndResults(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ana, _ := inDirectory(t, stepJobs)
+		e, ana, _ := worktest.InDirectory(t, stepJobs)
 		var results model.Results
 		must(t, json.Unmarshal([]byte(`{"results": {"own": 2, "key": "x", "version": "9", "ansible_host": "x", "groups": 1, "a-b": 1,
 		"masked": ["a********"], "cut": "a... (5 bytes more)", "data": {"z\":": ["{{ 1 }}\"", 1.50], "__ansible_vault": "x"}}}`), &results))
-		parent := ask(ana, t, e, model.Options{Limit: "web", Answers: map[string]string{"version": "2", "pin": "hunter22"}})
+		parent := worktest.Ask(ana, t, e, model.Options{Limit: "web", Answers: map[string]string{"version": "2", "pin": "hunter22"}})
 		q := stepOf(t, e, stepOf(t, e, parent, 6, results), 0, model.Results{})
 		vars, err := json.Marshal(q.Definition.ExtraVars)
 		must(t, err)
@@ -96,10 +97,10 @@ func TestScheduledStepsKeepTheirCommit(t *testing.T) {
 		jobs := func(word string) string {
 			return "vars: {word: " + word + "}}\n  release: {steps: [site]"
 		}
-		e, _, _, push := inGit(t, jobs("old"))
+		e, _, _, push := worktest.InGit(t, jobs("old"))
 		_, err := e.Queue.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: "release"}, func(*store.Tx, int64) error { return nil })
 		must(t, err)
-		parent := e.stateOf(t, 1)
+		parent := e.StateOf(t, 1)
 		push(jobs("new"))
 		q := stepOf(t, e, parent, 0, model.Results{})
 		if spec, _, err := e.Requests.Admit(t.Context(), q); err != nil || spec.Content != parent.Content || spec.Definition.ExtraVars["word"] != "old" {
@@ -111,14 +112,14 @@ func TestScheduledStepsKeepTheirCommit(t *testing.T) {
 func TestFailedStepShowsItsTaskOnlyToThoseWhoMayViewIt(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		for want, access := range map[string]*settings.Access{`Task "Write" on web1: No.`: nil, "Request 2 has the error.": {Jobs: map[string]settings.JobAccess{"site": {View: settings.TeamNames{{Value: "shop"}}}}}} {
-			e, ana, now := inDirectory(t, "jobs:\n  site: {steps: [build]}\n  build: {playbook: site.yml}\n")
-			r, id := newRig(t, e, now), ask(ana, t, e, model.Options{}).ID
-			step := r.running()
+			e, ana, now := worktest.InDirectory(t, "jobs:\n  site: {steps: [build]}\n  build: {playbook: site.yml}\n")
+			r, id := worktest.NewRig(t, e, now), worktest.Ask(ana, t, e, model.Options{}).ID
+			step := r.Running()
 			project := e.Settings.Current().Projects["infra"]
 			project.Access = access
 			e.Settings.Current().Projects["infra"] = project
-			r.record(step, []string{"web1"}, []string{"web1"})
-			if p := r.is(id, model.PipelineFailed, want); access != nil && strings.Contains(p.Message, "web1") {
+			r.Record(step, []string{"web1"}, []string{"web1"})
+			if p := r.Is(id, model.PipelineFailed, want); access != nil && strings.Contains(p.Message, "web1") {
 				t.Errorf("expected nothing of the step's run, got %q", p.Message)
 			}
 

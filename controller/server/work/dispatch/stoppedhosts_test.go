@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"testing"
@@ -8,24 +8,25 @@ import (
 	"volant/controller/server/model"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestHostStoppedByAnotherHostHasItsRevisionInPart(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		r := newReleases(t)
-		r.push("", "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\nweb3\nweb4\n")
-		ask(r.ana, t, r.Services, model.Options{})
-		q := r.running()
+		r := worktest.NewReleases(t)
+		r.Push("", "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\nweb3\nweb4\n")
+		worktest.Ask(r.Ana, t, r.Server, model.Options{})
+		q := r.Running()
 
-		*r.now = r.now.Add(time.Second)
+		*r.Clock = r.Clock.Add(time.Second)
 		outcomes := map[string]sample.Outcome{"web3": {Is: record.Failed}}
 		id, err := sample.Write(string(r.History.Records()), sample.Run{
-			Begun: *r.now, Job: q.FullName(), Request: q.ID, Hosts: sample.Names("web", 4), Unfinished: []string{"web2", "web4"},
+			Begun: *r.Clock, Job: q.FullName(), Request: q.ID, Hosts: sample.Names("web", 4), Unfinished: []string{"web2", "web4"},
 			Lines: []record.Line{&record.Due{Hosts: []string{"web4"}, FollowUps: []record.FollowUp{{Handlers: []string{"reload"}}}}},
 			Tasks: []sample.Task{{Name: "Write", On: func(host string) sample.Outcome { return outcomes[host] }}},
 		})
 		must(t, err, r.History.Add(t.Context(), id))
-		r.settle()
+		r.Settle()
 
 		history, err := r.History.Revisions(t.Context(), "infra", "site")
 		must(t, err)

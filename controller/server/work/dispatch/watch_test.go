@@ -1,4 +1,4 @@
-package dispatch
+package dispatch_test
 
 import (
 	"slices"
@@ -9,14 +9,15 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/storage/store"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/worktest"
 )
 
 func TestWatchScope(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		const file = "defaults: {playbook: site.yml, watch: {root: true}}\njobs: {site: {}, other: {watch: true}, off: {watch: false}}\n"
-		e, _, _ := inDirectory(t, file)
-		unrelated, _, _ := inDirectory(t, file)
-		environ := func(e *Services, job string, o model.Options) []string {
+		e, _, _ := worktest.InDirectory(t, file)
+		unrelated, _, _ := worktest.InDirectory(t, file)
+		environ := func(e *worktest.Server, job string, o model.Options) []string {
 			j, err := e.Projects.Job("infra", job)
 			must(t, err)
 			list, err := e.Executor.WatchEnviron(t.Context(), model.RunSpec{Project: "infra", Job: job, Definition: &model.Definition{Watch: j.Watch.Model()}, Options: o})
@@ -48,43 +49,36 @@ func TestWatchScope(t *testing.T) {
 	})
 }
 
-func submitCheck(t *testing.T, e *Services, job string, hosts ...string) *model.Request {
-	t.Helper()
-	id, _, err := e.Watch.SubmitCheck(t.Context(), "infra", job, hosts)
-	must(t, err)
-	return e.stateOf(t, id)
-}
-
 func TestWatchCheckDelaysNothing(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, _, now := inDirectory(t, "defaults: {playbook: site.yml, watch: true}\njobs: {site: {}, other: {slices: 2, approve: leads}}\n")
+		e, _, now := worktest.InDirectory(t, "defaults: {playbook: site.yml, watch: true}\njobs: {site: {}, other: {slices: 2, approve: leads}}\n")
 		waits := func(q *model.Request, slots int) string {
 			e.Settings.RunsAtOnce = slots
 			text, err := e.Requests.Waits(t.Context(), q)
 			must(t, err)
 			return text
 		}
-		check, other := submitCheck(t, e, "site", "web1"), submitCheck(t, e, "other", "web1")
+		check, other := worktest.SubmitCheck(t, e, "site", "web1"), worktest.SubmitCheck(t, e, "other", "web1")
 		again, _, err := e.Watch.SubmitCheck(t.Context(), "infra", "site", []string{"web2"})
 		must(t, err)
 		if again != 0 || other.State != model.RequestQueued || other.PipelineKind() != "" {
 			t.Errorf("got %+v and %+v, want one plain queued check per job", again, other)
 		}
-		if waits(check, 1) != "" || !e.claims(t, check.ID) {
+		if waits(check, 1) != "" || !e.Claim(t, check.ID) {
 			t.Fatal("want a check to start on an idle server with one slot")
 		}
 		if waits(other, 2) == "" || waits(other, 3) != "" {
 			t.Error("want a check to take any slot but the last")
 		}
-		if rejected := submit(t, e, model.ScheduledRun{Check: true}); rejected != "" {
+		if rejected := worktest.SubmitScheduled(t, e, model.ScheduledRun{Check: true}); rejected != "" {
 			t.Fatalf("got %q, want the schedule to fire", rejected)
 		}
-		if scheduled := e.stateOf(t, other.ID+1); waits(scheduled, 1) != "" || !e.claims(t, scheduled.ID) {
+		if scheduled := e.StateOf(t, other.ID+1); waits(scheduled, 1) != "" || !e.Claim(t, scheduled.ID) {
 			t.Fatal("want the scheduled run to start beside the check")
 		}
 		storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over' WHERE id = $1", check.ID)
 		*now = now.Add(-time.Second)
-		if got := waits(submitCheck(t, e, "site", "web1"), 9); !strings.Contains(got, "Another run") {
+		if got := waits(worktest.SubmitCheck(t, e, "site", "web1"), 9); !strings.Contains(got, "Another run") {
 			t.Errorf("got %q, want a check to wait for a run that has overtaken it", got)
 		}
 		if n, err := e.DB.CountAuditEntries(t.Context(), store.AuditFilter{}); n != 1 || err != nil {
@@ -95,7 +89,7 @@ func TestWatchCheckDelaysNothing(t *testing.T) {
 
 func TestWatchStatusIsStaleWithoutAListener(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
-		e, ctx, _ := inDirectory(t, "defaults: {playbook: site.yml}\njobs: {site: {watch: true}, off: {}}\n")
+		e, ctx, _ := worktest.InDirectory(t, "defaults: {playbook: site.yml}\njobs: {site: {watch: true}, off: {}}\n")
 		if !e.DB.Shared() {
 			must(t, e.Cluster.Join(ctx))
 		}
@@ -106,7 +100,7 @@ func TestWatchStatusIsStaleWithoutAListener(t *testing.T) {
 			return nil
 		}))
 		for _, drained := range []bool{false, true} {
-			_, err := e.Requests.Drain(as(t, "carla"), e.Cluster.ID, drained)
+			_, err := e.Requests.Drain(worktest.As(t, "carla"), e.Cluster.ID, drained)
 			here, hereErr := e.Watch.WatchedHere(ctx)
 			list, listErr := e.Watch.WatchStatuses(ctx, "", "", "web1")
 			must(t, err, hereErr, listErr)
