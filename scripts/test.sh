@@ -21,9 +21,9 @@ export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
 # The longest first, here and below, so that no package runs alone at the end.
-concurrent=(./controller/server/work/dispatch ./controller/change/plan ./hostagent/undo
+concurrent=(./controller/server/{work/{rollouts,requests,dispatch},status/{reconcile,runindex}} ./controller/change/plan ./hostagent/undo
   ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{engine/{ahead,strategy},link/{fleet,pool},project/lang/trust}
-  ./controller/server/{cluster,work/live,status/reconcile,relay}
+  ./controller/server/{cluster,work/{alerts,executor,holds,live,remote,review},relay}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,engine/watch/...}
   ./controller/server/status/{watch,remediation})
 
@@ -180,8 +180,8 @@ suite() {
   promises) VOLANT_SYSTEMD_LAB=1 without_skips promises "promises scripts/skips.txt scripts/promises.txt" -parallel 4 ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
-    VOLANT_TEST_POSTGRES=1 GOGC=400 go_test postgres ./controller/server{/work/dispatch,,/auth} \
-      $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
+    VOLANT_TEST_POSTGRES=1 GOGC=400 go_test postgres ./controller/server{/work/rollouts,,/auth} \
+      $(grep -rlE 'storetest\.(Open|OnPostgres)\(|worktest\.Main\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
   store) VOLANT_TEST_POSTGRES=1 GOGC=400 go_test store ./controller/server/{storage/store,cluster} ;;
   portable) portable ;;
