@@ -22,7 +22,7 @@ export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.c
 results=.cache/results
 # The longest first, here and below, so that no package runs alone at the end.
 concurrent=(./controller/server/{work/{rollouts,requests,dispatch},status/{reconcile,runindex}} ./controller/change/plan ./hostagent/undo
-  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{engine/{ahead,strategy},link/{fleet,pool},project/lang/trust}
+  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{engine/{ahead,resume,strategy},link/{fleet,pool},project/lang/trust}
   ./controller/server/{cluster,work/{alerts,executor,holds,live,remote,review},relay}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,engine/watch/...}
   ./controller/server/status/{watch,remediation})

@@ -46,13 +46,13 @@ var mayInside = map[string]string{
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the
-// journal that may wrap it.
+// journal that may wrap it. The tests of resume run a strategy, with package strategytest.
 var only = map[string]string{
 	"controller/cli":             "cmd/volant controller/cli",
 	"controller/engine/run":      "cmd/volant controller/cli controller/report/callbacks controller/change/undo controller/inspect/check controller/inspect/explain controller/report/meter controller/report/record/recording",
-	"controller/engine/strategy": "controller/engine/run",
+	"controller/engine/strategy": "controller/engine/run controller/engine/resume internal/testkit",
 	"controller/engine/resume":   "controller/engine/run controller/engine/strategy",
-	"controller/engine/task":     "controller/engine/run controller/engine/strategy controller/engine/resume",
+	"controller/engine/task":     "controller/engine/run controller/engine/strategy controller/engine/resume internal/testkit",
 }
 
 func top(path string) string {

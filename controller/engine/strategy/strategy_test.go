@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,16 +17,8 @@ import (
 	"volant/controller/engine/strategy"
 	"volant/controller/engine/task"
 	"volant/controller/link/fleet"
-	"volant/controller/link/reach"
-	"volant/controller/project/config"
-	"volant/controller/project/inventory"
-	"volant/controller/project/lang/compile"
-	"volant/controller/project/lang/playbook"
-	"volant/controller/project/lang/template"
-	"volant/controller/project/lang/vars"
-	"volant/controller/project/lang/yaml"
-	"volant/controller/report/events"
 	"volant/internal/py/value"
+	"volant/internal/testkit/strategytest"
 	"volant/wire"
 )
 
@@ -80,61 +70,17 @@ func (l link) Run(ctx context.Context, r *fleet.Request) (*fleet.Answer, error) 
 	return &fleet.Answer{Outcome: &wire.Outcome{Result: wire.Dict{Dict: d}, Path: "native"}}, nil
 }
 
+var (
+	runIn        = strategytest.Run
+	lines        = strategytest.Lines
+	wantMessages = strategytest.WantMessages
+)
+
 // run runs a playbook on hosts and returns the code, what was shown and the error.
 // Results keep the order of the hosts only for a second, so a test of their order needs synctest.
 func run(ctx context.Context, t *testing.T, hosts, site string, s *scripted, change ...func(*strategy.Options)) (int, string, error) {
 	t.Helper()
 	return runIn(ctx, t, t.TempDir(), hosts, site, s, change...)
-}
-
-// runIn is run in a directory of the caller's.
-func runIn(ctx context.Context, t *testing.T, dir, hosts, site string, s task.Transports, change ...func(*strategy.Options)) (int, string, error) {
-	t.Helper()
-	for name, text := range map[string]string{"hosts": hosts, "site.yml": site, "ansible.cfg": "[defaults]\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	cfg, err := config.Load(config.Source{Getenv: func(string) (string, bool) { return "", false }, Dir: dir, Home: dir, File: filepath.Join(dir, "ansible.cfg")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	display := events.NewDisplay(&out, &out, nil)
-	files := &yaml.Files{Sink: display}
-	opt := inventory.Options{Config: cfg, Files: files, Sink: display, Dir: dir}
-	inv, err := inventory.Load(ctx, []string{filepath.Join(dir, "hosts")}, opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-	engine := template.New(template.Options{Sink: display})
-	store := vars.New(vars.Options{Config: cfg, Inventory: inv, Dirs: inventory.NewVarsDirs(opt, inventory.AtTask), Files: files, Engine: engine, Sink: display, Basedir: dir})
-	names := &compile.Catalog{Files: files, Lookups: engine.HasLookup}
-	loader := &playbook.Loader{Files: files, Render: vars.NewRenderer(ctx, store, engine), Plugins: names, Sink: display}
-	o := strategy.Options{Shared: task.Shared{
-		Config: cfg, Store: store, Engine: engine, Loader: loader, Names: names, Files: files,
-		Bus:       events.NewBus(events.NewScreen(display), events.NewDefault(display, events.DefaultOptions{ShowOK: true, ShowSkipped: true})),
-		Transport: s, Login: reach.Login{Connection: "ssh"},
-	}}
-	for _, c := range change {
-		c(&o)
-	}
-	r := strategy.New(o)
-	code, err := r.Run(ctx, func(int) (*playbook.Playbook, error) { return loader.Load(filepath.Join(dir, "site.yml")) }, 1)
-	return code, strings.ReplaceAll(out.String(), dir, "DIR"), err
-}
-
-// lines are those of out that begin with one of the prefixes.
-func lines(out string, prefixes ...string) []string {
-	var got []string
-	for l := range strings.SplitSeq(out, "\n") {
-		for _, p := range prefixes {
-			if strings.HasPrefix(l, p) {
-				got = append(got, strings.TrimRight(l, " *"))
-			}
-		}
-	}
-	return got
 }
 
 const pings = "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n    - ping:\n"

@@ -1,4 +1,4 @@
-package strategy_test
+package resume_test
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"volant/controller/engine/task"
 	"volant/controller/link/fleet"
 	"volant/internal/py/value"
+	"volant/internal/testkit/strategytest"
 	"volant/internal/testkit/testwait"
 	"volant/wire"
 	"volant/wire/frame"
@@ -241,7 +242,7 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 		t.Fatal(err)
 	}
 	whole := &world{path: path, answer: did, kept: map[wire.TaskID][]byte{}, ran: map[string]int{}, watch: true, met: map[string]bool{}}
-	code, want, err := runIn(t.Context(), t, dir, statefulHosts, site, whole, func(o *strategy.Options) { o.Resume.Journal, o.Resume.BootID = j, "controller" })
+	code, want, err := strategytest.Run(t.Context(), t, dir, statefulHosts, site, whole, func(o *strategy.Options) { o.Resume.Journal, o.Resume.BootID = j, "controller" })
 	if err != nil || code != strategy.CodeFailed {
 		t.Fatal(code, err, want)
 	}
@@ -275,7 +276,7 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 			t.Fatalf("%s: %v", m.what, err)
 		}
 		then := &world{path: path, answer: did, kept: m.kept, ran: m.ran}
-		code, out, err := runIn(t.Context(), t, dir, statefulHosts, site, then, func(o *strategy.Options) {
+		code, out, err := strategytest.Run(t.Context(), t, dir, statefulHosts, site, then, func(o *strategy.Options) {
 			o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, boot
 		})
 		if err != nil || code != strategy.CodeFailed {
@@ -291,7 +292,7 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 			_ = w.Close()
 			continue
 		}
-		if diff := cmp.Diff(lines(want[strings.Index(want, "PLAY RECAP"):], "a ", "b ", "c ", "d "), lines(out, "a ", "b ", "c ", "d ")); diff != "" {
+		if diff := cmp.Diff(strategytest.Lines(want[strings.Index(want, "PLAY RECAP"):], "a ", "b ", "c ", "d "), strategytest.Lines(out, "a ", "b ", "c ", "d ")); diff != "" {
 			t.Fatalf("killed when %s: %s\n%s", m.what, diff, out)
 		}
 		if len(then.ran) != len(whole.ran) {
@@ -312,7 +313,7 @@ func resumable(ctx context.Context, t *testing.T, dir, hosts, site string, s tas
 		t.Fatal(err)
 	}
 	set := func(o *strategy.Options) { o.Resume.Journal, o.Resume.BootID = j, "controller" }
-	_, _, err = runIn(ctx, t, dir, hosts, site, s, append([]func(*strategy.Options){set}, change...)...)
+	_, _, err = strategytest.Run(ctx, t, dir, hosts, site, s, append([]func(*strategy.Options){set}, change...)...)
 	_ = j.Close()
 	return path, err
 }
@@ -390,7 +391,7 @@ func TestItemCutByCtrlC(t *testing.T) {
 			t.Errorf("%s: %d items are taken for done", last, n)
 		}
 		then := newWorld()
-		_, out, err := runIn(t.Context(), t, dir, "a\n", site, then, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
+		_, out, err := strategytest.Run(t.Context(), t, dir, "a\n", site, then, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
 		if err != nil || !strings.Contains(out, want) || !strings.Contains(out, "changed: [a] => (item=three)") || len(then.ran) != 1 {
 			t.Errorf("%s: %v, ran %v:\n%s", last, err, then.ran, out)
 		}
@@ -408,7 +409,7 @@ func TestCutTwice(t *testing.T) {
 	all := newWorld()
 	for _, again := range []bool{true, false, true} { // until heard, until also cut, to the end
 		ctx, cancel := context.WithCancel(t.Context())
-		_, out, err := runIn(ctx, t, dir, "a\n", site, interrupted{all, cancel, again}, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
+		_, out, err := strategytest.Run(ctx, t, dir, "a\n", site, interrupted{all, cancel, again}, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
 		cancel()
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
@@ -451,7 +452,7 @@ func TestUnheardChange(t *testing.T) {
 		past, w := cutShort(t, dir, site, key)
 		then := newWorld()
 		then.answer = func(string, *wire.Task) *value.Dict { return value.DictOf("stat", value.DictOf("exists", false)) }
-		_, out, err := runIn(t.Context(), t, dir, "a\n", site, then, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
+		_, out, err := strategytest.Run(t.Context(), t, dir, "a\n", site, then, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
 		if lost := strings.Contains(out, "it may or may not have completed."); err != nil || lost == again || len(then.ran) > 0 != again {
 			t.Errorf("%s: %v, ran %v:\n%s", task, err, then.ran, out)
 		}
@@ -504,7 +505,7 @@ func TestAnotherWayWithoutFacts(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "a.yml"), []byte("[]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, out, err := runIn(t.Context(), t, dir, "a\nb\n", site, newWorld(), skip, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
+	_, out, err := strategytest.Run(t.Context(), t, dir, "a\nb\n", site, newWorld(), skip, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
 	if err == nil || !strings.Contains(err.Error(), "on a it reaches different tasks than before") {
 		t.Errorf("%v\n%s", err, out)
 	}
