@@ -28,6 +28,12 @@ func (r Reader) NotifiedFailures(ctx context.Context) ([]Notified, error) {
 		"SELECT job, target, outcome FROM told WHERE job LIKE '%/%/%' AND outcome = 'failed' ORDER BY job, target")
 }
 
+// NotifiedDrift returns the drift that targets know to be current.
+func (r Reader) NotifiedDrift(ctx context.Context) ([]Notified, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, n *Notified) error { return rows.Scan(&n.Subject, &n.Check, &n.Target, &n.Outcome) },
+		"SELECT job, checked, target, outcome FROM told WHERE outcome = 'drifted' ORDER BY job, target")
+}
+
 // SetNotified records what a target knows.
 func (tx *Tx) SetNotified(ctx context.Context, n Notified) error {
 	return tx.execute(ctx, `INSERT INTO told (job, checked, target, outcome) VALUES ($1, $2, $3, $4)

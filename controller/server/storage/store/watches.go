@@ -60,6 +60,12 @@ func (r Reader) JobHasStatus(ctx context.Context, job string, status model.HostS
 		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.state = $2 AND `+currentResult+")", job, string(status))
 }
 
+// JobInSync reports whether all hosts that PROJECT/JOB counts are in sync.
+func (r Reader) JobInSync(ctx context.Context, job string) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT NOT EXISTS (SELECT 1"+hostJobsWithInventories+`
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND `+outOfSyncInJob+" AND "+countedResult+")", job)
+}
+
 // PutWatchStatus adds or replaces a status.
 func (tx *Tx) PutWatchStatus(ctx context.Context, s *model.WatchStatus) error {
 	body, err := json.Marshal(s)

@@ -12,6 +12,9 @@ import (
 	"volant/controller/server/storage/store"
 )
 
+// driftSuffix follows a subject to name the one under which only its drift is tracked.
+const driftSuffix = " drift"
+
 // maskedDrift tracks drift apart from the outcome of check runs, so that it is reported while
 // another host is unreachable, and when it returns while changes are pending. changes are those
 // of the outcome.
@@ -30,7 +33,7 @@ func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, chang
 		if !to.Wants("drifted") {
 			continue
 		}
-		c := change{Notified: store.Notified{Subject: job + " drift", Check: true, Target: target, Outcome: outcome}}
+		c := change{Notified: store.Notified{Subject: job + driftSuffix, Check: true, Target: target, Outcome: outcome}}
 		last, err := n.DB.NotifiedOutcome(ctx, c.Subject, true, target)
 		if last == "" && err == nil { // earlier releases tracked only the outcome
 			last, err = n.DB.NotifiedOutcome(ctx, job, true, target)
@@ -77,10 +80,11 @@ func (n *Notifier) drift(ctx context.Context, run string) (drifted []*record.Fin
 	return drifted
 }
 
-// watchedDrift tracks drift after the check of a hint, under the subjects that scheduled checks use,
-// so that neither repeats the other. It covers only some hosts, so it ends drift only if no host has any.
+// watchedDrift reports the drift that the check of a hint or of a repair has found, under the
+// subjects that scheduled checks use, so that neither repeats the other.
 func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (changes []change, err error) {
-	if o.Requester.Kind != model.ByWatch || o.Hosts == 0 || o.Cause != "" {
+	automatic := o.Requester.Kind == model.ByWatch || o.Requester.Kind == model.ByRemediation
+	if !automatic || !o.Options.Check || o.Hosts == 0 || o.Cause != "" {
 		return nil, nil
 	}
 	if o.Options.IsComparison() { // what it reveals belongs to the check
@@ -95,34 +99,28 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 		}
 		o.Drifted = len(hosts)
 	}
-	job, outcome := o.FullName(), "drifted"
 	if o.Drifted == 0 || len(n.drift(ctx, o.Run)) == 0 { // or it is silenced
-		// A check that fails does not show that the drift has ended.
-		if drifted, err := n.DB.JobHasStatus(ctx, job, model.HostDrifted); drifted || o.Failed > 0 || err != nil {
-			return nil, err
-		}
-		outcome = "ok"
+		return nil, nil
 	}
+	job := o.FullName()
 	for target, to := range n.targets(o.Project, o.Job) {
 		if !to.Wants("drifted") {
 			continue
 		}
 		last, lastErr := n.DB.NotifiedOutcome(ctx, job, true, target)
-		drift, err := n.DB.NotifiedOutcome(ctx, job+" drift", true, target)
+		drift, err := n.DB.NotifiedOutcome(ctx, job+driftSuffix, true, target)
 		if err = errors.Join(err, lastErr); err != nil {
 			return nil, err
 		}
-		if last = cmp.Or(last, "ok"); (cmp.Or(drift, last) == "drifted") == (outcome == "drifted") {
+		if last = cmp.Or(last, "ok"); cmp.Or(drift, last) == "drifted" {
 			continue
 		}
-		c := change{Notified: store.Notified{Subject: job + " drift", Check: true, Target: target, Outcome: outcome}}
-		if outcome == "drifted" || last == "drifted" && to.Wants("ok") {
-			c.notification = n.describe(ctx, o, outcome)
-			c.notification.Before = sentAs(last)
-		}
+		c := change{Notified: store.Notified{Subject: job + driftSuffix, Check: true, Target: target, Outcome: "drifted"}}
+		c.notification = n.describe(ctx, o, "drifted")
+		c.notification.Before = sentAs(last)
 		changes = append(changes, c)
-		if last == "ok" || last == "drifted" { // another outcome stands until a check of all hosts
-			changes = append(changes, change{Notified: store.Notified{Subject: job, Check: true, Target: target, Outcome: outcome}})
+		if last == "ok" { // another outcome stands until a check of all hosts
+			changes = append(changes, change{Notified: store.Notified{Subject: job, Check: true, Target: target, Outcome: "drifted"}})
 		}
 	}
 	return changes, nil

@@ -65,7 +65,7 @@ type Notification struct {
 	Outcome string            `json:"outcome"`           // see settings.Outcomes
 	Before  string            `json:"before,omitempty"`  // the outcome that the target last learned
 	Failure model.FailureKind `json:"failure,omitempty"` // that starts or ends
-	Check   bool              `json:"check"`             // the run was in check mode
+	Check   bool              `json:"check"`             // the outcome is that of checks
 	Run     string            `json:"run,omitempty"`
 	URL     string            `json:"url"`
 	Who     string            `json:"who,omitempty"`   // requested the run

@@ -95,7 +95,7 @@ func (f *fixture) run(ends map[string]sample.Outcome, options string) {
 	f.t.Helper()
 	f.now = f.now.Add(time.Minute)
 	id, err := sample.Write(string(f.History.Records()), sample.Run{
-		Begun: f.now, Hosts: []string{"web1", "web2"}, Key: "SHA256:" + strings.Repeat("a", 43), Files: f.files, Check: strings.Contains(options, "check"), Tasks: []sample.Task{{Name: "Install <nginx>", On: func(h string) sample.Outcome { return ends[h] }}},
+		Job: "infra/site", Begun: f.now, Hosts: []string{"web1", "web2"}, Key: "SHA256:" + strings.Repeat("a", 43), Files: f.files, Check: strings.Contains(options, "check"), Tasks: []sample.Task{{Name: "Install <nginx>", On: func(h string) sample.Outcome { return ends[h] }}},
 	})
 	if err == nil {
 		err = f.History.Add(f.t.Context(), id)

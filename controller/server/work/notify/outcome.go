@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/report/record"
@@ -29,6 +30,7 @@ const (
 
 // sentAs returns the outcome that a notification has for a tracked one.
 func sentAs(outcome string) string {
+	outcome = strings.TrimPrefix(outcome, heldPrefix)
 	if outcome == unevaluated {
 		return "unknown"
 	}
@@ -92,6 +94,11 @@ func subjectOf(o store.RequestResult) string {
 		return fmt.Sprintf("%s@%.8x", o.FullName(), sha256.Sum256([]byte(o.Options.Limit)))
 	}
 	return o.FullName()
+}
+
+// isSubjectOf reports whether subjectOf can return a subject for PROJECT/JOB.
+func isSubjectOf(job, subject string) bool {
+	return subject == job || strings.HasPrefix(subject, job+"@")
 }
 
 // outcomeOf returns the outcome of a job, or "" for a request that says nothing about it: one for
@@ -182,9 +189,16 @@ type change struct {
 	notification *Notification // nil if the target does not want it
 }
 
-func (n *Notifier) apply(ctx context.Context, tx *store.Tx, changes []change) (err error) {
+func (n *Notifier) apply(ctx context.Context, tx *store.Tx, changes []change) error {
 	for _, c := range changes {
-		if err = tx.SetNotified(ctx, c.Notified); err == nil && c.notification != nil {
+		if err := tx.SetNotified(ctx, c.Notified); err != nil {
+			return err
+		}
+		if c.notification == nil {
+			continue
+		}
+		repeated, err := repeatsRecovery(ctx, tx, c.Target, c.notification)
+		if err == nil && !repeated {
 			err = n.add(ctx, tx, c.Target, c.notification)
 		}
 		if err != nil {
@@ -215,6 +229,10 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	if err != nil {
 		return err
 	}
+	leftOut, err := n.leftOutHosts(ctx, o)
+	if err != nil {
+		return err
+	}
 	var changes []change
 	described := map[string]Notification{}
 	for target, to := range n.targets(o.Project, o.Job) {
@@ -227,7 +245,10 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 			return err
 		}
 		var notify bool
-		if notify, c.Outcome = next(to, last, outcome); notify {
+		if notify, c.Outcome = next(to, last, outcome); leftOut && c.Outcome == "ok" {
+			notify, c.Outcome = false, whileHeld(last)
+		}
+		if notify {
 			notification, ok := described[c.Outcome]
 			if !ok {
 				notification = *n.describe(ctx, o, sentAs(c.Outcome))
@@ -250,6 +271,11 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 		return err
 	}
 	changes = slices.Concat(changes, drift, watched, unknown)
+	ended, err := n.endedDrift(ctx, o, changes, outer)
+	if err != nil {
+		return err
+	}
+	changes = append(changes, ended...)
 	events, err := n.undoEvents(ctx, o)
 	if err != nil {
 		return err
