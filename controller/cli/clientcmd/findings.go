@@ -30,7 +30,7 @@ var FindingsCommand = &cli.Command{
 			{Name: "remediate", Args: "ID", Options: "on json host check shown extra-vars ignore-windows reason", Summary: "request the finding's job on its hosts", Text: "Drifted hosts get the revision that was last applied to them, and new or pending ones the present revision. The whole job runs; preview it with --check. Hosts with different revisions need separate calls with --host. Prints the request, and does not wait for it."},
 			{Name: "acknowledge", Args: "ID", Options: "on json host reason", Summary: "show others that you handle a finding"},
 			{Name: "silence", Args: "ID", Options: "on json host reason for", Summary: "suppress the alerts of a finding for a time", Text: "Requires --for and --reason."},
-			{Name: "unmark", Args: "MARK", Options: "on json", Summary: "end an acknowledgment or a silence", Text: "MARK is the number in that column of the list."},
+			{Name: "unmark", Args: "ID", Options: "on json", Summary: "end an acknowledgment or a silence", Text: "ID is that of the finding, or the number in the column MARK of the list."},
 		},
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
 		Examples: []manual.Item{
@@ -77,7 +77,10 @@ func (r *remedy) addTo(d *details) {
 	}
 	d.add("Remedy", someHosts(r.Hosts)+": "+cmp.Or(r.Refusal, what))
 	r.Preview.addTo(d)
-	d.add("Shown", r.Preview.Shown)
+	if r.Preview.Shown != "" {
+		d.add("Shown", r.Preview.Shown)
+		d.add("Note", "With --shown and this token, remediate runs nothing if the remedy has changed.")
+	}
 }
 
 // cause returns the task and its error in one line. It leaves out a diff.
@@ -161,10 +164,11 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 		in.Expires = time.Now().Add(length)
 		return printResult(ctx, r, http.MethodPost, path+"/silence", in, showMark)
 	case "unmark":
-		if path, err = numberedPath("marks", opt.Name); err != nil {
-			return cli.UsageError("specify the number in the column MARK of volant findings, or of volant findings --silenced")
+		number, err := r.markNumber(ctx, opt.Name)
+		if err != nil {
+			return err
 		}
-		return r.act(ctx, http.MethodDelete, path, nil, "Mark "+opt.Name+" has ended.")
+		return r.act(ctx, http.MethodDelete, fmt.Sprintf("marks/%d", number), nil, fmt.Sprintf("Mark %d has ended.", number))
 	}
 
 	query, err := opt.query(filters{"group": opt.Group, "status": opt.Status, "silenced": new(strconv.FormatBool(opt.Silenced))})
@@ -177,6 +181,25 @@ func findingsMain(ctx context.Context, p *cli.Process, args []string) error {
 	return listAll(ctx, r, "findings", query, "ID\tSTATUS\tJOB\tTASK\tHOSTS\tMARK", func(f finding) []string {
 		return []string{cmp.Or(f.ExactID, f.ID), label(f.Status), cmp.Or(f.Job, "-"), cmp.Or(f.Task, "-"), someHosts(f.Hosts), cmp.Or(f.markText(), "-")}
 	})
+}
+
+// markNumber returns the number of the mark that an argument names, by itself or by its finding.
+func (r *remote) markNumber(ctx context.Context, id string) (int64, error) {
+	const shortestFindingID = 16 // hexadecimal digits, which may all be decimal ones
+	if number, err := strconv.ParseInt(id, 10, 64); err == nil && len(id) < shortestFindingID {
+		return number, nil
+	}
+
+	var f finding
+	if err := r.Get(ctx, "findings/"+url.PathEscape(id), &f); err != nil {
+		return 0, err
+	}
+	// With other hosts, the finding may have the mark of another user.
+	sameHosts := id == f.ID || id == f.ExactID
+	if !sameHosts || f.Mark.ID == 0 {
+		return 0, cli.UsageError("found no mark for this ID; specify the number in the column MARK of volant findings, or of volant findings --silenced")
+	}
+	return f.Mark.ID, nil
 }
 
 // noteSilenced says if the query leaves out silenced findings, whose hosts are still not in sync.
