@@ -10,8 +10,8 @@ import (
 	"volant/controller/server/work/runspec"
 )
 
-// endedDrift ends drift by the statuses of the job's hosts, since the run that removes it, such as a
-// repair, often covers only one of them. Once no host is drifted, the next drift is reported. The
+// endedDrift ends drift by the statuses of the job's hosts, since the run that removes it, such as
+// a repair, often covers only one of them. Once no host is drifted, the next drift is reported. The
 // job has recovered once all hosts are in sync, because another status may hide drift.
 //
 // others are the request's other changes, which take precedence. The targets in outer learn the
@@ -55,8 +55,8 @@ func (n *Notifier) endedDrift(ctx context.Context, o store.RequestResult, others
 	return changes, nil
 }
 
-// leftOutHosts reports whether holds keep a run from some of its job's hosts. Its success is then no
-// recovery, as when it covers only the hosts that an undone rollout has never changed.
+// leftOutHosts reports whether holds keep a run from some of its job's hosts. Its success is then
+// not a recovery, as when it covers only the hosts that an undone rollout has never changed.
 func (n *Notifier) leftOutHosts(ctx context.Context, o store.RequestResult) (bool, error) {
 	if !runspec.ObeysHolds(o.Options) {
 		return false, nil
@@ -80,8 +80,9 @@ func whileHeld(last string) string {
 	return heldPrefix + strings.TrimPrefix(last, heldPrefix)
 }
 
-// repeatsRecovery records the run of a recovery, and reports whether the target has one for that run
-// already. A run can end several outcomes: an empty plan is both a check and the run of its request.
+// repeatsRecovery records the run of a recovery, and reports whether the target has one for that
+// run already. A run can end several outcomes: an empty plan is both a check and the run of its
+// request.
 func repeatsRecovery(ctx context.Context, tx *store.Tx, target string, out *Notification) (bool, error) {
 	if out.Outcome != "ok" || out.Run == "" {
 		return false, nil
