@@ -28,3 +28,19 @@ func TestServiceThatAnUpgradeStartsIsStoppedAgain(t *testing.T) {
 		onSystemdHost(l, "! systemctl is-active standby && systemctl is-active active")
 	}
 }
+
+// The worker has no process when the task begins, and systemd restarts it during the task.
+func TestRestartOfAWorkerIsNotAStartByAPackage(t *testing.T) {
+	l := harness.ParallelHost(t)
+	onSystemdHost(l, `cd /etc/systemd/system
+		printf '[Unit]\nStartLimitIntervalSec=0\n[Service]\nRestart=always\nRestartSec=2\n' >worker.service
+		echo 'ExecStart=/bin/sh -c "test -e /run/work || exit 0; touch /run/working; exec sleep 1d"' >>worker.service
+		systemctl start worker`)
+	l.AptRepository("h1").Publish(harness.Package{Name: "slow", Version: "1", Script: "touch /run/work; until test -e /run/working; do sleep 0.1; done"})
+
+	out, code := l.Playbook(asRoot("\n  - apt: {name: slow, update_cache: true}"))
+	l.Want(out, code, 0)
+	if out += wantVolant(l, "undo last", 0); strings.Contains(out, "service worker") {
+		t.Errorf("expected no change of the worker, got:\n%s", out)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
@@ -31,6 +32,7 @@ func (r *Recorder) noteRunning(c resource.Change) {
 
 	module := r.module[strings.LastIndexByte(r.module, '.')+1:]
 	if c.Kind == wire.ChangePackage || slices.Contains(packageModules, module) || mayInstall(w.commandLine()) {
+		w.runningAt = time.Now()
 		w.running = &system.Running{Services: system.RunningServices()}
 	}
 }
@@ -66,12 +68,22 @@ func (r *Recorder) startedServices(ctx context.Context) (entries []*entry) {
 		if !s.Up() || !s.Unit.Resident || s.Temporary || onDemand || installed[unitFileOf(&s)] {
 			continue
 		}
+		if onlyRestartedItself(ctx, &s, r.watch.runningAt) {
+			continue
+		}
 
 		e := &entry{Kind: wire.ChangeUnit, Name: s.Name, Reversal: wire.ReversalCounter, Observed: true, settled: true}
 		e.Before, e.After = system.StartOfService()
 		entries = append(entries, r.number(e))
 	}
 	return entries
+}
+
+// onlyRestartedItself reports whether all starts of a service since a time were restarts by
+// systemd. A worker that exits regularly has no process in between, and an undo must not stop it.
+func onlyRestartedItself(ctx context.Context, s *system.ServiceStatus, since time.Time) bool {
+	requested := func(start system.Start) bool { return start.Cause == system.ByRequest && start.At.After(since) }
+	return s.Unit.Restarts > 0 && !slices.ContainsFunc(system.Starts(ctx, s.Name), requested)
 }
 
 // unitFileOf returns the name of the unit file or the init script of a service.

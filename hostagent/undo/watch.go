@@ -31,6 +31,7 @@ type watch struct {
 	toolFiles []*entry
 
 	running   *system.Running // see noteRunning
+	runningAt time.Time
 	survey    func() []resource.Observation
 	window    *observe.Window
 	probe     func() bool // reports whether packages differ from the start of the survey
