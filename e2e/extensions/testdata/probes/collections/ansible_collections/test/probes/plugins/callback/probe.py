@@ -55,6 +55,7 @@ class CallbackModule(CallbackBase):
         self.probe("handler", "", task=task)
 
     def v2_playbook_on_include(self, included_file):
+        included_file._hosts.sort(key=str)  # Both engines list them in the order of their results.
         self.probe("include", "", included_file=included_file, task=included_file._task)
 
     def v2_runner_on_ok(self, result):
