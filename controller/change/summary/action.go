@@ -44,6 +44,8 @@ func Action(it wire.UndoItem) string {
 	case it.Status == wire.UndoFailed:
 	case it.Action == wire.UndoReapplied, it.Action == wire.UndoKept:
 		return own
+	case it.Action == wire.UndoOverwritten && it.Status == wire.UndoRestored && reversal(it.Change) == removed:
+		return removed // "overwritten" would suggest that the file stays
 	case previews[own] != "" && isOmission(own) != (it.Status == wire.UndoRestored):
 		return own
 	case record.Harmless(it):

@@ -97,3 +97,10 @@ func TestOverridesFitTheirHosts(t *testing.T) {
 		t.Errorf("the commands differ (-want +got):\n%s", diff)
 	}
 }
+
+func TestOverrideRemovesAnEditedFileThatTheRunCreated(t *testing.T) {
+	it := with(item(wire.UndoRestored, wire.ChangeFile, "/etc/new", "", "new"), wire.UndoOverwritten, "it was edited")
+	if got := Words(Action(it), true); got != "would remove" {
+		t.Errorf("expected the words of a removal, got %q", got)
+	}
+}
