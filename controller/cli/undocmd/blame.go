@@ -128,7 +128,7 @@ func showFinding(j *cli.Session, opt *blameOptions, f *undo.Finding) error {
 		{"run", b.Run},
 		{"time", at.Format("2006-01-02 15:04:05 MST")},
 		{"task", task},
-		{"commit", cmp.Or(b.Commit, "none")},
+		{"commit", blamedCommit(records(j), b)},
 		{"user", b.User},
 		{"change", what},
 		{"changed since", since},
@@ -136,4 +136,13 @@ func showFinding(j *cli.Session, opt *blameOptions, f *undo.Finding) error {
 		_, _ = fmt.Fprintf(t, "%s\t%s\n", row[0], record.Cell(row[1])) // Flush reports the error
 	}
 	return t.Flush()
+}
+
+// blamedCommit describes the commit of a change. Only the record of the run says whether the
+// checkout differed from it, and that record may be on another controller.
+func blamedCommit(dir record.Dir, b *wire.Blame) string {
+	if s, err := dir.Summary(b.Run); err == nil && s.End != nil && s.End.Source != nil && s.End.Source.Dirty {
+		return b.Commit + " with uncommitted changes"
+	}
+	return cmp.Or(b.Commit, "none")
 }
