@@ -16,7 +16,7 @@ var (
 	RunFiles = append(append([]manual.Item{}, ConfigFiles...),
 		manual.Item{Term: "~/.local/state/volant/", Text: "The controller's key and the keys of known agents. To change the location, set XDG_STATE_HOME, or state_dir in the [volant] section."},
 		manual.Item{Term: "~/.cache/volant/", Text: "Cached analysis of module files; safe to delete. To change the location, set XDG_CACHE_HOME, or cache_dir in the [volant] section."},
-		manual.Item{Term: "~/.ssh/config, ~/.ssh/known_hosts", Text: "SSH options and host keys for the logins that install the agent and renew its lease."},
+		manual.Item{Term: "~/.ssh/config, ~/.ssh/known_hosts", Text: "SSH options and host keys for the logins that install the agent and renew the controller's enrollment."},
 	)
 	RunExit = []manual.Item{
 		{Term: "0", Text: "Success, or no hosts matched."},

@@ -83,7 +83,8 @@ func (k *Keeper) others(guards []string) []string {
 // await waits for the guards of other runs, and reports their verdicts. It logs in for those that
 // have restored access, which keeps them from undoing the rest of their run.
 func (k *Keeper) await(ctx context.Context, name string, link fleet.Link, login func() (*Login, error)) (map[string]wire.LockoutState, error) {
-	k.opt.Warn(name + " is armed for another run (--revert-on-lockout). Waiting until that run is confirmed or reverted.")
+	k.opt.Warn(name + " is armed for another run (--revert-on-lockout). Waiting until that run is confirmed or reverted. " +
+		"If its timer ends, this login counts as restored access, and the rest of that run stays.")
 	limited, cancel := context.WithTimeout(ctx, awaitWithin)
 	defer cancel()
 	request := &wire.LockoutRequest{Op: wire.LockoutCollect, Run: k.opt.Run, Await: true, CanLogIn: true}

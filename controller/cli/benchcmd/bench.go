@@ -198,7 +198,11 @@ func mitogen(ctx context.Context, ansible string) (string, error) {
 func benchOne(ctx context.Context, p *cli.Process, opt *benchOptions, c contender) (benchResult, error) {
 	r := benchResult{Name: c.Name, Version: benchVersion(ctx, c)}
 	for i := range opt.Runs + 1 {
-		fmt.Fprintf(p.Stderr, "%s: run %d of %d\n", c.Name, i, opt.Runs)
+		step := fmt.Sprintf("run %d of %d", i, opt.Runs)
+		if i == 0 {
+			step = "warm-up run"
+		}
+		fmt.Fprintf(p.Stderr, "%s: %s\n", c.Name, step)
 		run, cancel := context.WithTimeout(ctx, opt.Timeout)
 		cmd := exec.CommandContext(run, c.argv[0], c.argv[1:]...)
 		cmd.Env = slices.Concat(os.Environ(), readableOutput, c.env)

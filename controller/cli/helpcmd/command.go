@@ -9,7 +9,7 @@ import (
 var programPage = manual.Page{
 	Summary: "run Ansible playbooks through resident agents",
 	Text: []string{
-		"Volant runs existing Ansible playbooks, roles and inventories unchanged. It uses SSH to install an agent on each host and to renew the agent's lease. All other traffic uses one QUIC connection to the agent, which runs modules natively or in a persistent Python process.",
+		"Volant runs existing Ansible playbooks, roles and inventories unchanged. It uses SSH to install an agent on each host and to renew the controller's enrollment. All other traffic uses one QUIC connection to the agent, which runs modules natively or in a persistent Python process.",
 		"When invoked through a symbolic link with the name of an ansible-core command, such as ansible-playbook, Volant behaves like that command. volant shims creates these links.",
 	},
 	Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: cli.RunExit,

@@ -89,7 +89,7 @@ type Project struct {
 	Username string   `yaml:"username"` // that goes with the token; default: the one in the address, or oauth2
 	Access   *Access  `yaml:"access"`   // nil: roles decide
 	Webhook  string   `yaml:"webhook"`  // secret that webhooks are signed with
-	Poll     Duration `yaml:"poll"`     // how often to fetch; default: 5m with a webhook, otherwise never
+	Poll     Duration `yaml:"poll"`     // how often to fetch; default: 5m with a webhook, otherwise 1m
 
 	Ref        Ref          `yaml:"ref"`         // a branch or tag, in place of Branch
 	Directory  Subdirectory `yaml:"directory"`   // of the repository, with volant.yml
