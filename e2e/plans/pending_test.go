@@ -90,3 +90,22 @@ func TestPlanOutlastsHostsThatComeAndGo(t *testing.T) {
 	c.volant("apply site.plan --limit h1,h2,h3", 0, jobenv.RequiredHosts+"=h1")
 	c.expectMade("h1")
 }
+
+// The server renews volant_seen every few minutes, also for a job without converge.
+func TestVariablesOfEnrollmentCountOnlyWhereTasksUseThem(t *testing.T) {
+	t.Parallel()
+	const play = "- {hosts: all, gather_facts: false, connection: local,\n" +
+		"  tasks: [copy: {dest: '{{ playbook_dir }}/out', content: '{{ volant_address }}'}]}\n"
+	l := harness.ProjectWith(t, map[string]string{"hosts": "h1 volant_seen=1 volant_address=a\n", "site.yml": play})
+	volant := func(args string, wantCode int) {
+		t.Helper()
+		out, code := l.Run(time.Minute, "volant", strings.Fields(args)...)
+		l.Want(out, code, wantCode)
+	}
+	volant("plan -i hosts site.yml --out site.plan", 0)
+
+	l.File("hosts", "h1 volant_seen=2 volant_address=b\n")
+	volant("apply site.plan", 6)
+	l.File("hosts", "h1 volant_seen=2 volant_address=a\n")
+	volant("apply site.plan", 0)
+}

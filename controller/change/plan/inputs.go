@@ -45,7 +45,7 @@ type Sources struct {
 	Lock        string
 	// RequestVariables are the names of the variables in which a server describes the request.
 	RequestVariables []string
-	// HostsComeAndGo keeps hosts that are new, gone, reconnected or outside the limit from making a plan stale.
+	// HostsComeAndGo keeps hosts that are new, gone or outside the limit from making a plan stale.
 	HostsComeAndGo bool
 	// RollsBack makes the plan have RunOnceHosts.
 	RollsBack bool
@@ -103,7 +103,9 @@ func (s *Sources) variables(vars *value.Dict) (plain, secret string) {
 	var lines [2][]string
 	for k, v := range vars.All() {
 		name := value.Str(k)
-		if credential.MatchString(name) || (s.HostsComeAndGo && inventory.IsEnrollmentVariable(name)) {
+		// volant_seen changes every few minutes, while a plan may wait a day for its approval. If a
+		// task uses such a variable, the check of the hosts finds the difference.
+		if credential.MatchString(name) || inventory.IsEnrollmentVariable(name) {
 			continue
 		}
 		line, kind := name+"="+events.Dump(v, -1, true)+"\n", 0
