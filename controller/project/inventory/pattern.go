@@ -42,6 +42,10 @@ func SplitPatterns(patterns ...string) []string {
 	return out
 }
 
+// OnlyNames reports whether a pattern only lists hosts and groups by name. Operators, wildcards,
+// subscripts, regular expressions and files can be resolved only with the inventory.
+func OnlyNames(pattern string) bool { return !strings.ContainsAny(pattern, "!&~*?[@") }
+
 // Limit restricts every later Select to hosts of these patterns (--limit; @FILE
 // reads patterns from a file). No patterns lift it. &@FILE, which ansible-core does not
 // have, leaves those hosts that the file names one by one, of which there may be many.

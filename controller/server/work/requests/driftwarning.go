@@ -68,7 +68,7 @@ func (rs *Service) hostsToChange(ctx context.Context, q *model.Request) (hosts [
 		return report.Hosts, len(report.Hosts) > 0, nil
 	case o.Limit == "":
 		return o.Hosts, true, nil
-	case strings.ContainsAny(o.Limit, "!&~*?["):
+	case !inventory.OnlyNames(o.Limit):
 		return nil, false, nil
 	}
 	hosts, err := rs.History.HostsNamed(ctx, inventory.SplitPatterns(o.Limit))

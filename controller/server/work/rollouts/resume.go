@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"volant/controller/project/inventory"
 	"volant/controller/server/model"
@@ -131,7 +130,7 @@ func (ro *Service) remainingSteps(ctx context.Context, q *model.Request, p *mode
 // hostsWithin returns the sorted hosts that the options of a request allow, or nil for all. A limit
 // that only the inventory can resolve allows all.
 func (ro *Service) hostsWithin(ctx context.Context, o model.Options) ([]string, error) {
-	if o.Hosts != nil || o.Limit == "" || strings.ContainsAny(o.Limit, "!&~*?[@") {
+	if o.Hosts != nil || o.Limit == "" || !inventory.OnlyNames(o.Limit) {
 		return slices.Sorted(slices.Values(o.Hosts)), nil
 	}
 	names := inventory.SplitPatterns(o.Limit)
