@@ -27,7 +27,7 @@ func HaltedAtWave(p *model.Pipeline) bool { return p.State == model.PipelineHalt
 
 // Confirmed replaces the outcome of a stage that has an AwaitedServer, once its run is known to be
 // over, or that of a failed step whose own pipeline was corrected. It starts nothing in a pipeline
-// that has failed or halted, except the on_failure of a rollout whose wave turns out to have failed.
+// that has failed or halted, except the on_failure of a rollout whose wave has failed.
 type Confirmed struct{ Ended }
 
 func (e Confirmed) apply(m *machine) bool {
