@@ -63,7 +63,7 @@ func (c *revisionCache) knownSets(name string) namedSets {
 func (c *revisionCache) journal(ctx context.Context, db store.Reader, project, job string) (revision.Journal, error) {
 	value, _ := c.journals.Load(project + "/" + job)
 	known, _ := value.(store.StoredJournal)
-	stored, err := db.RereadRevisionJournal(ctx, project, job, known)
+	stored, err := db.RevisionJournal(ctx, project, job, known)
 	c.journals.Store(project+"/"+job, stored)
 	return stored.Journal, err
 }

@@ -173,7 +173,7 @@ func TestOldRevisionIsKeptBehindManyRequests(t *testing.T) {
 				must(t, e.History.StoreRevisions(t.Context(), *now))
 			}
 		}
-		if j, err := e.DB.RevisionJournal(t.Context(), "infra", "site"); j.Final < 2 || len(j.Events) > 3 {
+		if j, err := e.DB.RevisionJournal(t.Context(), "infra", "site", store.StoredJournal{}); j.Final < 2 || len(j.Events) > 3 {
 			t.Errorf("expected the first request to be final, and few events; got %+v, %v", j, err)
 		}
 		r.ExpectRevisions("after 60 limited runs", "candidate [web1], released [web2]")

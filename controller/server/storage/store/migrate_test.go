@@ -211,7 +211,7 @@ func expectSecondCopiesMigrated(t *testing.T, db *store.DB) {
 		t.Errorf("expected the invitation of a member, got %+v, %v", i, err)
 	}
 	for job, want := range map[string]int64{"old": 1, "new": 2} {
-		if j, err := db.RevisionJournal(t.Context(), "infra", job); err != nil || j.Final != want {
+		if j, err := db.RevisionJournal(t.Context(), "infra", job, store.StoredJournal{}); err != nil || j.Final != want {
 			t.Errorf("expected the journal %d for the job %s, got %+v, %v", want, job, j, err)
 		}
 	}

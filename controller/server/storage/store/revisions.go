@@ -11,21 +11,15 @@ import (
 	"volant/controller/server/status/revision"
 )
 
-// RevisionJournal returns the stored revisions of a job, or a zero Journal.
-func (r Reader) RevisionJournal(ctx context.Context, project, job string) (revision.Journal, error) {
-	stored, err := r.RereadRevisionJournal(ctx, project, job, StoredJournal{})
-	return stored.Journal, err
-}
-
 // StoredJournal is a journal with its stored text. It must not be modified.
 type StoredJournal struct {
 	revision.Journal
 	text string
 }
 
-// RereadRevisionJournal is RevisionJournal for a caller who reads the same job again and again. It
-// decodes the journal, which names every host, only if that differs from the known one.
-func (r Reader) RereadRevisionJournal(ctx context.Context, project, job string, known StoredJournal) (StoredJournal, error) {
+// RevisionJournal returns the stored revisions of a job, or a zero journal. It decodes the journal,
+// which names every host, only if that differs from the known one.
+func (r Reader) RevisionJournal(ctx context.Context, project, job string, known StoredJournal) (StoredJournal, error) {
 	text, err := selectValue[string](ctx, r, "SELECT journal FROM revisions WHERE project = $1 AND job = $2", project, job)
 	if text == "" || err != nil {
 		return StoredJournal{}, err
