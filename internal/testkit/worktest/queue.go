@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
 	"volant/controller/server/work/executor"
@@ -13,12 +14,12 @@ import (
 // SettleQueue makes passes of the queue until one leaves no task in progress. Tasks that await a
 // retry get it at once.
 func (e *Server) SettleQueue(ctx context.Context) error {
-	e.retryTasks()
+	e.Queue.StepperForTests().RetryTasks()
 	for {
 		if err := e.postponeExits(ctx); err != nil {
 			return err
 		}
-		_, err := queuePass(e.Queue, ctx)
+		err := e.Queue.StepperForTests().Pass(ctx)
 		if !e.AwaitTasks() {
 			return err
 		}
@@ -45,7 +46,20 @@ func (e *Server) postponeExits(ctx context.Context) error {
 func (e *Server) Claim(t *testing.T, id int64) bool {
 	t.Helper()
 	q := e.StateOf(t, id)
-	_, err := queueClaim(e.Queue, t.Context(), q, q.RunSpec, nil)
+	err := e.Queue.StepperForTests().Claim(t.Context(), q)
 	Must(t, core.Ignore(err, store.ErrRequestChanged))
 	return err == nil
 }
+
+// Launch admits a request and starts its process, whatever it would have to wait for.
+func (e *Server) Launch(ctx context.Context, q *model.Request) error {
+	return e.Queue.StepperForTests().Launch(ctx, q)
+}
+
+// Finish closes a running request, as the queue does when its run has ended in this way.
+func (e *Server) Finish(ctx context.Context, q *model.Request, run *store.RequestRun) error {
+	return e.Queue.StepperForTests().Finish(ctx, q, run)
+}
+
+// AwaitTasks waits for the queue's tasks in progress, and reports whether there were any.
+func (e *Server) AwaitTasks() bool { return e.Queue.StepperForTests().AwaitTasks() }

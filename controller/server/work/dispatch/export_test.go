@@ -6,20 +6,9 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/setup/projects"
 	"volant/controller/server/storage/store"
 	"volant/controller/server/work/core"
-	"volant/wire"
 )
-
-// Package worktest links to these methods. If one changes, change its declaration there too.
-var _ interface {
-	pass(context.Context) (time.Duration, error)
-	claim(context.Context, *model.Request, model.RunSpec, []*model.Request, ...func(*store.Tx) error) (*wire.Fence, error)
-	prepareRun(context.Context, *model.Request, model.RunSpec, *projects.Project) (*prepared, error)
-	launch(context.Context, *prepared, []*model.Request) error
-	finish(context.Context, *model.Request, *store.RequestRun) error
-} = (*Queue)(nil)
 
 const (
 	MaxAttempts  = maxAttempts
