@@ -124,8 +124,9 @@ func (a *archive) renewDates(db *sql.DB) {
 		a.must(err)
 	}
 
-	// The mark has the ID and the time of an audit entry. Another time would mean a restore.
-	if harness.Exists(a.path("data/database.mark")) {
+	// Up to 0.5.0, the mark has the ID and the time of an audit entry. Another time would mean a
+	// restore.
+	if !a.since("0.6.0") && harness.Exists(a.path("data/database.mark")) {
 		id, _, _ := strings.Cut(a.read("data/database.mark"), " ")
 		a.File("data/database.mark", fmt.Sprintln(id, now))
 	}
