@@ -275,7 +275,7 @@ func (rc *Service) rejectedIn(ctx context.Context, project, job string, history 
 	}
 
 	if r := rejectedWith(history, rc.contentOf(ctx, p)); r != nil {
-		return r.Request, nil
+		return r.RejectedBy(), nil
 	}
 
 	// A later commit may still have a change that was rolled back.
@@ -283,7 +283,7 @@ func (rc *Service) rejectedIn(ctx context.Context, project, job string, history 
 	if r == nil || !r.RolledBack {
 		return 0, err
 	}
-	return r.Request, nil
+	return r.RejectedBy(), nil
 }
 
 // Rejections returns RejectedBy for one page or list. It reads each job once, and gives 0 after an error.

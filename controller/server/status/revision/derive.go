@@ -26,8 +26,11 @@ func Derive(events []Event) History {
 			h.Revisions = append(h.Revisions, r)
 		}
 
-		if r.Status == Rejected && e.Empty { // no gate has judged it again, so it stays rejected
+		// No gate has judged it again, so it stays rejected. Nor has any host got the rejected
+		// change: while its hosts are held, a plan reaches only those that it does not concern.
+		if r.Status == Rejected && e.Empty {
 			e.Verdict = ""
+			e.Applied = nil
 		}
 		// Undoing a later run of the released revision, as one for a new secret, returns to its
 		// release.
@@ -100,6 +103,7 @@ func (h *History) apply(e Event, r *Revision) {
 		r.Status = e.Verdict
 		r.Gate = e.Gate
 		r.RolledBack = e.RolledBack
+		r.AlreadyRejectedBy = e.AlreadyRejectedBy
 		r.Request = e.Request
 		r.Requested = e.Requested
 	}

@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -26,10 +27,17 @@ func RejectedAt(p *model.Pipeline) (at time.Time) {
 	return at
 }
 
+// RejectedBy returns the request that users know as the cause of a rejection. A later rollback also
+// replaces a revision that has failed a gate, but it is not the reason why that revision is bad.
+func (r *Revision) RejectedBy() int64 { return cmp.Or(r.AlreadyRejectedBy, r.Request) }
+
 // Cause says why a rejected revision is rejected, as the end of a sentence.
 func (r *Revision) Cause() string {
 	if r.Gate {
 		return fmt.Sprintf("rollout %d failed a gate.", r.Request)
+	}
+	if r.AlreadyRejectedBy != 0 {
+		return fmt.Sprintf("request %d rejected it, before request %d rolled the job back.", r.AlreadyRejectedBy, r.Request)
 	}
 	if r.RolledBack {
 		return fmt.Sprintf("request %d rolled it back.", r.Request)

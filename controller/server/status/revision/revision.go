@@ -44,6 +44,8 @@ type Revision struct {
 	Hosts      []string
 	// Incomplete are those of Hosts on which its run failed, or was undone only in part.
 	Incomplete []string
+	// AlreadyRejectedBy is the request that had rejected it before a rollback replaced it, or 0.
+	AlreadyRejectedBy int64
 }
 
 // ID identifies the revision of a spec.
@@ -99,6 +101,8 @@ type Event struct {
 	// RolledBack is as in Revision. Such an event is in addition to that of the rollback's own
 	// revision.
 	RolledBack bool `json:"rolled_back,omitempty"`
+	// AlreadyRejectedBy is as in Revision.
+	AlreadyRejectedBy int64 `json:"already_rejected_by,omitempty"`
 	// Rollback says that the request is a rollback to the revision, or a stage of one.
 	Rollback bool `json:"rollback,omitempty"`
 	// Unfinished is as in History.ReleaseUnfinished.
@@ -122,7 +126,7 @@ type Journal struct {
 }
 
 // Rejections returns the events by which a request that has started rejects other revisions than
-// its own. A revision that was already rejected keeps the time of that.
+// its own. A revision that was already rejected keeps the time and the request of that.
 func Rejections(q *model.Request) (events []Event) {
 	if !q.Options.RollsBack() {
 		return nil
@@ -130,7 +134,7 @@ func Rejections(q *model.Request) (events []Event) {
 	for _, r := range q.Options.Rollback.Replaces {
 		events = append(events, Event{
 			Request: q.ID, Requested: cmp.Or(r.RejectedAt, q.Requested), Started: q.Started,
-			Revision: r.ID, Content: r.Content, Verdict: Rejected, RolledBack: true,
+			Revision: r.ID, Content: r.Content, Verdict: Rejected, RolledBack: true, AlreadyRejectedBy: r.RejectedBy,
 		})
 	}
 	return events

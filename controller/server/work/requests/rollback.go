@@ -155,6 +155,7 @@ func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (
 		entry := model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content, Gone: history.IsGone(replaced)}
 		if isRejected(replaced) {
 			entry.RejectedAt = replaced.Requested.UTC()
+			entry.RejectedBy = replaced.RejectedBy()
 		}
 		r.Replaces = append(r.Replaces, entry)
 	}
