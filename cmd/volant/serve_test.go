@@ -107,6 +107,7 @@ func TestServeCheck(t *testing.T) {
 		{"", "does not exist", 2},
 		{"jobs:\n  site: {playbook: gone.yml}\n", "volant.yml:2:20: The playbook gone.yml of the job site does not exist.", 5},
 		{"jobs:\n  site: {playbook: site.yml}\n", "1 job, no errors", 0},
+		{"jobs:\n  site: {playbook: site.yml}\nadhoc: {groups: [ops]}\n", "1 job, no errors", 0},
 	} {
 		if c.text != "" {
 			for name, text := range map[string]string{"volant.yml": c.text, "site.yml": "- hosts: all\n"} {

@@ -47,7 +47,13 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	if _, err := io.WriteString(j.Stdout, jobWarnings(ctx, *j.Process, f)); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "%s: %s, no errors\n", f.Path, plural.Count(len(f.Jobs), "job"))
+	count := 0
+	for _, job := range f.Jobs {
+		if job.Adhoc == nil {
+			count++
+		}
+	}
+	_, err = fmt.Fprintf(j.Stdout, "%s: %s, no errors\n", f.Path, plural.Count(count, "job"))
 	return err
 }
 

@@ -24,7 +24,7 @@ func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		prompt, ok := j.Prompts[name]
 		if !ok {
-			return nil, model.Errorf("Unknown prompt %.100s.", name)
+			return nil, unknownPrompt(name, j)
 		}
 		var err error
 		text, isText := given[name].(string)
@@ -135,4 +135,11 @@ func PromptList(s model.RunSpec) (list [][2]string) {
 	}
 	slices.SortStableFunc(list, func(a, b [2]string) int { return prompts[a[0]].Position - prompts[b[0]].Position })
 	return list
+}
+
+func unknownPrompt(name string, j *jobs.Job) error {
+	if len(j.Prompts) == 0 {
+		return model.Errorf("Unknown prompt %.100s. A request can set only the variables that the job lists under prompts, and this job has none.", name)
+	}
+	return model.Errorf("Unknown prompt %.100s. The job's prompts are: %s.", name, strings.Join(slices.Sorted(maps.Keys(j.Prompts)), ", "))
 }

@@ -1,6 +1,7 @@
 package runspec
 
 import (
+	"strings"
 	"testing"
 
 	"volant/controller/server/model"
@@ -12,5 +13,17 @@ func TestPromptErrorHasTheLabel(t *testing.T) {
 	err := AddPrompts(&model.Definition{}, model.Options{}, j)
 	if want := "Release note (note): a value is required."; model.Refusal(err) != want {
 		t.Errorf("expected %q, got %v", want, err)
+	}
+}
+
+func TestUnknownPromptListsTheKnownOnes(t *testing.T) {
+	for want, prompts := range map[string]map[string]jobs.Prompt{
+		"Unknown prompt foo. The job's prompts are: note, version.": {"version": {}, "note": {}},
+		"and this job has none.":                                    nil,
+	} {
+		_, err := AnswersOf(model.Options{Answers: map[string]string{"foo": "1"}}, &jobs.Job{Prompts: prompts})
+		if !strings.HasSuffix(model.Refusal(err), want) {
+			t.Errorf("expected %q, got %v", want, err)
+		}
 	}
 }
