@@ -32,8 +32,7 @@ func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Re
 	if r.PlanRun != "" && r.Parent == 0 {
 		p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(r.PlanRun))
 	}
-	mayAddOutput := p.grouped || p.addsSummary()
-	if commit := r.Content.Commit; commit != "" && r.Parent == 0 && mayAddOutput {
+	if commit := r.Content.Commit; commit != "" && r.Parent == 0 {
 		p.printStatus("Commit: %.12s", record.Cell(commit))
 	}
 	if r.Pipeline != "" {
@@ -64,7 +63,7 @@ func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) e
 			if s.Status == string(model.StageNotStarted) && len(s.Attempts) == 0 {
 				continue
 			}
-			update(s.Number, s.Summary())
+			update(s.Number, s.Progress())
 			for _, a := range s.Attempts {
 				if !shown[a.Request] {
 					shown[a.Request], outdated = true, true

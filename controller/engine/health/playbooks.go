@@ -35,10 +35,11 @@ func (p Playbooks) Check() error {
 	return nil
 }
 
-// StillDrained is the sentence that ends the output of a run that leaves hosts drained.
+// StillDrained is the sentence that ends the output of a run that leaves hosts drained. It names no
+// option, because the run may be that of a job.
 func StillDrained(hosts []string) string {
 	if len(hosts) == 1 {
-		return hosts[0] + " is still drained. A later run with --drain undrains it if it passes."
+		return hosts[0] + " is still drained. An undo or a later run that has the undrain playbook undrains it if it passes."
 	}
-	return strings.Join(hosts, ", ") + " are still drained. A later run with --drain undrains those that pass."
+	return strings.Join(hosts, ", ") + " are still drained. An undo or a later run that has the undrain playbook undrains those that pass."
 }

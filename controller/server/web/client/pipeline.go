@@ -133,7 +133,18 @@ func (p *Pipeline) Summary() string {
 }
 
 // Summary describes the stage in one line and each result in another. They are safe for a terminal.
-func (s *Stage) Summary() string {
+func (s *Stage) Summary() string { return s.headline() + s.results() }
+
+// Progress is Summary for a terminal that prints each change. It leaves out the results while the
+// stage is in progress, since they would be printed again at its end.
+func (s *Stage) Progress() string {
+	if s.Status == string(model.StageRunning) || s.Status == string(model.StageBaking) {
+		return s.headline()
+	}
+	return s.Summary()
+}
+
+func (s *Stage) headline() string {
 	text := fmt.Sprintf("Stage %d, %s", s.Number, s.Name)
 	if n := len(s.Hosts); n == 1 {
 		text += " (1 host)"
@@ -150,11 +161,17 @@ func (s *Stage) Summary() string {
 	if n := len(s.Attempts); status == string(model.StageSucceeded) && n > 0 && len(model.Without(s.Attempts[n-1].Failed, s.Departed)) > 0 {
 		status = "failures tolerated"
 	}
-	text = record.Cell(text + ": " + stateAndMessage(status, s.Message))
+	return record.Cell(text + ": " + stateAndMessage(status, s.Message))
+}
+
+func (s *Stage) results() (text string) {
 	if len(s.Departed) > 0 {
 		text += "\n  " + record.Cell("Departed: "+model.HostList(s.Departed))
 	}
 	for _, r := range s.Health {
+		if r.Name == string(record.StepUndrain) && r.Verdict == string(record.HealthInconclusive) { // as on the pages
+			r.Verdict = "left drained"
+		}
 		text += "\n  " + record.Cell(r.Label()+": "+r.Summary())
 	}
 	for _, g := range s.Gates {

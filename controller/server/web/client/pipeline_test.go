@@ -54,3 +54,16 @@ func TestSummariesOfLostSlices(t *testing.T) {
 		t.Errorf("expected the refusal, got %q", got)
 	}
 }
+
+func TestProgressHasTheResultsOfAStageOnlyAtItsEnd(t *testing.T) {
+	for status, want := range map[string]string{
+		"baking": "Stage 1, Canary: baking.",
+		"failed": "Stage 1, Canary: failed.\n  Verify: inconclusive.\n  Undrain: left drained.",
+	} {
+		s := Stage{Number: 1, Name: "Canary", Status: status}
+		s.Health = []Result{{Name: "verify", Verdict: "inconclusive"}, {Name: "undrain", Verdict: "inconclusive"}}
+		if got := s.Progress(); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}
