@@ -40,7 +40,7 @@ func TestRolloutGuide(t *testing.T) {
 
 	p.until("volant revisions")
 	s.await("holds", noHolds)
-	const release = "volant sync shop && volant playbook --on default shop/site"
+	const release = "volant playbook --on default shop/site"
 	s.must(release)
 	s.must("echo 'workers = 6' > shop.conf && git commit -qam 'Add two workers' && git push -q && " + release)
 	p.rest()
@@ -77,7 +77,7 @@ func (s *site) patchWithReboots() {
 	s.must("cp " + filepath.Join(harness.Root(s.t), "contrib/patch.yml") + " . && echo 'patch_packages: [microcode]' >> group_vars/app.yml")
 	s.merge("volant.yml", `jobs: {patch: {playbook: patch.yml, limit: app, verify: verify.yml, drain: drain.yml, undrain: undrain.yml,
   rollout: {waves: [canary, 100%]}}}`)
-	s.t.Log(s.must("git add . && git commit -qm 'Add the patch job' && git push -q && volant sync shop && volant playbook --on default shop/patch"))
+	s.t.Log(s.must("git add . && git commit -qm 'Add the patch job' && git push -q && volant playbook --on default shop/patch"))
 	for _, host := range appHosts {
 		if got := s.lab.MustExec(host, "dpkg-query -W microcode; ls /run"); !strings.Contains(got, "microcode\t2") || strings.Contains(got, "before-the-reboot") {
 			s.t.Errorf("expected %s to have the update and to have rebooted, got %q", host, got)

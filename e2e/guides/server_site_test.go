@@ -38,6 +38,8 @@ var (
 	requestArg  = regexp.MustCompile(`^(volant (?:pipeline|requests) \w+) \d+`)
 	serverRunID = regexp.MustCompile(`\d{8}-\d{6}-\w{8}`)
 	waitingLine = regexp.MustCompile(`(?m)^Waiting: .*\n`)
+	// requestCommand matches the commands for which the server fetches the project by itself.
+	requestCommand = regexp.MustCompile(`^volant (playbook|plan) --on `)
 )
 
 // newSite follows server.md, which leaves a running server and a terminal that is connected to it.
@@ -242,7 +244,8 @@ func (p *serverPage) next(want int, dialog ...string) {
 	}
 	out, code := p.run(requestArg.ReplaceAllString(st.command, "$1 "+p.site.request), dialog...)
 	p.finish(st, out, code, want)
-	if strings.Contains(st.command, "git push") { // in place of the webhook, which answers before it fetches
+	requestFollows := len(p.steps) > 0 && requestCommand.MatchString(p.steps[0].command)
+	if strings.Contains(st.command, "git push") && !requestFollows { // in place of the next poll
 		p.site.call(p.site.browser, "projects/shop/sync", "{}", nil)
 	}
 }

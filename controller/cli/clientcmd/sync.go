@@ -22,7 +22,7 @@ var SyncCommand = &cli.Command{
 		Summary:     "have a server fetch a project from git",
 		Text:        []string{"Prints the commit that is in use afterward. It exits with 1 if the project has a failure, such as an invalid volant.yml. " + tokenText},
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
-		Examples: []manual.Item{{Term: "volant sync shop", Text: "fetch after a push"}},
+		Examples: []manual.Item{{Term: "volant sync shop", Text: "check that the server can use a pushed commit"}},
 		See:      []string{"volant jobs", "volant status"},
 	},
 }

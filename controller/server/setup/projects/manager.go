@@ -108,6 +108,9 @@ type state struct {
 	installs map[string]install  // those that are running or have failed, by directory
 	wanted   map[string]*Project // earlier commits whose environments are to be built, by directory
 	launches map[int64]launch    // by request
+
+	refreshes []*refresh // at most one that has started, and then one that waits for it
+	preparing string     // the head that the sync in progress has fetched, or ""
 }
 
 // New returns a Manager. It fetches nothing before Run or Sync.

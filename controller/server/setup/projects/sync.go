@@ -47,6 +47,7 @@ func (e checkoutError) Error() string { return string(e) }
 func (s *state) follow(ctx context.Context) {
 	ctx, cancel := s.whileCurrent(ctx)
 	defer cancel()
+	defer s.stopRefreshes()
 	others, stop := s.DB.Listen(topic)
 	defer stop()
 	checkEvery := checkDirectoryEvery
@@ -180,6 +181,11 @@ func (s *state) pollInterval() time.Duration {
 func (s *state) sync(ctx context.Context) error {
 	s.locks.syncing.Lock()
 	defer s.locks.syncing.Unlock()
+	return s.syncLocked(ctx)
+}
+
+// syncLocked is sync for a caller that holds s.locks.syncing.
+func (s *state) syncLocked(ctx context.Context) error {
 	s.mu.Lock()
 	s.due = time.Now().Add(s.pollInterval())
 	s.mu.Unlock()
@@ -248,6 +254,8 @@ func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 		head = ""
 	}
 	r.set(model.FailureFetch, "", err)
+	s.setPreparing(head)
+	defer s.setPreparing("")
 
 	var restoreErr error
 	if good != local && good != head { // a restored server, or one that is behind the others

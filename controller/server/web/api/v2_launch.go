@@ -168,11 +168,11 @@ func (v *v2) launches() {
 
 // launch requests a run, unless it would have warnings that the requester refuses.
 func (v *v2) launch(ctx context.Context, project, job string, o model.Options, reason string, c Cautious) (*model.Request, error) {
+	draft, err := v.Services.Requests.Draft(ctx, project, job, o, reason)
+	if err != nil {
+		return nil, err
+	}
 	if c.RefuseWarnings {
-		draft, err := v.Services.Requests.Draft(ctx, project, job, o, reason)
-		if err != nil {
-			return nil, err
-		}
 		warnings, err := v.Services.Requests.Rollbacks().Warnings(ctx, draft)
 		if len(warnings) > 0 {
 			return nil, huma.Error412PreconditionFailed(strings.Join(warnings, " "))
@@ -181,7 +181,7 @@ func (v *v2) launch(ctx context.Context, project, job string, o model.Options, r
 			return nil, fmt.Errorf("finding the warnings of a request: %w", err)
 		}
 	}
-	return v.Services.Requests.Submit(ctx, project, job, o, reason)
+	return v.Services.Requests.Add(ctx, draft)
 }
 
 func (v *v2) rerunOptions(ctx context.Context, in *RunBody[Rerun]) (*model.Request, model.Options, error) {

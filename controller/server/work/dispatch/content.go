@@ -11,12 +11,20 @@ import (
 	"volant/controller/server/work/queue"
 )
 
-// syncForSchedule fetches the project before a schedule changes hosts, since the last poll may
+// syncForSchedule fetches the project before the run of a schedule, since the last poll may
 // predate a revert. If that brings another commit, the loop must decide on the request again.
 func (dq *Queue) syncForSchedule(ctx context.Context, q *model.Request) error {
-	if q.Requester.Kind != model.BySchedule || q.Options.Check || q.Options.Parent != nil {
+	if q.Requester.Kind != model.BySchedule || q.Options.Parent != nil || q.Options.PlanFor != 0 {
 		return nil
 	}
+	if q.Options.Check { // it changes no host, so it may use the last good commit
+		before := dq.Projects.Commit(q.Project)
+		if dq.Projects.Refresh(ctx, q.Project) == nil && dq.Projects.Commit(q.Project) != before {
+			return store.ErrRequestChanged
+		}
+		return ctx.Err()
+	}
+
 	moved, err := dq.Projects.SyncForRun(ctx, q.Project)
 	switch {
 	case model.Refusal(err) != "":

@@ -42,7 +42,7 @@ func (d Derived) Submit(ctx context.Context, s model.RunSpec, b model.Binding, r
 		}
 		return nil, err
 	}
-	return d.add(ctx, q)
+	return d.Add(ctx, q)
 }
 
 // Draft returns the request of a spec for Previews.Of. It needs no window, approval or secret

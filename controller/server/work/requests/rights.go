@@ -51,7 +51,7 @@ func requireNewestContent(ctx context.Context, p *projects.Project) error {
 	}
 	isBrokenDirectory := p.Commit == "" && len(p.Errors) > 0
 	if p.Outdated || isBrokenDirectory {
-		return model.Conflict("The project " + p.Name + " could not be updated, and this token cannot check its earlier content. " + projectErrorAdvice(ctx, p.Name))
+		return model.Conflict("The project " + p.Name + " could not be updated, and this token cannot check its earlier content. " + projectErrorAdvice(ctx, p))
 	}
 	return nil
 }

@@ -33,11 +33,11 @@ func (rs *Service) Submit(ctx context.Context, project, job string, o model.Opti
 	if err != nil {
 		return nil, err
 	}
-	return rs.add(ctx, q)
+	return rs.Add(ctx, q)
 }
 
-// add stores a new request and announces it.
-func (rs *Service) add(ctx context.Context, q *model.Request) (*model.Request, error) {
+// Add stores a draft as a new request, and announces it.
+func (rs *Service) Add(ctx context.Context, q *model.Request) (*model.Request, error) {
 	if err := rs.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) }); err != nil {
 		return nil, fmt.Errorf("requesting a run: %w", err)
 	}
@@ -45,12 +45,18 @@ func (rs *Service) add(ctx context.Context, q *model.Request) (*model.Request, e
 	return q, nil
 }
 
-// Draft returns the request that Submit would store.
+// Draft returns the request that Submit would store. It fetches a git project first, unless the
+// request takes its commit from a check or from the run that it undoes.
 func (rs *Service) Draft(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
 	previews := rs.Previews()
 	run, err := checkOf(o.Binding)
 	if err != nil {
 		return nil, err
+	}
+	if isBound := run != "" || o.Binding.Keep || o.Undo != nil; !isBound {
+		if err := rs.refresh(ctx, project, job, o); err != nil {
+			return nil, err
+		}
 	}
 	o.WithholdsSecrets = false
 	q, err := rs.draft(ctx, project, job, o, reason)
@@ -72,7 +78,16 @@ func (rs *Service) Draft(ctx context.Context, project, job string, o model.Optio
 	return q, nil
 }
 
-// draft is Draft without the comparison with a preview.
+// refresh fetches a git project for a user who may request the run. It precedes the lookup of the
+// job, which only the newest commit may have.
+func (rs *Service) refresh(ctx context.Context, project, job string, o model.Options) error {
+	if mayRequest := rs.Require(ctx, queue.RightToRequest(o), project, job) == nil; !mayRequest {
+		return nil // draft refuses it, without revealing a hidden job
+	}
+	return rs.Projects.Refresh(ctx, project)
+}
+
+// draft is Draft without the fetch and the comparison with a preview.
 func (rs *Service) draft(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
 	user := auth.From(ctx)
 	if user == nil {

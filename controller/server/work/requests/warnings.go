@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
+	"volant/controller/server/setup/projects"
 	"volant/controller/server/status/revision"
 )
 
@@ -54,13 +55,16 @@ func (rb Rollbacks) outdatedProjectWarnings(ctx context.Context, q *model.Reques
 		return nil
 	}
 	return []string{fmt.Sprintf("The project %s could not be updated, so this run uses its last valid commit, %s. %s",
-		p.Name, model.ShortCommit(p.Commit), projectErrorAdvice(ctx, p.Name))}
+		p.Name, model.ShortCommit(p.Commit), projectErrorAdvice(ctx, p))}
 }
 
 // projectErrorAdvice says how the user of ctx can learn the error of a project. volant status does
 // not show it to a user who has rights only on single jobs.
-func projectErrorAdvice(ctx context.Context, project string) string {
-	if model.PermissionsFrom(ctx).May(model.RightView, project, "") {
+func projectErrorAdvice(ctx context.Context, p *projects.Project) string {
+	if len(p.Errors) == 0 {
+		return "Its sync is taking too long."
+	}
+	if model.PermissionsFrom(ctx).May(model.RightView, p.Name, "") {
 		return "For the error, see volant status."
 	}
 	return "For the error, ask someone who may view the whole project."
