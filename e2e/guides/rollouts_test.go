@@ -60,9 +60,8 @@ func (s *site) expectWorkers(n string) {
 		}
 	}
 	const stats = `python3 -c 'import socket; s = socket.socket(1); s.connect("/var/lib/haproxy/stats"); s.send(b"show stat\n"); print(s.makefile().read())'`
-	if states := s.lab.MustExec("h1", stats+" | grep ^shop,app | cut -d , -f 18"); states != "UP\nUP" {
-		s.t.Errorf("expected both hosts in the balancer, got %q", states)
-	}
+	// HAProxy says "UP 1/3" until enough of its checks have passed after a restart.
+	s.lab.Eventually("h1", stats+" | grep ^shop,app | cut -d , -f 18", "UP\nUP")
 }
 
 // patchWithReboots rolls out a package that asks the application hosts to reboot.
