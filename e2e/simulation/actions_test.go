@@ -322,11 +322,11 @@ func (w *world) decide(s *Server) bool {
 	id := pick(w, waiting).ID
 	switch {
 	case w.chance(10):
-		w.require(!w.did(s.Requests.Approve(w.as("ana"), id, ""), "ana approves %d", id), "that ana cannot approve")
+		w.require(!w.did(s.Requests.Approve(w.as("ana"), id, "", nil), "ana approves %d", id), "that ana cannot approve")
 	case w.chance(15):
 		w.withdrawn[id] = w.did(s.Requests.Reject(w.as("ben"), id, "No."), "ben rejects %d", id)
 		w.saw("rejected request", w.withdrawn[id])
-	case w.did(s.Requests.Approve(w.as("ben"), id, ""), "ben approves %d", id):
+	case w.did(s.Requests.Approve(w.as("ben"), id, "", nil), "ben approves %d", id):
 		w.approved[id] = w.version
 	}
 	return true

@@ -32,7 +32,7 @@ func TestRemediationRepeatsTheAppliedCommitUnderCurrentRules(t *testing.T) {
 
 		q, _ := e.Remediate(t, now)
 		e.Expect(t, q.ID, model.RequestAwaitingApproval, "")
-		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest(), nil))
 		worktest.Step(t, e)
 		e.Expect(t, q.ID, model.RequestQueued, "")
 		if dir, args := worktest.CommandOf(t, e, q.ID); !strings.HasSuffix(dir, applied) || !strings.Contains(args, "--limit web1 --tags old") || q.Options.Answers["version"] != "2" {

@@ -191,7 +191,7 @@ func TestSenderOfAlertsCannotApprove(t *testing.T) {
 		a.Settings.Groups["leads"] = []string{"ana", "ben"}
 		a.fire(down(1, "web1"), "requested:1")
 		q := a.Expect(t, 1, model.RequestAwaitingApproval, "")
-		if err := a.Requests.Approve(worktest.As(t, "ben"), 1, ""); !errors.As(err, new(model.ForbiddenError)) {
+		if err := a.Requests.Approve(worktest.As(t, "ben"), 1, "", nil); !errors.As(err, new(model.ForbiddenError)) {
 			t.Errorf("got %v, want the owner of the token to be refused", err)
 		}
 		digest := q.Digest()
@@ -199,7 +199,7 @@ func TestSenderOfAlertsCannotApprove(t *testing.T) {
 		if q.Digest() == digest {
 			t.Error("want the digest to cover the labels")
 		}
-		must(t, a.Requests.Approve(worktest.As(t, "ana"), 1, digest))
+		must(t, a.Requests.Approve(worktest.As(t, "ana"), 1, digest, nil))
 	})
 }
 

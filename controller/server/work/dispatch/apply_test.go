@@ -56,10 +56,10 @@ func TestApprovedRunAppliesItsPlan(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, q := planned(t, plan.Report{Entries: []plan.Entry{{Class: plan.ClassChange, Hosts: []string{"web1"}}}})
 		ctx, ben := t.Context(), worktest.As(t, "ben")
-		if err := e.Requests.Approve(ben, q.ID, q.WithoutPlan().Digest()); err == nil {
+		if err := e.Requests.Approve(ben, q.ID, q.WithoutPlan().Digest(), nil); err == nil {
 			t.Error("want a digest from before the plan to be refused")
 		}
-		must(t, e.Requests.Approve(ben, q.ID, q.Digest()))
+		must(t, e.Requests.Approve(ben, q.ID, q.Digest(), nil))
 
 		must(t, e.History.Clean(ctx, record.Keep{}, time.Now().Add(time.Hour)))
 		if err := e.History.Forget(ctx, q.Options.Plan.Run); !errors.Is(err, runindex.ErrPlanNeeded) {

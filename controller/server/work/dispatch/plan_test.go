@@ -48,7 +48,7 @@ func TestRequestGetsOnePlanWithItsOptions(t *testing.T) {
 			t.Errorf("want a check with the hosts, content, secrets and holds of the request, got %+v", check)
 		}
 		ben := worktest.As(t, "ben")
-		if err := e.Requests.Approve(ben, q.ID, ""); err == nil || !strings.Contains(err.Error(), "not ready") || e.Requests.MayDecide(ben, open[0]) {
+		if err := e.Requests.Approve(ben, q.ID, "", nil); err == nil || !strings.Contains(err.Error(), "not ready") || e.Requests.MayDecide(ben, open[0]) {
 			t.Errorf("want no approval before the plan, got %v", err)
 		}
 	})

@@ -37,12 +37,12 @@ func TestUpgradeReplacesThePlanAndItsApproval(t *testing.T) {
 					return err
 				}))
 				if approved {
-					must(t, r.Requests.Approve(ben, id, shown))
+					must(t, r.Requests.Approve(ben, id, shown, nil))
 				}
 				refused := func(when string) {
 					t.Helper()
 					for _, digest := range []string{shown, ""} {
-						err := r.Requests.Approve(ben, id, digest)
+						err := r.Requests.Approve(ben, id, digest, nil)
 						if err == nil || !strings.Contains(err.Error(), "Volant 0.3.0 made it") {
 							t.Fatalf("%s: expected the approval with the digest %q to be refused, got %v", when, digest, err)
 						}
@@ -62,7 +62,7 @@ func TestUpgradeReplacesThePlanAndItsApproval(t *testing.T) {
 				if err != nil || len(due) != 1 || q.Approver+q.ApprovedDigest != "" {
 					t.Errorf("expected no approval and a new notification, got %+v, %v, %v", q, due, err)
 				}
-				must(t, r.Requests.Approve(ben, id, q.Digest()))
+				must(t, r.Requests.Approve(ben, id, q.Digest(), nil))
 				report, err := r.Requests.PlanOf(ben, r.Running())
 				if err != nil || len(report.Changed()) != 2 {
 					t.Errorf("expected a run with the new plan, got %+v, %v", report, err)

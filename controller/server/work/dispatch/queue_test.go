@@ -27,7 +27,7 @@ func TestWindowAtStart(t *testing.T) {
 		r, ana, now := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
 		q := worktest.Ask(ana, t, r, model.Options{})
 		*now = now.Add(8 * time.Hour)
-		if err := r.Requests.Approve(auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator}), q.ID, ""); err != nil {
+		if err := r.Requests.Approve(auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator}), q.ID, "", nil); err != nil {
 			t.Fatal(err)
 		}
 		worktest.Step(t, r)

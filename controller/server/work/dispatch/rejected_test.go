@@ -24,9 +24,9 @@ func TestRequestFromBeforeARollbackIsCanceled(t *testing.T) {
 		waiting := worktest.Ask(r.Ana, t, r.Server, model.Options{Hosts: []string{"web1"}})
 
 		*r.Clock = r.Clock.Add(time.Minute)
-		must(t, r.Requests.Approve(ben, r.RollBack("").ID, ""))
+		must(t, r.Requests.Approve(ben, r.RollBack("").ID, "", nil))
 		r.Record(r.Running(), worktest.BothHosts, nil)
-		must(t, r.Requests.Approve(ben, approved.ID, ""))
+		must(t, r.Requests.Approve(ben, approved.ID, "", nil))
 		r.Settle()
 		r.Expect(t, approved.ID, model.RequestCanceled, olderThanRejection)
 		time.Sleep(dispatch.VoidInterval) // simulated
@@ -34,7 +34,7 @@ func TestRequestFromBeforeARollbackIsCanceled(t *testing.T) {
 		r.Expect(t, waiting.ID, model.RequestCanceled, olderThanRejection)
 
 		later := worktest.Ask(r.Ana, t, r.Server, model.Options{})
-		must(t, r.Requests.Approve(ben, later.ID, ""))
+		must(t, r.Requests.Approve(ben, later.ID, "", nil))
 		if q := r.Running(); q.ID != later.ID {
 			t.Errorf("expected the request from after the rollback to run, got request %d", q.ID)
 		}
@@ -51,9 +51,9 @@ func TestCorrectionFromBeforeARollbackRuns(t *testing.T) {
 		correction := worktest.Ask(r.Ana, t, r.Server, model.Options{})
 
 		*r.Clock = r.Clock.Add(time.Minute)
-		must(t, r.Requests.Approve(ben, r.RollBack("").ID, ""))
+		must(t, r.Requests.Approve(ben, r.RollBack("").ID, "", nil))
 		r.Record(r.Running(), worktest.BothHosts, nil)
-		must(t, r.Requests.Approve(ben, correction.ID, ""))
+		must(t, r.Requests.Approve(ben, correction.ID, "", nil))
 		if q := r.Running(); q.ID != correction.ID {
 			t.Errorf("expected the correction to run, got request %d", q.ID)
 		}
@@ -80,14 +80,14 @@ func TestRequestFromBeforeAnUndoIsCanceled(t *testing.T) {
 		r := worktest.NewReleases(t)
 		ben := worktest.As(t, "ben")
 		r.Push("approve: leads", "play.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n")
-		must(t, r.Requests.Approve(ben, worktest.Ask(r.Ana, t, r.Server, model.Options{}).ID, ""))
+		must(t, r.Requests.Approve(ben, worktest.Ask(r.Ana, t, r.Server, model.Options{}).ID, "", nil))
 		run := r.Record(r.Running(), worktest.BothHosts, nil)
 		earlier := worktest.Ask(r.Ana, t, r.Server, model.Options{})
 
 		undo, err := r.Requests.Undo(r.Ana, model.Options{Undo: &model.Undo{Run: run}}, "")
-		must(t, err, r.Requests.Approve(ben, undo.ID, ""))
+		must(t, err, r.Requests.Approve(ben, undo.ID, "", nil))
 		r.Undo(run, record.HostUndone)
-		must(t, r.Requests.Approve(ben, earlier.ID, ""))
+		must(t, r.Requests.Approve(ben, earlier.ID, "", nil))
 		r.Settle()
 		r.Expect(t, earlier.ID, model.RequestCanceled, "was undone. That was "+olderThanRejection)
 	})

@@ -64,7 +64,7 @@ func TestPlanWithoutChangesReleasesOnlyAfterItsApproval(t *testing.T) {
 		runWithoutHosts(r, true)
 		r.Expect(t, id, model.RequestAwaitingApproval, "")
 		r.ExpectRelease("before the approval", 0)
-		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, r.StateOf(t, id).Digest()))
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, r.StateOf(t, id).Digest(), nil))
 		r.Settle()
 		r.Expect(t, id, model.RequestFinished, "")
 		r.ExpectRelease("after the approval", id)

@@ -15,7 +15,7 @@ func TestRestoreCancelsOpenRequestsThatChangeHosts(t *testing.T) {
 		e, ana, _ := worktest.InDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, retry: true}\n")
 		approve := func(limit string) *model.Request {
 			q := worktest.Ask(ana, t, e, model.Options{Limit: limit})
-			must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, ""))
+			must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, "", nil))
 			return q
 		}
 		queued, claimed, running := approve("a"), approve("b"), approve("c")

@@ -18,7 +18,7 @@ func TestRequestsExpire(t *testing.T) {
 		worktest.Step(t, e)
 		e.Expect(t, recent.ID, model.RequestAwaitingApproval, "")
 		*now = now.Add(time.Second)
-		if err := e.Requests.Approve(worktest.As(t, "ben"), recent.ID, ""); err == nil {
+		if err := e.Requests.Approve(worktest.As(t, "ben"), recent.ID, "", nil); err == nil {
 			t.Error("expected an expired request not to be approved")
 		}
 		worktest.Step(t, e)

@@ -38,7 +38,7 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 				e.Edit(t, "library/m.py", "")
 				q := worktest.Ask(ana, t, e, model.Options{})
 				if q.State == model.RequestAwaitingApproval {
-					must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+					must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest(), nil))
 				}
 				if c.sql != "" {
 					storetest.Exec(t, e.DB, c.sql)
@@ -60,8 +60,8 @@ func TestRepeatedApprovalRequiresTheSameDigest(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := worktest.InDirectory(t, worktest.SiteJob("approve: leads"))
 		q, ben := worktest.Ask(ana, t, e, model.Options{}), worktest.As(t, "ben")
-		must(t, e.Requests.Approve(ben, q.ID, q.Digest()), e.Requests.Approve(ben, q.ID, q.Digest()))
-		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); !errors.Is(err, requests.ErrDecided) {
+		must(t, e.Requests.Approve(ben, q.ID, q.Digest(), nil), e.Requests.Approve(ben, q.ID, q.Digest(), nil))
+		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64), nil); !errors.Is(err, requests.ErrDecided) {
 			t.Errorf("expected a repetition with another digest to fail, got %v", err)
 		}
 	})
@@ -71,14 +71,14 @@ func TestApproveAndReject(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := worktest.InDirectory(t, worktest.SiteJob("approve: leads"))
 		q, ben := worktest.Ask(ana, t, e, model.Options{}), worktest.As(t, "ben")
-		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); err == nil {
+		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64), nil); err == nil {
 			t.Error("expected an approval of another digest to fail")
 		}
 		if err := e.Requests.Reject(worktest.As(t, "carla"), q.ID, ""); !errors.As(err, new(model.ForbiddenError)) {
 			t.Errorf("expected only the group to reject, got %v", err)
 		}
 		must(t, e.Requests.Reject(ben, q.ID, "not on a Saturday"))
-		if err := e.Requests.Approve(ben, q.ID, ""); !errors.Is(err, requests.ErrDecided) {
+		if err := e.Requests.Approve(ben, q.ID, "", nil); !errors.Is(err, requests.ErrDecided) {
 			t.Errorf("expected a rejection to be final, got %v", err)
 		}
 		e.Expect(t, q.ID, model.RequestCanceled, "Rejected by ben. not on a Saturday")
@@ -146,7 +146,7 @@ func TestMigratedRequestsRunUnderTheCurrentRules(t *testing.T) {
 				must(t, e.Requests.SetPause(worktest.As(t, "carla"), true, "upgrade"))
 				worktest.Step(t, e)
 				if c.state == "asked" {
-					must(t, e.Requests.Approve(worktest.As(t, "ben"), 1, e.StateOf(t, 1).Digest()))
+					must(t, e.Requests.Approve(worktest.As(t, "ben"), 1, e.StateOf(t, 1).Digest(), nil))
 				}
 				if c.edit {
 					e.Edit(t, "site.yml", "[]")
@@ -223,7 +223,7 @@ func TestRequestThatCannotRunCannotBeApproved(t *testing.T) {
 			if e.Reviews.AwaitsUser(ben, q) {
 				t.Errorf("after %q, the request still awaits ben", change)
 			}
-			if err := e.Requests.Approve(ben, q.ID, ""); err == nil || !strings.Contains(err.Error(), want) {
+			if err := e.Requests.Approve(ben, q.ID, "", nil); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("after %q: got %v, want a refusal with %q", change, err, want)
 			}
 			must(t, e.Requests.Reject(ben, q.ID, ""))

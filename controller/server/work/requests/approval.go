@@ -19,14 +19,10 @@ var ErrDecided = model.Conflict("This run is no longer awaiting approval.")
 
 // Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be
 // "" unless the plan was replaced: nothing else changes a spec once it can be approved.
-func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
-	return rs.Previews().Approve(ctx, id, digest, nil)
-}
-
-// Approve is Service.Approve for a user who has seen the prediction of a check, unless previewed is
-// nil. A request that has no check or plan of its own is then held to that one while it is queued.
-func (pv Previews) Approve(ctx context.Context, id int64, digest string, previewed *model.Previewed) error {
-	rs := pv.Service
+//
+// previewed is the prediction of a check that the user has seen, or nil. A request that has no
+// check or plan of its own is held to that one while it is queued.
+func (rs *Service) Approve(ctx context.Context, id int64, digest string, previewed *model.Previewed) error {
 	q, err := rs.Request(ctx, id)
 	if err != nil {
 		return err
@@ -46,7 +42,7 @@ func (pv Previews) Approve(ctx context.Context, id int64, digest string, preview
 	}
 	err = rs.ReplaceOldPlan(ctx, q)
 	if errors.Is(err, store.ErrRequestChanged) {
-		return pv.Approve(ctx, id, digest, previewed)
+		return rs.Approve(ctx, id, digest, previewed)
 	}
 	if err != nil {
 		return err

@@ -79,10 +79,10 @@ func TestApprovalIsForOneCommit(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _, push := worktest.InGit(t, "approve: leads")
 		approved, late := worktest.Ask(ana, t, e, model.Options{}), worktest.Ask(ana, t, e, model.Options{})
-		must(t, e.Requests.Approve(worktest.As(t, "ben"), approved.ID, approved.Digest()))
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), approved.ID, approved.Digest(), nil))
 		worktest.SubmitScheduled(t, e, model.ScheduledRun{})
 		push("approve: leads")
-		if err := e.Requests.Approve(worktest.As(t, "ben"), late.ID, ""); err == nil || !strings.Contains(err.Error(), "has changed") {
+		if err := e.Requests.Approve(worktest.As(t, "ben"), late.ID, "", nil); err == nil || !strings.Contains(err.Error(), "has changed") {
 			t.Errorf("expected the approval of an old commit to fail, got %v", err)
 		}
 		worktest.Step(t, e)

@@ -30,6 +30,6 @@ func TestRequestOfAnotherRefHasTheLockOfThatRef(t *testing.T) {
 		if q.Content.Lock != digest {
 			t.Errorf("expected the lock %s, got %+v", digest, q.Content)
 		}
-		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest(), nil))
 	})
 }

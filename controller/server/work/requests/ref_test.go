@@ -65,7 +65,7 @@ jobs:
 			t.Errorf("expected the approver to see the pinned commit, got %+v, %v", r, err)
 		}
 		g.Commit("moved")
-		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest(), nil))
 		var wg sync.WaitGroup
 		wg.Go(func() { _ = e.Projects.Run(t.Context()) }) // it returns nil
 		t.Cleanup(wg.Wait)
@@ -111,7 +111,7 @@ func TestApprovalOfARefCoversItsRequirements(t *testing.T) {
 			if moves {
 				commit = role.Commit("2")
 			}
-			must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+			must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest(), nil))
 			q = e.StateOf(t, q.ID)
 			testwait.Until(t, "the installation", func() bool {
 				d, err := e.Requests.Decide(t.Context(), q, nil, nil)

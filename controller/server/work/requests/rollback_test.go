@@ -53,7 +53,7 @@ func TestRollbackRunsTheEarlierReleaseOnTodaysHosts(t *testing.T) {
 		q := r.RollBack(good[:8])
 		refusesRollback(r, bad, "already rolls the job back")
 		r.Push(keys, "README", "A later commit voids no approval.")
-		must(t, r.Requests.Approve(worktest.As(t, "ben"), q.ID, ""))
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), q.ID, "", nil))
 		running := r.Running()
 		if d := running.Definition; running.Content.Commit != good || d.Converge == nil || strings.Join(d.SkipTags, " ") != "migrate" {
 			t.Errorf("expected the commit %s with today's settings, got %+v, %+v", good, running.Content, d)

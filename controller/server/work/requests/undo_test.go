@@ -31,7 +31,7 @@ func TestUndoHasTheCommitOfItsRunAndTheCurrentRules(t *testing.T) {
 		must(t, err)
 		e.Expect(t, q.ID, model.RequestAwaitingApproval, "")
 		push(`inventory: "other,", approve: leads, timeout: 1h`) // it does not outdate the undo
-		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest()))
+		must(t, e.Requests.Approve(worktest.As(t, "ben"), q.ID, q.Digest(), nil))
 		if dir, args := worktest.CommandOf(t, e, q.ID); !strings.HasSuffix(dir, first) || args != "undo "+run+" --run-handlers --purge --inventory web1,web2, --limit web2" {
 			t.Errorf("expected an undo in the checkout of %s, got %q in %s", first, args, dir)
 		}

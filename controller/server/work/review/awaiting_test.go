@@ -24,7 +24,7 @@ func TestRequestAwaitsAnotherApprover(t *testing.T) {
 				t.Errorf("%s has to agree to %d requests, %v", auth.From(ctx).Name, len(list), err)
 			}
 		}
-		if err := r.Requests.Approve(ben, q.ID, ""); err != nil {
+		if err := r.Requests.Approve(ben, q.ID, "", nil); err != nil {
 			t.Fatal(err)
 		}
 		if list, err := r.Reviews.AwaitingUser(ben); err != nil || len(list) != 0 {

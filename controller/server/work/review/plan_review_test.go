@@ -22,7 +22,7 @@ func TestApproverSeesTheWavesThatRun(t *testing.T) {
 		if len(shown) != 3 {
 			t.Fatalf("expected two waves and an approval, got %+v, %q", shown, why)
 		}
-		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, ""))
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, "", nil))
 		for i, s := range r.Is(id, model.PipelineRunning, "").Stages {
 			if s.Name != shown[i].Name || !cmp.Equal(s.Hosts, shown[i].Hosts) {
 				t.Errorf("stage %d: expected %+v, got %+v", i+1, shown[i], s)
@@ -59,7 +59,7 @@ func TestWavesFollowTheTopologyOfThePlan(t *testing.T) {
 			}
 		}
 		expect("before the approval")
-		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, ""))
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, "", nil))
 		r.Wave("web4")
 		expect("during the rollout")
 	})

@@ -101,5 +101,5 @@ func (rv *Service) Approve(ctx context.Context, id int64, digest, shown string) 
 			return err
 		}
 	}
-	return rv.Requests.Previews().Approve(ctx, id, digest, bound.Options.Previewed)
+	return rv.Requests.Approve(ctx, id, digest, bound.Options.Previewed)
 }

@@ -142,7 +142,7 @@ func TestApprovalCoversOnlyTheOptionsOfItsUndo(t *testing.T) {
 		r, ana, id := worktest.RollingOut(t, "approve: leads, rollout: {waves: [100%]}")
 		ben := worktest.As(t, "ben")
 		r.Plan(nil)
-		must(t, r.Requests.Approve(ben, id, ""))
+		must(t, r.Requests.Approve(ben, id, "", nil))
 		run := r.Wave("web1 web2 web3 web4")
 
 		choices := model.UndoChoices{Override: true, Credentials: true, Keep: []string{"/etc/app.conf"}}

@@ -45,7 +45,7 @@ func newSecondRelease(t *testing.T, keys, secondKeys string, approver context.Co
 		id := worktest.Ask(ana, t, e, model.Options{}).ID
 		s.Plan(nil)
 		if approver != nil {
-			must(t, e.Requests.Approve(approver, id, ""))
+			must(t, e.Requests.Approve(approver, id, "", nil))
 		}
 		return id
 	}

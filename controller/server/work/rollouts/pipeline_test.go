@@ -30,7 +30,7 @@ func TestRolloutKeepsItsCommitAndIsNotOvertaken(t *testing.T) {
 		}
 		id := worktest.Ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}}).ID
 		r.Plan(nil)
-		must(t, e.Requests.Approve(ben, id, ""))
+		must(t, e.Requests.Approve(ben, id, "", nil))
 		first := r.Wave("web1")
 		if _, _, err := e.Requests.Rerun(ana, first, requests.All, nil); err == nil {
 			t.Error("expected that a wave cannot be rerun")
@@ -97,7 +97,7 @@ func TestFailedGateUndoesWithoutApprovalOrWindow(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r, _, id := worktest.RollingOut(t, `approve: leads, windows: ["sat 02:00-02:15 UTC"], rollout: {waves: [1, 2, 100%], on_failure: undo, `+worktest.Gated+"}")
 		r.Plan(nil)
-		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, ""))
+		must(t, r.Requests.Approve(worktest.As(t, "ben"), id, "", nil))
 		first := r.Wave("web1")
 		r.Wait(10 * time.Minute)
 		second := r.Wave("web2")
@@ -137,13 +137,13 @@ func TestUndoByUserNeedsApprovalAndTellsWhatIsLeft(t *testing.T) {
 		r, ana, id := worktest.RollingOut(t, "approve: leads, approval_timeout: 1h, rollout: {waves: [100%]}")
 		ben := worktest.As(t, "ben")
 		r.Plan(nil)
-		must(t, r.Requests.Approve(ben, id, ""))
+		must(t, r.Requests.Approve(ben, id, "", nil))
 		r.Running()
 		refuses(r, ana, id, model.PipelineUndo, "in progress")
 		run := r.Wave("web1 web2 web3 web4")
 		must(t, r.Rollouts.Act(ben, id, model.PipelineUndo, ""))
 		refuses(r, ben, id, model.PipelineApprove, "your own request")
-		if err := r.Requests.Approve(ben, id, ""); err == nil || !strings.Contains(err.Error(), "volant pipeline approve") {
+		if err := r.Requests.Approve(ben, id, "", nil); err == nil || !strings.Contains(err.Error(), "volant pipeline approve") {
 			t.Errorf("expected the approval of the request to name the command for the undo, got %v", err)
 		}
 		r.Wait(time.Hour)
