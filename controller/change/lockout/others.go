@@ -84,7 +84,7 @@ func (k *Keeper) others(guards []string) []string {
 // have restored access, which keeps them from undoing the rest of their run.
 func (k *Keeper) await(ctx context.Context, name string, link fleet.Link, login func() (*Login, error)) (map[string]wire.LockoutState, error) {
 	k.opt.Warn(name + " is armed for another run (--revert-on-lockout). Waiting until that run is confirmed or reverted. " +
-		"If its timer ends, this login counts as restored access, and the rest of that run stays.")
+		"If the host waits for a login after restoring access, this run provides it.")
 	limited, cancel := context.WithTimeout(ctx, awaitWithin)
 	defer cancel()
 	request := &wire.LockoutRequest{Op: wire.LockoutCollect, Run: k.opt.Run, Await: true, CanLogIn: true}
