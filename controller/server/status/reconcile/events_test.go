@@ -49,13 +49,13 @@ func TestWatchedHostIsUnreachableWhileItIsDown(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e := newWatched(t, record.Changed)
 		down := model.WatchStatus{Problem: "The agent is unreachable: timeout.", Unreachable: true}
-		watches(e.Rig.Server, t, down)
+		watches(e.Server, t, down)
 		e.ExpectStatus(t, model.HostInSync) // it may be rebooting
 
 		*e.Clock = e.Clock.Add(time.Minute)
 		e.Reconcile(t)
 		e.ExpectStatus(t, model.HostUnreachable)
-		watches(e.Rig.Server, t, model.WatchStatus{})
+		watches(e.Server, t, model.WatchStatus{})
 		e.ExpectStatus(t, model.HostInSync)
 	})
 }

@@ -45,13 +45,13 @@ func TestRemediateAppliesTheRevisionOfTheHost(t *testing.T) {
 
 		check, err := r.Reconciler.Remediate(r.Ana, "infra", "site", model.Options{Hosts: []string{"web1"}, Check: true}, "")
 		must(t, err)
-		r.Server.EndWith(t, check, "c.", "1")
+		r.EndWith(t, check, "c.", "1")
 		p := remedyPreview(r)
 		if p.Prediction == nil || len(p.Prediction.Findings) != 1 {
 			t.Fatalf("expected the one change that the preview has found, got %+v", p)
 		}
 
-		q, err := remediate(r.Rig.Server, r.Ana, p.Shown, "web1")
+		q, err := remediate(r.Server, r.Ana, p.Shown, "web1")
 		must(t, err)
 		dir, args := worktest.CommandOf(t, r.Server, q.ID)
 		if !strings.HasSuffix(dir, applied) || !strings.Contains(args, "--limit web1 --tags old") || q.Options.Answers["version"] != "2" || !q.Requester.Is("ana") {
@@ -68,17 +68,17 @@ func TestRemediateTakesOneRevisionAtATime(t *testing.T) {
 		r.RunWith(t, model.Options{Hosts: []string{"web1"}}, "cc")
 		r.RunWith(t, model.Options{Hosts: []string{"web2"}, Answers: map[string]string{"version": "1"}}, "cc")
 		r.RunWith(t, worktest.CheckOnly, "C.")
-		q, err := remediate(r.Rig.Server, r.Ana, "", "web1", "web2") // two runs have applied one revision
+		q, err := remediate(r.Server, r.Ana, "", "web1", "web2") // two runs have applied one revision
 		must(t, err)
 		must(t, r.Queue.Cancel(r.Ana, q.ID))
 
 		second := r.Push(worktest.Versioned + "forks: 2")
 		r.RunWith(t, model.Options{Hosts: []string{"web2"}}, "cc")
 		r.RunWith(t, worktest.CheckOnly, "C.")
-		_, err = remediate(r.Rig.Server, r.Ana, "", "web1", "web2")
+		_, err = remediate(r.Server, r.Ana, "", "web1", "web2")
 		worktest.ExpectRefusal(t, err, "need 2 different runs")
 		for host, commit := range map[string]string{"web1": first, "web2": second} {
-			if q, err := remediate(r.Rig.Server, r.Ana, "", host); err != nil || q.Content.Commit != commit {
+			if q, err := remediate(r.Server, r.Ana, "", host); err != nil || q.Content.Commit != commit {
 				t.Errorf("%s: expected the commit %s, got %+v and %v", host, commit, q, err)
 			}
 		}
@@ -93,13 +93,13 @@ func TestRemediateHasTheRightsAndRulesOfNow(t *testing.T) {
 		r.RunWith(t, worktest.CheckOnly, "c.")
 
 		viewer := auth.With(t.Context(), &model.User{Name: "vera", Role: model.Viewer})
-		if _, err := remediate(r.Rig.Server, viewer, "", "web1"); !errors.As(err, new(model.ForbiddenError)) {
+		if _, err := remediate(r.Server, viewer, "", "web1"); !errors.As(err, new(model.ForbiddenError)) {
 			t.Errorf("expected a viewer to be refused, got %v", err)
 		}
-		_, err := remediate(r.Rig.Server, r.Ana, "", "web1")
+		_, err := remediate(r.Server, r.Ana, "", "web1")
 		worktest.ExpectRefusal(t, err, "outside its maintenance windows")
 		*r.Clock = r.Clock.Add(time.Hour)
-		q, err := remediate(r.Rig.Server, r.Ana, "", "web1")
+		q, err := remediate(r.Server, r.Ana, "", "web1")
 		must(t, err)
 		r.Expect(t, q.ID, model.RequestAwaitingApproval, "")
 	})
@@ -111,7 +111,7 @@ func TestRemediateDoesNotTakeBackALaterRun(t *testing.T) {
 		r.RunWith(t, model.Options{}, "cc")
 		r.RunWith(t, worktest.CheckOnly, "c.")
 		shown := remedyPreview(r).Shown
-		queued, err := remediate(r.Rig.Server, r.Ana, shown, "web1")
+		queued, err := remediate(r.Server, r.Ana, shown, "web1")
 		must(t, err)
 
 		r.Push(worktest.Versioned + "forks: 2")
@@ -119,10 +119,10 @@ func TestRemediateDoesNotTakeBackALaterRun(t *testing.T) {
 		worktest.Step(t, r.Server)
 		r.Expect(t, queued.ID, model.RequestCanceled, "another revision")
 
-		_, err = remediate(r.Rig.Server, r.Ana, shown, "web1")
+		_, err = remediate(r.Server, r.Ana, shown, "web1")
 		worktest.ExpectRefusal(t, err, "no longer has findings on web1")
 		r.RunWith(t, worktest.CheckOnly, "c.")
-		if _, err := remediate(r.Rig.Server, r.Ana, shown, "web1"); !errors.As(err, new(*model.PreviewError)) {
+		if _, err := remediate(r.Server, r.Ana, shown, "web1"); !errors.As(err, new(*model.PreviewError)) {
 			t.Errorf("expected the earlier page to be refused, got %v", err)
 		}
 	})
@@ -159,7 +159,7 @@ func TestApplyFromAFindingWaitsForNoRollout(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r, ana, id := worktest.RollingOut(t, "rollout: {waves: [1, 100%], "+worktest.Gated+"}")
 		r.Plan(nil)
-		r.Server.EndWith(t, worktest.Ask(ana, t, r.Server, worktest.CheckOnly), "C.", "1")
+		r.EndWith(t, worktest.Ask(ana, t, r.Server, worktest.CheckOnly), "C.", "1")
 		_, err := remediate(r.Server, ana, "", "web2")
 		worktest.ExpectRefusal(t, err, fmt.Sprintf("Pipeline %d of the job has not ended", id))
 	})
@@ -183,7 +183,7 @@ func TestApplyTakesTheValuesOfTheLastRealRun(t *testing.T) {
 				commit := r.Push("prompts: {version: {default: '3'}}")
 				r.RunWith(t, model.Options{Answers: map[string]string{"version": "666"}, Check: true}, "PP")
 
-				q, err := remediate(r.Rig.Server, r.Ana, "", "web1")
+				q, err := remediate(r.Server, r.Ana, "", "web1")
 				must(t, err)
 				if got := string(q.Definition.Prompts["version"].Value); got != c.want || q.Content.Commit != commit {
 					t.Errorf("expected the version %s at %s, got %s at %s", c.want, commit, got, q.Content.Commit)

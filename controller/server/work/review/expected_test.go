@@ -30,7 +30,7 @@ func TestApproverSeesOnlyACheckOfTheSameRun(t *testing.T) {
 
 		check, err := r.Reviews.RequestPreview(ben, q.ID)
 		must(t, err)
-		r.Server.EndWith(t, check, "C.", "1")
+		r.EndWith(t, check, "C.", "1")
 		r.RunWith(t, worktest.CheckOnly, "..")
 		e := expected()
 		if e.Prediction == nil || e.Prediction.ChangedHosts() != 2 {
