@@ -90,6 +90,9 @@ func (o *serverOptions) setPause(ctx context.Context, p *cli.Process, method str
 		if now.Paused {
 			return r.printLines("Runs are paused on " + r.URL + ". Those in progress continue.")
 		}
+		if !before.Paused { // the user may have meant a job's schedule or remediation
+			return r.printLines("Runs were not paused on " + r.URL + ". To resume a job, use volant jobs resume.")
+		}
 		return r.printLines("Runs can start on " + r.URL + ".")
 	})
 }
