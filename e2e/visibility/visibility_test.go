@@ -37,9 +37,12 @@ var planted = map[string]string{
 	"ship": "host stats",
 }
 
+// objectNames are those of project. Any other word would also match random text, such as a digest.
+const objectNames = "web|app|db|idle|job|step|ship|pass"
+
 var (
-	marker     = regexp.MustCompile(`(?i)zq([a-z]+)_[a-z]+`)
-	twinMarker = regexp.MustCompile(`(?i)zx[a-z]+_[a-z]+`)
+	marker     = regexp.MustCompile(`(?i)zq(` + objectNames + `)_[a-z]+`)
+	twinMarker = regexp.MustCompile(`(?i)zx(?:` + objectNames + `)_[a-z]+`)
 	highlight  = strings.NewReplacer("<mark>", "", "</mark>", "")
 )
 
