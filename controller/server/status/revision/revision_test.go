@@ -190,7 +190,7 @@ func TestFullRunsOutlastARollback(t *testing.T) {
 }
 
 func TestStoredJournalsOpenWhole(t *testing.T) {
-	for _, name := range []string{"journal-1.json", "journal-2.json", "journal-3.json"} {
+	for _, name := range []string{"journal-1.json", "journal-2.json", "journal-3.json", "journal-4.json"} {
 		stored, err := os.ReadFile("testdata/" + name)
 		var j Journal
 		if err := errors.Join(err, json.Unmarshal(stored, &j)); err != nil {
