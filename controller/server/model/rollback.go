@@ -33,7 +33,7 @@ type ReplacedRevision struct {
 	Gone    bool    `json:"gone,omitempty" doc:"It is not released and no host runs it, as after an undo. The rollback only keeps it from returning"`
 
 	RejectedAt time.Time `json:"rejected_at,omitzero" doc:"When the request was made that had already rejected it"`
-	RejectedBy int64     `json:"rejected_by,omitempty" doc:"That request"`
+	RejectedBy int64     `json:"rejected_by,omitempty" doc:"The request that had already rejected it"`
 }
 
 // Leftover is a file, a package or an account that a run created.
