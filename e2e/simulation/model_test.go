@@ -39,6 +39,7 @@ type host struct {
 
 	failedRun *process // the last one that failed on it
 	replaced  bool     // the server may show what the machine before it had
+	awaitsRun bool     // it shows Failed for a gate, even if other hosts have released that version since
 
 	plan       *process           // its last run, if that was a plan
 	beforePlan []model.HostStatus // its status until then
@@ -221,6 +222,7 @@ func (w *world) finished(p *process, failing string) {
 		if p.command == "plan" {
 			h.plan = p
 		}
+		h.awaitsRun = h.awaitsRun && p.check
 		h.clean = p.check && h.files == files{true, p.version} && !slices.Contains(w.held(true), name)
 		switch {
 		case p.command == "undo" && p.automatic() && !w.recorded(p.target).undone[name]:
@@ -232,11 +234,11 @@ func (w *world) finished(p *process, failing string) {
 			w.checked(h, p)
 			restored := h.files == files{true, p.version} && !w.failedGate(p.version)
 			switch {
-			case restored || !w.failedGate(applied):
-			case hadFailed:
-				h.status = failed
+			case restored:
+			case hadFailed && (w.failedGate(applied) || h.awaitsRun):
+				h.status, h.awaitsRun = failed, true
 				w.saw("failure after its hold", !slices.Contains(w.held(true), name))
-			default: // the rollout has not reached the host, or was undone
+			case w.failedGate(applied): // the rollout has not reached the host, or was undone
 				h.status = append(h.status, model.HostFailed)
 			}
 			w.timed = w.timed || h.drifted
@@ -305,7 +307,8 @@ func (w *world) killedUndo(p *process) {
 		switch {
 		case i < 0:
 		case len(w.rejected[h.revision(name)]) > 0:
-			h.status = []model.HostStatus{model.HostPending, model.HostFailed, model.HostUnknown}
+			h.status = append(w.statusOnRejected(name), model.HostUnknown)
+			h.status = slices.DeleteFunc(h.status, func(s model.HostStatus) bool { return s == model.HostInSync })
 		default:
 			h.status = slices.Clone(h.status)
 			h.status[i] = model.HostUnknown

@@ -49,11 +49,23 @@ func (w *world) compare() {
 			w.require(want == nil, "%s in the list of hosts", name)
 			continue
 		}
-		w.require(want == nil || slices.Contains(want, fleet[i].State), "%s to show %v, got %s", name, want, fleet[i].State)
+		if want != nil && !slices.Contains(want, fleet[i].State) {
+			w.t.Fatalf("expected %s to show %v, got %s because of %+v", name, want, fleet[i].State, w.reasons(name))
+		}
 		if name == hostNames[len(w.log)%len(hostNames)] { // one page for each step, since they take long to read
 			w.compareHost(name, fleet[i].State)
 		}
 	}
+}
+
+// reasons returns why a host has its status.
+func (w *world) reasons(name string) (reasons []model.Reason) {
+	page, err := w.index.Host(w.t.Context(), name)
+	Must(w.t, err)
+	for _, j := range page.Jobs {
+		reasons = append(reasons, j.Reasons...)
+	}
+	return reasons
 }
 
 // isBeingUndone reports whether a running undo may change a host.
