@@ -153,6 +153,12 @@ func TestAccountOfAnotherProcessStays(t *testing.T) {
 `)
 	t.Log(wantVolant(l, "undo "+run, 2, "another process"))
 	onSystemdHost(l, "id other && ! id own")
+
+	// This task sleeps while the account is added, so the agent finds that it is not the writer.
+	onSystemdHost(l, `mkfifo /run/fifo; systemd-run sh -c 'exec >/run/fifo; sleep 2; useradd third; sleep 2; echo'`)
+	run = applyAsRoot(l, "shell: useradd own", "shell: read line </run/fifo")
+	t.Log(wantVolant(l, "undo "+run, 2, "partly undone", "another process"))
+	onSystemdHost(l, "id third && ! id own")
 }
 
 // TestSystemModules covers the remaining kinds, with native modules and with Python ones.

@@ -29,6 +29,7 @@ func (e *entry) giveUpFor(d doubt, why string) {
 // storedDoubts has the beginnings of the notes by which releases up to 0.5.0 stored a doubt.
 var storedDoubts = map[string]doubt{
 	"changed by another process":                                     doubtByOther,
+	"the account files were changed by another process":              doubtByOther,
 	"another process may have changed it: the task does not name it": doubtUnproven,
 	"a command moved or removed it":                                  doubtVanished,
 	"effects outside tracked directories are unknown":                doubtUntracked,

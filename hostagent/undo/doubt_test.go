@@ -11,7 +11,7 @@ func TestNotesOfEarlierReleasesBecomeDoubts(t *testing.T) {
 		"changed by another process (vi)":                                false,
 		"another process may have changed it: the task does not name it": false,
 		"a command moved or removed it":                                  false,
-		"the account files were changed by another process":              true,
+		"the account files were changed by another process":              false,
 		"packages changed during the task":                               true,
 	} {
 		e := &entry{Observed: true, Reversal: wire.ReversalNone, Note: note}

@@ -136,6 +136,8 @@ func (w *watch) end() (seen []resource.Observation) {
 				seen[i].Unrestorable = cmp.Or(o.Unrestorable, uncertainty.Packages)
 			} else {
 				seen[i].Unrestorable = cmp.Or(o.Unrestorable, uncertainty.Accounts)
+				// An account that cloud-init adds during a task must not stop the undo of the run.
+				seen[i].ByOther = o.Unrestorable == "" && uncertainty.AccountsByOther
 				seen[i].Anonymous = !uncertainty.AccountsIdentified
 			}
 		}

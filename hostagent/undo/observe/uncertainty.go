@@ -12,6 +12,8 @@ import (
 // empty without evidence of that.
 type Uncertainty struct {
 	Accounts, Packages string
+	// AccountsByOther says that the reason in Accounts is a write of another process.
+	AccountsByOther bool
 	// AccountsIdentified says that the kernel named all who wrote to the account files.
 	AccountsIdentified bool
 }
@@ -24,7 +26,7 @@ func (t *tree) uncertainty(overlap string) *Uncertainty {
 	d.AccountsIdentified = within("/etc", t.root) && !slices.ContainsFunc(accountFiles, t.anonymous)
 	for path, who := range foreign {
 		if system.Owns(path) {
-			d.Accounts = "the account files were " + ByOther + who
+			d.Accounts, d.AccountsByOther = "the account files were "+ByOther+who, true
 		}
 	}
 	return d
@@ -34,7 +36,9 @@ func (t *tree) uncertainty(overlap string) *Uncertainty {
 func (w *Window) Uncertainty() (all Uncertainty) {
 	for _, s := range w.spans {
 		if d := s.uncertainty.Load(); d != nil {
-			all.Accounts = cmp.Or(all.Accounts, d.Accounts)
+			if all.Accounts == "" {
+				all.Accounts, all.AccountsByOther = d.Accounts, d.AccountsByOther
+			}
 			all.Packages = cmp.Or(all.Packages, d.Packages)
 			all.AccountsIdentified = all.AccountsIdentified || d.AccountsIdentified
 		}
