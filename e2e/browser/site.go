@@ -89,6 +89,7 @@ func (s *Site) browse(program string) {
 		t.Cleanup(late)
 	}
 	s.Ctx = browser
+	s.startWithoutNetlink()
 	if err := chromedp.Listen(browser, s.recordProblem); err != nil {
 		t.Fatal(err)
 	}
@@ -141,16 +142,7 @@ func (s *Site) Open(path string) {
 	if strings.Contains(path, "#") { // or the open page might only scroll
 		s.do(chromedp.Navigate("about:blank"))
 	}
-
-	// Chromium cancels its requests when another test adds the network interface of a lab host.
-	var err error
-	testwait.Poll(testwait.Timeout, func() bool {
-		err = chromedp.Do(s.Ctx, chromedp.Navigate(s.address+path))
-		return err == nil || !strings.Contains(err.Error(), "ERR_NETWORK_CHANGED")
-	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	s.do(chromedp.Navigate(s.address + path))
 }
 
 // says waits until the page has a text.
