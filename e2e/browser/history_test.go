@@ -70,8 +70,7 @@ func TestChartsShowRealRuns(t *testing.T) {
 	s.says("Status by job")
 	s.follow("Remediate on this host…", "Remediate on web1")
 	s.says("worker_connections")
-	s.says("The server does not have the request of the last run here") // the runs are samples
-	s.shows("form.form button", "Preview")
+	s.shows("form.form button", "Preview", "Run on 1 host")
 	for _, query := range []string{"", "?limit=web2", "?limit=all", "?finding=0"} {
 		s.Open("/jobs/infra/site/remediate" + query)
 		s.says("Nothing to remediate")

@@ -69,7 +69,8 @@ func TestHostsArePagedSortedAndSelected(t *testing.T) {
 	s.shows("#hosts th[aria-sort=descending], #hosts tbody tr:first-child .name", "Host", "web120")
 
 	s.do(chromedp.SetValue("select[name=job]", "infra/web"))
-	s.follow("Run on selected hosts", "No hosts are selected")
+	s.click("Run on selected hosts")
+	s.says("No hosts are selected")
 	s.Open("/hosts")
 	s.do(chromedp.SetValue("select[name=job]", "infra/web"), chromedp.Click("input[value=db1]"), chromedp.Click("input[value=web2]"))
 	s.follow("Run on selected hosts", "The run skips 1 host outside the job's inventory or limit: db1.")
@@ -95,13 +96,16 @@ func TestHostsArePagedSortedAndSelected(t *testing.T) {
 
 func TestListsShowRealRuns(t *testing.T) {
 	s, fleet := NewFleetSite(t)
-	runs := func() []string { return s.collect("#runs .name a", `e.pathname.split("/").pop()`) }
+	runs := func() []string { return s.collect(`#runs .name a[href^="/runs/"]`, `e.pathname.split("/").pop()`) }
 	s.Open("/runs")
 	for _, text := range []string{"scheduled drift check", "Prepare for the sale", "Raise worker limits and install git-backup"} {
 		s.says(text)
 	}
 	if want := []string{fleet.Unreachable, fleet.Failed, fleet.CleanCheck, fleet.Converged, fleet.First}; !slices.Equal(runs(), want) {
 		t.Errorf("expected the runs %q, got %q", want, runs())
+	}
+	if got := s.collect("#runs .name a", "e.pathname")[0]; got != fmt.Sprint("/requests/", fleet.Pending) {
+		t.Errorf("expected the request that awaits approval before the runs, got %s", got)
 	}
 	s.follow("Show all runs", "Prepare for the sale")
 	s.follow("Started", "Prepare for the sale")

@@ -72,6 +72,11 @@ func checkEveryPage(t *testing.T, exhaustive bool) {
 	invitation := harness.ServerInvitation(s.evaluate(`document.querySelector("input[readonly]").value`))
 	check("/access/invitations")
 
+	// The undo below ends the drift, and with it the links to this page.
+	s.Open("/hosts/web1")
+	s.follow("Remediate on this host…", "Remediate on web1")
+	check("/jobs/infra/site/remediate")
+
 	s.Open("/runs/" + s.addUndo(fleet.Failed, true))
 	s.says("Would restart or reload on top of that")
 	s.says("With an override")
@@ -88,7 +93,7 @@ func checkEveryPage(t *testing.T, exhaustive bool) {
 	}
 	s.logOut()
 	check("/login")
-	reached["/login"] = true
+	reached["/login"], reached["/jobs/{project}/{job}/remediate"] = true, true
 
 	s.evaluate(axe + `;document.querySelector("h1").style.color = getComputedStyle(document.querySelector("header")).borderBottomColor`)
 	if found := s.await(fmt.Sprintf(axeScript, colorRules)); !strings.Contains(found, "color-contrast") {
