@@ -2,6 +2,8 @@ package undo
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -115,6 +117,8 @@ func (r *Recorder) settle(ctx context.Context, e *entry) {
 	switch e.After, err = r.kinds.of(e).Read(ctx, e.Name, nil); {
 	case err != nil && e.repeated():
 		e.After = e.Before
+	case e.Kind == wire.ChangeFile && errors.Is(err, fs.ErrPermission) && errors.Is(e.unsaved, fs.ErrPermission) && e.Unknown:
+		e.After, e.Unknown = e.Before, false // the task cannot reach the file either, as for /root/x without become
 	case err != nil:
 		e.Unknown = true
 		e.giveUp("the new state is unknown: " + err.Error())

@@ -2,10 +2,14 @@ package undo
 
 import (
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -68,5 +72,24 @@ func TestOtherRunWarnsOfWhatItCannotSave(t *testing.T) {
 	}
 	if c := h.write("small", "new"); c.Warnings != nil {
 		t.Errorf("expected no warning, got %q", c.Warnings)
+	}
+}
+
+func TestTaskThatCannotChangeAnythingHasNoWarning(t *testing.T) {
+	h := newHost(t)
+	h.put("closed/file", "old")
+	h.check(os.Chmod(h.path("closed"), 0))
+	t.Cleanup(func() { h.check(os.Chmod(h.path("closed"), 0o700)) })
+
+	// Without its capabilities, root cannot enter the directory either. They belong to this thread.
+	runtime.LockOSThread()
+	h.check(unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &new([2]unix.CapUserData)[0]))
+
+	r := h.recorder()
+	for _, c := range append(system.Service("start", "", ""), resource.File(h.path("closed/file"))) {
+		r.Describe(t.Context(), c)
+	}
+	if changes := r.End(t.Context()); changes != nil && len(changes.List)+len(changes.Warnings) > 0 {
+		t.Errorf("expected no change and no warning, got %+v", changes)
 	}
 }

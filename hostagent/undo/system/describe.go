@@ -24,6 +24,10 @@ func scoped(name, scope string) string {
 // Service describes applying a verb to a service: start, stop, restart or reload. name is a unit or the path of
 // an init script. scope is systemd's, or empty.
 func Service(verb, name, scope string) []resource.Change {
+	if name == "" { // the module rejects the task
+		return []resource.Change{}
+	}
+
 	kind := wire.ChangeUnit
 	switch verb {
 	case "restart":
