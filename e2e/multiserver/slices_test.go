@@ -146,7 +146,10 @@ func (j *slicedJob) resume() error {
 
 func (j *slicedJob) ends(status string) slicedResult {
 	j.t.Helper()
-	testwait.Until(j.t, "the pipeline to end", func() bool { return j.pipelineState(j.id) != "running" })
+	testwait.Until(j.t, "the pipeline to end", func() bool {
+		state := j.pipelineState(j.id)
+		return state != "" && state != "running"
+	})
 	r := j.result()
 	if r.Status != status {
 		j.t.Fatalf("expected the status %s, got %+v", status, r)
