@@ -29,8 +29,9 @@ const (
 
 	// handlingTimeout limits the handler of a form, which continues if the browser disconnects.
 	handlingTimeout = 10 * time.Minute
-	// claimTimeout limits each write, so that a stuck database does not block Cancel.
-	claimTimeout = 5 * time.Second
+	// writeTimeout limits each write of a submission, and urgentTimeout those of an urgent form.
+	writeTimeout  = time.Minute
+	urgentTimeout = 5 * time.Second
 	// repeatTimeout is how long a repeated submission waits for the answer to the first.
 	repeatTimeout  = time.Minute
 	repeatInterval = 100 * time.Millisecond
@@ -83,6 +84,14 @@ func beginsSession(r *http.Request) bool {
 	return r.URL.Path == "/login" || strings.HasPrefix(r.URL.Path, "/first/") || strings.HasPrefix(r.URL.Path, "/invite/")
 }
 
+// isUrgent reports whether a form is handled even if its submission cannot be stored. A stuck
+// database must not block Cancel or Log out, and doing either twice does no harm.
+func isUrgent(r *http.Request) bool {
+	path := r.URL.Path
+	ofRequest := strings.HasPrefix(path, "/requests/") || strings.HasPrefix(path, "/pipelines/")
+	return path == "/logout" || (ofRequest && strings.HasSuffix(path, "/cancel"))
+}
+
 func digestOf(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return hex.EncodeToString(sum[:])
@@ -94,14 +103,16 @@ func (p *renderer) answerOnce(mux *http.ServeMux, r *http.Request, id string) (*
 	defer cancel()
 	for {
 		var first bool
-		err := p.updateSubmission(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
+		err := p.updateSubmission(r, func(ctx context.Context, tx *store.Tx) (err error) {
 			first, err = tx.ClaimSubmission(ctx, digestOf(id), auth.From(ctx).Name, time.Now())
 			return err
 		})
-		if err != nil { // some forms, such as Log out, work without the database
-			return handle(mux, r), nil //nolint:nilerr // it is logged
-		}
-		if first {
+		switch {
+		case err != nil && isUrgent(r):
+			return handle(mux, r), nil
+		case err != nil: // another server may be handling the other half of a double click
+			return nil, err
+		case first:
 			return p.answerFirst(mux, r, id), nil
 		}
 		switch a, err := p.storedAnswer(r, id); {
@@ -119,7 +130,7 @@ func (p *renderer) answerOnce(mux *http.ServeMux, r *http.Request, id string) (*
 // answerFirst handles a claimed submission and stores its answer.
 func (p *renderer) answerFirst(mux *http.ServeMux, r *http.Request, id string) *answer {
 	a := handle(mux, r)
-	err := p.updateSubmission(r.Context(), func(ctx context.Context, tx *store.Tx) error {
+	err := p.updateSubmission(r, func(ctx context.Context, tx *store.Tx) error {
 		if a.refused { // the same values may be accepted later
 			return tx.DeleteSubmission(ctx, digestOf(id))
 		}
@@ -136,11 +147,16 @@ func (p *renderer) answerFirst(mux *http.ServeMux, r *http.Request, id string) *
 }
 
 // updateSubmission writes to the database even if the browser has disconnected. It logs errors.
-func (p *renderer) updateSubmission(ctx context.Context, do func(context.Context, *store.Tx) error) error {
+func (p *renderer) updateSubmission(r *http.Request, do func(context.Context, *store.Tx) error) error {
 	if _, down := p.o.History.Down(); down {
 		return store.ErrUnavailable
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claimTimeout)
+
+	timeout := writeTimeout
+	if isUrgent(r) {
+		timeout = urgentTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), timeout)
 	defer cancel()
 	if err := p.o.Services.DB.Update(ctx, func(tx *store.Tx) error { return do(ctx, tx) }); err != nil {
 		p.o.Log.Warn("Storing the submission of a form failed", "error", err)

@@ -83,6 +83,27 @@ func TestFormActsOnceOnTwoServers(t *testing.T) {
 	expectRequests(4, "the same form of another user")
 }
 
+func TestOnlyAnUrgentFormActsWithoutItsStoredSubmission(t *testing.T) {
+	t.Parallel()
+	const job = "/jobs/infra/cancel"
+	s := newSite(t, projectWith(t, "jobs: {cancel: {playbook: site.yml}}"))
+	access, err := auth.New(s.services.DB, slog.New(slog.DiscardHandler), auth.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.services.Access = access
+	submitAs(t.Context(), s.pages, "ana", job, s.keyOn(job)+"&what=run")
+	storetest.Exec(t, s.services.DB, "ALTER TABLE submissions RENAME TO gone")
+
+	w := submitAs(t.Context(), s.pages, "ana", job, s.keyOn(job)+"&what=run&reason=again")
+	if n := storetest.Value[int](t, s.services.DB, "SELECT count(*) FROM requests"); n != 1 || w.Code != http.StatusInternalServerError {
+		t.Errorf("expected an error and no second request, got %d and %d requests", w.Code, n)
+	}
+	if w := submitAs(t.Context(), s.pages, "ana", "/requests/1/cancel", s.keyOn(job)); w.Code != http.StatusNoContent {
+		t.Errorf("expected Cancel to work, got %d: %s", w.Code, w.Body)
+	}
+}
+
 func TestRefusedFormNamesItsFieldAndCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
