@@ -149,11 +149,15 @@ func (u *team) takeOver() {
 		survivor := servers[1-i]
 		u.runOn(victim)
 		var ids []int64
+		var releases []func()
 		for j, job := range []string{"infra/site", "infra/guarded", "shop/guarded", "shop/site"} {
-			id, _ := u.startHeld(servers[j%2], job)
-			ids = append(ids, id)
+			id, release := u.startHeld(servers[j%2], job)
+			ids, releases = append(ids, id), append(releases, release)
 		}
 		victim.Kill(true)
+		for _, release := range releases { // A retry waits for the task of the run that it repeats.
+			release()
+		}
 		u.runOn(survivor)
 		for _, id := range ids {
 			u.succeedsOn(survivor, u.Ends(id, "interrupted").Retry, "answered")
