@@ -7,12 +7,13 @@ cd "$(dirname "$0")/.."
 # ansible-core needs an hour for the other files of e2e/diff, which make explore runs.
 compared='archive|become|controller|dnf|edit|facts|file|http|misc|plays|read|reboot|run|system|template'
 # The longest come first, so that no step runs alone at the end.
-suites=(test-system test-slow "diff ONLY=^($compared)" dist-test e2e-servers conformance omitted cores plugins arm vet
+suites=(test-slow "diff ONLY=^($compared)" dist-test e2e-servers conformance omitted cores plugins arm vet
   debian-testing "package-versions PROFILES=redhat" tools clouds connections image-test helm fleet-churn soak)
 mapfile -t seeded < <(awk '/^[a-z]/ { print $1 }' scripts/seeds.txt | sort -u)
-# This step measures time, so it runs alone, after the others.
-alone=latency
-steps=("${suites[@]}" "${seeded[@]}" "$alone")
+# These steps run alone, after the others. test-system runs twelve tests at a time, which time out
+# with a third of the processors, and latency measures time.
+alone=(test-system latency)
+steps=("${suites[@]}" "${seeded[@]}" "${alone[@]}")
 names=" ${steps[*]%% *} "
 for name; do
   [[ $names == *" $name "* ]] || { echo "test-release: unknown step $name; the steps are:$names" >&2; exit 2; }
@@ -65,7 +66,7 @@ for step in "${steps[@]}"; do
   name=${step%% *}
   [[ $# = 0 || " $* " == *" $name "* ]] || continue
   [[ $(result "$name") != passed* ]] || continue
-  if [ "$name" = $alone ]; then
+  if [[ " ${alone[*]} " == *" $name "* ]]; then
     last+=("$step")
   else
     together+=("$step")
