@@ -176,8 +176,9 @@ func (f *fleet) restoreBackup() {
 	f.url = f.server.URL
 	f.awaitText("/api/v2/jobs/infra/web/revisions", `"released"`) // the project has been fetched
 
-	// A check cannot show what the tasks that it skips have done since the backup.
-	f.awaitText("/api/v2/convergence?job=infra/lb", "The check has skipped commands")
+	// A check proves the balancer's state, since the condition of its only command is false.
+	f.awaitText("/api/v2/requests?job=infra/lb&status=finished", "The hosts may differ")
+	f.awaitText("/api/v2/convergence?job=infra/lb", `"status":"converged"`)
 	f.run("lb")
 	f.expect(webState{hosts: hosts[1:], release: "v2", token: "second", serving: map[string]string{"h2": "v5 second", "h3": "v5 second"}, unverified: true})
 	f.awaitText("/api/v2/convergence?job=infra/web", "Confirm the job's release")

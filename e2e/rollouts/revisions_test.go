@@ -105,7 +105,8 @@ func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 	l.MustExec(canary, "printf v1 >/etc/app.conf && systemctl restart app")
 	s.act(path + "/cancel")
 	check()
-	s.shows("/api/v2/requests?status=finished", "Pending changes may hide drift")
+	const checksRelease = "The newest commit has a rejected change, so this checks the released revision."
+	s.shows("/api/v2/requests?status=finished", checksRelease)
 
 	s.shows("/api/v2/hosts/"+canary, `"status":"failed"`)
 	pages, rollout := browser.Visit(t, s.url, "ana"), fmt.Sprint("/pipelines/", p.ID)
@@ -123,7 +124,7 @@ func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 	check()
 	s.shows("/api/v2/hosts/"+canary, `"status":"failed"`)
 	testwait.Until(t, "the server has acted on both checks", func() bool {
-		return strings.Count(s.user.Get(s.url+"/api/v2/requests?status=finished").Body, "Pending changes may hide drift") >= 2
+		return strings.Count(s.user.Get(s.url+"/api/v2/requests?status=finished").Body, checksRelease) >= 2
 	})
 	if list := s.user.Get(s.url + "/api/v2/requests").Body; strings.Contains(list, `"kind":"remediation"`) {
 		t.Errorf("expected no repair, got %s", list)
