@@ -210,6 +210,7 @@ class Server:
 
     def serve(self) -> str:
         """Returns only in a fork, with the source to run."""
+        self.used = time.monotonic()  # On a busy machine, the imports can take longer than the idle time.
         while self.listener or self.forks:
             ready = self._wait()
             for descriptor, (pid, connection) in list(self.forks.items()):
