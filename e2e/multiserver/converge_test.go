@@ -80,6 +80,10 @@ func TestThousandArrivalsConvergeAndExpire(t *testing.T) {
 	t.Run("its runs are killed too", func(t *testing.T) { arrive(t, 1000, 2, true) })
 }
 
+// arrivalTimeout allows for a thousand hosts on a loaded machine. The step latency enforces the
+// targets.
+const arrivalTimeout = 10 * time.Minute
+
 // arrive enrolls hosts, and disconnects half of them once all have converged. Of two servers, the one
 // that decides is killed while hosts are being configured.
 func arrive(t *testing.T, hosts, servers int, killRuns bool) {
@@ -122,7 +126,7 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 		})
 	}
 	if servers > 1 {
-		testwait.Until(t, "a fifth of the hosts to have started", func() bool { started, _, _ := log.count(); return started >= hosts/5 })
+		testwait.Within(t, arrivalTimeout, "a fifth of the hosts to have started", func() bool { started, _, _ := log.count(); return started >= hosts/5 })
 		first.Kill(killRuns)
 		t.Logf("killed a server after %.1f s", time.Since(begun).Seconds())
 	}
@@ -140,6 +144,9 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 	inState := func(state string) int { return count(`convergences WHERE body LIKE '%"state":"` + state + `"%'`) }
 	await := func(limit time.Duration, what string, done func() bool) {
 		t.Helper()
+		if !harness.MeasuresLatency() {
+			limit = arrivalTimeout
+		}
 		for !done() {
 			time.Sleep(250 * time.Millisecond) // more frequent queries would slow the servers
 			if time.Since(begun) > limit {
@@ -149,7 +156,7 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 		}
 		t.Logf("%s after %.1f s", what, time.Since(begun).Seconds())
 	}
-	limit := harness.LatencyLimit(time.Minute)
+	limit := time.Minute
 	if servers > 1 { // the agents of a killed server notice that after 40 seconds
 		limit = 4 * time.Minute
 	}
