@@ -109,9 +109,12 @@ class CallbackModule(CallbackBase):
           - python.masked == '$REDACTED$'
           - python.echo | py_mask == '$REDACTED$'
     - debug: {msg: "all {{ python.echo }} of-a-plugin of-a-native"}
+    - debug: {msg: "long of-a-plugin of-a-native"}
 `,
 	}, "VOLANT_ANSIBLE_CORE="+core, "VOLANT_CORE_BEHAVIOR=2.22")
 	hidden := []string{"zq7", "7qz", "of-a-plugin", "of-a-native"}
 	wantMasked(t, "the output", volant("playbook", "-v", "site.yml"), []string{"all $REDACTED$ $REDACTED$ $REDACTED$", "reversed $DETCADER$"}, hidden)
-	wantMasked(t, "the record", volant("runs", "events", "last"), []string{"all ******** ******** ********"}, hidden)
+	// The record hides the module's result, and the task that uses it.
+	recorded := []string{"uses the result of a hidden task", "long ******** ********"}
+	wantMasked(t, "the record", volant("runs", "events", "last"), recorded, hidden)
 }

@@ -75,8 +75,8 @@ func TestNginx(t *testing.T) {
 		before[host] = state(host)
 	}
 
-	// nginx accepts this configuration, and answers 500 because the page does not exist.
-	p := s.expectUndone("server { listen 8080; root /srv/missing; try_files $uri /index.html; }\n", "v1")
+	// The status is 200, so the baseline passes, and only the probe of Prometheus sees the error.
+	p := s.expectUndone(serving("error"), "v1")
 	for _, host := range hosts {
 		if touched := state(host) != before[host]; touched != slices.Contains(p.Stages[0].Hosts, host) {
 			t.Errorf("expected only the canary to be touched; %s: %t", host, touched)
