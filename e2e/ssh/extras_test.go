@@ -105,7 +105,8 @@ const forwardsPlay = `
           shell: kill $(ss -Hltnp sport = 8001 | grep -om1 'pid=[0-9]*' | cut -d= -f2)
           become: true
         - {wait_for: {port: "{{ local }}", state: stopped}, delegate_to: localhost}
-        - *remote
+        # ssh closes its ports a moment before it exits, which is when the controller notices.
+        - {<<: *remote, retries: 10, delay: 1}
         - {reboot: , become: true}
         - *local
         - *remote

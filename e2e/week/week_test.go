@@ -76,10 +76,7 @@ func tellStory(t *testing.T, earlier string) {
 	s.step("a host enrolls and converges", s.enroll)
 	s.step("a good rollout", func() { s.goodRollout("Double the workers", 8) })
 	s.step("a bad rollout is undone", s.badRollout)
-	s.step("a hand edit is repaired without the bad commit", func() {
-		s.editAndRepair("h2")
-		s.status("site", "pending_changes", "h2") // its check has the bad commit, which is still the latest
-	})
+	s.step("a hand edit is repaired without the bad commit", func() { s.editAndRepair("h2") })
 	s.step("the bad commit is reverted", s.revert)
 	s.step("a backup is restored on an empty machine", s.restore)
 	s.step("the restored server repairs the enrolled host and undoes a run from before the upgrade", func() {
@@ -310,7 +307,7 @@ func (s *story) badRollout() {
 	s.want.Requests[id], s.want.Pipelines[id] = "site by ana, approved by ben: undone", "undone"
 	s.want.Revisions["Save memory"] = "rejected"
 	s.want.Held = append(s.want.Held, "site on h1")
-	s.status("site", "pending_changes", "h1")
+	s.status("site", "in_sync", "h1")       // the check after the undo has the released revision
 	s.status("site", "in_sync", "h2", "h3") // the rollout has not reached them
 }
 
