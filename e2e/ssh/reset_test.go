@@ -32,7 +32,8 @@ class ActionModule(ActionBase):
 type loginTest struct{ name, tasks, outcome string }
 
 var loginTests = []loginTest{
-	{"reset_connection", "  - meta: reset_connection\n  - {ping: , register: r}\n", "unreachable"},
+	// With pipelining, ansible-core reports a broken pipe if ssh exits before reading the module.
+	{"reset_connection", "  - meta: reset_connection\n  - {ping: , register: r, vars: {ansible_pipelining: false}}\n", "unreachable"},
 	{"wait_for_connection", "  - {wait_for_connection: {timeout: 1}, register: r, ignore_errors: true}\n", "failed"},
 	{"plugin", "  - {reset_and_run: , register: r}\n", "unreachable"},
 }
