@@ -422,7 +422,7 @@ func (w *world) noteSuccesses() {
 			_, changes := p.before[name]
 			undoneSincePlan := w.hosts[name].app != p.version
 			if !changes && !undoneSincePlan {
-				w.hosts[name].reached = append(w.hosts[name].reached, p)
+				w.hosts[name].reached, w.hosts[name].awaitsRun = append(w.hosts[name].reached, p), false
 			}
 		}
 		// No gate has judged a rollout without a wave: its plan had no changes, or only on hosts that are held.

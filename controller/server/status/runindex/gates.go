@@ -86,13 +86,22 @@ func FailGate(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time) er
 	})
 }
 
-// PassGate reverses FailGate, because the gate has passed or was skipped.
-func PassGate(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time) error {
-	job, err := tx.LockJob(ctx, h.FullName())
-	if err != nil {
+// PassGate reverses FailGate, because the gate has passed or was skipped. It does not go by the
+// hold, since a host that a user has released from it would stay Failed.
+func PassGate(ctx context.Context, tx *store.Tx, p *model.Pipeline, now time.Time) error {
+	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
+	job, jobErr := tx.LockJob(ctx, p.Project+"/"+p.Job)
+	results, err := tx.HostResults(ctx, job)
+	if err := errors.Join(jobErr, err); err != nil {
 		return err
 	}
-	return tx.EndEvents(ctx, job, h.Hosts, now, model.ReasonGateFailed, model.ReasonRejected)
+
+	change := func(_ string, f *status.Facts) {
+		if e, has := f.Event(model.ReasonGateFailed); has && e.Request == p.ID {
+			f.End(model.ReasonGateFailed, model.ReasonRejected)
+		}
+	}
+	return tx.ChangeFactsOf(ctx, job, hostsChangedBy(results, change), now, change)
 }
 
 // SyncRevisions stores what the revisions of a job say about its hosts. basis is as in SetEvents.

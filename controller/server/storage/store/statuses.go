@@ -292,11 +292,6 @@ func (tx *Tx) AddEvent(ctx context.Context, job int64, hosts []string, e model.E
 	})
 }
 
-// EndEvents removes the events of some kinds from some hosts of a job.
-func (tx *Tx) EndEvents(ctx context.Context, job int64, hosts []string, now time.Time, kinds ...model.ReasonKind) error {
-	return tx.ChangeFactsOf(ctx, job, hosts, now, func(_ string, f *status.Facts) { f.End(kinds...) })
-}
-
 // RebuildStatuses derives the statuses of all hosts in a job from their facts.
 func (tx *Tx) RebuildStatuses(ctx context.Context, job int64, now time.Time) error {
 	if err := tx.LockIndex(ctx); err != nil {

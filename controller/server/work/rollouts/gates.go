@@ -94,6 +94,9 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 	if !revision.FailedGate(before) || revision.FailedGate(after) {
 		return nil
 	}
+	if err := runindex.PassGate(ctx, tx, after, now); err != nil {
+		return err
+	}
 
 	holds, err := tx.Holds(ctx, after.Project, after.Job)
 	i := slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() && h.Request == after.ID })
@@ -103,9 +106,6 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 
 	h := holds[i]
 	if _, err := tx.ReleaseHosts(ctx, h, h.Hosts); err != nil {
-		return err
-	}
-	if err := runindex.PassGate(ctx, tx, h, now); err != nil {
 		return err
 	}
 	return auth.Audit(ctx, tx, "hold released", h.FullName(), "the rollout has continued: on "+model.HostList(h.Hosts))
