@@ -62,8 +62,8 @@ func TestFleetBehindALoadBalancer(t *testing.T) {
 		}
 	}
 
-	if runs := f.user.Get(f.url + "/api/v2/runs?status=failed").Body; !strings.Contains(runs, `"items":[]`) {
-		t.Errorf("expected no run to fail, got %s", runs)
+	if runs := f.user.Get(f.url + "/api/v2/runs?status=failed").Body; strings.Count(runs, `"status":"failed"`) != 1 {
+		t.Errorf("expected only the canary of the bad release to fail, at its baseline, got %s", runs)
 	}
 }
 
