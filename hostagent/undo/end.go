@@ -117,14 +117,21 @@ func (r *Recorder) settle(ctx context.Context, e *entry) {
 	switch e.After, err = r.kinds.of(e).Read(ctx, e.Name, nil); {
 	case err != nil && e.repeated():
 		e.After = e.Before
-	case e.Kind == wire.ChangeFile && errors.Is(err, fs.ErrPermission) && errors.Is(e.unsaved, fs.ErrPermission) && e.Unknown:
-		e.After, e.Unknown = e.Before, false // the task cannot reach the file either, as for /root/x without become
+	case errors.Is(err, fs.ErrPermission) && e.wasInaccessible():
+		// The task cannot have changed it either. An example is /root/x without become.
+		e.After, e.Unknown = e.Before, false
 	case err != nil:
 		e.Unknown = true
 		e.giveUp("the new state is unknown: " + err.Error())
 	case e.inTree && e.After.Exists() && files.Resolve(e.Name) != e.Name: // a link has replaced its directory
 		e.After = resource.State{}
 	}
+}
+
+// wasInaccessible reports whether e is a file whose status the task's user could not read before
+// the change.
+func (e *entry) wasInaccessible() bool {
+	return e.Kind == wire.ChangeFile && e.Unknown && errors.Is(e.unsaved, fs.ErrPermission)
 }
 
 // commit writes the end frame.
