@@ -80,13 +80,13 @@ func TestThousandArrivalsConvergeAndExpire(t *testing.T) {
 	t.Run("its runs are killed too", func(t *testing.T) { arrive(t, 1000, 2, true) })
 }
 
-// arrivalTimeout allows for a thousand hosts on a loaded machine. The step latency enforces the
-// targets.
-const arrivalTimeout = 10 * time.Minute
+// timeoutPerHost allows for a loaded machine. The step latency enforces the targets.
+const timeoutPerHost = 600 * time.Millisecond
 
 // arrive enrolls hosts, and disconnects half of them once all have converged. Of two servers, the one
 // that decides is killed while hosts are being configured.
 func arrive(t *testing.T, hosts, servers int, killRuns bool) {
+	timeout := time.Duration(hosts) * timeoutPerHost
 	newSite := NewSite
 	if servers == 1 {
 		newSite = newSQLiteSite
@@ -126,7 +126,7 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 		})
 	}
 	if servers > 1 {
-		testwait.Within(t, arrivalTimeout, "a fifth of the hosts to have started", func() bool { started, _, _ := log.count(); return started >= hosts/5 })
+		testwait.Within(t, timeout, "a fifth of the hosts to have started", func() bool { started, _, _ := log.count(); return started >= hosts/5 })
 		first.Kill(killRuns)
 		t.Logf("killed a server after %.1f s", time.Since(begun).Seconds())
 	}
@@ -145,7 +145,7 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 	await := func(limit time.Duration, what string, done func() bool) {
 		t.Helper()
 		if !harness.MeasuresLatency() {
-			limit = arrivalTimeout
+			limit = max(harness.LatencyLimit(limit), timeout)
 		}
 		for !done() {
 			time.Sleep(250 * time.Millisecond) // more frequent queries would slow the servers
